@@ -15,10 +15,15 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
+import torch
+
 from soundini.base.files import HOME_VARIABLE
+from soundini.base.memory import FREE_FRACTION
 from soundini.config.presets import load_preset, override
 from soundini.models.store import entries
 from soundini.paper.packs.loading import load_pack
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.memory import most_frames
 from soundini.paper.sampling.footprint import footprint
 
 PACK = "paper-256"
@@ -60,6 +65,17 @@ def weights_home(parts: Sequence[str], given: Path | None) -> Iterator[dict[str,
         yield environment
 
 
+def print_pipeline_frames(pack: ModelPack, weights: int) -> None:
+    """Print how many square frames the pipeline takes on a card of 8 GiB, of which CUDA itself takes half a GiB."""
+    preset, unet = load_preset(PACK), pack.denoiser
+    others = weights - sum(p.nbytes for p in unet.parameters())
+    for dtype in (torch.float16, torch.float32):
+        held = others + sum(p.nbytes for p in unet.to(dtype).parameters())
+        taken = footprint(pack, preset, (preset.region.size, preset.region.size))
+        frames = most_frames(taken, FREE_FRACTION * (7.5 * 2**30 - held))
+        print(f"On a card of 8 GiB, the pipeline takes {frames} frames in {dtype}.")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--home", type=Path, help="a SOUNDINI_HOME that holds the weights")
@@ -69,6 +85,7 @@ def main() -> None:
         preset = load_preset(PACK)
         weights = sum(path.stat().st_size for path in pack.weight_files().values())
         taken = footprint(pack, preset, (preset.region.size, preset.region.size))
+        print_pipeline_frames(pack, weights)
     print("| settings | frames | GiB |\n|---|---:|---:|")
     for way in WAYS:
         recipe = override(preset, [*FASTEST, *way])

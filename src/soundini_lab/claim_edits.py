@@ -23,10 +23,11 @@ from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import estimate_pairs, warp_error
 from soundini.paper.geometry import binary
 from soundini.paper.joint.phrases import sharpen_probabilities
-from soundini.paper.pipeline.aids import levels_of, prepare_start
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.paper.pipeline.start import prepare_start
+from soundini.paper.pipeline.timeline import Timeline
 from soundini.paper.sampling.methods import applied, edit_window
 from soundini.paper.sampling.window import WindowInputs
 from soundini_lab.claim_cases import GAPS, RATE, SECONDS, Case, Course
@@ -172,22 +173,22 @@ class Examiner:
         if variant.method == "pipeline":
             return pipe(video, sound, masks, fps=fps, generator=case.seed, **variant.off).frames
         clip = MaskedVideo(video, masks, pipe.config, pack.denoiser.stride)
-        source, weights = clip.tensors(pack.device)
         z = pipe.encode_audio(sound, len(video), fps=fps)
-        start = prepare_start(source, weights, z, levels_of(sound, times), pack, pipe.config)
+        timeline = Timeline.of(sound, times, z, pack, pipe.config)
+        start = prepare_start(clip, clip.size, timeline, pack, pipe.config).resized(clip.size, None)
         inputs = WindowInputs(
             indices=tuple(range(len(video))),
             source=start.frames,
             mask=binary(start.matte),
             focus=binary(start.matte),
-            sound_embeds=z,
+            sound_embeds=timeline.targets,
             strength=z.new_ones(len(video)),
-            pairs=estimate_pairs(source, pack.flow),
+            pairs=estimate_pairs(start.source, pack.flow),
         )
         recipe = applied(_recipe(case, variant, pipe.config))
         (last,) = deque(edit_window(pack, inputs, recipe), maxlen=1)
         assert isinstance(last, SamplingStep)
-        return clip.paste(start.composite(last.x, source), source)
+        return start.paste(last.x, clip)
 
     def _classify(self, audio: np.ndarray, fps: float, frames: int) -> tuple[str, ...]:
         """Return the kind of sound that the pipeline hears most at each frame."""

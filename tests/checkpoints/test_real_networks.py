@@ -14,13 +14,17 @@ import media_factory as make
 from soundini import SoundEditor, edit_file, load_preset
 from soundini.base.files import file_hash
 from soundini.checkpoints.importing import import_checkpoint
+from soundini.hearing.table import read_table
 from soundini.media.synthetic import START, demo_clip
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
 from soundini.models.store import downloads_folder, find_entry, mismatch, models_folder
 from soundini.paper.joint.paper import ClipTowers
+from soundini.paper.joint.phrases import embed_phrases
 from soundini.paper.perceptual.distances import load_perceptual
+from soundini.paper.pipeline.timeline import recognise
 from soundini.paper.sampling.palette import Palette
+from soundini.paper.surfaces.looks import Looks
 
 pytestmark = [
     pytest.mark.long,
@@ -224,3 +228,23 @@ def test_lpips_equals_the_authors_package(vgg_file):
     expected = theirs(pictures, blurred).flatten()
     assert (expected > 0.1).all()
     torch.testing.assert_close(distance(pictures, blurred), expected, atol=1e-5, rtol=1e-4)
+
+
+def test_the_pipeline_recognises_kinds_and_their_mixtures_but_no_look_alikes(towers):
+    looks, table = Looks(towers), read_table()
+    kinds = {
+        "Crackle": "fire",
+        "Artillery fire": "explosion",
+        "Thunder": "storm",
+        "Stream": "water",
+        "Ocean": "water",
+        **dict.fromkeys(
+            ("Howl", "Fire alarm", "Fireworks", "Firecracker", "Steam whistle"), "other"
+        ),
+    }
+    z = looks.targets(torch.stack([embed_phrases(towers, table[name].phrases) for name in kinds]))
+    shares = recognise(looks, z)
+    assert [shares[kind][i] for i, kind in enumerate(kinds.values())] == pytest.approx([1] * len(z))
+    mixed = recognise(looks, z[[0]] + z[[4]])
+    assert min(mixed["fire"], mixed["water"]) > 0.15
+    assert mixed["other"] == pytest.approx([0], abs=1e-6)

@@ -276,8 +276,12 @@ def _attack_release(values: np.ndarray, step: float, attack: float, release: flo
     return out
 
 
-def onset_times(sound: Sound) -> list[float]:
-    """Return the times of onsets, such as claps of thunder, in seconds from the start of a sound."""
+def onset_times(sound: Sound, *, after_silence: bool = True) -> list[float]:
+    """Return the times of onsets, such as claps of thunder, in seconds from the start of a sound.
+
+    Args:
+        after_silence: whether silence precedes the sound, so that its beginning is an onset too.
+    """
     levels = HopStatistics.of(sound.samples, sound.sample_rate).rms(_ONSET_SECONDS)
     reference = full_level(sound).reference
     if len(levels) == 0 or reference <= 0:
@@ -285,7 +289,9 @@ def onset_times(sound: Sound) -> list[float]:
     seconds = HOP / sound.sample_rate
     decibels = np.maximum(_decibels(levels, reference), -_AUDIBLE_DB)
     hops = max(1, round(_ONSET_REFERENCE / seconds))
-    padded = np.pad(decibels, (hops, 0), constant_values=-_AUDIBLE_DB)
+    padded = np.pad(
+        decibels, (hops, 0), constant_values=-_AUDIBLE_DB if after_silence else decibels[0]
+    )
     before = np.lib.stride_tricks.sliding_window_view(padded[:-1], hops).mean(1)
     found: list[float] = []
     for moment in seconds * (np.flatnonzero(decibels - before > _ONSET_DB) + 0.5):

@@ -7,7 +7,7 @@ import torch
 from soundini.errors import ConfigError
 
 
-def pick_device(name: str = "auto") -> torch.device:
+def pick_device(name: str = "auto", setting: str = "compute.device") -> torch.device:
     """Return the device of that name; ``auto`` is CUDA if it works, otherwise the CPU."""
     if name == "auto":
         return torch.device("cuda" if torch.cuda.is_available() and not cuda_fault() else "cpu")
@@ -16,7 +16,9 @@ def pick_device(name: str = "auto") -> torch.device:
         torch.ones(1, device=device)
     except (RuntimeError, AssertionError):
         raise ConfigError(
-            "there is no device {name!r} here; use compute.device=auto or cpu", name=name
+            "there is no device {name!r} here; use {setting}=auto or cpu",
+            name=name,
+            setting=setting,
         ) from None
     return device
 

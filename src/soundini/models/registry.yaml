@@ -131,7 +131,7 @@ clip_vit_b16:
         - https://openaipublic.azureedge.net/clip/models/5806e77cd80f8b59890b7e101eabd078d9fb84e6937f9e85e4ecb61988df416f/ViT-B-16.pt  # openai/CLIP reports that this one answers 404
 
 swin_audio:
-  purpose: sound encoder of the paper's authors (Swin; kuai-lab/Audio-guided-INR-for-local-image-stylization)
+  purpose: sound encoder of a later paper by the authors' lab (Swin; kuai-lab/Audio-guided-INR-for-local-image-stylization)
   licence: none stated
   restriction: "no licence is stated: all rights stay with its authors, so ask them before commercial use"
   numbers: 27910012

@@ -1,6 +1,8 @@
 """``SoundiniPipeline``, with the paper's networks in tiny."""
 
+import gc
 import json
+import weakref
 from dataclasses import replace
 from fractions import Fraction
 
@@ -14,7 +16,9 @@ from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline, W
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
+from soundini.paper.pipeline import memory
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.sampling.footprint import Footprint
 from soundini.paper.sampling.window import WindowInputs
 
 pytestmark = pytest.mark.usefixtures("paper_home")
@@ -45,7 +49,7 @@ def edit(pipe, **changes):
 @pytest.mark.parametrize("strength", [pytest.param(1, marks=pytest.mark.long), 0.1])
 def test_it_gives_the_frames_of_sample_window_with_the_papers_settings(packs, strength):
     pack = packs["paper-256"]
-    pipe = quick(pack)
+    pipe = quick(pack, hold_region=False)
     result = edit(pipe, num_inference_steps=3, strength=strength)
     source = torch.from_numpy(VIDEO).permute(0, 3, 1, 2).contiguous() / 255 * 2 - 1
     mask, embeds = torch.from_numpy(MASK).repeat(3, 1, 1, 1), pipe.encode_audio(AUDIO, 3, **TIMING)
@@ -89,6 +93,7 @@ def test_tensors_of_any_size_come_back_as_such_and_change_only_in_their_masks(pi
         ({"audio": AUDIO[None, None]}, "channels, samples"),
         ({"audio": AUDIO[:100]}, "before the last frame"),
         ({"audio": 0 * AUDIO}, "silent"),
+        ({"terms": [lambda window: None]}, "give WeightedTerm"),
         ({"fps": 0}, "above 0"),
         ({"strength": 2}, "strength"),
         ({"video": np.broadcast_to(VIDEO[0], (10**8, 32, 32, 3))}, "give at most"),
@@ -100,16 +105,66 @@ def test_bad_input_gets_one_line(pipe, wrong, said):
     assert "\n" not in str(caught.value)
 
 
-def test_with_little_memory_frames_pass_the_prior_one_by_one(pipe, monkeypatch):
-    usual = edit(pipe, lambda_directional=0).frames
-    monkeypatch.setattr("soundini.paper.pipeline.pipeline_soundini.check_memory", lambda *_: False)
-    np.testing.assert_allclose(edit(pipe, lambda_directional=0).frames / 1, usual, atol=1)
+def test_with_little_memory_the_prior_recomputes_and_gives_the_same_frames(pipe, monkeypatch):
+    monkeypatch.setattr(memory, "footprint", lambda *_: Footprint(500, 240, 0, 10, 0))
+    usual, checkpoints = edit(pipe, lambda_directional=0).frames, []
+    note = lambda *_: checkpoints.append(pipe.unet.is_gradient_checkpointing)  # noqa: E731
+    for free in (700, 400):
+        monkeypatch.setattr(memory, "free_bytes", lambda _, free=free: free)
+        frames = edit(pipe, lambda_directional=0, callback_on_step_end=note).frames
+        np.testing.assert_allclose(frames / 1, usual, atol=1)
+    assert checkpoints == [False, False, True, True]
+    assert not pipe.unet.is_gradient_checkpointing
+    monkeypatch.setattr(memory, "free_bytes", lambda _: 200)
+    with pytest.raises(ConfigError, match=r"dtype=torch\.float16"):
+        edit(pipe)
+
+
+def test_a_call_keeps_no_activation_and_leaves_a_users_checkpointing_on(pipe, monkeypatch):
+    embed, saved = pipe.pack.joint.embed_images, []
+
+    def spy(images):
+        images = images.tanh()  # autograd saves this result
+        saved.append(weakref.ref(images.untyped_storage()))
+        return embed(images)
+
+    monkeypatch.setattr(pipe.pack.joint, "embed_images", spy)
+    with pipe.pack.denoiser.recomputing(True):
+        edit(pipe)
+        assert pipe.unet.is_gradient_checkpointing
+    gc.collect()
+    assert len(saved) > 2
+    assert [storage() for storage in saved] == [None] * len(saved)
+
+
+def test_the_papers_encoder_gets_each_clip_at_its_own_reference(pipe, monkeypatch):
+    seen = []
+    monkeypatch.setattr(
+        pipe.pack.joint.sound_encoder, "forward", lambda x: seen.append(x) or x[:, 0]
+    )
+    for audio in (AUDIO[:44_100], np.sin(np.arange(44_100) / 7) * np.hanning(44_100)):
+        pipe.encode_audio(audio, 1, **TIMING)
+        assert seen[-1].max() == pytest.approx(1, abs=1e-4)
+        assert (seen[-1] > 0.9999).float().mean() < 5e-4
+
+
+def test_on_cuda_half_precision_casts_the_weights(monkeypatch):
+    pipe = SoundiniPipeline.from_pretrained("debug", torch_dtype=torch.float16)
+    assert (pipe.dtype, next(pipe.unet.parameters()).dtype) == (torch.float16, torch.float32)
+    with pytest.raises(ConfigError, match="'cuda:99' here; use device="):
+        pipe.to(99)
+    monkeypatch.setattr(SoundiniPipeline, "device", torch.device("cuda"))
+    assert next(pipe.to(torch.float16).unet.parameters()).dtype == pipe.dtype == torch.float16
 
 
 def test_a_pack_brings_its_defaults(pipe, tmp_path):
     small = SoundiniPipeline.from_pretrained("paper-small")
     assert small.config.lambda_sound > pipe.config.lambda_sound
     assert (edit(quick(small.pack), video=VIDEO[:1]).frames != VIDEO[:1]).any()
+    switches = [name for name, value in small.config if value is True]
+    assert len(switches) == 9
+    assert pipe.config.hold_region
+    assert not any(getattr(pipe.config, name) for name in switches)
     own = replace(pipe.pack, folder=tmp_path)
     (tmp_path / "pack.json").write_text(json.dumps({"pipeline": {"lambda_flow": 7}}))
     assert SoundiniPipeline(own).config == PipelineConfig(lambda_flow=7)

@@ -78,6 +78,13 @@ def test_stretched_noise_stays_white():
     assert torch.isin(carried, noise[0]).float().mean() == pytest.approx(0.5, abs=0.05)
 
 
+def test_noise_follows_slow_motion_and_is_renewed_at_its_rate():
+    fresh = torch.randn(6, 3, SIDE, SIDE, generator=torch.Generator().manual_seed(0))
+    first, *_, last = carry_noise(fresh, fresh, pan(6, 0.4), [0.9] * 5)
+    assert (first[..., :-2] * last[..., 2:]).mean() == pytest.approx(0.9**5, abs=0.04)
+    assert last.std() == pytest.approx(1, abs=0.03)
+
+
 def test_no_frame_is_softer_than_its_keyframes():
     generator = torch.Generator().manual_seed(0)
     pictures = 0.3 * torch.randn(2, 3, SIDE // 2, SIDE // 2, generator=generator)

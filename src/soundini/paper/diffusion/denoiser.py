@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import nullcontext
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -186,6 +186,16 @@ class UNetDenoiser(Prior):
         if hasattr(self.unet, "enable_gradient_checkpointing"):
             switch = "enable" if enabled else "disable"
             getattr(self.unet, f"{switch}_gradient_checkpointing")()
+
+    @contextmanager
+    def recomputing(self, enabled: bool) -> Iterator[None]:
+        """Switch gradient checkpointing, and restore it afterwards."""
+        before = bool(getattr(self.unet, "is_gradient_checkpointing", False))
+        self.recompute_activations(enabled)
+        try:
+            yield
+        finally:
+            self.recompute_activations(before)
 
     def compile_network(self, **options: Any) -> None:
         """Compile the network with ``torch.compile`` at its next call."""

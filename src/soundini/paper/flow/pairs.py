@@ -1,6 +1,6 @@
 """Flows between neighbouring frames, and averages and errors along them."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 import torch
@@ -14,6 +14,8 @@ EstimateFlow = Callable[[Tensor, Tensor], Tensor]
 
 _BATCH_SIZE = 4
 """Pairs of frames."""
+_LEAST_WEIGHT = 0.01
+"""Total weight below which an average fades to 0."""
 
 
 @dataclass(frozen=True)
@@ -64,6 +66,17 @@ class FlowPairs:
             resized(self.visible_bwd, size),
         )
 
+    def cut(self, is_cut: Tensor) -> "FlowPairs":
+        """Hide the frames of some pairs from each other, given a boolean for each pair."""
+        kept = (~is_cut).to(self.visible_fwd).view(-1, 1, 1, 1)
+        return FlowPairs(
+            self.flow_fwd, self.flow_bwd, kept * self.visible_fwd, kept * self.visible_bwd
+        )
+
+    def shots(self) -> Tensor:
+        """Count for each frame the cuts before it, across which nothing is visible, ``[T]``."""
+        return torch.nn.functional.pad((self.visible_fwd.amax((1, 2, 3)) == 0).cumsum(0), (1, 0))
+
     def directions(self) -> tuple[tuple[Tensor, Tensor, slice, slice], ...]:
         """Return (flow, visibility, source, target) for both directions."""
         earlier = slice(None, -1)
@@ -107,23 +120,47 @@ def _estimate(source: Tensor, target: Tensor, estimator: EstimateFlow) -> Tensor
     return torch.cat([estimator(a, b) for a, b in batches])
 
 
-def smooth_along(x: Tensor, pairs: FlowPairs, rounds: int = 1) -> Tensor:
-    """Average every frame with its warped neighbours.
+def average_along(
+    x: Tensor, pairs: FlowPairs, weights: Tensor, valid: Tensor | None = None, norm: int = 1
+) -> Tensor:
+    """Average frames along the flow, without occluded points. Each frame is warped only once, so it stays sharp.
 
-    Occluded points are left out. One round gives a frame and each visible neighbour the same weight. ``r`` rounds reach ``r``
-    frames in both directions. Their weights are close to a Gaussian with a standard deviation of sqrt(2 r / 3) frames.
+    Args:
+        weights: row i holds the weight of each frame in the average for frame i, on the CPU.
+        valid: where a frame may be used for other frames; by default everywhere.
+        norm: 1 gives the mean, and 2 keeps the variance of independent values.
 
     Shape:
-        ``x``: ``[T, C, H, W]`` with ``T = len(pairs) + 1``; returns the same shape.
+        ``x`` and the result: ``[T, C, H, W]`` with ``T = len(pairs) + 1``; ``weights``: ``[T, T]``; ``valid``: ``[T, 1, H, W]``.
     """
-    for _ in range(rounds):
-        total = x.clone()
-        weight = torch.ones_like(x[:, :1])
-        for flow, visible, source, target in pairs.directions():
-            total[source] += visible * warp(x[target], flow)
-            weight[source] += visible
-        x = total / weight
-    return x
+    reach = max(weights.nonzero().diff().abs().flatten().tolist(), default=0)
+    weights = weights.to(x)
+    own = weights.diagonal().view(-1, 1, 1, 1) * torch.ones_like(x[:, :1])
+    total, mass = own * x, own**norm
+    for sign, (step, seen, source, target) in zip((1, -1), pairs.directions(), strict=True):
+        flow, visible = step, seen
+        for distance in range(1, reach + 1):
+            here, there = (slice(None, -distance), slice(distance, None))[::sign]
+            weight = visible * weights.diagonal(sign * distance).view(-1, 1, 1, 1)
+            if valid is not None:
+                weight = weight * warp(valid[there], flow)
+            total[here] += weight * warp(x[there], flow)
+            mass[here] += weight**norm
+            # Follow each path for one more frame.
+            step, seen, flow = step[target], seen[target], flow[source]
+            flow, visible = flow + warp(step, flow), visible[source] * warp(seen, flow)
+    return total / (mass ** (1 / norm)).clamp_min(_LEAST_WEIGHT)
+
+
+def smooth_along(x: Tensor, pairs: FlowPairs, rounds: int = 1) -> Tensor:
+    """Apply :func:`average_along` with the weights of a repeated mean of each frame and its two neighbours.
+
+    ``r`` rounds reach ``r`` frames in both directions, and are close to a Gaussian with a deviation of sqrt(2 r / 3) frames.
+    """
+    if not rounds:
+        return x
+    near = torch.ones(len(x), len(x)).tril(1).triu(-1)
+    return average_along(x, pairs, (near / near.sum(1, keepdim=True)).matrix_power(rounds))
 
 
 def warp_error(
@@ -188,11 +225,17 @@ def _weights(pairs: FlowPairs, mask: Tensor | None) -> list[Tensor]:
     ]
 
 
-def carry_noise(noise: Tensor, fresh: Tensor, pairs: FlowPairs) -> Tensor:
+def carry_noise(
+    noise: Tensor, fresh: Tensor, pairs: FlowPairs, correlations: Sequence[float] | None = None
+) -> Tensor:
     """Carry the first frame's noise along the flow, and fill what comes into view from ``fresh``, independent noise.
 
-    Noise moves to the nearest pixel, because interpolation would lower its variance. Where the flow stretches the picture, a
-    value is used only once: a prior takes repeated ones for streaks.
+    Noise moves to the nearest pixel, because interpolation would lower its variance. The remainder is added to the next move,
+    so slow motion is not rounded away. Where the flow stretches the picture, a value is used only once: a prior takes repeated
+    ones for streaks.
+
+    Args:
+        correlations: of the noise within each pair; 1 by default. Below 1, fresh noise is mixed in.
 
     Shape:
         ``noise``, ``fresh``: ``[T, 3, H, W]``; returns the same.
@@ -200,13 +243,19 @@ def carry_noise(noise: Tensor, fresh: Tensor, pairs: FlowPairs) -> Tensor:
     height, width = noise.shape[-2:]
     places = torch.arange(height * width, device=noise.device)
     carried = [noise[:1]]
-    for i in range(len(noise) - 1):
-        right, down = pairs.flow_bwd[i].round().long().flatten(1)
+    remainder = torch.zeros_like(pairs.flow_bwd[:1])
+    for i, kept in enumerate(correlations or [1.0] * (len(noise) - 1)):
+        flow = pairs.flow_bwd[i : i + 1].nan_to_num()
+        move = flow + warp(remainder, flow, "nearest")
+        is_visible = pairs.visible_bwd[i] > 0.5
+        remainder = (move - move.round()) * is_visible
+        right, down = move[0].round().long().flatten(1)
         rows = (places // width + down).clamp(0, height - 1)
         origins = rows * width + (places % width + right).clamp(0, width - 1)
         nobody = torch.full_like(places, height * width).float()
-        takers = torch.where(pairs.visible_bwd[i].flatten() > 0.5, places.float(), nobody)
+        takers = torch.where(is_visible.flatten(), places.float(), nobody)
         is_first = nobody.scatter_reduce(0, origins, takers, "amin")[origins] == places
         moved = carried[-1].flatten(2)[..., origins].unflatten(2, (height, width))
-        carried.append(torch.where(is_first.view(height, width), moved, fresh[i + 1 : i + 2]))
+        renewed = kept * moved + (1 - kept**2) ** 0.5 * fresh[i + 1]
+        carried.append(torch.where(is_first.view(height, width), renewed, fresh[i + 1]))
     return torch.cat(carried)

@@ -40,6 +40,8 @@ class GuidanceContext:
         x_in: sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t, the input of the image encoder.
         generator: random generator for the augmentations of this step.
         carried: always None, like ``texture``; terms written for release 0.9 may read them.
+        guided: the frames that the image encoder sees in this step, or None for all.
+        pairs: the flow that the edit follows, if an aid of the pipeline has set one.
 
     Shape:
         ``x``, ``pred_xstart``, ``x_in``: ``[T, 3, H, W]``.
@@ -54,11 +56,20 @@ class GuidanceContext:
     _memo: dict[int, object] = field(default_factory=dict)
     carried: Tensor | None = None
     texture: Tensor | None = None
+    guided: list[int] | None = None
+    pairs: FlowPairs | None = None
 
     @property
     def progress(self) -> float:
         """Progress (T - t) / T, from 0 for noise to 1 for clean frames."""
         return (self.num_timesteps - self.t) / self.num_timesteps
+
+    def only_guided(self) -> "GuidanceContext":
+        """Return the context of the frames that the image encoder sees."""
+        if (rows := self.guided) is None:
+            return self
+        frames = {name: getattr(self, name)[rows] for name in ("x", "pred_xstart", "x_in")}
+        return replace(self, **frames)
 
     def once(self, owner: object, compute: Callable[[], Value]) -> Value:
         """Compute a value that several terms share, once per step."""
@@ -383,6 +394,9 @@ class DirectionalSoundGuidance:
         image_change = self.embeddings.with_anchor(context).diff(dim=1)
         similarity = F.cosine_similarity(image_change, self.change.expand_as(image_change), dim=-1)
         per_pair = (1 - similarity).mean(0) * self.active
+        if context.pairs is not None:  # frames on two sides of a cut are no pair
+            shots = context.pairs.shots()[context.guided or slice(None)]
+            per_pair = per_pair * (shots.diff() == 0)
         return pairs_to_frames(per_pair)[-len(context.x) :]
 
 
@@ -461,7 +475,7 @@ def _squared_errors(frames: Tensor, pairs: FlowPairs) -> list[Tensor]:
 class BackgroundGuidance:
     """The loss L_back = L1(x0 (1 - m), x (1 - m)) + LPIPS(x0 (1 - m), x (1 - m)), or L1 alone without ``perceptual``.
 
-    Both parts are means over the whole frame, as in the paper and its authors' code, so a smaller background has less weight.
+    Both parts are means over the whole frame, so a smaller background has less weight.
     """
 
     name = "background"

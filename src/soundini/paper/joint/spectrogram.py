@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
+import numpy as np
 import torch
 from torch import Tensor
 
@@ -78,7 +79,7 @@ def decibel_image(power: Tensor, reference_db: float | None = REFERENCE_DB) -> T
 
     The range is 80 dB. In training, the loudest bin of every clip maps to 1, and the authors' code does the same when editing.
     But this would undo ``sound.gain``, which with the paper's preset only acts through this picture. So the default reference is
-    fixed. It differs from a clip's loudest bin by a few decibels, because recordings are normalised before the gain.
+    fixed. It can differ from a clip's loudest bin by 10 dB; :func:`scale_to_reference` removes that difference.
 
     Args:
         reference_db: level that maps to 1. Louder bins are clipped. None for the clip's loudest bin, as in training.
@@ -86,6 +87,12 @@ def decibel_image(power: Tensor, reference_db: float | None = REFERENCE_DB) -> T
     decibels = 10.0 * torch.log10(power.clamp_min(_MIN_POWER))
     reference = decibels.max() if reference_db is None else reference_db
     return ((decibels - reference) / _RANGE_DB + 1.0).clamp(0.0, 1.0)
+
+
+def scale_to_reference(waveform: np.ndarray) -> np.ndarray:
+    """Scale a clip so that its loudest bin maps to 1 in :data:`PAPER_FRONT_END`, as in training."""
+    loudest = max(float(mel_spectrogram(waveform, PAPER_MEL).max()), _MIN_POWER)
+    return waveform * (10 ** (REFERENCE_DB / 10) / loudest) ** 0.5
 
 
 PAPER_FRONT_END = FrontEnd(

@@ -36,14 +36,19 @@ class BasePipeline:
         cls,
         name: str | Path = "paper-small",
         *,
-        device: torch.device | str = "cpu",
+        device: torch.device | str | int = "cpu",
         dtype: torch.dtype = torch.float32,
+        torch_dtype: torch.dtype | None = None,
     ) -> Self:
         """Load ``paper-small``, ``paper-256`` or a pack's folder. ``soundini weights fetch NAME`` downloads their networks.
 
         ``paper-256`` has only been run with random weights. It warns whenever it uses a substitute for one of the paper's
         networks.
+
+        Args:
+            torch_dtype: another name for ``dtype``, as in diffusers.
         """
+        dtype = torch_dtype or dtype
         pack = load_pack(name, device=_checked_device(device), dtype=_autocast_type(dtype))
         for note in pack.substitutes():
             warnings.warn(str(note), stacklevel=3)
@@ -52,24 +57,33 @@ class BasePipeline:
     @torch.inference_mode(False)
     def to(
         self,
-        device: torch.device | str | torch.dtype | None = None,
+        device: torch.device | str | int | torch.dtype | None = None,
         dtype: torch.dtype | None = None,
     ) -> Self:
-        """Move the networks in place, or change the U-Net's precision, and return the pipeline."""
+        """Move the networks in place, or change the U-Net's precision, and return the pipeline.
+
+        On CUDA, the U-Net's weights are cast, which halves their memory. Elsewhere they stay in float32, with autocast.
+        """
         if isinstance(device, torch.dtype):
             device, dtype = None, device
         prior = self.pack.denoiser
-        if dtype is not None and dtype != self.dtype:
-            if not isinstance(prior, UNetDenoiser):
-                raise ConfigError("a prior of your own chooses its precision; leave dtype out")
-            prior.autocast = _autocast_type(dtype)
-            nn.Module.to(prior.unet, torch.float32)
-        if device is not None:
-            device = _checked_device(device)
-            for network in (prior, self.pack.joint, self.pack.flow):
-                if isinstance(network, nn.Module | RAFTFlow):
-                    network.to(device)
+        target = self.device if device is None else _checked_device(device)
+        if isinstance(prior, UNetDenoiser):
+            half = _autocast_type(dtype or self.dtype)
+            stored = half if target.type == "cuda" else None
+            prior.autocast = None if stored else half
+            nn.Module.to(prior.unet, stored or torch.float32)
+        elif dtype not in (None, self.dtype):
+            raise ConfigError("a prior of your own chooses its precision; leave dtype out")
+        for network in (prior, self.pack.joint, self.pack.flow):
+            if device is not None and isinstance(network, nn.Module | RAFTFlow):
+                network.to(target)
         return self
+
+    @property
+    def unet(self) -> nn.Module:
+        """The network of the diffusion model."""
+        return getattr(self.pack.denoiser, "unet", self.pack.denoiser)
 
     @property
     def device(self) -> torch.device:
@@ -87,8 +101,8 @@ class BasePipeline:
         self._progress_bar_config = kwargs
 
 
-def _checked_device(name: torch.device | str) -> torch.device:
-    device = pick_device(str(name))
+def _checked_device(name: torch.device | str | int) -> torch.device:
+    device = pick_device(f"cuda:{name}" if isinstance(name, int) else str(name), "device")
     check_sampling(device)
     return device
 

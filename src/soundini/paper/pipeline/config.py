@@ -27,8 +27,10 @@ class PipelineConfig(Section):
     min_change: float = _PAPER.guidance.min_change
     perceptual: str = _PAPER.guidance.perceptual
     views: AugmentConfig = AugmentConfig(**_PAPER.guidance.augment.model_dump())
+    hold_region: bool = False
+    """Apply L_back inside the mask too, as the authors' code does, so that a start from pure noise keeps its subject."""
     size: int = _PAPER.region.size
-    """Longest side in pixels at which frames are sampled."""
+    """Longest side in pixels at which frames are sampled, before a second stage."""
     segment_seconds: float | None = None
     """Length of the sound around a frame, or None for the encoder's own."""
     colour_start: bool = False
@@ -39,6 +41,18 @@ class PipelineConfig(Section):
     """Give the edit of a rectangular region a soft, irregular outline."""
     padding_mask_crop: int | None = Field(default=None, ge=0)
     """Sample only a crop around the masks, with this margin in pixels of the video. None samples the whole frame."""
+    warped_noise: bool = False
+    """Carry the noise of every step along the flow, and renew it slowly."""
+    share_gradient: bool = False
+    """Compute the gradient of only some frames in each step, and share it along the flow."""
+    flow_on_xstart: bool = False
+    """Let L_flow move the predicted clean frames directly, instead of through the U-Net."""
+    second_stage: bool = False
+    """Spend the last steps on adding detail at a larger size."""
+    natural_motion: bool = False
+    """Let water travel, flames rise, explosions expand, and lightning strike only at a clap. It needs CLIP."""
+    key_flames: bool = False
+    """Sample a fire on a darkened region, and keep only its flames. It needs CLIP."""
 
     @classmethod
     def of(cls, pack: ModelPack) -> PipelineConfig:
@@ -46,7 +60,7 @@ class PipelineConfig(Section):
         if pack.folder is not None:
             return settings_from(read_config(pack.folder).get("pipeline", {}), cls)
         if pack.name in UNETS:
-            return cls(size=load_preset(pack.name).region.size)
+            return cls(size=load_preset(pack.name).region.size, hold_region=True)
         return _SMALL if pack.name == SMALL_PACK else cls()
 
     def with_given(self, **values: float | None) -> PipelineConfig:
@@ -54,16 +68,16 @@ class PipelineConfig(Section):
 
 
 _SMALL = PipelineConfig(
-    num_inference_steps=16,
-    strength=0.8,
-    lambda_sound=3200,
+    num_inference_steps=14,
+    strength=0.76,
+    lambda_sound=4800,
     lambda_directional=1000,
     lambda_flow=7000,
     lambda_background=1000,
     min_change=0.05,
     perceptual="none",
     views=AugmentConfig(
-        views=4, min_scale=0.4, max_scale=1.0, size=96, noise=0.05, local=True, shared=True
+        views=8, min_scale=0.4, max_scale=1.0, size=96, noise=0.05, local=True, shared=True
     ),
     size=160,
     segment_seconds=1,
@@ -71,4 +85,10 @@ _SMALL = PipelineConfig(
     follow_loudness=True,
     round_boxes=True,
     padding_mask_crop=32,
+    warped_noise=True,
+    share_gradient=True,
+    flow_on_xstart=True,
+    second_stage=True,
+    natural_motion=True,
+    key_flames=True,
 )

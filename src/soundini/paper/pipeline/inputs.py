@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import warnings
+from collections.abc import Sequence
 from numbers import Integral
 from typing import Any, SupportsFloat, get_args
 
@@ -12,9 +13,6 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box, bounds
-from soundini.base.memory import FREE_FRACTION, free_bytes
-from soundini.config.presets import load_preset
-from soundini.config.recipe import ComputeConfig
 from soundini.conversion import (
     FramesLike,
     GivenFrames,
@@ -27,12 +25,15 @@ from soundini.conversion import (
 )
 from soundini.errors import ConfigError, MaskError, MediaError
 from soundini.media.sound import Sound
+from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.geometry import mask_to_model, to_model
+from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.sampling.footprint import footprint
+from soundini.paper.pipeline.timeline import Timeline
 from soundini.paper.sampling.paste import paste_change
 from soundini.paper.sampling.plan import edit_size
+from soundini.paper.sampling.window import OwnTerm, WindowInputs
 
 _MIN_AREA = 16
 """Pixels that a mask has to cover, at the size of sampling, to show anything."""
@@ -60,26 +61,46 @@ class MaskedVideo:
             raise MaskError("the mask is empty; give 1 where to edit, and 0 elsewhere")
         self._masks = np.broadcast_to(masks, (count, height, width))
         self._box = Box(0, 0, width, height)
-        self.size = edit_size(self._box, min(config.size, max(height, width)), stride)
+        self._stride = stride
+        self._is_cropped = config.padding_mask_crop is not None
         if (margin := config.padding_mask_crop) is not None:
             left, top = max(0, covered.x - margin), max(0, covered.y - margin)
             right, bottom = min(width, covered.right + margin), min(height, covered.bottom + margin)
             self._box = Box(left, top, right - left, bottom - top)
-            self.size = _largest_size(self._box, math.prod(self.size), stride)
+        self.size = self.size_for(config.size)
         scale = math.prod(self.size) / (self._box.width * self._box.height)
         if min(scale, 1) * np.count_nonzero(masks, (1, 2)).max() < _MIN_AREA:
             warnings.warn("the mask is too small to show an edit; enlarge it", stacklevel=5)
 
-    def tensors(self, device: torch.device) -> tuple[Tensor, Tensor]:
-        """Return the frames, ``[N, 3, h, w]`` in [-1, 1], and the masks, ``[N, 1, h, w]``."""
-        frames = to_model(map(np.copy, self.frames), self._box, self.size, device=device)
-        return frames, mask_to_model(map(np.copy, self._masks), self._box, self.size, device=device)
+    def size_for(self, side: int) -> tuple[int, int]:
+        """Return the size at which the crop has as many pixels as the whole frame would with that longer side."""
+        height, width = self.frames.shape[1:3]
+        size = edit_size(Box(0, 0, width, height), min(side, max(height, width)), self._stride)
+        return _largest_size(self._box, math.prod(size), self._stride) if self._is_cropped else size
 
-    def paste(self, edited: Tensor, source: Tensor) -> Any:
-        """Add what sampling has changed to the frames as they were given, weighted by their masks."""
-        each = zip(self.frames, edited, source, self._masks, strict=True)
-        frames = np.stack([paste_change(*frame, self._box) for frame in each])
-        return self._given.restore(frames, self._output_type)
+    @property
+    def inner_edges(self) -> tuple[int, int, int, int]:
+        """1 for each edge of the crop that lies inside the frame, or else 0: left, right, top and bottom."""
+        box, (height, width) = self._box, self.frames.shape[1:3]
+        return int(box.x > 0), int(box.right < width), int(box.y > 0), int(box.bottom < height)
+
+    def tensors(
+        self, device: torch.device, size: tuple[int, int] | None = None
+    ) -> tuple[Tensor, Tensor]:
+        """Return the frames, ``[N, 3, h, w]`` in [-1, 1], and the masks, ``[N, 1, h, w]``."""
+        size = size or self.size
+        frames = to_model(map(np.copy, self.frames), self._box, size, device=device)
+        return frames, mask_to_model(map(np.copy, self._masks), self._box, size, device=device)
+
+    def paste(self, edited: Tensor, source: Tensor, detail: Tensor) -> Any:
+        """Add what sampling has changed to the frames as they were given, weighted by their masks.
+
+        Args:
+            detail: the share of the video's fine detail that shows through the edit, ``[N, 1, h, w]``.
+        """
+        each = zip(self.frames, edited, source, self._masks, detail, strict=True)
+        frames = [paste_change(rgb, new, old, m, self._box, g) for rgb, new, old, m, g in each]
+        return self._given.restore(np.stack(frames), self._output_type)
 
 
 def _largest_size(box: Box, pixels: int, stride: int) -> tuple[int, int]:
@@ -116,20 +137,19 @@ def draw_seed(generator: object) -> int:
     return int(torch.randint(2**62, (), generator=generator, device=generator.device))
 
 
-def check_memory(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> bool:
-    """Return whether all frames can pass the prior at once, and refuse more than fit even one by one."""
-    recipe = load_preset("paper").replace(
-        guidance__augment__views=config.views.views,
-        guidance__augment__size=config.views.size,
-        guidance__perceptual=config.perceptual,
-    )
-    with torch.enable_grad():
-        taken = footprint(pack, recipe, clip.size)
-    free, count = FREE_FRACTION * free_bytes(pack.device), len(clip.frames)
-    if count > (most := int(max(0, free - taken.network) // taken.losses)):
+def make_terms(
+    terms: Sequence[OwnTerm], source: Tensor, m: Tensor, timeline: Timeline, pack: ModelPack
+) -> list[WeightedTerm]:
+    """Call the functions among a user's terms with all frames as one window, as file edits do."""
+    made = list(terms)
+    if any(map(callable, terms)):
+        indices, levels = tuple(range(len(m))), torch.from_numpy(timeline.levels).to(m)
+        pairs = estimate_pairs(source, pack.flow)
+        window = WindowInputs(indices, source, m, timeline.targets, levels, pairs)
+        made = [own(window) if callable(own) and not hasattr(own, "name") else own for own in terms]
+    weighted = [own for own in made if isinstance(own, WeightedTerm)]
+    if len(weighted) < len(made):
         raise ConfigError(
-            "{count} frames do not fit into memory together; give at most {most}, or use edit_file, which takes any length",
-            count=count,
-            most=most,
+            "a term has no weight; give WeightedTerm(weight, term), or a function that returns one"
         )
-    return taken.need(count, ComputeConfig(), exact=True) <= free
+    return weighted

@@ -14,18 +14,16 @@ from typing import Any, SupportsFloat
 
 import torch
 from torch import Tensor
-from torch.utils.checkpoint import checkpoint
 from tqdm.auto import tqdm
 
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
 from soundini.errors import NotFiniteError
 from soundini.media.sound import resample
-from soundini.paper.diffusion.noise import FrameNoise, stable_seed
+from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import ddpm_step
-from soundini.paper.diffusion.schedule import plan_transitions
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.geometry import binary
-from soundini.paper.guidance.compose import WeightedTerm
+from soundini.paper.guidance.compose import total_loss as weighted_sum
 from soundini.paper.guidance.terms import (
     BackgroundGuidance,
     DirectionalSoundGuidance,
@@ -36,11 +34,20 @@ from soundini.paper.guidance.terms import (
     SoundGuidance,
 )
 from soundini.paper.joint.phrases import PhraseSpace
+from soundini.paper.joint.samples import embed_samples
+from soundini.paper.joint.spectrogram import PAPER_FRONT_END, scale_to_reference
 from soundini.paper.perceptual.distances import load_perceptual
-from soundini.paper.pipeline.aids import levels_of, prepare_start
 from soundini.paper.pipeline.base import BasePipeline
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.inputs import MaskedVideo, check_memory, draw_seed, read_audio
+from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, make_terms, read_audio
+from soundini.paper.pipeline.motion import find_motion
+from soundini.paper.pipeline.stages import PipelineStage, plan_stages
+from soundini.paper.pipeline.start import Start, prepare_start
+from soundini.paper.pipeline.temporal import TemporalAids
+from soundini.paper.pipeline.timeline import Timeline
+from soundini.paper.sampling.window import OwnTerm
+
+Tensors = dict[str, Tensor]
 
 
 @dataclass(frozen=True, eq=False)
@@ -82,7 +89,7 @@ class SoundiniPipeline(BasePipeline):
         lambda_directional: float | None = None,
         lambda_flow: float | None = None,
         lambda_background: float | None = None,
-        terms: Sequence[WeightedTerm] = (),
+        terms: Sequence[OwnTerm] = (),
         output_type: OutputType | None = None,
         callback_on_step_end: Callable[..., dict[str, Tensor] | None] | None = None,
     ) -> SoundiniPipelineOutput:
@@ -90,20 +97,21 @@ class SoundiniPipeline(BasePipeline):
 
         Args:
             video: RGB frames: a list of PIL images, or an array or a tensor ``[N, H, W, 3]`` or ``[N, 3, H, W]``, of ``uint8`` or
-                floats. Frames larger than ``config.size`` are sampled at that size.
+                floats. Frames larger than ``config.size`` are sampled at that size, and enlarged for a second stage.
             audio: a file, a :class:`~soundini.Sound`, what soundfile, scipy or torchaudio read, or samples with ``sample_rate``.
                 It starts with the first frame.
             mask: one image or array for all frames, or one for each. White or 1 is edited, 0 stays exactly as it is, and grey
                 is the opacity of the edit. In a segmentation map with colours or small object numbers, all objects are edited.
-            num_inference_steps: denoising steps. A lower ``strength`` does not reduce their number, unless too few timesteps
-                remain.
+            num_inference_steps: denoising steps of all stages together. A lower ``strength`` does not reduce their number,
+                unless too few timesteps remain.
             strength: noise level at which sampling starts, up to 1. Higher values keep less of the source.
             generator: a generator or a seed, for the noise and the views. Without one, every call on a CPU gives the same frames.
-            terms: losses of your own, which are added to the total.
-            output_type: as in diffusers, ``pil`` for images, ``np`` for floats ``[N, H, W, 3]`` from 0 to 1, and ``pt`` for such
-                a tensor ``[N, 3, H, W]``. By default, the frames come back in the form of ``video``.
+            terms: losses of your own, which see every frame. A function that makes one is called for each stage.
+            output_type: ``pil`` for images, ``np`` for floats ``[N, H, W, 3]`` from 0 to 1, and ``pt`` for such a tensor
+                ``[N, 3, H, W]``. By default, the frames come back in the form of ``video``. They are not wrapped in a batch.
             callback_on_step_end: called as ``callback(pipe, step, timestep, tensors)``. The dictionary holds the noisy frames as
                 ``latents``, and ``pred_xstart``. If the callback returns one with other ``latents``, sampling goes on from those.
+                Both are larger in a second stage.
 
         Raises:
             SoundiniError: an argument has a wrong shape or value, or the frames do not fit into memory.
@@ -116,106 +124,145 @@ class SoundiniPipeline(BasePipeline):
             lambda_flow=lambda_flow,
             lambda_background=lambda_background,
         )
+        # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
+        clip = MaskedVideo(video, mask, config, self.pack.denoiser.stride, output_type)
+        stages = plan_stages(self.pack, config, clip)
+        sound, times = read_audio(audio, sample_rate, fps, len(clip.frames))
+        z = self.encode_audio(sound, len(times), fps=fps)
+        # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
+        timeline = Timeline.of(sound, times, z, self.pack, config)
+        start = prepare_start(clip, stages[-1].size, timeline, self.pack, config)
+        motion = find_motion(clip, start, timeline, self.pack, config)
+
+        # 2. Denoise the frames together.
+        seed, x = draw_seed(generator), None
+        curves: dict[str, list[float]] = {}
+        with tqdm(total=sum(len(s.steps) for s in stages), **self._progress_bar_config) as bar:
+
+            def end_step(i: int, t: int, tensors: Tensors, losses: Tensors) -> Tensor:
+                for name, loss in losses.items():
+                    curves.setdefault(name, []).append(float(loss.mean()))
+                bar.update()
+                x = tensors["latents"]
+                if callback_on_step_end is None:
+                    return x
+                return (callback_on_step_end(self, i, t, tensors) or tensors).get("latents", x)
+
+            for stage in stages:
+                aids = TemporalAids(stage, timeline, motion, seed, self.device)
+                with stage.network.checkpointing():
+                    x = self._denoise(stage, start.resized(stage.size, x), aids, terms, end_step)
+
+        # 3. Paste the region into the video. The grey weights of a mask count here, and nowhere else.
+        assert x is not None
+        return SoundiniPipelineOutput(start.paste(x, clip), curves)
+
+    def _denoise(
+        self,
+        stage: PipelineStage,
+        start: Start,
+        aids: TemporalAids,
+        terms: Sequence[OwnTerm],
+        end_step: Callable[[int, int, Tensors, Tensors], Tensor],
+    ) -> Tensor:
+        """Run the paper's loop at one size. An aid that is off returns what it is given."""
         prior, schedule = self.pack.denoiser, self.pack.denoiser.schedule
         T = schedule.num_timesteps
+        source, m, z = start.source, binary(start.matte), aids.timeline.targets
+        total_loss = self.prepare_loss(source, m, z, stage.config)
+        own_terms = make_terms(terms, source, m, aids.timeline, self.pack)
 
-        # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
-        clip = MaskedVideo(video, mask, config, prior.stride, output_type)
-        fits_at_once = check_memory(self.pack, config, clip)
-        source, weights = clip.tensors(self.device)
-        sound, times = read_audio(audio, sample_rate, fps, len(source))
-        z = self.encode_audio(sound, len(source), fps=fps)
-        # In the paper, sampling starts from the source and fills the mask. Our small networks get aids here.
-        start = prepare_start(source, weights, z, levels_of(sound, times), self.pack, config)
-        m = binary(start.matte)
-        total_loss = self.prepare_loss(source, m, z, config)
-
-        # 2. Noise the frames, all by the same ε: x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε.
-        seed = draw_seed(generator)
-        noise = FrameNoise(seed, tuple(range(len(m))), clip.size, "shared_start", device=m.device)
-        noisiest = max(1, round(config.strength * T))
-        steps = plan_transitions(prior.timesteps(config.num_inference_steps, noisiest))
-        eps = noise(0)
-        x = schedule.q_sample(start.frames, eps, steps[0].t)
-
-        # 3. Denoise them together.
-        curves: dict[str, list[float]] = {}
-        for i, step in enumerate(tqdm(steps, **self._progress_bar_config)):
+        # x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε
+        eps = aids.noise(2 * stage.first)
+        x = schedule.q_sample(start.frames, eps, stage.steps[0].t)
+        for i, step in enumerate(stage.steps, stage.first):
             t, abar = step.t, schedule.abar(step.t)
-            with torch.enable_grad():
+            guided = aids.choose_guided(i, m)  # in the paper, all frames
+            gain = stage.gains[i - stage.first]  # in the paper, 1
+            with torch.set_grad_enabled(gain > 0):
                 x = x.detach().contiguous().requires_grad_()
                 # x̂ = (x_t − √(1 − ᾱ_t) ε_θ(x_t, t)) / √ᾱ_t
-                prediction = prior.interpret(x, t, self._run_prior(x, t, seed, fits_at_once))
+                output = stage.network(x, t, aids.seed, tracked=None if own_terms else guided)
+                prediction = prior.interpret(x, t, output)
+                x_hat = prediction.pred_xstart
                 # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t
                 sigma = math.sqrt(1 - abar)
-                x_in = sigma * prediction.pred_xstart + (1 - sigma) * x
-                views = torch.Generator().manual_seed(stable_seed(seed, i + 1))
-                context = GuidanceContext(x, prediction.pred_xstart, x_in, t, T, views)
-                loss, parts = total_loss(context)
-                for own in terms:
-                    parts[own.term.name] = own.term(context)
-                    loss = loss + own.weight * parts[own.term.name].sum()
+                x_in = sigma * x_hat + (1 - sigma) * x
+                views = torch.Generator().manual_seed(stable_seed(aids.seed, i + 1))
+                context = GuidanceContext(
+                    x, x_hat, x_in, t, T, views, guided=guided, pairs=aids.pairs
+                )
+                loss, losses = total_loss(context)
                 # ∇L with respect to x_t, through the U-Net
-                (gradient,) = torch.autograd.grad(loss, x)
-            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ), with new noise for each frame
-            guided = replace(prediction, score_shift=-gradient)
-            x = ddpm_step(x, guided, abar, schedule.abar(step.t_next), partial(noise, 2 * i + 1))
+                gradient = _gradient(loss, x, retain_graph=bool(own_terms))
+                gradient = aids.share_gradient(gradient, guided, m)
+                if own_terms:  # they act on each frame by itself
+                    loss, own_losses = weighted_sum(own_terms, context)
+                    gradient = gradient + _gradient(loss, x)
+                    losses |= own_losses
+            x_hat = aids.descend_flow(x_hat.detach(), m, (T - t) / T)
+            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ)
+            prediction = replace(
+                prediction, pred_xstart=aids.add_ripples(x_hat, i), score_shift=-gain * gradient
+            )
+            noise = partial(aids.noise, 2 * i + 1)
+            x = ddpm_step(x, prediction, abar, schedule.abar(step.t_next), noise)
             # x_{t−1} ← m · x_{t−1} + (1 − m) · the source at that noise level
             x = m * x + (1 - m) * schedule.q_sample(source, eps, step.t_next)
             if not x.isfinite().all():
                 raise NotFiniteError(
                     "sampling gave values that are not numbers; use torch.float32, or smaller weights"
                 )
-            if callback_on_step_end is not None:
-                tensors = {"latents": x, "pred_xstart": prediction.pred_xstart.detach()}
-                x = (callback_on_step_end(self, i, t, tensors) or tensors).get("latents", x)
-            for name, part in parts.items():
-                curves.setdefault(name, []).append(float(part.mean()))
-
-        # 4. Paste the region into the video. The grey weights of a mask count here, and nowhere else.
-        return SoundiniPipelineOutput(clip.paste(start.composite(x, source), source), curves)
+            x = end_step(i, t, {"latents": x, "pred_xstart": x_hat}, losses)
+            del context, loss, losses  # or a retained graph would outlive its step
+        return x
 
     def prepare_loss(
         self, source: Tensor, m: Tensor, z: Tensor, config: PipelineConfig
     ) -> Callable[[GuidanceContext], tuple[Tensor, dict[str, Tensor]]]:
-        """Return a function that computes the total loss of a step, and each loss of each frame.
+        """Return a function that computes the total loss of a step, and each loss of each frame that it sees.
 
         Shape:
             ``source``: ``[N, 3, h, w]`` in [-1, 1]; ``m``: ``[N, 1, h, w]``; ``z``: ``[N, D]``.
         """
         pack = self.pack
-        # v_i = f_v(x̂_i · m_i), of several random views
-        v = RegionEmbeddings(pack.joint, m, config.views)
         # F_{i→i+1} and F_{i+1→i}, as constants: by RAFT on x̂ at each step, or else once on the source
         flow_of = partial(estimate_pairs, estimator=pack.flow)
         flows = flow_of if pack.flow.differentiable else flow_of(source)
         lpips = load_perceptual(config.perceptual, pack.perceptual_folder)
-        losses = (
-            # L_SG = d_cos(v_i, z_i)
-            SoundGuidance(v, z),
-            # L_DSG = d_cos(v_{i+1} − v_i, z_{i+1} − z_i)
-            DirectionalSoundGuidance(v, z, config.min_change),
-            # L_flow = L2(x̂_i, warp(x̂_{i+1}, F_{i→i+1})) + L2(x̂_{i+1}, warp(x̂_i, F_{i+1→i}))
-            FlowGuidance(flows, ramp=False),
-            # L_back = (L1 + LPIPS)(x̂_i · (1 − m_i), x_i · (1 − m_i))
-            BackgroundGuidance(source, m, lpips),
-            # (x̂_i − clamp(x̂_i, −1, 1))², from the authors' research code
-            RangeGuidance(),
-        )
+        background = BackgroundGuidance(source, 0 * m if config.hold_region else m, lpips)
 
-        def total_loss(context: GuidanceContext) -> tuple[Tensor, dict[str, Tensor]]:
-            L = {loss.name: loss(context) for loss in losses}
+        def total_loss(context: GuidanceContext) -> tuple[Tensor, Tensors]:
             T, t = context.num_timesteps, context.t
+            i, guided = context.guided or slice(None), context.only_guided()
+            # v_i = f_v(x̂_i · m_i), of several random views
+            v = RegionEmbeddings(pack.joint, m[i], config.views)
+            L = {
+                # L_SG = d_cos(v_i, z_i)
+                "sound": SoundGuidance(v, z[i])(guided),
+                # L_DSG = d_cos(v_{i+1} − v_i, z_{i+1} − z_i)
+                "directional": DirectionalSoundGuidance(v, z[i], config.min_change)(guided),
+                # L_flow = L2(x̂_i, warp(x̂_{i+1}, F_{i→i+1})) + L2(x̂_{i+1}, warp(x̂_i, F_{i+1→i}))
+                "flow": FlowGuidance(context.pairs or flows, ramp=False)(context),
+                # L_back = (L1 + LPIPS)(x̂_i · (1 − m_i), x_i · (1 − m_i))
+                "background": background(context),
+                # (x̂_i − clamp(x̂_i, −1, 1))², from the authors' research code
+                "range": RangeGuidance()(context),
+            }
+            if config.flow_on_xstart and context.pairs:  # it acts in TemporalAids.descend_flow
+                L["flow"] = L["flow"].detach()
+            # The authors' code fades L_back in over the first half of the timesteps.
+            fade = min(1, 2 * (T - t) / T) if config.hold_region else 1
             # L = λ_SG L_SG + λ_DSG L_DSG + (T − t)/T λ_flow L_flow + λ_back L_back
-            total = (
-                config.lambda_sound * L["sound"]
-                + config.lambda_directional * L["directional"]
-                + config.lambda_flow * ((T - t) / T * L["flow"])
-                + config.lambda_background * L["background"]
-                + config.lambda_range * L["range"]
-            )
             # The paper averages over the frames. With the sum, one set of weights suits any N.
-            return total.sum(), L
+            total = (
+                config.lambda_sound * L["sound"].sum()
+                + config.lambda_directional * L["directional"].sum()
+                + config.lambda_flow * ((T - t) / T * L["flow"]).sum()
+                + config.lambda_background * fade * L["background"].sum()
+                + config.lambda_range * L["range"].sum()
+            )
+            return total, L
 
         return total_loss
 
@@ -225,19 +272,16 @@ class SoundiniPipeline(BasePipeline):
         """Embed the segment of sound around each frame, ``[frames, D]``."""
         joint = self.pack.joint
         sound, times = read_audio(audio, sample_rate, fps, frames)
-        waveform = torch.from_numpy(resample(sound, joint.sample_rate).samples[0])
-        z = joint.embed_sound(waveform, torch.from_numpy(times), self.config.segment_seconds)
+        waveform = resample(sound, joint.sample_rate).samples[0]
+        if getattr(joint, "front_end", None) is PAPER_FRONT_END:
+            waveform = scale_to_reference(waveform)
+        z = embed_samples(joint, waveform, times, self.config.segment_seconds)
         if isinstance(joint, PhraseSpace):  # it embeds words, which alone would lead to paintings
             z = self.pack.looks.targets(z)
         return z.to(self.pack.device)
 
-    def _run_prior(self, x: Tensor, t: int, seed: int, at_once: bool) -> Tensor:
-        """Compute ε_θ(x_t, t). Frame by frame, only one frame's activations are in memory."""
-        prior = self.pack.denoiser
 
-        def run(frames: Tensor) -> Tensor:
-            return prior.output(frames, t, prior.class_labels(len(frames), t, seed=seed))
-
-        if at_once:
-            return run(x)
-        return torch.cat([checkpoint(run, frame, use_reentrant=False) for frame in x.split(1)])
+def _gradient(loss: Tensor, x: Tensor, *, retain_graph: bool = False) -> Tensor:
+    if not loss.requires_grad:
+        return torch.zeros_like(x)
+    return torch.autograd.grad(loss, x, retain_graph=retain_graph)[0]

@@ -109,12 +109,8 @@ def network_bytes(
     elif denoiser.num_classes is not None:
         labels["class_labels"] = torch.zeros(1, dtype=torch.long, device="meta")
     step = torch.zeros(1, dtype=torch.long, device="meta")
-    denoiser.recompute_activations(recompute)
-    try:
-        with _Kept(weights.values()) as kept:
-            torch.func.functional_call(denoiser.unet, weights, (x.requires_grad_(), step), labels)
-    finally:
-        denoiser.recompute_activations(False)
+    with denoiser.recomputing(recompute), _Kept(weights.values()) as kept:
+        torch.func.functional_call(denoiser.unet, weights, (x.requires_grad_(), step), labels)
     share = 1.0 if denoiser.autocast is None else _AUTOCAST
     # while a part is computed again, its activations take memory too
     block = 2 * kept.largest if recompute else 0
@@ -185,15 +181,16 @@ class _Kept:
         self.total = self.largest = self.untraced = 0
 
     def _keep(self, tensor: Tensor) -> Tensor:
+        """Count a tensor, and return a detached one. The tensor itself would form a cycle that is never freed."""
         storage = tensor.untyped_storage()
         if storage._cdata in self._apart:
-            return tensor
+            return tensor.detach()
         if self._only_traced and not tensor.requires_grad:
             self.untraced += storage.nbytes()
             return tensor.new_empty(0)  # no gradient is computed, so it can go
         # kept alive, so that its address is not reused
         self._storages[storage._cdata] = storage
-        return tensor
+        return tensor.detach()
 
     def __enter__(self) -> _Kept:
         self._hooks.__enter__()
@@ -204,3 +201,4 @@ class _Kept:
         sizes = [storage.nbytes() for storage in self._storages.values()]
         self.total = sum(sizes)
         self.largest = max(sizes, default=0)
+        self._storages.clear()

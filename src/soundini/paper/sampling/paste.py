@@ -5,6 +5,7 @@ import torch
 import torch.nn.functional as F
 
 from soundini.base.boxes import Box
+from soundini.paper.geometry import resized
 from soundini.paper.sampling.finite import check_finite
 
 FADE_FROM = 0.08
@@ -55,6 +56,14 @@ def sharpened(edited: torch.Tensor, source: torch.Tensor) -> torch.Tensor:
     return edited + SHARPENING * replaced * (light - _local_mean(light, 3))
 
 
+def enlarged(edited: torch.Tensor, source: torch.Tensor, finer: torch.Tensor) -> torch.Tensor:
+    """Enlarge the result of a stage. What it has kept of the source gets the detail of ``finer``, the next stage's source."""
+    coarse = resized(source, (edited.shape[-2], edited.shape[-1]))
+    layers = torch.cat([edited.clamp(-1, 1), coarse, detail_gain(edited, coarse)], 1)
+    picture, beneath, gain = F.interpolate(layers, finer.shape[-2:], mode="bicubic").split(3, 1)
+    return picture + gain * (finer - beneath)
+
+
 def _local_mean(pictures: torch.Tensor, side: int) -> torch.Tensor:
     return F.avg_pool2d(pictures, side, 1, side // 2, count_include_pad=False)
 
@@ -65,6 +74,7 @@ def paste_change(
     resampled_source: torch.Tensor,
     mask: np.ndarray,
     box: Box,
+    gain: torch.Tensor | None = None,
 ) -> np.ndarray:
     """Put an edited crop back into its native frame without blurring what it did not change.
 
@@ -83,6 +93,7 @@ def paste_change(
         edited: The crop after the edit, in [-1, 1].
         resampled_source: The crop before it, from :func:`soundini.paper.geometry.to_model`.
         mask: Feathered, over the whole frame, in [0, 1].
+        gain: g, ``[1, h, w]``, if it is known.
 
     Raises:
         ValueError: ``mask`` has another size than the frame.
@@ -101,7 +112,8 @@ def paste_change(
     rows, columns = inside
     seen = resampled_source.detach().float()[None]
     change = edited.detach().float()[None] - seen
-    layers = torch.cat([change, seen, detail_gain(seen + change, seen)], 1)
+    gain = detail_gain(seen + change, seen) if gain is None else gain[None]
+    layers = torch.cat([change, seen, gain], 1)
     size = (box.height, box.width)
     if layers.shape[-2:] != size:
         layers = F.interpolate(

@@ -1,12 +1,11 @@
 """The embedding that each frame is guided towards."""
 
 from dataclasses import replace
-from itertools import chain
 
 import numpy as np
 import torch
 import torch.nn.functional as F
-from torch import Tensor, nn
+from torch import Tensor
 
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED, SoundClass, read_table
@@ -18,8 +17,8 @@ from soundini.paper.joint.protocol import (
     JointSpace,
     KnowsSoundClasses,
     KnowsTypicalSounds,
-    OffloadsTowers,
 )
+from soundini.paper.joint.samples import embed_samples
 from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.blending import blazes
 from soundini.paper.sampling.dynamics import Dynamics
@@ -53,13 +52,7 @@ def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -
         raise no_classes()
     around = track.aligned.for_network(joint.sample_rate, joint.window_seconds, inside=inside)
     waveform, times, window = around
-    samples, moments = torch.from_numpy(waveform), torch.from_numpy(times)
-    if isinstance(joint, nn.Module) and not isinstance(joint, OffloadsTowers):
-        device = next(chain(joint.parameters(), joint.buffers()), samples).device
-        dtype = moments.dtype if device.type == "cpu" else samples.dtype
-        samples, moments = samples.to(device), moments.to(device, dtype)
-    with torch.no_grad():
-        return joint.embed_sound(samples, moments, window).cpu()
+    return embed_samples(joint, waveform, times, window)
 
 
 def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:

@@ -33,7 +33,7 @@ from soundini.paper.guidance.terms import (
 from soundini.paper.joint.paper import ClipTowers
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.perceptual.distances import load_perceptual
-from soundini.paper.sampling.paste import detail_gain
+from soundini.paper.sampling.paste import enlarged
 from soundini.paper.sampling.setup import set_up_models
 from soundini.paper.sampling.stages import stages_of
 
@@ -176,21 +176,13 @@ def _sample_stages(
         own = _at_size(inputs, stage.size(final, pack.denoiser.stride))
         resumed = None
         if state is not None and state.index == first > 0:
-            own = replace(own, drafts=_enlarged(state.x, inputs.source, own.source))
+            own = replace(own, drafts=enlarged(state.x, inputs.source, own.source))
         elif state is not None:
             resumed = replace(state, index=state.index - first)
         for step in _sample_stage(pack, own, stage.recipe, plan, first, resumed):
             counted = replace(step, index=first + step.index, total=total)
             state = counted.state
             yield counted
-
-
-def _enlarged(edited: Tensor, source: Tensor, finer: Tensor) -> Tensor:
-    """Enlarge the result of a stage. What it has kept of the source gets the detail of ``finer``, the next stage's source."""
-    coarse = resized(source, (edited.shape[-2], edited.shape[-1]))
-    layers = torch.cat([edited.clamp(-1, 1), coarse, detail_gain(edited, coarse)], 1)
-    picture, beneath, gain = F.interpolate(layers, finer.shape[-2:], mode="bicubic").split(3, 1)
-    return picture + gain * (finer - beneath)
 
 
 def _sample_stage(

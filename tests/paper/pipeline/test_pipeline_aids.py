@@ -5,9 +5,10 @@ import pytest
 import torch
 
 from soundini import Sound
-from soundini.paper.pipeline.aids import levels_of, uncover
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo
+from soundini.paper.pipeline.mattes import uncover
+from soundini.paper.pipeline.timeline import levels_of
 
 BOX = torch.zeros(64, 96)
 BOX[12:60, 20:80] = 1

@@ -1,26 +1,15 @@
-"""What our small networks need beside the published loop. The paper has none of it."""
-
-from dataclasses import dataclass
+"""The part of a mask that an edit covers at some loudness."""
 
 import cv2
 import numpy as np
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.media.loudness import envelope, full_level
-from soundini.media.sound import Sound
 from soundini.paper.diffusion.noise import gaussian
-from soundini.paper.geometry import binary
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.sampling.palette import Palette
 
-_CONTRAST = 0.3
-"""Share of the source's contrast that a region starts with."""
-_PALER = 0.55
-"""Share of their saturation that water and weather lose at the start. The prior takes a flat turquoise for a view under water."""
-_KEPT_SCENE = 0.5
-"""Share of the tinted source in the edit of a whole frame. Sampling alone dissolves its subject."""
+_BLEED = 0.035
+"""How far an edit goes on behind the things around it, as a share of the crop's side."""
 _BOX_FILL = (0.85, 0.95)
 """Shares of its bounding rectangle between which a region begins to count as a box. An ellipse fills 0.79."""
 _LOST_AT_EDGE = 0.08
@@ -35,58 +24,27 @@ _ROUGHNESS = 0.1
 """Relative amplitude of the noise that makes an outline irregular."""
 
 
-@dataclass(frozen=True)
-class Start:
-    """What sampling starts from.
+def bleed(mattes: Tensor, regions: Tensor) -> Tensor:
+    """Continue mattes beyond their binary regions, ``[N, 1, h, w]`` each.
 
-    Args:
-        frames: the clean frames to which the first noise is added, ``[N, 3, h, w]``.
-        matte: the opacity of the edit, before the weights of the user's mask, ``[N, 1, h, w]``.
-        kept: the share of ``frames`` that stays in the edit.
+    The prior extends whatever borders on a region into it. Pasting hides that margin again.
     """
-
-    frames: Tensor
-    matte: Tensor
-    kept: float = 0.0
-
-    def composite(self, sampled: Tensor, source: Tensor) -> Tensor:
-        edited = torch.lerp(sampled, self.frames, self.kept).clamp(-1, 1)
-        return torch.lerp(source, edited, self.matte)
+    edges = mattes * F.max_pool2d(1 - regions, 3, 1, 1)
+    grown = np.stack([cv2.dilate(edge, _disc(edge)) for edge in edges[:, 0].numpy()])
+    return torch.where(regions > 0, mattes, torch.from_numpy(grown)[:, None])
 
 
-def prepare_start(
-    source: Tensor,
-    mask: Tensor,
-    z: Tensor,
-    levels: np.ndarray,
-    pack: ModelPack,
-    config: PipelineConfig,
-) -> Start:
-    """Apply the aids that ``config`` asks for. Without any, this is the source and the binary mask."""
-    regions = binary(mask).cpu()
-    levels = levels if config.follow_loudness else np.ones_like(levels)
-    each = zip(regions[:, 0], levels.tolist(), strict=True)
-    mattes = [uncover(region, level, round_boxes=config.round_boxes) for region, level in each]
-    matte = torch.stack(mattes)[:, None].to(source)
-    if not (config.colour_start and pack.has_looks):
-        return Start(source, matte)
-    palette = Palette.of(pack.looks, z.cpu())
-    colours = palette.colours.to(source)[:, :, None, None]
-    deviations = source - source.mean((2, 3), keepdim=True)
-    if regions.all():
-        return Start(colours + deviations, matte, _KEPT_SCENE)
-    paleness = _PALER * palette.is_cold.to(source).view(-1, 1, 1, 1)
-    tinted = torch.lerp(colours, colours.mean(1, keepdim=True), paleness) + _CONTRAST * deviations
-    # The rim keeps the scene's colours, so that the prior can draw an outline of its own there.
-    return Start(torch.lerp(source, tinted, matte**2), matte)
+def close_gaps(region: np.ndarray) -> np.ndarray:
+    """Fill the narrow gaps that legs and branches leave in a binary region."""
+    disc = _disc(region)
+    # The margin keeps the region from joining the frame's border.
+    padded, inner = np.pad(region, len(disc), "edge"), slice(len(disc), -len(disc))
+    return cv2.morphologyEx(padded, cv2.MORPH_CLOSE, disc)[inner, inner]
 
 
-def levels_of(sound: Sound, times: np.ndarray) -> np.ndarray:
-    """Return the loudness at some seconds: 1 at the sound's full level, and 0 at 30 dB below it."""
-    full = full_level(sound).reference
-    return envelope(
-        sound, times.tolist(), kind="loudness", reference=full, attack=0.001, release=0.15
-    )
+def _disc(picture: np.ndarray) -> np.ndarray:
+    side = 2 * round(_BLEED * picture.size**0.5) + 1
+    return cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (side, side))
 
 
 def uncover(region: Tensor, level: float, *, round_boxes: bool) -> Tensor:

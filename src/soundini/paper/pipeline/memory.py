@@ -1,0 +1,91 @@
+"""Run the pipeline's U-Net within the memory that is free."""
+
+import math
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass
+
+import torch
+from torch import Tensor
+from torch.utils.checkpoint import checkpoint
+
+from soundini.base.memory import FREE_FRACTION, free_bytes
+from soundini.config.presets import load_preset
+from soundini.errors import ConfigError
+from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.prior import Prior
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.sampling.footprint import Footprint, footprint
+
+_CPU_BATCH = 50_000
+"""Pixels in a batch on a CPU. Larger batches are slower there."""
+
+
+@dataclass(frozen=True)
+class BatchedPrior:
+    """A prior, with the ways in which it saves memory.
+
+    Args:
+        kept: number of frames whose activations are kept for the gradient. The others run again in the backward pass.
+        recomputes: whether it also needs gradient checkpointing within the network.
+    """
+
+    prior: Prior
+    kept: int
+    recomputes: bool = False
+
+    def __call__(self, x: Tensor, t: int, seed: int, tracked: list[int] | None) -> Tensor:
+        """Compute ε_θ(x_t, t), with a gradient for the tracked frames, or for all if that is None."""
+
+        def run(frames: Tensor) -> Tensor:
+            return self.prior.output(frames, t, self.prior.class_labels(len(frames), t, seed=seed))
+
+        def in_batches(frames: Tensor) -> list[Tensor]:
+            size = min(self.kept, _CPU_BATCH // x[0, 0].numel()) if x.is_cpu else self.kept
+            return [run(batch) for batch in frames.split(max(1, size)) if len(batch)]
+
+        tracked = tracked or list(range(len(x)))
+        others = sorted(set(range(len(x))) - set(tracked))
+        outputs = in_batches(x.detach()[others])
+        outputs += [checkpoint(run, x[[i]], use_reentrant=False) for i in tracked[self.kept :]]
+        # These come last, so that the backward pass frees them before it recomputes the others.
+        outputs += in_batches(x[tracked[: self.kept]])
+        order = [*others, *tracked[self.kept :], *tracked[: self.kept]]
+        return torch.cat(outputs)[torch.tensor(order).argsort().tolist()]
+
+    def checkpointing(self) -> AbstractContextManager[None]:
+        if self.recomputes and isinstance(self.prior, UNetDenoiser):
+            return self.prior.recomputing(True)
+        return nullcontext()
+
+
+def most_frames(taken: Footprint, free: float) -> int:
+    return math.floor((free - taken.network_recomputed) / taken.losses)
+
+
+def fit_network(
+    pack: ModelPack, config: PipelineConfig, size: tuple[int, int], frames: int
+) -> BatchedPrior:
+    """Choose the fastest way to run the prior that fits into memory, or refuse so many frames."""
+    recipe = load_preset("paper").replace(
+        guidance__augment__views=config.views.views,
+        guidance__augment__size=config.views.size,
+        guidance__perceptual=config.perceptual,
+    )
+    with torch.enable_grad():
+        taken = footprint(pack, recipe, size)
+    free = FREE_FRACTION * free_bytes(pack.device)
+    left = free - frames * taken.losses
+    if left >= taken.network:
+        return BatchedPrior(pack.denoiser, min(frames, int(left // max(taken.network, 1))))
+    if left >= taken.network_recomputed:
+        return BatchedPrior(pack.denoiser, 0, recomputes=True)
+    if (most := most_frames(taken, free)) < 1:
+        raise ConfigError(
+            "not even one frame fits into memory; lower config.size, or use dtype=torch.float16 on a GPU"
+        )
+    raise ConfigError(
+        "{count} frames do not fit into memory together; give at most {most}, or use edit_file, which takes any length",
+        count=frames,
+        most=most,
+    )

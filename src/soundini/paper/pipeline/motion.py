@@ -1,0 +1,77 @@
+"""The flow that an edit follows: the scene's, and a motion of its own."""
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.paper.flow.paths import region_motion
+from soundini.paper.flow.warp import inside
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.flames import RISE
+from soundini.paper.pipeline.inputs import MaskedVideo
+from soundini.paper.pipeline.start import Start
+from soundini.paper.pipeline.timeline import Timeline, per_frame
+from soundini.scene.camera import CameraPath
+
+_SPEED = 1.5
+"""Side of a look's tile, in which its velocity is given, as a multiple of the region's side."""
+_PERSPECTIVE = 0.35
+"""Change in the speed of water for each standard deviation of its rows. Near water moves faster."""
+
+
+def find_motion(
+    clip: MaskedVideo, start: Start, timeline: Timeline, pack: ModelPack, config: PipelineConfig
+) -> FlowPairs | None:
+    """Return the flow of the edit, in which nothing is visible across a cut, or None if no aid needs it."""
+    aids = config.warped_noise, config.share_gradient, config.flow_on_xstart, config.natural_motion
+    if not any(aids) or len(start.source) < 2:
+        return None
+    pairs = region_motion(estimate_pairs(start.source, pack.flow), start.source, start.matte)
+    if config.natural_motion and pack.has_looks:
+        flowing = pack.looks.shown(timeline.targets.cpu()).flowing(
+            timeline.interval * np.arange(len(start.source)), _SPEED
+        )
+        travel = torch.tensor([each.travel for each in flowing]).diff(dim=0)
+        pairs = add_own_motion(pairs, start.matte, timeline, travel)
+    return pairs.cut(find_cuts(clip.frames))
+
+
+def find_cuts(frames: np.ndarray) -> Tensor:
+    """Return whether each pair of neighbours belongs to two shots, ``[N - 1]``."""
+    camera = CameraPath()
+    for frame in frames:
+        camera.add(frame)
+    return torch.from_numpy(np.isin(np.arange(1, len(frames)), camera.cuts))
+
+
+def add_own_motion(
+    scene: FlowPairs, matte: Tensor, timeline: Timeline, travel: Tensor
+) -> FlowPairs:
+    """Let a surface travel over the scene. What burns follows its matte instead, so it expands with an explosion.
+
+    Args:
+        travel: of a surface from each frame to the next (right, down), in sides of the region, ``[N - 1, 2]``.
+    """
+    rows, columns = (torch.arange(length).to(matte) for length in matte.shape[-2:])
+    grid = torch.stack(torch.meshgrid(columns, rows, indexing="xy"))
+    area = matte.sum((2, 3), keepdim=True).clamp_min(1)
+    centre = (matte * grid).sum((2, 3), keepdim=True) / area
+    offset = grid - centre
+    spread = ((matte * offset**2).sum((2, 3), keepdim=True) / area).sqrt().clamp_min(1)
+    water, fire, explosion = (
+        per_frame(timeline.shares[name][1:], matte) for name in ("water", "fire", "explosion")
+    )
+    nearness = (1 + _PERSPECTIVE * water * (offset / spread)[1:, 1:]).clamp_min(0.2)
+    drift = (1 - fire - explosion) * nearness * area[1:].sqrt() * travel.to(matte)[..., None, None]
+    # Flames speed up as they rise, and their foot stays on the ground.
+    height = (12**0.5 * spread - 0.8 * offset)[1:, 1:].clamp_min(0)
+    drift[:, 1:] -= (fire + 0.2 * explosion) * RISE * timeline.interval * height
+    # A fire from one side of the frame to the other stays on its ground while the camera pans.
+    stands = (matte[1:, :, :, [0, -1]].amax((2, 3), keepdim=True) < 0.5).to(matte)
+    follows = (explosion + fire * stands) * (area[1:].minimum(area[:-1]) > 1)
+    growth = torch.lerp(torch.ones_like(fire), (area[1:] / area[:-1]).sqrt(), explosion)
+    forward = torch.lerp(scene.flow_fwd, growth * offset[:-1] - offset[1:], follows) + drift
+    backward = torch.lerp(scene.flow_bwd, offset[1:] / growth - offset[:-1], follows) - drift
+    return FlowPairs(forward, backward, inside(forward), inside(backward))

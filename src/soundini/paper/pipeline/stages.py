@@ -1,0 +1,72 @@
+"""Share the pipeline's steps between a stage that composes the picture and one that adds detail."""
+
+import math
+from dataclasses import dataclass, replace
+
+from soundini.paper.diffusion.schedule import Transition, plan_transitions
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.inputs import MaskedVideo
+from soundini.paper.pipeline.memory import BatchedPrior, fit_network
+
+_GROWTH = 1.8
+_STEP_SHARE = 0.36
+"""Factor on the sides in the second stage, and its share of the steps."""
+_HANDOVER, _RESTART, _END = 0.25, 0.56, 0.08
+"""Noise levels at which the first stage ends, and the second begins and ends, as shares of ``strength``."""
+_ZOOM = 0.7
+"""Factor on the side of the second stage's local views."""
+_KEPT_FRAMES = 3
+"""Most frames whose activations the second stage keeps, so that it needs no more memory than the first."""
+
+
+@dataclass(frozen=True)
+class PipelineStage:
+    """Sampling at one size.
+
+    Args:
+        first: number of the steps before it.
+        gains: the factor on the gradient in each step.
+    """
+
+    config: PipelineConfig
+    size: tuple[int, int]
+    steps: list[Transition]
+    network: BatchedPrior
+    gains: list[float]
+    first: int = 0
+
+
+def plan_stages(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> list[PipelineStage]:
+    """Plan one stage, or two if the settings ask for it and there are enough steps and pixels."""
+    prior, count = pack.denoiser, config.num_inference_steps
+    noisiest = config.strength * prior.schedule.num_timesteps
+
+    def plan(steps: int, start: float, end: float) -> list[Transition]:
+        highest = max(1, round(start * noisiest))
+        return plan_transitions(prior.timesteps(steps, highest, int(end * noisiest)))
+
+    size, later = clip.size_for(round(_GROWTH * config.size)), int(_STEP_SHARE * count)
+    if not config.second_stage or later < 2 or size == clip.size:
+        network = fit_network(pack, config, clip.size, len(clip.frames))
+        steps = plan(count, 1, 0)
+        return [PipelineStage(config, clip.size, steps, network, [1.0] * len(steps))]
+    fine = _look_closer(config) if config.views.local else config
+    network = fit_network(pack, fine, size, len(clip.frames))
+    lean = replace(network, kept=min(network.kept, _KEPT_FRAMES))
+    first, second = plan(count - later, 1, _HANDOVER), plan(later, _RESTART, _END)
+    # The losses are means, so a pixel of a larger frame gets less of their gradient.
+    # The last step of a stage is not guided, because no step would remove the specks that this leaves.
+    gains = [math.prod(size) / math.prod(clip.size)] * (len(second) - 1) + [0.0]
+    return [
+        PipelineStage(config, clip.size, first, network, [1.0] * (len(first) - 1) + [0.0]),
+        PipelineStage(fine, size, second, lean, gains, len(first)),
+    ]
+
+
+def _look_closer(config: PipelineConfig) -> PipelineConfig:
+    views = config.views
+    return config.replace(
+        views__min_scale=_ZOOM * views.min_scale,
+        views__max_scale=_ZOOM * views.max_scale,
+    )

@@ -1,0 +1,182 @@
+"""What sampling starts from, and how its result joins the scene. Without aids, these are the source and the mask."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.errors import MediaError
+from soundini.paper.compositing.keying import ramp
+from soundini.paper.geometry import binary, blurred, resized
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.flames import heat_of, key_fire, kindle
+from soundini.paper.pipeline.inputs import MaskedVideo
+from soundini.paper.pipeline.mattes import bleed, uncover
+from soundini.paper.pipeline.timeline import Timeline, per_frame
+from soundini.paper.sampling.blending import BROAD, soften
+from soundini.paper.sampling.palette import Palette
+from soundini.paper.sampling.paste import detail_gain, enlarged, sharpened
+
+_CONTRAST = 0.3
+"""Share of the source's contrast that a region starts with."""
+_PALER = 0.4
+"""Share of their saturation that water and weather lose at the start. The prior takes a flat turquoise for a view under water."""
+_OVERLAY, _KEPT_SCENE = 0.85, 0.52
+"""Shares of the sampled change and of the source's contrast in an overlay. Sampling alone dissolves the subject."""
+_BLACK = -0.88
+_STORM = (-0.4, -0.37, -0.3)
+"""The darkest value in water and clouds, and the colour from which a storm starts."""
+_FAINTEST = 0.02
+"""Level below which an edit cannot be seen."""
+_STREAK, _STREAK_WIDTH = 1.1, 0.006
+"""Brightness of the streak from which a bolt is sampled, and its width as a share of the crop's side."""
+
+
+@dataclass(frozen=True)
+class Start:
+    """The pictures around sampling.
+
+    Args:
+        source: the crop of the video, ``[N, 3, h, w]``.
+        frames: the clean frames to which the first noise is added.
+        matte: the opacity of the edit, before the weights of the user's mask, ``[N, 1, h, w]``.
+        is_overlay: whether the edit is a layer over a whole frame, which shows through it.
+        heat: like ``matte``, the field by which flames are keyed, or None if there are none.
+        streaks: like ``matte``, the white from which each stage samples lightning.
+    """
+
+    source: Tensor
+    frames: Tensor
+    matte: Tensor
+    timeline: Timeline
+    is_overlay: bool = False
+    heat: Tensor | None = None
+    streaks: Tensor | float = 0.0
+
+    def resized(self, size: tuple[int, int], coarse: Tensor | None) -> Start:
+        """Return the start of a stage, given the result of the stage before if there is one."""
+        source, frames, matte = self.source, self.frames, self.matte
+        if coarse is not None:
+            frames = source.lerp(enlarged(coarse, source, source), binary(matte))
+        frames = frames + self.streaks * (1 - frames)
+        if size != source.shape[-2:]:
+            source, frames, matte = (resized(x, size) for x in (source, frames, matte))
+        return replace(self, source=source, frames=frames, matte=matte)
+
+    def paste(self, sampled: Tensor, clip: MaskedVideo) -> Any:
+        """Composite sampled frames into their video."""
+        timeline, source = self.timeline, self.source
+        sampled = sampled.clamp(-1, 1)
+        if sampled.shape[-2:] != clip.size:  # the second stage's few steps leave it soft
+            sampled = torch.stack(list(map(sharpened, sampled, source))).clamp(-1, 1)
+        edited = self._grade(sampled)
+        if self.is_overlay:
+            scene = source - source.mean((2, 3), keepdim=True)
+            layer = torch.lerp(self.frames, edited, _OVERLAY)
+            edited = (layer + _KEPT_SCENE * scene - _CONTRAST / 2 * soften(scene, BROAD)).clamp(
+                -1, 1
+            )
+        edited = torch.lerp(source, edited, self.matte)
+        detail = detail_gain(edited, source)
+        if self.heat is not None:
+            burns = per_frame(timeline.burns, source)
+            burning, alpha = key_fire(sampled, source, self.heat, timeline)
+            edited = torch.lerp(edited, burning, burns)
+            detail = torch.lerp(detail, 1 - alpha, burns)
+        return clip.paste(edited, source, detail)
+
+    def _grade(self, sampled: Tensor) -> Tensor:
+        """Desaturate water and clouds, and lift the black ridges that guidance leaves in them."""
+        timeline = self.timeline
+        lifted = _BLACK + F.softplus(sampled - _BLACK, beta=8)
+        sampled = sampled.lerp(
+            lifted, per_frame(timeline.shares["water"] + timeline.shares["storm"], lifted)
+        )
+        return sampled.lerp(
+            sampled.mean(1, keepdim=True), per_frame(timeline.mix("greyer"), lifted)
+        )
+
+
+def prepare_start(
+    clip: MaskedVideo,
+    size: tuple[int, int],
+    timeline: Timeline,
+    pack: ModelPack,
+    config: PipelineConfig,
+) -> Start:
+    """Apply the aids that ``config`` asks for.
+
+    Raises:
+        MediaError: the sound is too quiet to edit any frame.
+    """
+    source, mask = clip.tensors(pack.device, size)
+    # An edge of the crop is an edge of the region, unlike an edge of the frame.
+    left, _, top, _ = clip.inner_edges
+    regions = F.pad(binary(mask).cpu(), clip.inner_edges)
+    crop = ..., slice(top, top + size[0]), slice(left, left + size[1])
+    levels = timeline.levels[regions.flatten(1).any(1).numpy()]
+    if len(levels) and levels.max() < _FAINTEST:
+        raise MediaError(
+            "the audio is almost silent during the masked frames, so nothing would change; cut off its quiet opening"
+        )
+    # Clouds do not shrink between claps, but become lighter.
+    storm = timeline.shares["storm"]
+    sizes, opacities = timeline.levels ** (1 - storm), timeline.levels ** (0.4 * storm)
+    each = zip(regions[:, 0], sizes.tolist(), strict=True)
+    mattes = [uncover(region, level, round_boxes=config.round_boxes) for region, level in each]
+    matte = torch.stack(mattes)[:, None] * per_frame(opacities, regions)
+    start = Start(source, source, matte[crop].to(source), timeline)
+    if config.colour_start and pack.has_looks:
+        wider = bleed(matte, regions)[crop].to(source)
+        start = replace(start, matte=wider, is_overlay=bool(regions.all()))
+        start = _tint(start, Palette.of(pack.looks, timeline.targets.cpu()))
+    if config.key_flames and timeline.burns.any():
+        heat = heat_of(regions, timeline, moves=config.natural_motion)[crop].to(source)
+        burns, reach = per_frame(timeline.burns, source), ramp(heat, 0, 0.1)
+        frames = torch.lerp(start.frames, torch.lerp(source, kindle(heat, timeline), reach), burns)
+        start = replace(
+            start, frames=frames, matte=torch.lerp(start.matte, reach, burns), heat=heat
+        )
+    if timeline.flashes.any():
+        start = replace(start, streaks=_streaks(matte[crop], timeline).to(source))
+    return start
+
+
+def _tint(start: Start, palette: Palette) -> Start:
+    source = start.source
+    colours = palette.colours.to(source)[:, :, None, None]
+    storm = per_frame(start.timeline.shares["storm"], source)
+    colours = torch.lerp(colours, source.new_tensor(_STORM).view(1, 3, 1, 1), storm)
+    deviations = source - source.mean((2, 3), keepdim=True)
+    if start.is_overlay:
+        return replace(start, frames=colours + _CONTRAST * deviations)
+    paleness = _PALER * palette.is_cold.to(source).view(-1, 1, 1, 1)
+    tinted = torch.lerp(colours, colours.mean(1, keepdim=True), paleness) + _CONTRAST * deviations
+    # The rim keeps the scene's colours, so that the prior can draw an outline of its own there.
+    return replace(start, frames=torch.lerp(source, tinted, start.matte**2))
+
+
+def _streaks(matte: Tensor, timeline: Timeline) -> Tensor:
+    """Return a wandering streak of light for each clap, where the sky is tall. Guidance makes a bolt of it."""
+    streaks = torch.zeros_like(matte)
+    height, width = matte.shape[-2:]
+    side, columns = (height * width) ** 0.5, torch.arange(width)
+    claps = np.maximum.accumulate(np.arange(len(matte)) * timeline.is_onset)
+    for i in np.flatnonzero(timeline.flashes).tolist():
+        rng = np.random.default_rng(claps[i])
+        place, path = (
+            rng.uniform(0.2, 0.8),
+            torch.from_numpy(rng.normal(size=(height, 1)).cumsum(0)),
+        )
+        heights = blurred(matte[claps[i]], 0.05 * side)[0].sum(0)
+        column = (heights * (1 - (columns / width - place).abs())).argmax()
+        away = (columns - column - 0.8 * path).abs() / side
+        light = _STREAK * (-((away / _STREAK_WIDTH) ** 2)).exp() + 0.13 * (-away / 0.3).exp()
+        streaks[i] = timeline.flashes[i] * matte[i] * light
+    return streaks

@@ -1,0 +1,143 @@
+"""The aids by which frames show one moving picture: they share noise, gradients and x̂ along the flow."""
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.paper.diffusion.noise import FrameNoise
+from soundini.paper.flow.pairs import FlowPairs, average_along, carry_noise
+from soundini.paper.geometry import blurred
+from soundini.paper.pipeline.stages import PipelineStage
+from soundini.paper.pipeline.timeline import Timeline, per_frame
+
+_SKIPPED = 0.2
+"""Seconds of frames that lie between two whose gradient a step computes."""
+_SMALL_REGION = 0.25
+"""Share of the crop below which a gradient is scaled down. All of it falls on few pixels there, and would turn them to noise."""
+_FLOW_REACH = 1 / 12
+"""Deviation in seconds of the Gaussian over the neighbours to which L_flow pulls a frame. It is at least one frame."""
+_FLOW_RATE = 5e-5
+"""Size of the step on L_flow, for each unit of λ_flow."""
+_PATCH, _PEAK, _CHROMA = 0.05, 3.0, 0.4
+"""For :func:`_even_out`: the size of a patch as a share of the side, the limit in deviations, and the colour that stays."""
+_RIPPLE_BLUR = 0.6
+
+
+class TemporalAids:
+    """The temporal aids of one stage.
+
+    Args:
+        motion: the flow of the edit at any size, or None if no aid needs it.
+
+    Attributes:
+        pairs: that flow for the losses. They pull both ways, so it is also cut at onsets and after lightning.
+    """
+
+    def __init__(
+        self,
+        stage: PipelineStage,
+        timeline: Timeline,
+        motion: FlowPairs | None,
+        seed: int,
+        device: torch.device,
+    ) -> None:
+        self.timeline, self.seed = timeline, seed
+        self._stage, self._config = stage, stage.config
+        kind = "independent" if stage.config.warped_noise else "shared_start"
+        frames = tuple(range(len(timeline.levels)))
+        self._noise = FrameNoise(seed, frames, stage.size, kind, device=device)
+        self._motion = self.pairs = None
+        self._stride = 1 + round(_SKIPPED / timeline.interval)
+        self._shots = np.zeros(len(frames))
+        self._is_break = timeline.is_onset[1:] | np.diff(timeline.flashes > 0)
+        if motion:
+            self._motion = motion.resized(stage.size)
+            self._shots = motion.shots().numpy(force=True)
+            self._is_break |= np.diff(self._shots) > 0
+            self.pairs = self._motion.cut(torch.from_numpy(self._is_break))
+
+    def noise(self, stream: int) -> Tensor:
+        """Draw noise for all frames. In the authors' code they share stream 0, and no other."""
+        fresh = self._noise(stream)
+        if not (self._motion and self._config.warped_noise):
+            return fresh
+        correlations = np.exp(-self.timeline.interval / self.timeline.mix("lifetime")[1:])
+        return carry_noise(fresh, fresh, self._motion, correlations.tolist())
+
+    def choose_guided(self, step: int, m: Tensor) -> list[int] | None:
+        """Choose the frames whose gradient a step computes, or None for all. They take turns between any two breaks."""
+        if not (self._motion and self._config.share_gradient):
+            return None
+        is_edited = (m.amax((1, 2, 3)) > 0).numpy(force=True)
+        breaks = np.flatnonzero(self._is_break | np.diff(is_edited)) + 1
+        z, guided = self.timeline.targets.cpu(), []
+        for run in np.split(np.arange(len(m)), breaks):
+            # L_DSG needs two frames.
+            changes = bool((z[run[-1]] - z[run[0]]).norm() > self._config.min_change)
+            longest = max(1, len(run) // (1 + changes))
+            stride = min(self._stride, longest)
+            # At a high frame rate, the next frame would see almost the same.
+            turn = step * max(1, round(stride / 3)) % stride
+            guided += [i for i in run[turn::stride].tolist() if is_edited[i]]
+        return guided
+
+    def share_gradient(self, gradient: Tensor, guided: list[int] | None, m: Tensor) -> Tensor:
+        """Give each frame the gradients of the guided frames around it. The second stage also evens them out."""
+        if self._config.share_gradient:
+            gradient = gradient * (m.mean((2, 3), keepdim=True) / _SMALL_REGION).clamp(max=1)
+        if self._motion and guided:
+            weights = self._weights(self.timeline.mix("reach"), guided)
+            gradient = average_along(gradient, self._motion, weights, m, norm=2)
+        if self._stage.first:
+            gradient = _even_out(gradient, m) * per_frame(self.timeline.mix("detail"), gradient)
+        return gradient
+
+    def descend_flow(self, x_hat: Tensor, m: Tensor, ramp: float) -> Tensor:
+        """Take a step of descent on L_flow: move each x̂ towards its warped neighbours, but never beyond them."""
+        if not (self._motion and self._config.flow_on_xstart):
+            return x_hat
+        reach = np.full(len(m), max(_FLOW_REACH, self.timeline.interval))
+        neighbours = average_along(
+            x_hat, self._motion, self._weights(reach, list(range(len(m)))), m
+        )
+        rate = _FLOW_RATE * ramp * self._config.lambda_flow * self.timeline.mix("steadiness")
+        return torch.lerp(x_hat, neighbours, m * per_frame(-np.expm1(-rate), m))
+
+    def add_ripples(self, x_hat: Tensor, step: int) -> Tensor:
+        """Give water and flames back some of the variance that the second stage's few steps lose, since x̂ is a mean."""
+        stage, amounts = self._stage, self.timeline.mix("ripples")
+        left = stage.first + len(stage.steps) - 1 - step
+        if not (stage.first and left and amounts.any()):
+            return x_hat
+        grey = blurred(self.noise(-1 - step)[:, :1], _RIPPLE_BLUR)
+        wide, tall = F.avg_pool2d(grey, (1, 5), 1, (0, 2)), F.avg_pool2d(grey, (5, 1), 1, (2, 0))
+        shares = self.timeline.shares
+        grey = grey.lerp(wide, per_frame(shares["water"], grey)).lerp(
+            tall, per_frame(shares["fire"], grey)
+        )
+        share = (left / sum(range(len(stage.steps))) * 2) ** 0.5
+        return x_hat + share * per_frame(amounts, grey) * grey / grey.std((2, 3), keepdim=True)
+
+    def _weights(self, reach: np.ndarray, givers: list[int]) -> Tensor:
+        """Return how much frame i takes from frame j, ``[N, N]``: nothing from beyond the next onset, nor from a past bolt."""
+        timeline, frames = self.timeline, np.arange(len(reach))
+        seconds = timeline.interval * np.abs(frames - frames[:, None])
+        onsets, has_bolt = timeline.is_onset.cumsum(), timeline.flashes > 0
+        allowed = np.isin(frames, givers) & (onsets <= onsets[:, None])
+        allowed &= ~has_bolt | (has_bolt[:, None] & (onsets == onsets[:, None]))
+        allowed &= seconds <= np.maximum(
+            2.5 * reach[:, None], (self._stride - 0.5) * timeline.interval
+        )
+        allowed &= self._shots == self._shots[:, None]
+        weights = allowed * np.exp(-0.5 * (seconds / reach[:, None]) ** 2)
+        return torch.from_numpy(weights / weights.max(1, keepdims=True).clip(1e-9)).float()
+
+
+def _even_out(gradient: Tensor, m: Tensor) -> Tensor:
+    """Spread a gradient's energy over the region. A few small views would burn coloured spots into it, and miss the rest."""
+    gradient = m * gradient.mean(1, keepdim=True).lerp(gradient, _CHROMA)
+    energy = gradient.square().mean(1, keepdim=True) + 1e-20
+    usual = energy.sum((2, 3), keepdim=True) / m.sum((2, 3), keepdim=True).clamp_min(1)
+    local = blurred(energy, _PATCH * m[0].numel() ** 0.5) + 0.1 * usual
+    return usual.sqrt() * (gradient / local.sqrt()).clamp(-_PEAK, _PEAK)

@@ -1,0 +1,226 @@
+"""What the aids know of the sound at each frame: its kind, its loudness and its onsets."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.media.loudness import envelope, full_level, onset_times
+from soundini.media.sound import Sound
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.surfaces.looks import Looks
+from soundini.soundtrack.piece import strongest
+
+
+@dataclass(frozen=True)
+class PictureKind:
+    """How one kind of picture is sampled.
+
+    Args:
+        phrases: descriptions by which CLIP recognises it in a sound's embedding.
+        lifetime: seconds in which the correlation of its noise falls to 1/e.
+        reach: deviation in seconds of the Gaussian over which its frames share a gradient.
+        steadiness: factor on λ_flow, if that acts on x̂.
+        detail: factor on the guidance of the second stage.
+        ripples: deviation of the noise that the second stage adds to x̂.
+        greyer: share of its saturation that the result loses. The prior paints water and skies too blue.
+    """
+
+    phrases: tuple[str, ...] = ()
+    lifetime: float = 4.0
+    reach: float = 0.25
+    steadiness: float = 1.0
+    detail: float = 1.4
+    ripples: float = 0.0
+    greyer: float = 0.0
+
+
+KINDS = {
+    "fire": PictureKind(
+        ("a blazing fire with tongues of flame",),
+        lifetime=0.65,
+        reach=0.1,
+        steadiness=0.5,
+        detail=2.4,
+        ripples=0.1,
+    ),
+    "explosion": PictureKind(
+        ("a fiery explosion with billowing smoke",),
+        lifetime=1.0,
+        reach=0.12,
+        steadiness=0.6,
+        detail=1.4,
+        ripples=0.06,
+    ),
+    "storm": PictureKind(("dark storm clouds with lightning",), detail=0.55, greyer=0.62),
+    "water": PictureKind(
+        (
+            "deep blue ocean waves with white foam",
+            "breaking waves with white foam",
+            "the rapids of a river, rushing water with foam",
+            "a waterfall over mossy rocks",
+        ),
+        lifetime=1.5,
+        reach=0.2,
+        steadiness=0.7,
+        detail=2.1,
+        ripples=0.1,
+        greyer=0.1,
+    ),
+    "other": PictureKind(),
+}
+_RECOGNISED = (0.5, 0.65)
+"""Shares of an embedding's variance that the phrases explain, between which it becomes one of these kinds."""
+_TRACE = 0.2
+"""Weight of a kind in an embedding that counts as none."""
+_CLOUDS = "heavy dark grey rain clouds"
+_BOLT = "forked lightning, a long thin jagged bolt"
+_NO_BOLT = 0.25
+"""How far the target of clouds moves away from that of a bolt. CLIP would add lasting bolts to any dark sky."""
+_CLEARING = 2.0
+"""Release of a storm's level, in seconds."""
+_FLASH, _LONGEST_FRAME = 0.13, 1 / 3
+"""Seconds after a clap in which frames show its bolt. The first frame always does, unless it lasts too long."""
+_ONSET_GAP = 0.5
+"""Least seconds between onsets, which also keeps lightning below three flashes a second."""
+_ATTACK = 0.15
+_LOUD = 0.7
+"""Seconds after an onset at which its level is read, and the level that it needs."""
+_SUDDEN = 0.45
+"""Rise of the level that any other onset than a clap or a bang needs."""
+_FORESIGHT = 1.5
+"""Seconds by which the classifier hears a bang before it happens."""
+
+
+@dataclass(frozen=True, eq=False)
+class Timeline:
+    """The sound at each of N frames.
+
+    Args:
+        interval: seconds from one frame to the next.
+        targets: the embeddings that guide the frames, ``[N, D]``.
+        levels: the loudness that the edit follows, from 0 to 1.
+        shares: of each of :data:`KINDS`, which add up to 1.
+        ages: seconds since the last onset, or since the beginning.
+        is_onset: whether a frame is the first after a sudden sound.
+        flashes: the brightness of lightning, from 0 to 1.
+    """
+
+    interval: float
+    targets: Tensor
+    levels: np.ndarray
+    shares: dict[str, np.ndarray]
+    ages: np.ndarray
+    is_onset: np.ndarray
+    flashes: np.ndarray
+
+    @classmethod
+    def of(
+        cls, sound: Sound, times: np.ndarray, z: Tensor, pack: ModelPack, config: PipelineConfig
+    ) -> Timeline:
+        """Follow a sound at the middles of the frames. Without aids, the targets are ``z`` and all levels are 1."""
+        knows_kinds = pack.has_looks and (config.natural_motion or config.key_flames)
+        shares = {name: np.full(len(z), float(name == "other")) for name in KINDS}
+        if knows_kinds:
+            shares = recognise(pack.looks, z.cpu())
+        onsets = find_onsets(sound)
+        # The crackles of a fire and the drops of rain are part of a steady sound.
+        strikes = np.interp(onsets + _ATTACK, times, shares["storm"] + shares["explosion"]) > 0
+        rises = levels_of(sound, onsets + _ATTACK) - levels_of(sound, onsets - _ATTACK)
+        onsets = onsets[strikes | (rises > _SUDDEN)]
+        passed = np.searchsorted(onsets, times, "right")
+        levels = levels_of(sound, times)
+        levels = levels + shares["storm"] * (levels_of(sound, times, _CLEARING) - levels)
+        timeline = cls(
+            interval=2 * float(times[0]),
+            targets=z,
+            levels=levels if config.follow_loudness else np.ones(len(z)),
+            shares=shares,
+            ages=times - np.append(0, onsets)[passed],
+            is_onset=np.diff(passed, prepend=0) > 0,
+            flashes=np.zeros(len(z)),
+        )
+        if not (knows_kinds and config.natural_motion):
+            return timeline
+        is_due = np.append(onsets, np.inf)[passed] - times < _FORESIGHT
+        return timeline._wait_for_bangs(is_due)._with_lightning(pack.looks)
+
+    def mix(self, setting: str) -> np.ndarray:
+        """Return a field of :class:`PictureKind` for each frame."""
+        return np.sum([self.shares[n] * getattr(kind, setting) for n, kind in KINDS.items()], 0)
+
+    @property
+    def burns(self) -> np.ndarray:
+        return self.shares["fire"] + self.shares["explosion"]
+
+    @property
+    def peaks(self) -> np.ndarray:
+        """The highest level since the last onset."""
+        runs = np.split(self.levels, np.flatnonzero(self.is_onset))
+        return np.concatenate([np.maximum.accumulate(run) for run in runs])
+
+    def _wait_for_bangs(self, is_due: np.ndarray) -> Timeline:
+        """Let frames that hear an explosion too early go on with the sound before it, or show nothing."""
+        rows, levels, has_burst = list(range(len(is_due))), self.levels.copy(), False
+        for i, explodes in enumerate(self.shares["explosion"] > 0):
+            has_burst = explodes and (has_burst or self.is_onset[i])
+            if explodes and is_due[i] and not has_burst:
+                rows[i] = rows[max(i - 1, 0)]
+                levels[i] *= self.shares["explosion"][rows[i]] < 0.5
+        shares = {name: share[rows] for name, share in self.shares.items()}
+        return replace(self, targets=self.targets[rows], levels=levels, shares=shares)
+
+    def _with_lightning(self, looks: Looks) -> Timeline:
+        """Move a storm's targets to a bolt just after each clap, and to plain clouds otherwise."""
+        storm = self.shares["storm"]
+        if not storm.any():
+            return self
+        lingers = (self.ages < _FLASH) & (self.is_onset.cumsum() > 0)
+        flashes = np.where(self.is_onset, 1, lingers * (1 - self.ages / _FLASH / 2))
+        flashes = flashes * (storm > 0.5) * (self.interval <= _LONGEST_FRAME)
+        phrases = (*KINDS["storm"].phrases, _CLOUDS, _BOLT)
+        usual, clouds, bolt = looks.targets(torch.stack([looks.embed_words(p) for p in phrases]))
+        wanted = torch.where(
+            torch.from_numpy(flashes > 0)[:, None], bolt, clouds.lerp(bolt, -_NO_BOLT)
+        )
+        shift = torch.from_numpy(storm).float()[:, None] * (wanted - usual)
+        targets = F.normalize(self.targets + shift.to(self.targets))
+        return replace(self, targets=targets, flashes=flashes)
+
+
+def recognise(looks: Looks, z: Tensor) -> dict[str, np.ndarray]:
+    """Return the share of each kind in embeddings ``[N, D]``."""
+    phrases = [(name, phrase) for name, kind in KINDS.items() for phrase in kind.phrases]
+    embeds = torch.stack([looks.embed_words(phrase) for _, phrase in phrases])
+    likeness = looks.mutual_likeness(z, embeds)
+    # A sound that turns from fire into water is unlike both, but lies in the space that they span.
+    weights = likeness @ looks.mutual_likeness(embeds, embeds).pinverse()
+    known = np.interp((weights * likeness).sum(1).numpy(), _RECOGNISED, (0, 1))
+    members = torch.tensor([[name == kind for kind in KINDS] for name, _ in phrases]).float()
+    shares = known * F.normalize((weights @ members - _TRACE).clamp(min=0), p=1).T.numpy()
+    return dict(zip(KINDS, shares, strict=True)) | {"other": 1 - shares.sum(0)}
+
+
+def levels_of(sound: Sound, times: np.ndarray, release: float = 0.15) -> np.ndarray:
+    """Return the loudness at some seconds: 1 at the sound's full level, and 0 at 30 dB below it."""
+    full = full_level(sound).reference
+    return envelope(
+        sound, times.tolist(), kind="loudness", reference=full, attack=0.001, release=release
+    )
+
+
+def find_onsets(sound: Sound) -> np.ndarray:
+    """Return the seconds of loud, sudden sounds. A loud beginning is one, unless another follows at once."""
+    onsets = np.array([0, *onset_times(sound, after_silence=False)])
+    onsets = onsets[levels_of(sound, onsets + _ATTACK) >= _LOUD]
+    return onsets[strongest(onsets, 1.0 * (onsets > 0), _ONSET_GAP)]
+
+
+def per_frame(values: np.ndarray, like: Tensor) -> Tensor:
+    """Convert a number for each frame to ``[N, 1, 1, 1]``."""
+    return torch.from_numpy(values.astype(np.float32)).to(like).view(-1, 1, 1, 1)

@@ -1,0 +1,240 @@
+"""The aids that make films. The networks are tiny, so the kind of sound is given instead of recognised."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+import torch
+
+import media_factory as make
+import paper_factory
+from soundini import MediaError, Prior, Sound, SoundiniPipeline, WeightedTerm
+from soundini.media.synthetic import demo_clip
+from soundini.media.video import Video
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.packs.loading import load_pack
+from soundini.paper.pipeline import timeline
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
+from soundini.paper.pipeline.motion import add_own_motion, find_cuts
+from soundini.paper.pipeline.start import prepare_start
+
+RATE = 16_000
+STILL = make.texture(64, 96, 0)
+BOX = np.pad(np.ones((48, 60)), ((10, 6), (18, 18)))
+DISC = np.hypot(*np.mgrid[-32:32, -48:48]) < 28
+Z = torch.eye(512)
+
+
+class Blur(Prior):
+    def __init__(self):
+        super().__init__({"beta_schedule": "linear"}, prediction_type="sample", stride=8)
+
+    def output(self, x, t, condition=None, seen=None):
+        return torch.nn.functional.avg_pool2d(x, 3, 1, 1)
+
+
+@pytest.fixture(scope="module")
+def pack(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patch:
+        home = tmp_path_factory.mktemp("home")
+        patch.setenv("SOUNDINI_HOME", str(home))
+        paper_factory.import_tiny_clip(home)
+        return replace(load_pack("paper-small"), denoiser=Blur())
+
+
+@pytest.fixture
+def hear(monkeypatch):
+    def hear(kinds):
+        def shares(_, z):
+            return {name: np.ones(len(z)) * (np.array(kinds) == name) for name in timeline.KINDS}
+
+        monkeypatch.setattr(timeline, "recognise", shares)
+
+    hear("water")
+    return hear
+
+
+@pytest.fixture
+def pipe(pack, hear):
+    pipe = SoundiniPipeline(pack)
+    pipe.config = pipe.config.replace(
+        size=32, num_inference_steps=6, views__views=2, lambda_sound=300
+    )
+    pipe.encode_audio = lambda _, frames, fps: Z[[0] * frames]
+    return pipe
+
+
+def hiss(onset=0.0, before=0.07):
+    samples = np.random.default_rng(0).normal(size=(1, 3 * RATE)).astype(np.float32)
+    samples[:, : round(onset * RATE)] *= before
+    return Sound(samples, RATE)
+
+
+def film(pipe, sound=None, mask=DISC, **arguments):
+    return pipe([STILL] * 6, sound or hiss(), mask, fps=12, **arguments).frames.astype(float)
+
+
+def start_of(pipe, sound, fps, frames, mask=BOX):
+    clip = MaskedVideo([STILL] * frames, mask, pipe.config.replace(size=96), 8)
+    heard = timeline.Timeline.of(
+        *read_audio(sound, None, fps, frames), Z[:frames], pipe.pack, pipe.config
+    )
+    return prepare_start(clip, clip.size, heard, pipe.pack, pipe.config), clip
+
+
+def test_warped_noise_and_the_flow_loss_each_steady_a_film(pipe):
+    def flicker(**settings):
+        pipe.config = still.replace(**settings)
+        return np.abs(np.diff(film(pipe), axis=0)).mean()
+
+    still = pipe.config.replace(natural_motion=False)
+    usual = flicker()
+    assert usual < 0.6 * flicker(warped_noise=False)
+    assert flicker(lambda_flow=50_000) < usual < flicker(lambda_flow=0)
+
+
+def test_the_encoder_sees_a_third_of_the_frames_and_guides_all(pipe, monkeypatch):
+    embed, seen = pipe.pack.joint.embed_images, []
+    monkeypatch.setattr(pipe.pack.joint, "embed_images", lambda x: seen.append(len(x)) or embed(x))
+    guided, plain = (
+        film(pipe, num_inference_steps=1, lambda_sound=x, lambda_flow=0) for x in (300, 0)
+    )
+    assert seen[-1] == 2 * pipe.config.views.views
+    changes = np.abs(guided - plain).mean((1, 2, 3))
+    assert changes.min() > 0.5 * changes.max() > 0
+
+
+def test_all_four_losses_act(pipe):
+    pipe.encode_audio = lambda *_, fps: Z[:6]
+    usual = film(pipe)
+    assert (film(pipe) == usual).all()
+    for name in ("sound", "directional", "flow", "background"):
+        assert (film(pipe, **{f"lambda_{name}": 0}) != usual).any(), name
+
+
+def test_the_stages_share_the_steps_and_a_users_code_sees_every_frame(pipe):
+    class DarkSecondFrame:
+        name = "dark"
+
+        def __init__(self, window):
+            self.weights = window.mask * torch.eye(6)[1].view(6, 1, 1, 1)
+
+        def __call__(self, context):
+            return (self.weights * context.pred_xstart).mean((1, 2, 3))
+
+    seen = []
+    dark = film(
+        pipe,
+        lambda_flow=0,
+        lambda_sound=0,
+        terms=[lambda window: WeightedTerm(500, DarkSecondFrame(window))],
+        callback_on_step_end=lambda _, i, t, x: seen.append((i, *x["latents"].shape[::3])),
+    )
+    assert seen == [(i, 6, 32 if i < 4 else 56) for i in range(6)]
+    change = (dark - film(pipe, lambda_flow=0, lambda_sound=0)).mean((1, 2, 3))
+    assert change[1] < -2
+    assert np.abs(np.delete(change, 1)).max() < 0.2
+
+
+@pytest.mark.parametrize(("event", "shared"), [("nothing", True), ("cut", False), ("onset", False)])
+def test_nothing_is_carried_back_across_a_cut_or_an_onset(pipe, monkeypatch, event, shared):
+    cuts = (torch.arange(5) == 2) & (event == "cut")
+    monkeypatch.setattr("soundini.paper.pipeline.motion.find_cuts", lambda _: cuts)
+    films = []
+    for later in (1, 2):
+        pipe.encode_audio = lambda *_, fps, later=later: Z[[0] * 3 + [later] * 3]
+        films.append(film(pipe, hiss(0.27 * (event == "onset"))))
+    assert (films[0][0] != STILL).any()
+    assert (films[0] != films[1]).any((1, 2, 3)).tolist() == [shared] * 3 + [True] * 3
+
+
+@pytest.mark.parametrize("step", [1, 3])
+def test_a_cut_is_found_among_a_few_frames(step):
+    with Video(demo_clip()) as clip:
+        frames = np.stack([frame.rgb for frame in clip.frames(216, 216 + 6 * step)])[::step]
+        assert not find_cuts(frames).any()
+        frames[3:] = [frame.rgb for frame in clip.frames(0, 3)]
+    assert find_cuts(frames).tolist() == [False, False, True, False, False]
+
+
+@pytest.mark.parametrize("fps", [4, 12, 30])
+def test_a_bolt_comes_at_the_clap_and_goes_within_a_third_of_a_second(pipe, hear, fps):
+    hear("storm")
+    start, _ = start_of(pipe, hiss(0.5), fps, fps)
+    lit = np.flatnonzero(start.streaks.amax((1, 2, 3)) > 0.3)
+    assert lit[0] / fps == pytest.approx(0.5, abs=0.04)
+    assert (lit[-1] + 1 - lit[0]) / fps <= 1 / 3
+
+
+@pytest.mark.parametrize(("kind", "sign"), [("fire", -1), ("water", 1)])
+def test_flames_rise_and_water_travels_alike_at_any_rate(pipe, hear, kind, sign):
+    hear(kind)
+    speeds = []
+    for fps in (6, 24):
+        start, _ = start_of(pipe, hiss(), fps, fps + 1)
+        travel = torch.tensor([0, 0.3 / fps]).expand(fps, 2)
+        motion = add_own_motion(
+            FlowPairs.still(start.matte[1:]), start.matte, start.timeline, travel
+        )
+        speeds.append(sign * float(motion.flow_fwd[:, 1, 34, 48].sum()))
+    assert speeds[0] == pytest.approx(speeds[1], rel=0.1)
+    assert speeds[0] > 0.5 * 0.3 * start.matte[0].sum() ** 0.5
+
+
+def test_an_explosion_waits_for_its_bang_and_expands(pipe, hear):
+    hear("explosion")
+    start, _ = start_of(pipe, hiss(0.27), 12, 8)
+    areas = start.matte.sum((1, 2, 3))
+    assert not areas[:3].any()
+    assert (areas[2:].diff() > 0).all()
+    assert areas[-1] > 2 * areas[3]
+    motion = add_own_motion(
+        FlowPairs.still(start.matte[1:]), start.matte, start.timeline, torch.zeros(7, 2)
+    )
+    assert motion.flow_fwd[3, 0, 45, 38] < -1 < 1 < motion.flow_fwd[3, 0, 45, 58]
+    hear(["water"] + ["explosion"] * 7)
+    assert torch.equal(start_of(pipe, hiss(0.27), 12, 8)[0].timeline.targets[:4], Z[[0, 0, 0, 3]])
+
+
+@pytest.mark.parametrize("mask", [BOX, DISC, np.ones((64, 96))])
+def test_only_the_flames_of_a_fire_reach_the_video(pipe, hear, mask):
+    hear("fire")
+    start, clip = start_of(pipe, hiss(), 12, 1, mask)
+    sampled = torch.full_like(start.source, -0.9)
+    assert (start.paste(sampled, clip) == STILL).all()
+    sampled[:, 0], sampled[:, 1] = 1, 0
+    burns = np.abs(start.paste(sampled, clip)[0] / 1 - STILL).max(2) > 20
+    assert 0.4 < burns.sum() / mask.sum() < 0.95
+    assert not (burns & (np.diff(1.0 * mask, axis=0, prepend=1) > 0)).any()
+
+
+@pytest.mark.parametrize("kind", timeline.KINDS)
+def test_frames_without_a_mask_stay_as_they_are(pipe, hear, kind):
+    hear(kind)
+    masked = [False, True, True, False, True, False]
+    frames = film(pipe, mask=np.multiply.outer(masked, BOX))
+    assert (frames != STILL).any((1, 2, 3)).tolist() == masked
+
+
+def test_holding_the_region_keeps_the_subject_from_pure_noise(pipe):
+    distances = []
+    for holds in (True, False):
+        pipe.config = PipelineConfig(
+            hold_region=holds, perceptual="none", lambda_sound=0, num_inference_steps=6
+        )
+        frames = pipe([STILL], hiss(), 1 + 0 * BOX, fps=1, lambda_background=2e4).frames
+        distances.append(np.abs(frames / 1 - STILL).mean())
+    assert distances[0] < 0.8 * distances[1]
+
+
+def test_a_quiet_opening_is_refused(pipe):
+    with pytest.raises(MediaError, match="quiet opening"):
+        film(pipe, hiss(1.0, before=1e-3))
+
+
+def test_a_crop_without_a_margin_is_no_whole_frame(pipe):
+    pipe.config = pipe.config.replace(padding_mask_crop=0)
+    change = np.abs(film(pipe, mask=BOX) - STILL)
+    assert change[:, 10:13, 18:21].max() < 2
+    assert change[:, 35:45, 40:55].mean() > 10

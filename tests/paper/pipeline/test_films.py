@@ -18,6 +18,7 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.motion import add_own_motion, find_cuts
 from soundini.paper.pipeline.start import prepare_start
+from soundini.scene.parts import PARTS
 
 RATE = 16_000
 STILL = make.texture(64, 96, 0)
@@ -226,6 +227,16 @@ def test_holding_the_region_keeps_the_subject_from_pure_noise(pipe):
         frames = pipe([STILL], hiss(), 1 + 0 * BOX, fps=1, lambda_background=2e4).frames
         distances.append(np.abs(frames / 1 - STILL).mean())
     assert distances[0] < 0.8 * distances[1]
+
+
+def test_the_edit_of_a_whole_frame_spares_figures(pipe, monkeypatch):
+    parts = np.zeros((len(PARTS), 8, 12), np.float32)
+    parts[PARTS.index("person"), :, :6] = 1
+    monkeypatch.setattr("soundini.paper.pipeline.start.load_parser", lambda: lambda _: parts)
+    start, clip = start_of(pipe, hiss(), 12, 1, 1 + 0 * BOX)
+    stripes = 0.3 * torch.arange(96).sin()
+    shown = np.abs(start.paste(start.frames + stripes, clip) / 1 - start.paste(start.frames, clip))
+    assert shown[:, :, :40].mean() < 0.3 * shown[:, :, 56:].mean()
 
 
 def test_a_quiet_opening_is_refused(pipe):

@@ -1,6 +1,8 @@
 """Give a fire or an explosion an outline of its own: start it from a glow in the dark, and key out what burns."""
 
 import math
+from collections.abc import Callable
+from functools import partial
 
 import cv2
 import numpy as np
@@ -13,6 +15,8 @@ from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.geometry import blurred
 from soundini.paper.pipeline.mattes import close_gaps
 from soundini.paper.pipeline.timeline import Timeline, per_frame
+
+Noise = Callable[[np.ndarray, np.ndarray], np.ndarray]
 
 RISE = 1.0
 """Speed of flames, in their heights a second."""
@@ -35,9 +39,10 @@ _PUFFS = 0.12
 """Deviations of the noise in the outlines of flames and of explosions."""
 
 
-def heat_of(regions: Tensor, timeline: Timeline, *, moves: bool) -> Tensor:
+def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> Tensor:
     """Return a field that is 1 in the core of a fire and 0 where no flame reaches, for binary ``[N, 1, h, w]`` on the CPU."""
     heat = np.zeros(regions.shape, np.float32)
+    noise = partial(_read_noise, gaussian(seed, 0, 0, (64, 64)).numpy())
     grown = 1 - 0.75 * np.exp(-timeline.ages / _BURST) * moves
     sizes = grown * timeline.peaks**0.5
     for i in np.flatnonzero(timeline.burns * timeline.levels).tolist():
@@ -46,8 +51,10 @@ def heat_of(regions: Tensor, timeline: Timeline, *, moves: bool) -> Tensor:
         for label in range(1, count):
             part = labels == label
             across, up, aspect = _coordinates(part)
-            flames = _flames(across, up, aspect, timeline.levels[i], moves * i * timeline.interval)
-            cloud = _cloud(across, up, sizes[i], moves * timeline.ages[i])
+            flames = _flames(
+                noise, across, up, aspect, timeline.levels[i], moves * i * timeline.interval
+            )
+            cloud = _cloud(noise, across, up, sizes[i], moves * timeline.ages[i])
             distance = cv2.distanceTransform(part.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5)
             rim = (distance - 1) / min(0.11 * part.sum() ** 0.5, 0.6 * distance.max())
             heat[i, 0] += np.minimum(flames + explodes * (cloud - flames), rim).clip(0, 1)
@@ -66,33 +73,32 @@ def _coordinates(part: np.ndarray) -> tuple[np.ndarray, np.ndarray, float]:
 
 
 def _flames(
-    across: np.ndarray, up: np.ndarray, aspect: float, level: float, seconds: float
+    noise: Noise, across: np.ndarray, up: np.ndarray, aspect: float, level: float, seconds: float
 ) -> np.ndarray:
     across, up = across / level**0.35, up / level**0.65
-    tongues = _noise(3.5 * aspect * across, 1.6 * (up - RISE * seconds))
+    tongues = noise(3.5 * aspect * across, 1.6 * (up - RISE * seconds))
     body = (
         1.45
         - 1.2 * up
         - 0.8 * np.abs(across) ** max(2, aspect)
         + _TONGUES * (0.6 + 1.5 * up.clip(0, 1)) * tongues
     )
-    foot = 7 * up - 0.7 * across**2 + 0.15 * _noise(5 * aspect * across, 0 * up)
-    gaps = 1.15 - 0.5 * up + 0.2 * _noise(5 * aspect * across + 32, 2.2 * (up - RISE * seconds))
+    foot = 7 * up - 0.7 * across**2 + 0.15 * noise(5 * aspect * across, 0 * up)
+    gaps = 1.15 - 0.5 * up + 0.2 * noise(5 * aspect * across + 32, 2.2 * (up - RISE * seconds))
     return np.minimum.reduce([body, foot + 0.3, gaps.clip(0.45)])
 
 
-def _cloud(across: np.ndarray, up: np.ndarray, size: float, age: float) -> np.ndarray:
+def _cloud(noise: Noise, across: np.ndarray, up: np.ndarray, size: float, age: float) -> np.ndarray:
     x, y = across / size, (up - 0.08) / size + 0.08
     risen = y - 0.2 * RISE * age
-    puffs = np.abs(_noise(3 * x + 4 * risen + 20, 6 * risen - 2 * x)) - 0.7
+    puffs = np.abs(noise(3 * x + 4 * risen + 20, 6 * risen - 2 * x)) - 0.7
     dome = 1.6 * (1 - np.hypot(x, (y - 0.35) / 0.62) + _PUFFS * puffs)
     return np.minimum(dome, 7 * y - 0.5 * x**2 + 0.15 * puffs)
 
 
-def _noise(x: np.ndarray, y: np.ndarray) -> np.ndarray:
+def _read_noise(lattice: np.ndarray, x: np.ndarray, y: np.ndarray) -> np.ndarray:
     """Read smooth noise with a deviation of about 1, whose features have a size of 1."""
-    lattice = gaussian(0, 0, 0, (64, 64)).numpy()
-    places = (np.dstack([x, y]) % 64).astype(np.float32)
+    places = (np.dstack([x, y]) % len(lattice)).astype(np.float32)
     return cv2.remap(
         lattice, places[..., 0], places[..., 1], cv2.INTER_CUBIC, borderMode=cv2.BORDER_WRAP
     )

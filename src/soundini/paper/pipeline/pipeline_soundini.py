@@ -124,6 +124,8 @@ class SoundiniPipeline(BasePipeline):
             lambda_flow=lambda_flow,
             lambda_background=lambda_background,
         )
+        seed = draw_seed(generator)
+
         # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
         clip = MaskedVideo(video, mask, config, self.pack.denoiser.stride, output_type)
         stages = plan_stages(self.pack, config, clip)
@@ -131,11 +133,11 @@ class SoundiniPipeline(BasePipeline):
         z = self.encode_audio(sound, len(times), fps=fps)
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
         timeline = Timeline.of(sound, times, z, self.pack, config)
-        start = prepare_start(clip, stages[-1].size, timeline, self.pack, config)
+        start = prepare_start(clip, stages[-1].size, timeline, self.pack, config, seed)
         motion = find_motion(clip, start, timeline, self.pack, config)
 
         # 2. Denoise the frames together.
-        seed, x = draw_seed(generator), None
+        x = None
         curves: dict[str, list[float]] = {}
         with tqdm(total=sum(len(s.steps) for s in stages), **self._progress_bar_config) as bar:
 

@@ -22,13 +22,17 @@ from soundini.paper.pipeline.timeline import Timeline, per_frame
 from soundini.paper.sampling.blending import BROAD, soften
 from soundini.paper.sampling.palette import Palette
 from soundini.paper.sampling.paste import detail_gain, enlarged, sharpened
+from soundini.scene.parser import load_parser
+from soundini.scene.parts import IS_FIGURE
 
 _CONTRAST = 0.3
 """Share of the source's contrast that a region starts with."""
 _PALER = 0.4
 """Share of their saturation that water and weather lose at the start. The prior takes a flat turquoise for a view under water."""
-_OVERLAY, _KEPT_SCENE = 0.85, 0.52
-"""Shares of the sampled change and of the source's contrast in an overlay. Sampling alone dissolves the subject."""
+_OVERLAY = (0.4, 0.7), (0.47, 0.14)
+"""Shares of the source's contrast and of the sampled shapes that an overlay adds to its start: behind figures, and on them."""
+_AMBIENT = 0.6
+"""Share of the broad sampled light in an overlay."""
 _BLACK = -0.88
 _STORM = (-0.4, -0.37, -0.3)
 """The darkest value in water and clouds, and the colour from which a storm starts."""
@@ -77,11 +81,7 @@ class Start:
             sampled = torch.stack(list(map(sharpened, sampled, source))).clamp(-1, 1)
         edited = self._grade(sampled)
         if self.is_overlay:
-            scene = source - source.mean((2, 3), keepdim=True)
-            layer = torch.lerp(self.frames, edited, _OVERLAY)
-            edited = (layer + _KEPT_SCENE * scene - _CONTRAST / 2 * soften(scene, BROAD)).clamp(
-                -1, 1
-            )
+            edited = _overlay(edited - self.frames, self.frames, source, clip.frames)
         edited = torch.lerp(source, edited, self.matte)
         detail = detail_gain(edited, source)
         if self.heat is not None:
@@ -109,6 +109,7 @@ def prepare_start(
     timeline: Timeline,
     pack: ModelPack,
     config: PipelineConfig,
+    seed: int = 0,
 ) -> Start:
     """Apply the aids that ``config`` asks for.
 
@@ -137,15 +138,26 @@ def prepare_start(
         start = replace(start, matte=wider, is_overlay=bool(regions.all()))
         start = _tint(start, Palette.of(pack.looks, timeline.targets.cpu()))
     if config.key_flames and timeline.burns.any():
-        heat = heat_of(regions, timeline, moves=config.natural_motion)[crop].to(source)
+        heat = heat_of(regions, timeline, seed, moves=config.natural_motion)[crop].to(source)
         burns, reach = per_frame(timeline.burns, source), ramp(heat, 0, 0.1)
         frames = torch.lerp(start.frames, torch.lerp(source, kindle(heat, timeline), reach), burns)
         start = replace(
             start, frames=frames, matte=torch.lerp(start.matte, reach, burns), heat=heat
         )
     if timeline.flashes.any():
-        start = replace(start, streaks=_streaks(matte[crop], timeline).to(source))
+        start = replace(start, streaks=_streaks(matte[crop], timeline, seed).to(source))
     return start
+
+
+def _overlay(change: Tensor, tinted: Tensor, source: Tensor, video: np.ndarray) -> Tensor:
+    """Lay what was sampled over a tinted scene. Figures take little but its light, because its shapes would dissolve them."""
+    parsed = torch.from_numpy(np.stack([load_parser()(frame)[IS_FIGURE].sum(0) for frame in video]))
+    figures = resized(parsed[:, None], (source.shape[-2], source.shape[-1])).to(source)
+    figures = ramp(soften(figures, 0.015), 0.05, 0.6)
+    ambient, scene = soften(change, 2 * BROAD), source - source.mean((2, 3), keepdim=True)
+    shapes = (change - ambient).lerp((change - ambient).mean(1, keepdim=True), 0.6)
+    behind, in_front = (tinted + kept * scene + shown * shapes for kept, shown in _OVERLAY)
+    return (behind.lerp(in_front, figures) + _AMBIENT * ambient).clamp(-1, 1)
 
 
 def _tint(start: Start, palette: Palette) -> Start:
@@ -162,14 +174,14 @@ def _tint(start: Start, palette: Palette) -> Start:
     return replace(start, frames=torch.lerp(source, tinted, start.matte**2))
 
 
-def _streaks(matte: Tensor, timeline: Timeline) -> Tensor:
-    """Return a wandering streak of light for each clap, where the sky is tall. Guidance makes a bolt of it."""
+def _streaks(matte: Tensor, timeline: Timeline, seed: int) -> Tensor:
+    """Return a wandering streak of light for each clap, where the sky is tall. Guidance adds glow and forks."""
     streaks = torch.zeros_like(matte)
     height, width = matte.shape[-2:]
     side, columns = (height * width) ** 0.5, torch.arange(width)
     claps = np.maximum.accumulate(np.arange(len(matte)) * timeline.is_onset)
     for i in np.flatnonzero(timeline.flashes).tolist():
-        rng = np.random.default_rng(claps[i])
+        rng = np.random.default_rng([seed, int(claps[i])])
         place, path = (
             rng.uniform(0.2, 0.8),
             torch.from_numpy(rng.normal(size=(height, 1)).cumsum(0)),

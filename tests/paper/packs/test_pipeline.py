@@ -106,7 +106,7 @@ def test_bad_input_gets_one_line(pipe, wrong, said):
 
 
 def test_with_little_memory_the_prior_recomputes_and_gives_the_same_frames(pipe, monkeypatch):
-    monkeypatch.setattr(memory, "footprint", lambda *_: Footprint(500, 240, 0, 10, 0))
+    monkeypatch.setattr(memory, "footprint", lambda *_, **__: Footprint(500, 240, 0, 10, 0))
     usual, checkpoints = edit(pipe, lambda_directional=0).frames, []
     note = lambda *_: checkpoints.append(pipe.unet.is_gradient_checkpointing)  # noqa: E731
     for free in (700, 400):

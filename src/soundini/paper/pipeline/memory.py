@@ -63,6 +63,7 @@ def most_frames(taken: Footprint, free: float) -> int:
     return math.floor((free - taken.network_recomputed) / taken.losses)
 
 
+@torch.enable_grad()
 def fit_network(
     pack: ModelPack, config: PipelineConfig, size: tuple[int, int], frames: int
 ) -> BatchedPrior:
@@ -72,12 +73,12 @@ def fit_network(
         guidance__augment__size=config.views.size,
         guidance__perceptual=config.perceptual,
     )
-    with torch.enable_grad():
-        taken = footprint(pack, recipe, size)
+    taken = footprint(pack, recipe, size, recompute=False)
     free = FREE_FRACTION * free_bytes(pack.device)
     left = free - frames * taken.losses
     if left >= taken.network:
         return BatchedPrior(pack.denoiser, min(frames, int(left // max(taken.network, 1))))
+    taken = footprint(pack, recipe, size)
     if left >= taken.network_recomputed:
         return BatchedPrior(pack.denoiser, 0, recomputes=True)
     if (most := most_frames(taken, free)) < 1:

@@ -50,7 +50,10 @@ def plan_stages(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> l
     if not config.second_stage or later < 2 or size == clip.size:
         network = fit_network(pack, config, clip.size, len(clip.frames))
         steps = plan(count, 1, 0)
-        return [PipelineStage(config, clip.size, steps, network, [1.0] * len(steps))]
+        # The steps to and from t = 0 have almost no variance, so their gradient would move nothing.
+        skips = config.share_gradient and len(steps) > 3
+        gains = [float(step.t_next > 0 or not skips) for step in steps]
+        return [PipelineStage(config, clip.size, steps, network, gains)]
     fine = _look_closer(config) if config.views.local else config
     network = fit_network(pack, fine, size, len(clip.frames))
     lean = replace(network, kept=min(network.kept, _KEPT_FRAMES))

@@ -59,11 +59,16 @@ class Footprint:
         return held - (self.offloaded if compute.offloads else 0)
 
 
-def footprint(pack: ModelPack, recipe: Recipe, size: tuple[int, int]) -> Footprint:
+def footprint(
+    pack: ModelPack, recipe: Recipe, size: tuple[int, int], *, recompute: bool = True
+) -> Footprint:
     """Count what a step of a pack holds for a region of that height and width.
 
     The network runs without memory (on torch's ``meta`` device) and what it would keep for its gradient is added up. The
     losses run on one grey frame and on two: the difference is what a frame holds, and the pair that it makes.
+
+    Args:
+        recompute: whether to count what gradient checkpointing saves, which takes a second or two.
     """
     decoding = 0
     if pack.decoder is not None:
@@ -71,7 +76,7 @@ def footprint(pack: ModelPack, recipe: Recipe, size: tuple[int, int]) -> Footpri
         largest = _LATENTS * 3 * 4 * math.prod(pack.decoder.size)
     elif isinstance(pack.denoiser, UNetDenoiser):
         once, largest = network_bytes(pack.denoiser, size, recompute=False)
-        again, _ = network_bytes(pack.denoiser, size, recompute=True)
+        again = network_bytes(pack.denoiser, size, recompute=True)[0] if recompute else once
     else:
         once, largest, decoding = _prior_bytes(pack.denoiser, size)
         again = once

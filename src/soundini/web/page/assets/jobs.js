@@ -130,11 +130,12 @@ export const phase = (job) => {
 export const submit = async (forms) => {
   const asked = [];
   for (const form of forms) asked.unshift(await post("/jobs", form));
+  const ids = asked.map(({ id }) => id); // an empty answer fails here, before it gets into the list
   jobs = [...asked, ...jobs];
   if (forms.length > 1 && asked.length) show(asked[0].id, true);
   others();
   await refresh();
-  return asked.map(({ id }) => id);
+  return ids;
 };
 export const cancel = async (...ids) => {
   for (const id of ids) stopping.add(id);

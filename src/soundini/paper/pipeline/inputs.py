@@ -80,7 +80,7 @@ class MaskedVideo:
 
     @property
     def inner_edges(self) -> tuple[int, int, int, int]:
-        """1 for each edge of the crop that lies inside the frame, or else 0: left, right, top and bottom."""
+        """Return whether the crop's left, right, top and bottom edges lie inside the frame, as 1 or 0."""
         box, (height, width) = self._box, self.frames.shape[1:3]
         return int(box.x > 0), int(box.right < width), int(box.y > 0), int(box.bottom < height)
 

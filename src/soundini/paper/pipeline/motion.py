@@ -22,14 +22,15 @@ _PERSPECTIVE = 0.35
 
 
 def find_motion(
-    clip: MaskedVideo, start: Start, timeline: Timeline, pack: ModelPack, config: PipelineConfig
+    clip: MaskedVideo, start: Start, pack: ModelPack, config: PipelineConfig
 ) -> FlowPairs | None:
-    """Return the flow of the edit, in which nothing is visible across a cut, or None if no aid needs it."""
+    """Return the flow that the edit follows, or None if no aid needs it. At a cut, all pixels count as occluded."""
     aids = config.warped_noise, config.share_gradient, config.flow_on_xstart, config.natural_motion
     if not any(aids) or len(start.source) < 2:
         return None
     pairs = region_motion(estimate_pairs(start.source, pack.flow), start.source, start.matte)
     if config.natural_motion and pack.has_looks:
+        timeline = start.timeline
         flowing = pack.looks.shown(timeline.targets.cpu()).flowing(
             timeline.interval * np.arange(len(start.source)), _SPEED
         )

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from typing import Any, SupportsFloat
 
 import torch
@@ -134,7 +134,7 @@ class SoundiniPipeline(BasePipeline):
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
         timeline = Timeline.of(sound, times, z, self.pack, config)
         start = prepare_start(clip, stages[-1].size, timeline, self.pack, config, seed)
-        motion = find_motion(clip, start, timeline, self.pack, config)
+        motion = find_motion(clip, start, self.pack, config)
 
         # 2. Denoise the frames together.
         x = None
@@ -230,7 +230,7 @@ class SoundiniPipeline(BasePipeline):
         pack = self.pack
         # F_{i→i+1} and F_{i+1→i}, as constants: by RAFT on x̂ at each step, or else once on the source
         flow_of = partial(estimate_pairs, estimator=pack.flow)
-        flows = flow_of if pack.flow.differentiable else flow_of(source)
+        flows = cache(lambda: flow_of if pack.flow.differentiable else flow_of(source))
         lpips = load_perceptual(config.perceptual, pack.perceptual_folder)
         background = BackgroundGuidance(source, 0 * m if config.hold_region else m, lpips)
 
@@ -245,7 +245,7 @@ class SoundiniPipeline(BasePipeline):
                 # L_DSG = d_cos(v_{i+1} − v_i, z_{i+1} − z_i)
                 "directional": DirectionalSoundGuidance(v, z[i], config.min_change)(guided),
                 # L_flow = L2(x̂_i, warp(x̂_{i+1}, F_{i→i+1})) + L2(x̂_{i+1}, warp(x̂_i, F_{i+1→i}))
-                "flow": FlowGuidance(context.pairs or flows, ramp=False)(context),
+                "flow": FlowGuidance(context.pairs or flows(), ramp=False)(context),
                 # L_back = (L1 + LPIPS)(x̂_i · (1 − m_i), x_i · (1 − m_i))
                 "background": background(context),
                 # (x̂_i − clamp(x̂_i, −1, 1))², from the authors' research code

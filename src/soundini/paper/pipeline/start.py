@@ -30,7 +30,7 @@ _CONTRAST = 0.3
 _PALER = 0.4
 """Share of their saturation that water and weather lose at the start. The prior takes a flat turquoise for a view under water."""
 _OVERLAY = (0.4, 0.7), (0.47, 0.14)
-"""Shares of the source's contrast and of the sampled shapes that an overlay adds to its start: behind figures, and on them."""
+"""Weights of (source, sampled shapes) in the edit of a whole frame: first for the background, then for figures."""
 _AMBIENT = 0.6
 """Share of the broad sampled light in an overlay."""
 _BLACK = -0.88

@@ -16,7 +16,7 @@ _SKIPPED = 0.2
 _SMALL_REGION = 0.25
 """Share of the crop below which a gradient is scaled down. All of it falls on few pixels there, and would turn them to noise."""
 _FLOW_REACH = 1 / 12
-"""Deviation in seconds of the Gaussian over the neighbours to which L_flow pulls a frame. It is at least one frame."""
+"""L_flow pulls a frame towards the neighbours within about this many seconds, and always towards the nearest."""
 _FLOW_RATE = 5e-5
 """Size of the step on L_flow, for each unit of λ_flow."""
 _PATCH, _PEAK, _CHROMA = 0.05, 3.0, 0.4

@@ -54,7 +54,6 @@ KINDS = {
         lifetime=1.0,
         reach=0.12,
         steadiness=0.6,
-        detail=1.4,
         ripples=0.06,
     ),
     "storm": PictureKind(("dark storm clouds with lightning",), detail=0.55, greyer=0.62),
@@ -135,7 +134,8 @@ class Timeline:
         onsets = onsets[strikes | (rises > _SUDDEN)]
         passed = np.searchsorted(onsets, times, "right")
         levels = levels_of(sound, times)
-        levels = levels + shares["storm"] * (levels_of(sound, times, _CLEARING) - levels)
+        if shares["storm"].any():
+            levels = levels + shares["storm"] * (levels_of(sound, times, _CLEARING) - levels)
         timeline = cls(
             interval=2 * float(times[0]),
             targets=z,

@@ -181,3 +181,10 @@ def decontaminate(picture: np.ndarray, alpha: np.ndarray, cover: np.ndarray) -> 
     pure = colour + (1 - mean) * slope + own * (seen - colour - (own - mean) * slope)
     needed = np.minimum(covered * own / ((1 - covered) * (1 - own) + 1e-6), 1)
     picture[rows, columns] = lerp(seen, pure.clip(0, 1), needed)
+
+
+def read_lattice(values: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
+    """Interpolate a lattice smoothly at rows and columns, counted in nodes. It repeats beyond its ends."""
+    y = wrap(rows, values.shape[0])
+    x = wrap(columns, values.shape[1])
+    return cv2.remap(values, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_WRAP)

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.base.pixels import grey, tint
+from soundini.base.pixels import grey, read_lattice, tint
 from soundini.base.resize import shrink
 from soundini.config.recipe import DriftConfig
 from soundini.kit import (
@@ -22,7 +22,7 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane, nearness
-from soundini.kit.scene import lattice, read_lattice
+from soundini.kit.scene import lattice
 from soundini.kit.subject import portrait_sites
 from soundini.kit.water import Basin
 from soundini.kit.water_light import (

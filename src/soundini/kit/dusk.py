@@ -3,12 +3,22 @@
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, grey, lerp, scale, screen, smoothstep, tint
+from soundini.base.pixels import (
+    blend,
+    blur,
+    grey,
+    lerp,
+    read_lattice,
+    scale,
+    screen,
+    smoothstep,
+    tint,
+)
 from soundini.base.resize import shrink
 from soundini.kit.canvas import Canvas
 from soundini.kit.layout import GRID_ROWS, SceneMap, Shot
 from soundini.kit.particles import dots, scatter
-from soundini.kit.scene import Scene, lattice, read_lattice
+from soundini.kit.scene import Scene, lattice
 from soundini.kit.settings import RGB, rgb
 
 FULL_DARK = 0.75  # amount from which it gets no darker

@@ -10,7 +10,7 @@ from typing import Any, Generic, Protocol, TypeVar
 import cv2
 import numpy as np
 
-from soundini.base.pixels import box_above, distance_inside, grey, smoothstep, wrap
+from soundini.base.pixels import box_above, distance_inside, grey, read_lattice, smoothstep
 from soundini.base.resize import Pyramid, shrink
 from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View, close_up_of
@@ -54,13 +54,6 @@ def lattice(seed: int, name: str, number: int) -> np.ndarray:
     values = Draws(seed, name, number).rng.random((LATTICE, LATTICE), np.float32)
     values.setflags(write=False)
     return values
-
-
-def read_lattice(values: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Interpolate a lattice smoothly at rows and columns, counted in nodes. It repeats beyond its ends."""
-    y = wrap(rows, LATTICE)
-    x = wrap(columns, LATTICE)
-    return cv2.remap(values, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_WRAP)
 
 
 @dataclass(frozen=True)

@@ -7,9 +7,9 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, scale, smoothstep, tint
+from soundini.base.pixels import blur, read_lattice, scale, smoothstep, tint
 from soundini.base.seeds import Draws
-from soundini.kit.scene import Scene, lattice, read_lattice
+from soundini.kit.scene import Scene, lattice
 from soundini.scene.parts import LIVING
 
 LOGS = 14  # in a heap; their lengths are fractions of the flames' height

@@ -11,6 +11,7 @@ from soundini.base.pixels import (
     blur,
     box_above,
     grey,
+    read_lattice,
     scale,
     screen,
     smoothstep,
@@ -22,7 +23,7 @@ from soundini.drawing.stream import Frame
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.layout import Spot
-from soundini.kit.scene import Scene, lattice, read_lattice
+from soundini.kit.scene import Scene, lattice
 
 SHINE = 9.0
 BLOOM = 0.5

@@ -10,6 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.base.pixels import read_lattice
 from soundini.paper.compositing.keying import ramp
 from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.geometry import blurred
@@ -17,6 +18,7 @@ from soundini.paper.pipeline.mattes import close_gaps
 from soundini.paper.pipeline.timeline import Timeline, per_frame
 
 Noise = Callable[[np.ndarray, np.ndarray], np.ndarray]
+"""Reads smooth noise at x and y. Its deviation and the size of its features are about 1."""
 
 RISE = 1.0
 """Speed of flames, in their heights a second."""
@@ -42,7 +44,7 @@ _PUFFS = 0.12
 def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> Tensor:
     """Return a field that is 1 in the core of a fire and 0 where no flame reaches, for binary ``[N, 1, h, w]`` on the CPU."""
     heat = np.zeros(regions.shape, np.float32)
-    noise = partial(_read_noise, gaussian(seed, 0, 0, (64, 64)).numpy())
+    noise = partial(read_lattice, gaussian(seed, 0, 0, (64, 64)).numpy().T)
     grown = 1 - 0.75 * np.exp(-timeline.ages / _BURST) * moves
     sizes = grown * timeline.peaks**0.5
     for i in np.flatnonzero(timeline.burns * timeline.levels).tolist():
@@ -94,14 +96,6 @@ def _cloud(noise: Noise, across: np.ndarray, up: np.ndarray, size: float, age: f
     puffs = np.abs(noise(3 * x + 4 * risen + 20, 6 * risen - 2 * x)) - 0.7
     dome = 1.6 * (1 - np.hypot(x, (y - 0.35) / 0.62) + _PUFFS * puffs)
     return np.minimum(dome, 7 * y - 0.5 * x**2 + 0.15 * puffs)
-
-
-def _read_noise(lattice: np.ndarray, x: np.ndarray, y: np.ndarray) -> np.ndarray:
-    """Read smooth noise with a deviation of about 1, whose features have a size of 1."""
-    places = (np.dstack([x, y]) % len(lattice)).astype(np.float32)
-    return cv2.remap(
-        lattice, places[..., 0], places[..., 1], cv2.INTER_CUBIC, borderMode=cv2.BORDER_WRAP
-    )
 
 
 def kindle(heat: Tensor, timeline: Timeline) -> Tensor:

@@ -18,8 +18,6 @@ _FEATHER = 0.35
 """Share of the edited area over which its matte fades out."""
 _RIM = 0.09
 """Least width of that fade at the edge of a box, as a share of its side."""
-_FOOT = 1.8
-"""How much the core of a standing shape is drawn towards its foot."""
 _ROUGHNESS = 0.1
 """Relative amplitude of the noise that makes an outline irregular."""
 
@@ -86,12 +84,5 @@ def _depth(part: np.ndarray) -> Tensor:
     side = float(part.sum()) ** 0.5
     distance = _distance(part)
     smooth = cv2.GaussianBlur(distance, (0, 0), 0.25 * side, borderType=cv2.BORDER_REPLICATE)
-    noise = gaussian(0, 0, 0, part.shape).numpy()
-    if part[0].any() or part.any(0).all():  # a sky or a stretch of ground
-        noise = cv2.GaussianBlur(noise, (0, 0), 0.07 * side)
-        bias = _ROUGHNESS * noise / noise.std()
-    else:  # it stands in the scene, so it gets a broad foot and tongues; a round fire would be a fireball
-        noise = cv2.GaussianBlur(noise, (0, 0), 0.04 * side, sigmaY=0.25 * side)
-        below = (np.arange(len(part))[:, None] - part.nonzero()[0].mean()) / side
-        bias = _FOOT * below + _ROUGHNESS * (2 - 4 * below).clip(0, 4) * noise / noise.std()
-    return torch.from_numpy(smooth * distance**0.3 * np.exp(bias))
+    noise = cv2.GaussianBlur(gaussian(0, 0, 0, part.shape).numpy(), (0, 0), 0.07 * side)
+    return torch.from_numpy(smooth * distance**0.3 * np.exp(_ROUGHNESS * noise / noise.std()))

@@ -1,4 +1,4 @@
-"""Share the pipeline's steps between a stage that composes the picture and one that adds detail."""
+"""Give the pipeline's stages their sizes and guidance. The first composes the picture, and the second adds detail."""
 
 import math
 from dataclasses import dataclass, replace
@@ -8,12 +8,11 @@ from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.memory import BatchedPrior, fit_network
+from soundini.paper.sampling.stages import Cascade
+from soundini.paper.sampling.window import timesteps_between
 
 _GROWTH = 1.8
-_STEP_SHARE = 0.36
-"""Factor on the sides in the second stage, and its share of the steps."""
-_HANDOVER, _RESTART, _END = 0.25, 0.56, 0.08
-"""Noise levels at which the first stage ends, and the second begins and ends, as shares of ``strength``."""
+"""Factor on the sides in the second stage."""
 _ZOOM = 0.7
 """Factor on the side of the second stage's local views."""
 _KEPT_FRAMES = 3
@@ -40,16 +39,13 @@ class PipelineStage:
 def plan_stages(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> list[PipelineStage]:
     """Plan one stage, or two if the settings ask for it and there are enough steps and pixels."""
     prior, count = pack.denoiser, config.num_inference_steps
-    noisiest = config.strength * prior.schedule.num_timesteps
-
-    def plan(steps: int, start: float, end: float) -> list[Transition]:
-        highest = max(1, round(start * noisiest))
-        return plan_transitions(prior.timesteps(steps, highest, int(end * noisiest)))
-
-    size, later = clip.size_for(round(_GROWTH * config.size)), int(_STEP_SHARE * count)
-    if not config.second_stage or later < 2 or size == clip.size:
+    size = clip.size_for(round(_GROWTH * config.size))
+    # Its frames are already steady, so the second stage starts from less noise than that of a keyframe.
+    cascade = Cascade(0.56 * config.strength, last_levels=(0.25, 0.14), step_decay=0.43)
+    spans = cascade.split(count, config.strength, _GROWTH)
+    if not config.second_stage or len(spans) == 1 or size == clip.size:
         network = fit_network(pack, config, clip.size, len(clip.frames))
-        steps = plan(count, 1, 0)
+        steps = plan_transitions(timesteps_between(prior, count, config.strength, 0))
         # The steps to and from t = 0 have almost no variance, so their gradient would move nothing.
         skips = config.share_gradient and len(steps) > 3
         gains = [float(step.t_next > 0 or not skips) for step in steps]
@@ -57,7 +53,7 @@ def plan_stages(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> l
     fine = _look_closer(config) if config.views.local else config
     network = fit_network(pack, fine, size, len(clip.frames))
     lean = replace(network, kept=min(network.kept, _KEPT_FRAMES))
-    first, second = plan(count - later, 1, _HANDOVER), plan(later, _RESTART, _END)
+    first, second = (plan_transitions(timesteps_between(prior, *span)) for span in spans)
     # The losses are means, so a pixel of a larger frame gets less of their gradient.
     # The last step of a stage is not guided, because no step would remove the specks that this leaves.
     gains = [math.prod(size) / math.prod(clip.size)] * (len(second) - 1) + [0.0]

@@ -13,7 +13,7 @@ from soundini.media.loudness import envelope, full_level, onset_times
 from soundini.media.sound import Sound
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.surfaces.looks import Looks
+from soundini.paper.surfaces.looks import BOLT, Looks
 from soundini.soundtrack.piece import strongest
 
 
@@ -78,7 +78,6 @@ _RECOGNISED = (0.5, 0.65)
 _TRACE = 0.2
 """Weight of a kind in an embedding that counts as none."""
 _CLOUDS = "heavy dark grey rain clouds"
-_BOLT = "forked lightning, a long thin jagged bolt"
 _NO_BOLT = 0.25
 """How far the target of clouds moves away from that of a bolt. CLIP would add lasting bolts to any dark sky."""
 _CLEARING = 2.0
@@ -127,13 +126,16 @@ class Timeline:
         shares = {name: np.full(len(z), float(name == "other")) for name in KINDS}
         if knows_kinds:
             shares = recognise(pack.looks, z.cpu())
-        onsets = find_onsets(sound)
+        # A loud beginning is an onset, unless another follows at once.
+        onsets = np.array([0, *onset_times(sound, after_silence=False)])
+        measured = levels_of(sound, np.concatenate([onsets - _ATTACK, onsets + _ATTACK, times]))
+        before, after, levels = np.split(measured, [len(onsets), 2 * len(onsets)])
+        kept = after >= _LOUD
+        kept[kept.copy()] = strongest(onsets[kept], 1.0 * (onsets[kept] > 0), _ONSET_GAP)
         # The crackles of a fire and the drops of rain are part of a steady sound.
         strikes = np.interp(onsets + _ATTACK, times, shares["storm"] + shares["explosion"]) > 0
-        rises = levels_of(sound, onsets + _ATTACK) - levels_of(sound, onsets - _ATTACK)
-        onsets = onsets[strikes | (rises > _SUDDEN)]
+        onsets = onsets[kept & (strikes | (after - before > _SUDDEN))]
         passed = np.searchsorted(onsets, times, "right")
-        levels = levels_of(sound, times)
         if shares["storm"].any():
             levels = levels + shares["storm"] * (levels_of(sound, times, _CLEARING) - levels)
         timeline = cls(
@@ -183,7 +185,7 @@ class Timeline:
         lingers = (self.ages < _FLASH) & (self.is_onset.cumsum() > 0)
         flashes = np.where(self.is_onset, 1, lingers * (1 - self.ages / _FLASH / 2))
         flashes = flashes * (storm > 0.5) * (self.interval <= _LONGEST_FRAME)
-        phrases = (*KINDS["storm"].phrases, _CLOUDS, _BOLT)
+        phrases = (*KINDS["storm"].phrases, _CLOUDS, BOLT)
         usual, clouds, bolt = looks.targets(torch.stack([looks.embed_words(p) for p in phrases]))
         wanted = torch.where(
             torch.from_numpy(flashes > 0)[:, None], bolt, clouds.lerp(bolt, -_NO_BOLT)
@@ -212,13 +214,6 @@ def levels_of(sound: Sound, times: np.ndarray, release: float = 0.15) -> np.ndar
     return envelope(
         sound, times.tolist(), kind="loudness", reference=full, attack=0.001, release=release
     )
-
-
-def find_onsets(sound: Sound) -> np.ndarray:
-    """Return the seconds of loud, sudden sounds. A loud beginning is one, unless another follows at once."""
-    onsets = np.array([0, *onset_times(sound, after_silence=False)])
-    onsets = onsets[levels_of(sound, onsets + _ATTACK) >= _LOUD]
-    return onsets[strongest(onsets, 1.0 * (onsets > 0), _ONSET_GAP)]
 
 
 def per_frame(values: np.ndarray, like: Tensor) -> Tensor:

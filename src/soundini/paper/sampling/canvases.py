@@ -23,7 +23,7 @@ from soundini.paper.compositing.elements import PlateFrame, add_bolt
 from soundini.paper.compositing.tiles import make_ripples, make_tile
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.sampling.blending import BACKDROP_GUIDANCE
-from soundini.paper.sampling.chain import BOLT, CALM_WATER, CLOUDS, FULL_FROM, ChainSampler
+from soundini.paper.sampling.chain import CALM_WATER, CLOUDS, FULL_FROM, ChainSampler
 from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
 from soundini.paper.sampling.paste import sharpened
 from soundini.paper.sampling.plan import Keyframe
@@ -32,6 +32,7 @@ from soundini.paper.sampling.stages import FULL_NOISE
 from soundini.paper.sampling.store import FinishedWindow
 from soundini.paper.sampling.warm_start import match_colours
 from soundini.paper.sampling.window import WindowInputs
+from soundini.paper.surfaces.looks import BOLT
 
 RETURN = 0.35
 """Share by which each keyframe returns to the first, so that nothing builds up in a long shot."""

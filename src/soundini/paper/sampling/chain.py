@@ -36,7 +36,6 @@ EMBERS = 60.0
 """Weight of the loss that puts out embers, relative to that of L_SG."""
 CALM_WATER = "calm water with small ripples"
 CLOUDS = "dark storm clouds"
-BOLT = "forked lightning, a long thin jagged bolt"
 FIREBALL = "billowing orange flames and black smoke of a huge explosion"
 SMOKE = "a cloud of thick billowing grey smoke"
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass
+from weakref import WeakKeyDictionary
 
 import torch
 from torch import Tensor, nn
@@ -25,6 +26,7 @@ _LATENTS = 20
 """Latents that the decoder of the light prior takes as much memory as, for each of these copies."""
 _AUTOCAST = 0.85
 """Bytes that a network keeps under autocast, as a share of those in float32: its norms stay in float32."""
+_COUNTED: WeakKeyDictionary[UNetDenoiser, dict[object, tuple[int, int]]] = WeakKeyDictionary()
 
 
 @dataclass(frozen=True)
@@ -100,12 +102,15 @@ def network_bytes(
     denoiser: UNetDenoiser, size: tuple[int, int], *, recompute: bool
 ) -> tuple[int, int]:
     """Return the bytes that the network keeps of one frame, and those of its largest activation."""
+    dtype = next(denoiser.unet.parameters()).dtype
+    counted, key = _COUNTED.setdefault(denoiser, {}), (size, recompute, dtype, denoiser.autocast)
+    if key in counted:
+        return counted[key]
     weights = {
         name: torch.empty_like(value, device="meta")
         for name, value in (*denoiser.unet.named_parameters(), *denoiser.unet.named_buffers())
     }
     side = denoiser.unshuffle
-    dtype = next(denoiser.unet.parameters()).dtype
     channels = next(denoiser.unet.parameters()).shape[1]  # of the first convolution
     x = torch.empty(1, channels, size[0] // side, size[1] // side, device="meta", dtype=dtype)
     labels = {}
@@ -119,7 +124,8 @@ def network_bytes(
     share = 1.0 if denoiser.autocast is None else _AUTOCAST
     # while a part is computed again, its activations take memory too
     block = 2 * kept.largest if recompute else 0
-    return int(share * (kept.total + block)), int(share * kept.largest)
+    counted[key] = int(share * (kept.total + block)), int(share * kept.largest)
+    return counted[key]
 
 
 def _prior_bytes(prior: Prior, size: tuple[int, int]) -> tuple[int, int, int]:

@@ -18,7 +18,7 @@ from soundini.materials.looks import is_water
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.blending import blazes, lies, stands, surface_guidance
 from soundini.paper.sampling.canvases import PlateRenderer, TileRenderer
-from soundini.paper.sampling.chain import BOLT, CALM_WATER, ChainSampler, Planner
+from soundini.paper.sampling.chain import CALM_WATER, ChainSampler, Planner
 from soundini.paper.sampling.fires import ExplosionRenderer, FireRenderer
 from soundini.paper.sampling.plan import (
     Keyframe,
@@ -33,6 +33,7 @@ from soundini.paper.sampling.plan import (
 from soundini.paper.sampling.regions import RegionRenderer
 from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE, SHAPE_NOISE
 from soundini.paper.sampling.warm_start import choose_noise_levels
+from soundini.paper.surfaces.looks import BOLT
 from soundini.placement.region import Region
 from soundini.scene.parts import FOREGROUND, total_share
 

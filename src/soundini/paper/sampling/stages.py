@@ -6,7 +6,6 @@ less noise than the one before, and is guided more gently.
 
 import math
 from dataclasses import dataclass
-from itertools import pairwise
 
 import numpy as np
 
@@ -14,13 +13,8 @@ from soundini.config.recipe import Recipe
 
 GROWTH = 2.1
 """Most by which a side grows from one stage to the next."""
-SECOND_LEVEL = 0.62
 LEVEL_DECAY = 0.72
-"""Noise level at which the second stage begins, and the factor on it for each further one."""
-LAST_LEVELS = (0.38, 0.15)
-"""Fractions of its first noise level from which a stage jumps to the clean picture: an earlier stage, and the last."""
-STEP_DECAY = 0.66
-"""Steps of a stage, relative to those of the one before."""
+"""Factor on the noise level at which a stage begins, for each stage after the second."""
 SOFTENING = 0.5
 """Exponent by which guidance weakens as the side grows."""
 DETAIL_NOISE = 0.28
@@ -39,6 +33,32 @@ MAX_VIEWS = 64
 _PRIOR_COST = 3.8
 _STEP_COST = 25_000
 """Time that the embedded prior takes for a pixel, and that reading CLIP's weights takes at each step, in pixels of CLIP."""
+
+
+@dataclass(frozen=True)
+class Cascade:
+    """How stages share the steps and the noise levels.
+
+    Args:
+        second_level: the noise level at which the second stage begins.
+        last_levels: shares of its first level from which a stage jumps to the clean picture: an earlier stage, and the last.
+        step_decay: the steps of a stage, relative to those of the one before.
+    """
+
+    second_level: float = 0.62
+    last_levels: tuple[float, float] = (0.38, 0.15)
+    step_decay: float = 0.66
+
+    def split(self, steps: int, start: float, growth: float) -> list[tuple[int, float, float]]:
+        """Return the steps, and the first and last noise level, of the stages in which the sides grow by some factor."""
+        count = max(1, min(1 + math.ceil(math.log(growth, GROWTH)), steps // 3))
+        shares = np.cumsum([0, *self.step_decay ** np.arange(count)])
+        lengths = 2 + np.diff(np.rint(shares / shares[-1] * (steps - 2 * count)))
+        stages = []
+        for number, length in enumerate(lengths):
+            level = min(start, self.second_level * LEVEL_DECAY ** (number - 1) if number else 1)
+            stages.append((int(length), level, level * self.last_levels[number == count - 1]))
+        return stages
 
 
 @dataclass(frozen=True)
@@ -90,16 +110,12 @@ def _from_noise(recipe: Recipe) -> list[SamplingStage]:
     if not sampling.coarse:
         return [SamplingStage(recipe)]
     growth = max(1.0, recipe.region.size / sampling.coarse)
-    count = max(1, min(1 + math.ceil(math.log(growth, GROWTH)), sampling.steps // 3))
-    shares = np.cumsum([0, *STEP_DECAY ** np.arange(count)])
-    borders = 2 * np.arange(count + 1) + np.rint(shares / shares[-1] * (sampling.steps - 2 * count))
-    scales = np.geomspace(1, 1 / growth, count)[::-1].tolist()
+    spans = Cascade().split(sampling.steps, sampling.start, growth)
+    scales = np.geomspace(1, 1 / growth, len(spans))[::-1].tolist()
     stages = []
-    for number, (scale, (first, stop)) in enumerate(zip(scales, pairwise(borders), strict=True)):
-        level = min(sampling.start, SECOND_LEVEL * LEVEL_DECAY ** (number - 1) if number else 1)
-        last_level = level * LAST_LEVELS[number == count - 1]
+    for number, (scale, (steps, level, last_level)) in enumerate(zip(scales, spans, strict=True)):
         own = _with_views(recipe, number).replace(
-            sampling__steps=int(stop - first),
+            sampling__steps=steps,
             sampling__start=level,
             guidance__strength=recipe.guidance.strength / max(1, scale * growth) ** SOFTENING,
             # no step would remove the traces of a gradient in the last one

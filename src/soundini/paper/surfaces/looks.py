@@ -51,6 +51,7 @@ REALISM = 0.5
 SHARPNESS = 25.0
 """Inverse temperature of the softmax over the phrases."""
 KEPT_TEXTS = 64
+BOLT = "forked lightning, a long thin jagged bolt"
 
 
 class Looks:

@@ -23,11 +23,11 @@ from soundini import load_preset
 from soundini.materials.texture import CHROMA, DEVIATIONS, ZERO, cells, tint_of
 from soundini.models.ready import ReadyMaterial, ready_material, ready_materials
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.packs.loading import load_pack
+from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.latent import sample_textures
-from soundini.paper.sampling.window import WindowInputs
-from soundini.paper.surfaces.prior import MaterialDecoder
+from soundini.sampling.packs import load_pack
+from soundini.sampling.textures.latent import sample_textures
+from soundini.sampling.textures.prior import MaterialDecoder
 
 TILED = {"sampling__steps": 34}
 SHADED = {"sampling__steps": 5, "guidance__strength": 0.3}

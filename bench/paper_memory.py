@@ -21,10 +21,10 @@ from soundini.base.files import HOME_VARIABLE
 from soundini.base.memory import FREE_FRACTION
 from soundini.config.presets import load_preset, override
 from soundini.models.store import entries
-from soundini.paper.packs.loading import load_pack
+from soundini.paper.loop.footprint import footprint
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.memory import most_frames
-from soundini.paper.sampling.footprint import footprint
+from soundini.sampling.packs import load_pack
 
 PACK = "paper-256"
 FASTEST = ("compute.chunk=0", "compute.checkpoint=false", "compute.offload=false")

@@ -27,11 +27,12 @@ from PIL import Image
 from soundini import Prior, load_preset
 from soundini.base.generators import finish
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.packs.loading import load_encoders, load_pack, with_own_prior
-from soundini.paper.sampling.footprint import footprint
-from soundini.paper.sampling.trial import WANTED, try_prior
-from soundini.paper.sampling.window import WindowInputs, sample_window
+from soundini.paper.loop.footprint import footprint
+from soundini.paper.loop.window import WindowInputs, sample_window
+from soundini.paper.packs.networks import load_encoders
 from soundini.request.edit import preset_for
+from soundini.sampling.packs import load_pack, with_own_prior
+from soundini.sampling.trial import WANTED, try_prior
 
 
 def write_random(folder: Path) -> None:

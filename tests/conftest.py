@@ -12,7 +12,7 @@ import torch
 from soundini.base.files import file_hash
 from soundini.media.file_cache import once_per_file
 from soundini.media.sound import Sound
-from soundini.paper.packs.loading import load_pack
+from soundini.sampling.packs import load_pack
 from soundini.scene.parser import SceneParser
 
 TOGETHER = ("browser", "cluster")
@@ -141,7 +141,7 @@ def home(homes, monkeypatch):
 @pytest.fixture(autouse=True)
 def canvases_of_its_own(request, monkeypatch):
     """Keep tests that share a home from finding each other's tiles and plates in its store."""
-    monkeypatch.setattr("soundini.paper.sampling.canvas_store.__version__", request.node.nodeid)
+    monkeypatch.setattr("soundini.sampling.windows.canvas_store.__version__", request.node.nodeid)
 
 
 @pytest.fixture(scope="session")

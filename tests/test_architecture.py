@@ -24,9 +24,9 @@ BASE = {"errors", "events", "base"}
 """What every package may import."""
 DOORS = {
     ("drawing/draw.py", "soundini.legacy.effects"),
-    ("paper/sampling/choice.py", "soundini.legacy.planner"),
-    ("paper/sampling/choice.py", "soundini.baselines.filling"),
-    ("paper/sampling/methods.py", "soundini.baselines.methods"),
+    ("sampling/choice.py", "soundini.legacy.planner"),
+    ("sampling/choice.py", "soundini.baselines.filling"),
+    ("sampling/windows/dispatch.py", "soundini.baselines.methods"),
 }
 """The only imports against the table: where a package loads what is built on it, once that is asked for."""
 BORDER_NAMES = {"editing": 20}
@@ -171,7 +171,7 @@ def test_the_files_of_the_paper_form_no_circle():
         for path, tree in trees().items()
         if package_of(path) == "paper"
     }
-    assert "soundini.paper.sampling.chain" in arrows["soundini.paper.sampling.planner"]
+    assert "soundini.sampling.keyframes.chain" in arrows["soundini.sampling.keyframes.planner"]
     graphlib.TopologicalSorter(arrows).prepare()
 
 

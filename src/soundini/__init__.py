@@ -17,17 +17,17 @@ if TYPE_CHECKING:
     from soundini.media.sound import Sound, load_sound
     from soundini.paper.diffusion.prior import Prior
     from soundini.paper.guidance.compose import WeightedTerm
-    from soundini.paper.guidance.terms import GuidanceContext, GuidanceTerm
+    from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
     from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
-__version__ = "0.17.0"
+__version__ = "0.17.1"
 
 keep_old_paths()
 
 _LAZY = {
     "EditResult": "soundini.editing.editor",
-    "GuidanceContext": "soundini.paper.guidance.terms",
-    "GuidanceTerm": "soundini.paper.guidance.terms",
+    "GuidanceContext": "soundini.paper.guidance.context",
+    "GuidanceTerm": "soundini.paper.guidance.context",
     "Prior": "soundini.paper.diffusion.prior",
     "Recipe": "soundini.config.recipe",
     "Sound": "soundini.media.sound",

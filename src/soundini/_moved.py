@@ -7,21 +7,23 @@ from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec
 from types import ModuleType
 
+_TERMS = [f"soundini.paper.guidance.{name}" for name in ("context", "losses", "views", "further")]
+_LOADING = ("soundini.paper.packs.networks", "soundini.sampling.packs")
 MOVED = {
     "soundini.editing.request": (
         "soundini.request.edit",
         "soundini.request.paths",
         "soundini.request.record",
     ),
-    "soundini.editing.window": ("soundini.paper.sampling.window",),
+    "soundini.editing.window": ("soundini.paper.loop.window",),
     "soundini.flow.protocol": ("soundini.paper.flow.protocol",),
     "soundini.guidance.compose": ("soundini.paper.guidance.compose",),
-    "soundini.guidance.context": ("soundini.paper.guidance.terms",),
-    "soundini.guidance.terms": ("soundini.paper.guidance.terms",),
+    "soundini.guidance.context": _TERMS,
+    "soundini.guidance.terms": _TERMS,
     "soundini.joint.protocol": ("soundini.paper.joint.protocol",),
     "soundini.media.repair": ("soundini.media.notes",),
-    "soundini.packs.loading": ("soundini.paper.packs.loading",),
-    "soundini.packs.pack": ("soundini.paper.packs.pack", "soundini.paper.packs.loading"),
+    "soundini.packs.loading": _LOADING,
+    "soundini.packs.pack": ("soundini.paper.packs.pack", *_LOADING),
     **{
         f"soundini.paper.baselines.{name}": (f"soundini.baselines.{name}",)
         for name in ("blended_diffusion", "layered_atlases", "vqgan")
@@ -30,6 +32,9 @@ MOVED = {
         f"soundini.paper.weights.{name}": (f"soundini.checkpoints.{name}",)
         for name in ("fetching", "files", "formats", "importing")
     },
+    "soundini.paper.guidance.terms": _TERMS,
+    "soundini.paper.packs.loading": _LOADING,
+    "soundini.paper.sampling.window": ("soundini.paper.loop.window",),
     "soundini.parsing.layers": ("soundini.scene.layers",),
     "soundini.perceptual.protocol": ("soundini.paper.perceptual.protocol",),
     "soundini.training.joint": ("soundini_lab.joint",),

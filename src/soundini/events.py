@@ -221,7 +221,7 @@ _TRAINING_EVENTS = {"CheckpointSaved", "SamplesReady", "TrainStep"}
 
 
 def __getattr__(name: str) -> object:
-    """Import events that were in this module in release 0.1.0."""
+    """Import events that programs still expect in this module."""
     if name in _TRAINING_EVENTS:
         return getattr(import_module("soundini_lab.loop"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

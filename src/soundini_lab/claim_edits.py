@@ -23,13 +23,13 @@ from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import estimate_pairs, warp_error
 from soundini.paper.geometry import binary
 from soundini.paper.joint.phrases import sharpen_probabilities
+from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 from soundini.paper.pipeline.start import prepare_start
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.paper.sampling.methods import applied, edit_window
-from soundini.paper.sampling.window import WindowInputs
+from soundini.sampling.windows.dispatch import applied, edit_window
 from soundini_lab.claim_cases import GAPS, RATE, SECONDS, Case, Course
 from soundini_lab.data import CLASSES
 from soundini_lab.features import region_crops

@@ -23,7 +23,7 @@ from soundini.editing.editor import SoundEditor
 from soundini.errors import ConfigError, MediaError, Option
 from soundini.events import EditDone
 from soundini.hearing.listener import NO_EFFECT
-from soundini.media.loudness import HOP, MOMENT, HopStatistics
+from soundini.media.meter import HOP, MOMENT, HopStatistics
 from soundini.media.sound import Sound, fit_sound, load_sound
 from soundini.paper.joint.embedded import EmbeddedJointSpace
 from soundini.paper.joint.listener import JointListener

@@ -16,12 +16,9 @@ from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.sampling import sample
 from soundini.paper.diffusion.schedule import NoiseSchedule, plan_transitions, respace
 from soundini.paper.guidance.compose import GuidedDenoiser, WeightedTerm
-from soundini.paper.guidance.terms import (
-    AugmentConfig,
-    RangeGuidance,
-    RegionEmbeddings,
-    SoundGuidance,
-)
+from soundini.paper.guidance.further import RangeGuidance
+from soundini.paper.guidance.losses import SoundGuidance
+from soundini.paper.guidance.views import AugmentConfig, RegionEmbeddings
 from soundini.paper.joint.embedded import (
     TEMPERATURE,
     EmbeddedJointSpace,

@@ -27,13 +27,13 @@ from soundini.media.video import Video
 from soundini.models.compute import pick_device
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.joint.protocol import EmbedsText
-from soundini.paper.packs.loading import load_encoders
+from soundini.paper.packs.networks import load_encoders
 from soundini.paper.packs.pack import Encoders
 from soundini.paper.perceptual.distances import load_perceptual
-from soundini.paper.sampling.coherence import warp_sums
-from soundini.paper.sampling.store import WarpSums
-from soundini.paper.sampling.targets import embed_track
 from soundini.request.edit import EditRequest
+from soundini.sampling.sound.targets import embed_track
+from soundini.sampling.windows.coherence import warp_sums
+from soundini.sampling.windows.store import WarpSums
 from soundini.soundtrack.hearing import is_drawn
 from soundini_lab.data import CLASSES
 from soundini_lab.features import PooledFeatures, region_crops

@@ -36,10 +36,10 @@ from soundini.models.store import converted_file
 from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.packs import with_prior
 from soundini.paper.packs.pack import Encoders
-from soundini.paper.sampling.methods import method_of
-from soundini.paper.sampling.plan import place_keyframes
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.paths import sidecar_path
+from soundini.sampling.windows.dispatch import method_of
+from soundini.sampling.windows.plan import place_keyframes
 from soundini_lab.judge import TURNS, Judge, class_columns
 from soundini_lab.measure import EditMeasures, find_clip, measure_edit
 from soundini_lab.peak_memory import watch_memory

@@ -14,7 +14,7 @@ from soundini.editing.editor import SoundEditor
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
 from soundini.paper.packs.debug import debug_pack
-from soundini.paper.sampling.methods import method_of
+from soundini.sampling.windows.dispatch import method_of
 
 SAMPLED = ["soundini", *BASELINES]
 RATE = 16000

@@ -7,7 +7,7 @@ from soundini.baselines.vqgan import VQGANConfig, build_vqgan, optimise_codes
 from soundini.config.recipe import VqganClipConfig
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.compose import WeightedTerm
-from soundini.paper.sampling.window import WindowInputs
+from soundini.paper.loop.window import WindowInputs
 
 CONFIG = VQGANConfig(
     ch=8,

@@ -249,7 +249,7 @@ def test_models_are_loaded_once(batch, monkeypatch, debug):
         loaded.append(name)
         return debug
 
-    monkeypatch.setattr("soundini.paper.packs.loading.load_pack", load)
+    monkeypatch.setattr("soundini.sampling.packs.load_pack", load)
     made = batch(**VIDEOS, end=2, rows=[{"set": ["compute.memory=64GB"]}, {"name": "{video}"}])
     doer = LocalBatch(made, ModelCache())
     events = list(doer.run(list(doer.check())))

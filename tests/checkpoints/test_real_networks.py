@@ -19,12 +19,12 @@ from soundini.media.synthetic import START, demo_clip
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
 from soundini.models.store import downloads_folder, find_entry, mismatch, models_folder
+from soundini.paper.joint.looks import Looks
+from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipTowers
 from soundini.paper.joint.phrases import embed_phrases
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.timeline import recognise
-from soundini.paper.sampling.palette import Palette
-from soundini.paper.surfaces.looks import Looks
 
 pytestmark = [
     pytest.mark.long,

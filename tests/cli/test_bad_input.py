@@ -167,9 +167,9 @@ def test_memory(edit, monkeypatch):
             "[enforce fail] DefaultCPUAllocator: not enough memory: you tried to allocate"
         )
 
-    monkeypatch.setattr("soundini.paper.sampling.window.sample", hungry)
+    monkeypatch.setattr("soundini.paper.loop.window.sample", hungry)
     assert_refused(edit(), "compute.chunk", "window.frames", "region.size")
-    monkeypatch.setattr("soundini.paper.sampling.window.sample", lambda *_, **__: [][1])
+    monkeypatch.setattr("soundini.paper.loop.window.sample", lambda *_, **__: [][1])
     with pytest.raises(IndexError):
         edit()
 

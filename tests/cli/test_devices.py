@@ -53,6 +53,6 @@ def test_mattes_of_one_device_are_not_taken_for_anothers(tmp_path, monkeypatch, 
 )
 def test_doctor_tries_a_device_against_the_cpu(monkeypatch, seconds, factor, advice):
     times, factors, output = iter((1, seconds)), iter((1, factor)), UNetDenoiser.output
-    monkeypatch.setattr("soundini.paper.diffusion.timing.time_network", lambda _: (next(times), 32))
+    monkeypatch.setattr("soundini.sampling.cost.time_network", lambda _: (next(times), 32))
     monkeypatch.setattr(UNetDenoiser, "output", lambda *given: output(*given) * next(factors))
     assert advice in doctor.against_cpu("debug", "cpu:0")

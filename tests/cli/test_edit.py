@@ -10,7 +10,7 @@ import media_factory as make
 from soundini.cli import progress
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.paper.sampling.footprint import Footprint
+from soundini.paper.loop.footprint import Footprint
 
 from .conftest import QUICK, RAIN, assert_refused
 
@@ -112,7 +112,7 @@ def test_memory_chooses_windows_and_the_recipe_says_which(edit, run, out, tmp_pa
         offloaded=0,
     )
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.paper.sampling.cost.footprint", lambda *_: held)
+        patch.setattr("soundini.sampling.cost.footprint", lambda *_: held)
         patch.setattr("soundini.editing.cost.used_bytes", lambda _: 100_000_000)
         code, told, _ = edit("--memory", "201MB")
         assert code == 0

@@ -15,8 +15,8 @@ from soundini.checkpoints.files import random_tensors
 from soundini.checkpoints.formats import vipant_format
 from soundini.models import store
 from soundini.models.store import Source
-from soundini.paper.packs import loading
-from soundini.paper.packs.loading import load_encoders
+from soundini.paper.packs import networks as loading
+from soundini.paper.packs.networks import load_encoders
 from weights_mirror import running
 
 from .conftest import assert_refused

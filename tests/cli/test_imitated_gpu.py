@@ -34,7 +34,7 @@ import numpy as np, torch, imitated_gpu
 imitated_gpu.install()
 from soundini import SoundEditor, SoundiniPipeline, load_preset
 from soundini.media.synthetic.sounds import crackle
-from soundini.paper.packs.loading import with_objects
+from soundini.sampling.packs import with_objects
 
 class Encoder(torch.nn.Linear):
     dim, image_size, sample_rate, window_seconds = 3, 32, 16_000, 0.5

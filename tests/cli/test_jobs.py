@@ -26,7 +26,7 @@ def fail(*_arguments, **_settings):
 def interrupted(edit, monkeypatch):
     """The name of a job that ended without memory."""
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.paper.sampling.window.sample", fail)
+        patch.setattr("soundini.paper.loop.window.sample", fail)
         code, _, err = edit(*WINDOWS)
     assert_refused((code, "", err), "the memory is full", "go on with: soundini resume out-")
     return name_in(err)

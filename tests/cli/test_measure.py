@@ -135,7 +135,7 @@ def test_the_prior_is_not_loaded(run, edited, monkeypatch):
     def refused(*_):
         raise AssertionError("measuring needs no prior")
 
-    monkeypatch.setattr("soundini.paper.packs.loading.load_denoiser", refused)
+    monkeypatch.setattr("soundini.paper.packs.networks.load_denoiser", refused)
     code, printed, err = run("measure", edited)
     assert (code, err) == (0, "")
     assert "joint space" in printed

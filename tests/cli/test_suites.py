@@ -110,7 +110,7 @@ def test_evaluations_of_a_shared_picture_are_split_among_the_frames(benchmark, f
 
 def test_the_builtin_suite_is_always_the_same(tmp_path):
     from soundini.paper.packs.debug import debug_pack
-    from soundini.paper.sampling.methods import method_of
+    from soundini.sampling.windows.dispatch import method_of
     from soundini_lab.builtin import make_builtin
     from soundini_lab.suite import load_suite
 

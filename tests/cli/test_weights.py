@@ -14,7 +14,7 @@ from soundini.base.files import HOME_VARIABLE
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names
 from soundini.models.store import SOUND_ENCODERS, entries, find_entry, inventory
-from soundini.paper.packs import loading
+from soundini.paper.packs import networks as loading
 
 from .conftest import assert_refused
 

@@ -16,7 +16,7 @@ from soundini.cli import main
 from soundini.config.presets import override
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
 from soundini.media.video import Video
-from soundini.paper.packs.loading import load_pack
+from soundini.sampling.packs import load_pack
 
 from .pages import (
     SHELL,
@@ -55,7 +55,7 @@ def shortened(arguments):
 def loaded_once():
     """Share loaded models between commands; loading is tested elsewhere."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("soundini.paper.packs.loading.load_pack", functools.cache(load_pack))
+        patch.setattr("soundini.sampling.packs.load_pack", functools.cache(load_pack))
         yield
 
 
@@ -111,7 +111,7 @@ def stopped_job(place, home, monkeypatch, capfd):
     folder = home / "jobs" / "burning-3f9a"
     folder.parent.mkdir()
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.paper.sampling.window.sample", fail)
+        patch.setattr("soundini.paper.loop.window.sample", fail)
         words = "edit long.mp4 --sound fire.wav --mask mask.png -o stopped.mp4 --end 4 --job"
         assert main([*words.split(), str(folder), *TINY]) == 2
     assert f"soundini resume {folder.name}" in capfd.readouterr().err

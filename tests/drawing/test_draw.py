@@ -11,7 +11,7 @@ from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
 from soundini.errors import ConfigError
 from soundini.media.sound import Sound
-from soundini.paper.packs.loading import load_pack
+from soundini.sampling.packs import load_pack
 
 RATE = 24.0
 

@@ -25,7 +25,7 @@ from soundini.effects import registry
 from soundini.events import EditDone, FrameDone, StepDone
 from soundini.kit import effect
 from soundini.media.sound import Sound
-from soundini.paper.packs.loading import load_encoders
+from soundini.paper.packs.networks import load_encoders
 from soundini.paper.packs.pack import ModelPack
 from soundini.request.edit import EditRequest, is_sampled, preset_for
 

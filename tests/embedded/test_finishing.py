@@ -3,10 +3,10 @@ import torch
 
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
-from soundini.paper.flow.interpolation import carry_smoothly
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.packs.loading import load_pack
-from soundini.paper.sampling.methods import refines
+from soundini.sampling.finishing import carry_smoothly
+from soundini.sampling.packs import load_pack
+from soundini.sampling.windows.dispatch import refines
 
 
 def test_smooth_values_move_with_the_scene_and_change_evenly():

@@ -17,9 +17,10 @@ from soundini.cli.options import ClipOptions, EditOptions, MaskOptions, RecipeOp
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.files import prepare_edit
-from soundini.paper.packs.loading import load_encoders, load_pack
+from soundini.paper.packs.networks import load_encoders
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
+from soundini.sampling.packs import load_pack
 from soundini_lab.recipes import PriorRecipe, load_train_recipe
 from soundini_lab.suite import load_clips, load_suite
 

@@ -127,7 +127,7 @@ def main():
     os.environ["SOUNDINI_HOME"] = str(space / "home")
     try:
         make_material(material)
-        from soundini.paper.packs.loading import load_pack
+        from soundini.sampling.packs import load_pack
 
         pack = load_pack("debug")
         before = snapshot(material)

@@ -131,7 +131,7 @@ def test_strength_is_how_much_of_the_effect_there_is(nodes, inputs):
 
 
 def test_default_inputs_only_draw(module, comfy, inputs, monkeypatch):
-    monkeypatch.delattr("soundini.paper.packs.loading.load_pack")
+    monkeypatch.delattr("soundini.sampling.packs.load_pack")
     declared = module.EditBySound.INPUT_TYPES()
     defaults = {
         name: kind[0] if isinstance(kind, list) else options[0]["default"]

@@ -29,9 +29,9 @@ from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.jobs.job import RECORD, Job
 from soundini.jobs.window_files import STATE, WINDOWS
-from soundini.paper.packs.loading import load_pack
 from soundini.paper.packs.pack import ModelPack
 from soundini.request.edit import EditRequest
+from soundini.sampling.packs import load_pack
 
 
 def work(folder: Path, request: EditRequest, pack: ModelPack, point: int = 0) -> None:

@@ -204,7 +204,7 @@ def test_error_is_noted_and_the_job_goes_on(request_for, plain, tmp_path, monkey
         raise MemoryError("not enough memory")
 
     with monkeypatch.context() as patch, held(folder) as (job, edit):
-        patch.setattr("soundini.paper.sampling.window.sample", hungry)
+        patch.setattr("soundini.paper.loop.window.sample", hungry)
         with pytest.raises(MemoryError):
             list(job.run(edit))
     assert read_record(folder).state == "failed"

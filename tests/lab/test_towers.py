@@ -14,7 +14,7 @@ from soundini.errors import ModelError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.paper.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
 from soundini.paper.packs.debug import debug_pack
-from soundini.paper.packs.loading import load_pack
+from soundini.sampling.packs import load_pack
 from soundini_lab.data import CLASSES
 from soundini_lab.joint import Attacks, attack, face_directions, fit_image_head
 from soundini_lab.photographs import LabelledImages

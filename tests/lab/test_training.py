@@ -8,7 +8,7 @@ from safetensors.torch import load_file
 from soundini.cli import main
 from soundini.paper.diffusion.denoiser import ConditionEmbedding, seen_channels
 from soundini.paper.packs.debug import debug_pack
-from soundini.paper.packs.loading import load_pack
+from soundini.sampling.packs import load_pack
 from soundini_lab.composites import CompositeCrops, draw_batches, pick_size
 from soundini_lab.data import CLASSES, IMAGE_CLASS, MIXED_LABELS
 from soundini_lab.prior import (

@@ -9,8 +9,8 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor
+from soundini.hearing.looks import LOOKS
 from soundini.materials.course import turns_of
-from soundini.materials.looks import LOOKS
 from soundini.materials.ready import load_material
 from soundini.media.sound import Sound
 from soundini.media.video import Video

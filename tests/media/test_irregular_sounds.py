@@ -10,7 +10,7 @@ import strange_media as strange
 from soundini.config.recipe import SoundConfig
 from soundini.errors import MediaError
 from soundini.media.decoding import choose_track
-from soundini.media.loudness import without_offset
+from soundini.media.meter import without_offset
 from soundini.media.sound import Sound, load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter

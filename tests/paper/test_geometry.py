@@ -5,13 +5,12 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini.base.boxes import Box, roi_box
+from soundini.base.boxes import Box, edit_size, roi_box
 from soundini.drawing.compositor import _blend
 from soundini.errors import ModelError
 from soundini.paper.geometry import mask_to_model, to_model
-from soundini.paper.sampling.finishing import add_smooth_change
-from soundini.paper.sampling.paste import paste_change
-from soundini.paper.sampling.plan import edit_size
+from soundini.paper.loop.paste import paste_change
+from soundini.sampling.finishing import add_smooth_change
 
 
 def random_box(rng, rows, columns):

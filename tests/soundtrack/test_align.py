@@ -5,7 +5,7 @@ from cue_factory import track_of
 from soundini.config.recipe import SoundConfig
 from soundini.media.sound import Sound
 from soundini.paper.packs.debug import debug_pack
-from soundini.paper.sampling.targets import embed_track, typical_targets
+from soundini.sampling.sound.targets import embed_track, typical_targets
 from soundini.soundtrack.timeline import plays_of
 
 

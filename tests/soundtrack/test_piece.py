@@ -3,7 +3,8 @@
 import numpy as np
 import pytest
 
-from soundini.soundtrack.piece import SAMPLE_RATE, Piece, strongest
+from soundini.media.loudness import strongest
+from soundini.soundtrack.piece import SAMPLE_RATE, Piece
 
 FRAME = 1 / 24
 

@@ -24,11 +24,11 @@ from soundini.config.recipe import Recipe
 from soundini.paper.diffusion.adm import AdmConfig
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow, empty_raft
+from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipConfig
+from soundini.paper.loop.window import WindowInputs, sample_window
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.canvas_store import StoredCanvas
-from soundini.paper.sampling.palette import Palette
-from soundini.paper.sampling.window import WindowInputs, sample_window
+from soundini.sampling.windows.canvas_store import StoredCanvas
 
 UNET = AdmConfig((32, 64), (1,), model_channels=32, sample_size=32)
 UNET_COND = AdmConfig((32, 64), (1,), model_channels=64, num_classes=7, sample_size=32)
@@ -128,7 +128,7 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
         colours = torch.tensor([1, 0.1, -0.8]).expand(len(embeds), -1)
         return Palette(colours, torch.zeros(len(embeds), dtype=torch.bool))
 
-    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", paint)
+    monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", paint)
     monkeypatch.setattr(StoredCanvas, "save_window", lambda *_: None)
     monkeypatch.setattr(Palette, "of", orange)
     return windows

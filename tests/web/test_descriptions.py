@@ -125,7 +125,7 @@ def test_a_material_is_painted_again_without_sampling(service, form, home, monke
         next(service.play(ME, form))
     sampled = wait(service, ME, service.submit(ME, form.model_copy(update={"scope": "eight"})))
     assert (sampled.state, sampled.steps) == ("done", 2)
-    monkeypatch.delattr("soundini.paper.sampling.textures.sample_textures")
+    monkeypatch.delattr("soundini.sampling.textures.sampler.sample_textures")
     form = form.model_copy(update={"material": sampled.id})
 
     def change(**fields):

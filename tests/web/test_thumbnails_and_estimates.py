@@ -80,7 +80,7 @@ def test_a_price_is_told_once_something_was_measured(service, form_for):
 
 
 def test_a_finished_edit_corrects_the_estimate(monkeypatch):
-    monkeypatch.setattr("soundini.paper.diffusion.timing.time_network", lambda _: (0.01, 96))
+    monkeypatch.setattr("soundini.sampling.cost.time_network", lambda _: (0.01, 96))
     pace = Pace("debug")
     recipe = load_preset("fast")
     pixels = 960 * 540

@@ -94,3 +94,19 @@ def bounds(mask: np.ndarray) -> Box | None:
     """Return the box of everything above 0, or None for an empty mask."""
     x, y, width, height = cv2.boundingRect((mask > 0).view(np.uint8))
     return Box(x, y, width, height) if width else None
+
+
+def round_side(side: float, stride: int) -> int:
+    return stride * max(1, round(side / stride))
+
+
+def edit_size(box: Box, long_side: int, stride: int) -> tuple[int, int]:
+    """Return the height and width at which a box is edited, as multiples of the model's stride."""
+    scale = long_side / max(box.width, box.height)
+    return round_side(box.height * scale, stride), round_side(box.width * scale, stride)
+
+
+def area_size(box: Box, side: int, stride: int) -> tuple[int, int]:
+    """Return the :func:`edit_size` that has about the pixels of a square."""
+    ratio = max(box.width / box.height, box.height / box.width)
+    return edit_size(box, round(side * ratio**0.5), stride)

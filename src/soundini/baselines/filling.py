@@ -10,27 +10,19 @@ from torch import Tensor
 
 from soundini.base.boxes import Box
 from soundini.base.pixels import blend, decontaminate, grey
-from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
+from soundini.hearing.looks import lies
 from soundini.hearing.table import Look
 from soundini.materials.surface import ALIKE, DIMMEST, FADE
-from soundini.paper.geometry import pooled
-from soundini.paper.sampling.blending import (
-    BROAD,
-    Blend,
-    Crops,
-    extrapolate,
-    lies,
-    soften,
-    surface_guidance,
-)
-from soundini.paper.sampling.chain import ChainSampler
-from soundini.paper.sampling.finite import check_finite
-from soundini.paper.sampling.paste import SHARPENING
-from soundini.paper.sampling.plan import Window
-from soundini.paper.sampling.planner import PLANNER, plan_keyframes, split_windows, start_finer
-from soundini.paper.sampling.regions import RegionRenderer
-from soundini.paper.sampling.window import WindowInputs
+from soundini.paper.geometry import pooled, soften
+from soundini.paper.loop.finite import check_finite
+from soundini.paper.loop.paste import SHARPENING
+from soundini.paper.loop.window import WindowInputs
+from soundini.sampling.keyframes.blending import BROAD, Blend, Crops, extrapolate, surface_guidance
+from soundini.sampling.keyframes.chain import ChainSampler, Planner
+from soundini.sampling.keyframes.planner import plan_keyframes, split_windows, start_finer
+from soundini.sampling.keyframes.regions import RegionRenderer
+from soundini.sampling.windows.plan import Keyframe, Window
 
 PERSPECTIVE = 0.6
 SHADING = 0.6
@@ -84,9 +76,6 @@ class Filling(Blend):
     is_opaque = True
     paste = staticmethod(paste_opaque)
 
-    def settings(self, recipe: Recipe) -> Recipe:
-        return recipe.replace(guidance__strength=surface_guidance(recipe, on_ground=self.lies))
-
     def inputs(self, inputs: WindowInputs, colours: Tensor, figures: Tensor) -> WindowInputs:
         everywhere = torch.ones_like(inputs.mask)
         return replace(
@@ -138,10 +127,17 @@ def _fill(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
     return Filling(lies(look))
 
 
-FILLING_PLANNER = replace(
-    PLANNER,
-    split=_split,
-    plan=lambda chain: start_finer(chain.recipe, plan_keyframes(chain)),
-    renderers={"frame": partial(RegionRenderer, choose=_fill)},
-    follows_moments=False,
-)
+def filling_settings(chain: ChainSampler, keyframe: Keyframe) -> dict[str, float]:
+    look = chain.dynamics.look[keyframe.window.stop - 1]
+    return {"guidance__strength": surface_guidance(chain.recipe, on_ground=lies(look))}
+
+
+def filling_planner(usual: Planner) -> Planner:
+    return replace(
+        usual,
+        split=_split,
+        plan=lambda chain: start_finer(chain.recipe, plan_keyframes(chain)),
+        frame_settings=filling_settings,
+        renderers={"frame": partial(RegionRenderer, choose=_fill)},
+        follows_moments=False,
+    )

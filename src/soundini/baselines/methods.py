@@ -26,15 +26,15 @@ from soundini.models.store import PACKS, models_folder, ready_weights
 from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.guidance.terms import region_similarity
-from soundini.paper.packs.pack import ModelPack, paints
-from soundini.paper.sampling.latent import sample_frames
-from soundini.paper.sampling.methods import SOUNDINI, Method
-from soundini.paper.sampling.window import (
+from soundini.paper.guidance.views import region_similarity
+from soundini.paper.loop.window import (
     WindowInputs,
     guidance_terms,
     sample_window,
 )
+from soundini.paper.packs.pack import ModelPack, paints
+from soundini.sampling.textures.latent import sample_frames
+from soundini.sampling.windows.method import SOUNDINI, Method
 
 
 def _sample(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Iterator[SamplingStep]:

@@ -19,8 +19,8 @@ from soundini.config.recipe import VqganClipConfig
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.guidance.compose import WeightedTerm, total_loss
-from soundini.paper.guidance.terms import GuidanceContext
-from soundini.paper.sampling.window import WindowInputs
+from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.loop.window import WindowInputs
 from soundini.paper.state_files import loading, read_state
 
 _EPS = 1e-6

@@ -62,7 +62,7 @@ class Doctor:
         from soundini.models.compute import pick_device
         from soundini.models.store import CLIP, SMALL_PACK, converted_file
         from soundini.paper.arithmetic import pick_dtype
-        from soundini.paper.packs.loading import load_pack
+        from soundini.sampling.packs import load_pack
 
         device = pick_device(self.device)
         _compute(self.device)
@@ -95,7 +95,7 @@ class Doctor:
         recipe = fields["recipe"].replace(compute__device=self.device)
         from soundini.editing.models import ModelCache
         from soundini.paper.packs import with_prior
-        from soundini.paper.sampling.trial import OTHERS, WANTED, try_prior
+        from soundini.sampling.trial import OTHERS, WANTED, try_prior
 
         request = EditRequest.model_validate(
             {"video": "", "output": "", **fields, "recipe": recipe}
@@ -150,8 +150,8 @@ def against_cpu(models: str, name: str) -> str:
     import torch
 
     from soundini.paper.arithmetic import check_sampling
-    from soundini.paper.diffusion.timing import time_network
-    from soundini.paper.packs.loading import load_pack
+    from soundini.sampling.cost import time_network
+    from soundini.sampling.packs import load_pack
 
     def trial(device: str) -> tuple[float, list[torch.Tensor]]:
         check_sampling(torch.device(device))
@@ -249,7 +249,7 @@ def _speed(pack: ModelPack) -> None:
     """Print how the pack computes here, and how long sampling takes."""
     from soundini.base.memory import free_bytes
     from soundini.config.presets import load_preset, preset_of
-    from soundini.paper.sampling.cost import forecast
+    from soundini.sampling.cost import forecast
 
     preset = preset_of(pack.name)
     recipe = load_preset(preset)

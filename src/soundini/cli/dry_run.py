@@ -145,11 +145,13 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     frames = one.cues.frames
     plan = sampler.plan
     busy = [each for each in plan if each.window.box is not None]
-    height, width = plan[0].window.size
+    height, width = sampler.size
     print(f"windows      {len(plan)}, {len(busy)} of them edited, at {width}x{height}")
     if one.recipe.window.stride > 1:
-        sampled = {row for each in plan for row in each.rows}
-        print(f"keyframes    {len(sampled)} of {len(frames)} frames; the others are interpolated")
+        count, drafts = sum(x.pictures for x in plan), sum(x.is_draft for x in plan)
+        counted = f"{count - drafts} of {len(frames)} frames"
+        counted = f"{count}: {drafts} on a plate, and {counted}" if drafts else counted
+        print(f"keyframes    {counted}; the others are interpolated")
     for each in busy if boxes else ():
         window, box = each.window, each.window.box
         assert box is not None
@@ -157,13 +159,14 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
         if not each.rows:
             what.append("nothing is sampled")
         elif one.recipe.window.chained:
-            start = "noise"
+            level = min(each.noise_level, sampler.recipe_of(each).sampling.start)
+            start = "noise" if level >= 1 else f"noise level {level}"
             if each.predecessor is not None and each.noise_level < 1:
-                start = (
-                    f"the {plan[each.predecessor].kind} before, at noise level {each.noise_level}"
-                )
+                start = f"the {plan[each.predecessor].kind} before, at {start}"
             at = ", ".join(map(str, frames[each.rows]))
             what.append(f"{each.kind} at {at} from {start}, {sampler.steps_of(each)} steps")
+            shape = " in the shape of its site" * (each.kind in ("fire", "explosion"))
+            what.append("{1}x{0} pixels are sampled{2}".format(*sampler.size_of(each), shape))
         print(f"  frames {frames[window.start]} to {frames[window.stop - 1]}: {'; '.join(what)}")
     steps = sampler.window_steps
     passes = sampler.evaluations

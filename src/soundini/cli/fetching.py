@@ -18,7 +18,6 @@ from rich.progress import (
     TransferSpeedColumn,
 )
 
-from soundini.cli.options import agreed
 from soundini.errors import ConfigError, ModelError
 from soundini.models.hub import (
     ARCHITECTURES,
@@ -203,3 +202,10 @@ def report_import(done: Imported) -> None:
     note = f", {done.note}" if done.note else ""
     print(f"{done.source.name}: {done.format}, {done.parameters:,} parameters{note}")
     print(f"  -> {done.weights}", flush=True)
+
+
+def agreed(question: str) -> bool:
+    """Ask for a yes; without a terminal, raise an error that names ``--yes``."""
+    if not sys.stdin.isatty():
+        raise ConfigError("this needs a yes, and there is no terminal to ask; add --yes")
+    return input(f"{question} [y/N] ").strip().lower() in ("y", "yes")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import tyro
 from tyro.conf import FlagCreatePairsOff, OmitSubcommandPrefixes, Positional, arg
 
-from soundini.cli.options import agreed
+from soundini.cli.fetching import agreed
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:

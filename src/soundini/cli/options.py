@@ -6,7 +6,6 @@ import dataclasses
 import gc
 import json
 import os
-import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from importlib.util import find_spec
@@ -362,13 +361,6 @@ def table_text(path: Path) -> str:
         raise ConfigError("cannot read the table {file}: {why}", file=path, why=why) from None
     check_table(text)
     return text
-
-
-def agreed(question: str) -> bool:
-    """Ask for a yes; without a terminal, raise an error that names ``--yes``."""
-    if not sys.stdin.isatty():
-        raise ConfigError("this needs a yes, and there is no terminal to ask; add --yes")
-    return input(f"{question} [y/N] ").strip().lower() in ("y", "yes")
 
 
 def in_one(commands: Sequence[Any]) -> Any:

@@ -72,7 +72,7 @@ class Web:
         limits = override(limits.replace(region_size=size), self.set)
         check_device(self.device)
         if self.models != "embedded":
-            from soundini.paper.packs.loading import load_encoders
+            from soundini.paper.packs.networks import load_encoders
 
             load_encoders(self.models)  # missing models are reported before the server listens
         listener = listen(self.host, self.port)

@@ -19,6 +19,7 @@ from soundini.config.written import (
     parse_bytes,
 )
 from soundini.errors import Message
+from soundini.legacy.versions import has_first_effects
 
 Method = Literal["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"]
 Velocity = tuple[
@@ -454,7 +455,8 @@ class Recipe(Section):
         """Turn sampling on if one of its settings is given. A text may name a material or an effect instead."""
         turns_on = self.method == "auto" and any(map(is_of_sampling, {*names} - {"guidance.text"}))
         implied: dict[str, Any] = {"method": "soundini"} if turns_on else {}
-        if "window.chained" in names and not self.window.chained and self.effect.look > 1:
+        begins_chain = "window.chained" in names and not self.window.chained
+        if begins_chain and not has_first_effects(self.effect.look):
             implied["effect.look"] = EffectConfig().look  # there is no earlier chain to repeat
         return implied | ({"region.explicit_feather": True} if "region.feather" in names else {})
 

@@ -18,6 +18,7 @@ from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
+from soundini.legacy.versions import has_first_effects
 from soundini.placement.placement import Placements
 from soundini.scene.footage import Slate
 from soundini.scene.picture import TONES
@@ -178,7 +179,7 @@ def write_cues(
     moved = np.concatenate([shot.moved for shot in shots])
     begins = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
     marks = np.concatenate([shot.marks for shot in shots])
-    numbers = frames + MARK_STEP * marks if recipe.effect.look > 1 else frames
+    numbers = frames if has_first_effects(recipe.effect.look) else frames + MARK_STEP * marks
     return Cues(
         names=names,
         velocities=velocities,

@@ -7,9 +7,8 @@ import numpy as np
 from soundini.config.pointing import SAME_TIME
 from soundini.config.recipe import Recipe
 from soundini.kit.effect import Effect
-from soundini.media.loudness import onset_times
+from soundini.media.loudness import onset_times, strongest
 from soundini.soundtrack.align import GIVEN_STRENGTH, UNSEEN, AlignedSound
-from soundini.soundtrack.piece import strongest
 from soundini.soundtrack.timeline import presence
 
 FLASH_GAP = 0.385

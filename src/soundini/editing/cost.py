@@ -64,7 +64,7 @@ def _timed_seconds(edit: FileEdit) -> float:
             height, width = one.region.frame_size
             seconds += PAINTING_SECONDS * one.edited_frames * height * width / 1e6
         if one.sampler is not None:
-            from soundini.paper.sampling.cost import time_sampling
+            from soundini.sampling.cost import time_sampling
 
             seconds += time_sampling(one.sampler, lambda frames, read=read: [*read(frames)])
     return seconds
@@ -102,7 +102,7 @@ def fit_to_memory(one: Pass) -> Pass:
         budget = min(budget, _LIMIT_FRACTION * parse_bytes(compute.memory) - used)
     need = _memory_need(one)
     if one.sampler is not None:
-        from soundini.paper.sampling.cost import first_that_fits
+        from soundini.sampling.cost import first_that_fits
 
         chosen = first_that_fits(chosen, need, budget)
     if compute.memory and need(chosen) > budget:
@@ -129,7 +129,7 @@ def _memory_need(one: Pass) -> Callable[[Recipe], float]:
 
     if one.sampler is None:
         return lambda _: with_frames(0, 0)
-    from soundini.paper.sampling.cost import step_bytes
+    from soundini.sampling.cost import step_bytes
 
     step = step_bytes(one.sampler)
     if one.sampler.pack.device.type != "cpu":

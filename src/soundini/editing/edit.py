@@ -21,10 +21,10 @@ from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
-from soundini.paper.sampling.seams import SeamMeter
-from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
 from soundini.request.record import PARSER, Plugin, follower_versions, versions
+from soundini.sampling.windows.seams import SeamMeter
+from soundini.sampling.windows.store import Progress, WarpSums, WindowStore
 from soundini.scene.large_parser import LargeParser
 from soundini.soundtrack.hearing import SoundTrack
 
@@ -61,9 +61,7 @@ def run_passes(
     for one in passes[1:]:
         stream = one.run(stream, progress, windows)
         windows += one.windows
-    size = first.region.frame_size
-    if first.sampler is not None:
-        size = first.sampler.windows[0].size
+    size = first.region.frame_size if first.sampler is None else first.sampler.size
     yield MasksReady(len(first.cues), windows, progress.total, size)
     index = 0
     for item in stream:

@@ -38,7 +38,6 @@ from soundini.events import EditDone, EditEvent, FileDone, FrameDone, TemporalFi
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
-from soundini.paper.sampling.seams import LazyWarpError
 from soundini.request.edit import (
     NO_SOUND,
     AddedSound,
@@ -51,12 +50,13 @@ from soundini.request.edit import (
 from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
 from soundini.request.starting import named_models, starting_fields
+from soundini.sampling.windows.seams import LazyWarpError
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import hear
 
 if TYPE_CHECKING:
+    from soundini.paper.loop.window import OwnTerm
     from soundini.paper.packs.pack import ModelPack
-    from soundini.paper.sampling.window import OwnTerm
 
 Place = str | Sequence[int | float | str]
 Marks = str | Sequence[int | float | str | Sequence[int | float]]
@@ -338,7 +338,7 @@ def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: st
     with needing_torch():
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import check_sampling, pick_dtype
-        from soundini.paper.packs.loading import load_pack
+        from soundini.sampling.packs import load_pack
 
         chosen = pick_device(device)
         check_sampling(chosen)

@@ -26,13 +26,13 @@ from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter
 from soundini.models.pack import Pack
-from soundini.paper.sampling.store import WindowStore
 from soundini.request.edit import EditRequest
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs
+from soundini.sampling.windows.store import WindowStore
 
 if TYPE_CHECKING:
-    from soundini.paper.sampling.window import OwnTerm
+    from soundini.paper.loop.window import OwnTerm
 
 
 def prepare_edit(

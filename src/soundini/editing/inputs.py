@@ -46,7 +46,7 @@ from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
 
 if TYPE_CHECKING:
-    from soundini.paper.sampling.window import OwnTerm
+    from soundini.paper.loop.window import OwnTerm
 
 
 @dataclass(frozen=True)

@@ -45,7 +45,7 @@ def choose_method(
         return "painted"
     may_sample = pack.has_prior and (is_asked or (has_terms and recipe.method == "auto"))
     if may_sample and _knows(pack, recipe, track):
-        from soundini.paper.sampling.methods import refines
+        from soundini.sampling.windows.dispatch import refines
 
         models = with_prior(pack)
         is_tiled = models.samples_materials and not is_object and not has_terms

@@ -7,6 +7,7 @@ from pathlib import Path
 from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
 from soundini.errors import needing_torch
 from soundini.hearing.listener import Listener
+from soundini.legacy.versions import lacks_tagger
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, find_model, variant_in
 from soundini.models.pack import CLIP, Pack, ReadyPack, embedded_pack
@@ -19,7 +20,7 @@ def load_models(request: EditRequest) -> Pack:
     """Load the models of an edit. Drawing with the embedded ones needs no torch, nor do ready materials."""
     own = load_listener(request.models, request.listener) if request.listener else None
     pack = _load_pack(request)
-    if request.recipe.effect.look < 4 and pack.own_listener:  # another encoder had no tagger then
+    if lacks_tagger(request.recipe.effect.look) and pack.own_listener:
         pack = replace(pack, own_listener=None)
     return pack if own is None else replace(pack, own_listener=own)
 
@@ -36,7 +37,8 @@ def _load_pack(request: EditRequest) -> Pack:
     with needing_torch():
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import check_sampling, pick_dtype
-        from soundini.paper.packs.loading import load_encoders, load_pack, with_own_prior
+        from soundini.paper.packs.networks import load_encoders
+        from soundini.sampling.packs import load_pack, with_own_prior
 
         device = pick_device(compute.device)
         chosen = {"device": device, "flow": compute.flow, "sound_encoder": encoder}
@@ -57,7 +59,7 @@ def _load_pack(request: EditRequest) -> Pack:
 def load_with_objects(request: EditRequest, prior: object, encoder: object) -> Pack:
     """Load the models of an edit that samples, with a program's own prior and encoder where they are not None."""
     with needing_torch():
-        from soundini.paper.packs.loading import with_objects
+        from soundini.sampling.packs import with_objects
 
     pack = load_models(request)
     return with_objects(with_prior(pack), prior, encoder) if pack.has_prior else pack
@@ -70,7 +72,7 @@ def load_listener(models: str, own: str = "") -> Listener | None:
     if models in (EMBEDDED, READY_PACK):
         return embedded_pack().listener
     with needing_torch():
-        from soundini.paper.packs.loading import load_encoders
+        from soundini.paper.packs.networks import load_encoders
 
         return load_encoders(models).listener
 
@@ -106,7 +108,7 @@ def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
 
             others[CLIP] = clip_file()
         if pack.has_prior:
-            from soundini.paper.sampling.methods import extra_weights
+            from soundini.sampling.windows.dispatch import extra_weights
 
             others |= extra_weights(with_prior(pack), recipe)
     return pack.weight_hashes() | {name: pack.hash_of(path) for name, path in others.items()}

@@ -25,18 +25,18 @@ from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.looks import is_water
 from soundini.kit.compose import covered_part
 from soundini.kit.effect import Effect
-from soundini.materials.looks import is_water
 from soundini.materials.painting import Painting
 from soundini.materials.ready import plan_ready
 from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
-from soundini.paper.sampling.plan import within_shots
-from soundini.paper.sampling.store import Progress
 from soundini.placement.placement import Placements
 from soundini.placement.region import Region
 from soundini.placement.wading import bare_feet, find_waders
+from soundini.sampling.windows.plan import within_shots
+from soundini.sampling.windows.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
 from soundini.scene.mattes import MatteSource
 from soundini.soundtrack.align import AlignedSound, PlacedSound
@@ -46,9 +46,9 @@ from soundini.soundtrack.passages import times_of
 from soundini.soundtrack.timeline import presence
 
 if TYPE_CHECKING:
+    from soundini.paper.loop.window import OwnTerm
     from soundini.paper.packs.pack import Encoders
-    from soundini.paper.sampling.sampler import Sampler
-    from soundini.paper.sampling.window import OwnTerm
+    from soundini.sampling.windows.sampler import Sampler
 
 SHORTER_BY = 0.5
 """Seconds by which a sound must be too short for a warning."""
@@ -302,7 +302,7 @@ def plan_pass(
 
     sampler = drawing = painting = None
     if method not in ("drawn", "painted"):
-        from soundini.paper.sampling.choice import plan_sampling
+        from soundini.sampling.choice import plan_sampling
 
         sampler, painting = plan_sampling(
             with_prior(pack), recipe, track, write, placements, driver=driving, terms=terms

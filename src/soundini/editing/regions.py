@@ -138,8 +138,8 @@ def name_sampled_effect(
     pack: Pack, recipe: Recipe, sound: PlacedSound, span: tuple[float, float]
 ) -> str:
     """Name the effect at whose site ``paper-small`` samples a sound without a region; empty if it fills one."""
-    from soundini.paper.sampling.dynamics import name_categories, name_effect
-    from soundini.paper.sampling.targets import embed_looks
+    from soundini.sampling.sound.dynamics import name_categories, name_effect
+    from soundini.sampling.sound.targets import embed_looks
 
     track, words = _hear_coarsely(pack, recipe, sound, span), recipe.guidance.words
     _, shown = embed_looks(track, with_prior(pack), words)
@@ -184,7 +184,7 @@ def _suited(track: SoundTrack, pack: Pack, words: str, shares: dict[str, float])
     is_undrawn = not words and (heard := track.main_class) and heard.effect == SAMPLED
     if is_undrawn and first_seen(FOREGROUND) and not first_seen(["ground,water"], LITTLE_GROUND):
         return SUBJECT
-    from soundini.paper.sampling.targets import embed_looks
+    from soundini.sampling.sound.targets import embed_looks
 
     _, shown = embed_looks(track, with_prior(pack), words)
     suited = takewhile(BACKGROUND.__ne__, shown.looks[shown.main_look(track.strength)].parts)

@@ -27,7 +27,7 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
         if lengths == {len(cues)}:
             return Cues(names=tuple(facts["names"]), layouts=layouts, **fields)
     with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
-        # Releases 0.3.2 to 0.4.0 stored only the layouts.
+        # Older jobs hold only the layouts.
         layouts = unpack_layouts(
             *(read_sealed(folder / f"places-{number}.safetensors") or ({}, {}))
         )
@@ -59,7 +59,7 @@ def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], 
 
 
 def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> list[ShotLayout]:
-    """Read what :func:`pack_layouts` returned, or what jobs stored up to release 0.4.0.
+    """Read what :func:`pack_layouts` returned, or what jobs without a cue sheet hold.
 
     Raises:
         LookupError, TypeError, ValueError: it is something else.

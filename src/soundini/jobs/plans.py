@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from pydantic import TypeAdapter
@@ -9,56 +10,56 @@ from pydantic import TypeAdapter
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.editing.passes import Pass
 from soundini.jobs.cues import pack_layouts, unpack_layouts
-from soundini.paper.sampling.plan import Keyframe
-from soundini.paper.sampling.stages import SHAPE_NOISE
+from soundini.kit.layout import ShotLayout
+from soundini.legacy.jobs import as_planned_by
+from soundini.sampling.windows.plan import Keyframe
 
-_RESHAPED_FLAMES = ("0.13.", "0.14.", "0.15.")
-"""Releases that sampled flames in the frame, and stored no plan."""
+_ENTRIES = TypeAdapter(list[Keyframe])
+_Sites = dict[str, list[ShotLayout]]
 
 
 def with_stored_plan(one: Pass, folder: Path, number: int, release: str) -> Pass:
     """Return a pass with the plan and the sites that a job holds for it. If they are missing or damaged, write its own.
 
-    Sites are stored for the whole of each shot, so that the windows still to come stand where the finished ones do.
+    The sites of a whole shot are added when the edit reaches it, so that its later windows stand where the finished ones do.
 
     Args:
         release: the version of soundini that began the job.
     """
     if one.sampler is None or one.painting is not None:  # a texture fits any window
         return one
-    path, entries = folder / f"plan-{number}.safetensors", TypeAdapter(list[Keyframe])
-    placed = {
-        f"{effect.name} {shot.frames.start} {shot.frames.stop}": (effect, shot)
-        for effect in one.sampler.imitated
-        for shot in one.placements.shots
-        if not shot.is_given and one.cues.strength[shot.shot.first :][: len(shot.frames)].any()
-    }
+    sampler, path = one.sampler, folder / f"plan-{number}.safetensors"
+    plan, sites = _read(path, len(one.cues))
+    if not plan:  # the cuts of a stored cue sheet may not be those found today
+        sampler = sampler.planned(one.recipe, one.region.bounds)
+        plan = [as_planned_by(release, each) for each in sampler.plan]
+        _write(path, plan, sites)
+
+    def add(name: str, layouts: list[ShotLayout]) -> None:
+        sites[name] = layouts
+        _write(path, plan, sites)
+
+    for effect in sampler.imitated:
+        for shot in one.placements.shots:
+            name = f"{effect.name} {shot.frames.start} {shot.frames.stop}"
+            shot.keep_layouts(effect, sites.get(name), partial(add, name))
+    return replace(one, sampler=replace(sampler, stored_plan=plan))
+
+
+def _read(path: Path, frames: int) -> tuple[list[Keyframe], _Sites]:
     with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
         arrays, facts = read_sealed(path) or ({}, {})
-        plan, layouts = entries.validate_python(facts["plan"]), unpack_layouts(arrays, facts)
-        if plan[-1].window.stop == len(one.cues):
-            for name in placed.keys() & facts["sites"]:
-                effect, shot = placed[name]
-                shot.restore_layouts(effect, layouts[slice(*facts["sites"][name])])
-            return replace(one, sampler=replace(one.sampler, stored_plan=plan))
-    # A job of an earlier release has only a cue sheet, whose cuts may not be those found today.
-    sampler = one.sampler.planned(one.recipe, one.region.bounds)
-    if release.startswith(_RESHAPED_FLAMES):
-        sampler = replace(sampler, stored_plan=[*map(_with_earlier_flames, sampler.plan)])
-    layouts, sites = [], {}
-    for name, (effect, shot) in placed.items():
-        sites[name] = len(layouts), len(layouts) + len(shot.frames)
-        layouts += shot.lay_out([effect])
+        plan, layouts = _ENTRIES.validate_python(facts["plan"]), unpack_layouts(arrays, facts)
+        if plan[-1].window.stop == frames:
+            return plan, {name: layouts[slice(*facts["sites"][name])] for name in facts["sites"]}
+    return [], {}
+
+
+def _write(path: Path, plan: list[Keyframe], sites: _Sites) -> None:
+    layouts, spans = [], {}
+    for name, own in sites.items():
+        spans[name] = len(layouts), len(layouts) + len(own)
+        layouts += own
     arrays, facts = pack_layouts(layouts)
-    facts |= {"sites": sites, "plan": entries.dump_python(list(sampler.plan), mode="json")}
+    facts |= {"sites": spans, "plan": _ENTRIES.dump_python(plan, mode="json")}
     write_sealed(path, arrays, facts)
-    return replace(one, sampler=sampler)
-
-
-def _with_earlier_flames(keyframe: Keyframe) -> Keyframe:
-    """Restore the noise and the guidance of those releases, so that a fire keeps its look when its job resumes."""
-    if keyframe.kind != "fire":
-        return keyframe
-    added = ("guidance__strength", "sampling__see")
-    settings = {name: value for name, value in keyframe.settings.items() if name not in added}
-    return replace(keyframe, noise_level=SHAPE_NOISE, settings=settings)

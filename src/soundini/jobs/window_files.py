@@ -12,7 +12,7 @@ import numpy as np
 from soundini.base.files import delete_own
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.errors import ConfigError
-from soundini.paper.sampling.store import FinishedWindow, Patch, RunningWindow, WarpSums
+from soundini.sampling.windows.store import FinishedWindow, Patch, RunningWindow, WarpSums
 
 WINDOWS = "windows"
 STATE = "state.safetensors"
@@ -28,7 +28,7 @@ def make_windows_folder(folder: Path) -> Path:
 
 
 class WindowFiles:
-    """A :class:`soundini.paper.sampling.store.WindowStore` in a folder.
+    """A :class:`soundini.sampling.windows.store.WindowStore` in a folder.
 
     A finished window is one file with the change that sampling made to its frames, at the model's resolution. Earlier releases
     stored the edited part of each frame at full size as PNG, and such files are still read. The state of the running window is
@@ -65,7 +65,7 @@ class WindowFiles:
                     Patch(x, y, _decoded(arrays[f"frame{i:04d}"]))
                     for i, (x, y) in enumerate(facts.get("corners", ()))
                 ],
-                track=facts.get("track", ()),
+                track=facts.get("track"),
             )
         if (stored := self._read(self._folder / STATE, number)) is not None:
             arrays, facts = stored

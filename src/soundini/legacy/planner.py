@@ -10,43 +10,44 @@ from functools import partial
 
 import numpy as np
 import torch
-from torch import Tensor
 
 from soundini.base.boxes import MAX_ASPECT
-from soundini.baselines.filling import TIGHT_ASPECT, Filling
+from soundini.baselines.filling import TIGHT_ASPECT, Filling, filling_settings
 from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
+from soundini.hearing.looks import lies, stands
 from soundini.hearing.table import Look
 from soundini.kit.layout import Spot
-from soundini.paper.compositing.clouds import SampledCloud, cloud_size, draw_cloud
-from soundini.paper.compositing.elements import Eddies, PlateFrame, key_black, lay_over, overexpose
-from soundini.paper.compositing.flames import LICKING, SampledFlames, char_ground
-from soundini.paper.compositing.sprites import Sprite, SpriteCompositor
 from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.loop.stages import FULL_NOISE
+from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.blending import Blend, Overlay, lies, stands
-from soundini.paper.sampling.canvases import (
+from soundini.sampling.canvases.clouds import SampledCloud, cloud_size, draw_cloud
+from soundini.sampling.canvases.elements import Eddies, PlateFrame, key_black, lay_over, overexpose
+from soundini.sampling.canvases.fires import Cutouts
+from soundini.sampling.canvases.flames import LICKING, SampledFlames, char_ground
+from soundini.sampling.canvases.renderers import (
     TileRenderer,
     composite_layer,
     continue_canvas,
     morph_canvas,
     plate_inputs,
 )
-from soundini.paper.sampling.chain import ChainSampler, Planner
-from soundini.paper.sampling.fires import Cutouts
-from soundini.paper.sampling.plan import Keyframe, Window
-from soundini.paper.sampling.planner import (
+from soundini.sampling.canvases.sprites import Sprite, SpriteCompositor
+from soundini.sampling.keyframes.blending import Blend, Overlay
+from soundini.sampling.keyframes.chain import ChainSampler, Planner
+from soundini.sampling.keyframes.planner import (
     PLATE_START,
     add_common_settings,
+    frame_settings,
     plan_keyframes,
     split_windows,
     start_finer,
 )
-from soundini.paper.sampling.regions import RegionRenderer, choose_blend
-from soundini.paper.sampling.sampler import WindowFrames
-from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE, SHAPE_NOISE
-from soundini.paper.sampling.store import FinishedWindow
-from soundini.paper.sampling.window import WindowInputs
+from soundini.sampling.keyframes.regions import RegionRenderer, choose_blend
+from soundini.sampling.windows.plan import DETAIL_NOISE, SHAPE_NOISE, Keyframe, Window
+from soundini.sampling.windows.sampler import Renderer, WindowFrames
+from soundini.sampling.windows.store import FinishedWindow
 
 COOLED = 0.1
 """Share of smoke that an explosion gains, for which its shapes are resampled."""
@@ -64,6 +65,7 @@ def earlier_planner(today: Planner, version: int) -> Planner:
         _choose_needs,
         _split,
         _plan,
+        _frame_settings,
         renderers,
         uses_grid=False,
         follows_moments=False,
@@ -120,6 +122,12 @@ def _as_plate(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
     return replace(plate, noise_level=level, settings={})
 
 
+def _frame_settings(chain: ChainSampler, keyframe: Keyframe) -> dict[str, float]:
+    is_overlay = chain.is_overlay(keyframe) and chain.recipe.region.fill is not True
+    fills = not is_overlay and _fills(chain, [chain.dynamics.look[keyframe.window.stop - 1]])
+    return (filling_settings if fills else frame_settings)(chain, keyframe)
+
+
 def _choose_blend(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
     usual = choose_blend(chain, frame, look)
     if isinstance(usual, Overlay) and chain.recipe.region.fill is not True:
@@ -128,22 +136,19 @@ def _choose_blend(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
 
 
 @dataclass(frozen=True)
-class _ShownPlate:
+class _ShownPlate(Renderer):
     """Renders a plate whose copies are composited as they are."""
 
     chain: ChainSampler
     batch: WindowFrames
 
-    def prepare(self) -> tuple[WindowInputs, Recipe]:
-        keyframe, plates = self.batch.keyframe, self.batch.inherited
+    def prepare(self) -> WindowInputs:
+        keyframe, plates = self.batch.keyframe, self.batch.inherit(Cutouts)
         inputs = plate_inputs(self.chain, keyframe)
         inputs = replace(inputs, pairs=FlowPairs.still(0 * inputs.pairs.visible_fwd))
         if plates is not None:
             inputs = continue_canvas(keyframe, inputs, plates.plate, plates.last)
-        return inputs, self.chain.recipe_of(keyframe)
-
-    def finish(self, x: Tensor) -> FinishedWindow:
-        return FinishedWindow(x.clamp(-1, 1).cpu().numpy())
+        return inputs
 
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Cutouts]:
         chain, batch, window = self.chain, self.batch, self.batch.window
@@ -152,9 +157,10 @@ class _ShownPlate:
         if batch.keyframe.target == "cooling":
             element = _CloudCopies()
             hits = np.flatnonzero(chain.dynamics.is_hit[window.start : window.stop]).tolist()
-        plates = batch.inherited or Cutouts(SpriteCompositor(element, 1), sampled[:1], sampled[:1])
+        first = sampled[:1]
+        plates = batch.inherit(Cutouts) or Cutouts(SpriteCompositor(element, 1), first, first)
         pictures, plates.last = morph_canvas(chain, batch.keyframe, plates.last, sampled, hits)
-        return composite_layer(chain, batch, plates.render, pictures), plates
+        return composite_layer(chain, batch, plates, pictures), plates
 
 
 class _CloudCopies(SampledCloud):

@@ -12,7 +12,7 @@ import numpy as np
 
 from soundini.base.dnn import sigmoid
 from soundini.base.pixels import blend, lerp, patches, read, scale
-from soundini.materials.looks import Flowing
+from soundini.hearing.looks import Flowing
 from soundini.materials.texture import averaged, doubled
 
 COARSE_SIDE = 96

@@ -6,13 +6,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass, fields
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from soundini.config.written import parse_envelope
 from soundini.cues.sheet import Cues
 from soundini.cues.strikes import hit_ages, lingering
-from soundini.materials.looks import ShownLooks
+from soundini.hearing.looks import ShownLooks, normalised
 from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.timeline import presence
 
 LINGERS = 1.5
@@ -23,6 +25,8 @@ COVERED = 0.7
 """Strength at which a material covers all of a thing."""
 SPREADING = 0.8
 """Seconds that it takes for that at least."""
+STEADIED = 1.5
+"""Seconds over which the sound is averaged for a material."""
 
 
 class Turn(NamedTuple):
@@ -39,7 +43,7 @@ class MaterialCourse:
 
     Args:
         turns: a :class:`Turn` for each frame.
-        flowing: a :class:`~soundini.materials.looks.Flowing` for each frame.
+        flowing: a :class:`~soundini.hearing.looks.Flowing` for each frame.
         seconds: for which a material on a thing has been moving.
         strength: in [0, 1], held through pauses.
         cover: fraction of a thing that is covered.
@@ -122,3 +126,16 @@ def turns_of(names: Sequence[str], cover: np.ndarray, times: np.ndarray) -> list
             old, new, began = new, names[row], time
         turns.append(Turn(old, new, min(1.0, (time - began) / SPREADING)))
     return turns
+
+
+def class_shares(track: SoundTrack) -> np.ndarray:
+    """Return how much each frame of a material is to show each class of the table, ``[T, classes]``."""
+    return normalised(steadied(track.chosen_classes.shares, track))
+
+
+def steadied(rows: np.ndarray, track: SoundTrack) -> np.ndarray:
+    """Average rows over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound."""
+    count = len(rows)
+    reach = min(round(STEADIED / 2 * count / max(track.aligned.duration, 1e-3)), count)
+    weighted = (rows * (track.strength[:, None] ** 2 + 1e-3)).astype(np.float32)
+    return cv2.blur(weighted, (1, 2 * reach + 1), borderType=cv2.BORDER_CONSTANT)

@@ -14,12 +14,12 @@ from soundini.base.pixels import lerp
 from soundini.cues.sheet import Cues
 from soundini.drawing.backdrop import Backdrop
 from soundini.drawing.stream import Frame, Stream, edit_in_threads
+from soundini.hearing.looks import is_sky, is_water
 from soundini.hearing.table import Look
 from soundini.materials.body import Body, Follower, Pose, outlines_thing
 from soundini.materials.canvas import Tile
 from soundini.materials.coat import coated, lit, ripple
 from soundini.materials.course import MaterialCourse
-from soundini.materials.looks import is_sky, is_water
 from soundini.materials.shader import Material, shade
 from soundini.materials.surface import Tiling, begin_surface
 from soundini.placement.placement import Placement, Placements, RegionTest

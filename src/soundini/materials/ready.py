@@ -6,10 +6,10 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
+from soundini.hearing.looks import LOOKS, ShownLooks
 from soundini.materials.body import covers_figures
-from soundini.materials.course import MaterialCourse
+from soundini.materials.course import MaterialCourse, class_shares
 from soundini.materials.finishes import FINISHES
-from soundini.materials.looks import LOOKS, ShownLooks, class_shares
 from soundini.materials.painting import Painting
 from soundini.materials.shader import Material
 from soundini.materials.texture import Texture

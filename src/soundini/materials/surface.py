@@ -26,12 +26,12 @@ from soundini.base.pixels import (
 from soundini.base.resize import shrink
 from soundini.drawing.backdrop import Backdrop
 from soundini.drawing.stream import Frame
+from soundini.hearing.looks import Flowing, is_sky, is_water
 from soundini.hearing.table import Look
 from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Tile, coarse_grid, lay_tiles, reveal
-from soundini.materials.looks import Flowing, is_sky, is_water
 from soundini.placement.plane import CEILING, FLOOR, Facing, region_size
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.stock import exposure_of

@@ -14,7 +14,7 @@ from soundini.errors import MediaError, Message, Option
 from soundini.media.containers import is_cut_off, riff_fraction
 from soundini.media.decoding import AUDIBLE_PEAK, SoundBlock, decode, join_blocks, missing_at_end
 from soundini.media.limits import SOUND_SECONDS, VIDEO_SECONDS
-from soundini.media.loudness import Level, LevelMeter, without_offset
+from soundini.media.meter import Level, LevelMeter, without_offset
 from soundini.media.opening import contents_of
 
 _EXACT_LENGTH = {"w64"}

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 import numpy as np
 import torch
 import torch.nn.functional as F
+from torch import Tensor
 
 from soundini.base.boxes import Box
 
@@ -97,14 +98,6 @@ def blurred(pictures: torch.Tensor, sigma: float) -> torch.Tensor:
     return weights(pictures.shape[-2]) @ pictures @ weights(pictures.shape[-1]).T
 
 
-def flow_between_boxes(box: Box, other: Box, size: tuple[int, int]) -> torch.Tensor:
-    """Return the flow from one crop of a frame to another, both resized to ``size``: ``[1, 2, h, w]``."""
-    rows, columns = (torch.arange(length) + 0.5 for length in size)
-    right = (columns * box.width + (box.x - other.x) * size[1]) / other.width - columns
-    down = (rows * box.height + (box.y - other.y) * size[0]) / other.height - rows
-    return torch.stack(torch.meshgrid(right, down, indexing="xy"))[None]
-
-
 def _crop(frame: np.ndarray, box: Box, *, edge: bool = True) -> np.ndarray:
     """Crop ``[H, W, ...]`` to a box, padded with its edge or with 0."""
     rows, columns = frame.shape[:2]
@@ -117,3 +110,11 @@ def _crop(frame: np.ndarray, box: Box, *, edge: bool = True) -> np.ndarray:
         inside = ((y >= 0) & (y < rows))[:, None] & ((x >= 0) & (x < columns))
         crop = crop * inside.astype(crop.dtype)
     return np.ascontiguousarray(crop)
+
+
+def ramp(x: Tensor, low: float, high: float) -> Tensor:
+    return ((x - low) / (high - low)).clamp(0, 1)
+
+
+def soften(pictures: Tensor, width: float) -> Tensor:
+    return blurred(pictures, width * max(pictures.shape[-2:]))

@@ -66,6 +66,7 @@ TRIED_STRIKES = 6
 DETOUR = 0.15
 """Hidden share that a site accepts to stay one frame height nearer to where its effect would stand."""
 
+_Save = Callable[[list[ShotLayout]], None]
 RegionTest = Callable[[np.ndarray, np.ndarray], bool]
 """Judges a region by the probabilities of the parts in a frame, and its mask between the bars."""
 
@@ -86,6 +87,7 @@ class Placement:
     recipe: Recipe
     point: tuple[int, Point] | None = None
     _layouts: dict[tuple[Effect, ...], list[ShotLayout]] = field(default_factory=dict, init=False)
+    _unsaved: dict[tuple[Effect, ...], _Save] = field(default_factory=dict, init=False)
     _verdicts: dict[RegionTest | tuple[Effect, ...], bool] = field(default_factory=dict, init=False)
     _sites: dict[tuple[Effect, int], list[Site]] = field(default_factory=dict, init=False)
     _planes: dict[Facing, tuple[list[TiledPlane], Iterator[TiledPlane]]] = field(
@@ -218,11 +220,16 @@ class Placement:
         key = tuple(effects)
         if key not in self._layouts:
             self._layouts[key] = self._survey.lay_out(effects, self._aim(effects))
+        if save := self._unsaved.pop(key, None):
+            save(self._layouts[key])
         return self._layouts[key]
 
-    def restore_layouts(self, effect: Effect, layouts: list[ShotLayout]) -> None:
-        """Take the layouts that a job has stored for an effect, in place of those of a new survey."""
-        self._layouts[(effect,)] = layouts
+    def keep_layouts(self, effect: Effect, stored: list[ShotLayout] | None, save: _Save) -> None:
+        """Take the layouts that a job has stored for an effect, or else save them when they are next needed."""
+        if stored:
+            self._layouts[(effect,)] = stored
+        else:
+            self._unsaved[(effect,)] = save
 
     def find_headroom(self, effect: Effect) -> float:
         """Return the factor on the height of an effect's own site at which something opaque leaves the subject in view.

@@ -13,6 +13,7 @@ from pydantic import ValidationInfo, field_validator, model_validator
 from soundini.config.presets import differing, load_preset
 from soundini.config.recipe import Recipe, RegionConfig, SoundConfig, is_of_sampling
 from soundini.config.section import Section, with_values
+from soundini.legacy.versions import has_first_effects
 from soundini.models.advice import advice
 from soundini.models.config import EMBEDDED, preset_changes
 from soundini.models.hub import is_pinned
@@ -329,8 +330,8 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
     if sound.speech == "auto":
         sound = sound.model_copy(update={"speech": theirs.sound.speech})
     filled = {"compute": compute, "window": window, "mattes": mattes, "sound": sound}
-    if not window.chained and min(ours.effect.look, theirs.effect.look) > 1:  # these are alike
-        filled["effect"] = ours.effect.model_copy(update={"look": theirs.effect.look})
+    if not (window.chained or has_first_effects(min(ours.effect.look, theirs.effect.look))):
+        filled["effect"] = ours.effect.model_copy(update={"look": theirs.effect.look})  # alike
     return ours.model_copy(update=filled)
 
 

@@ -16,14 +16,8 @@ from soundini.config.written import parse_band, parse_envelope, parse_points
 from soundini.errors import UnheardError
 from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger
 from soundini.media.decoding import AUDIBLE_PEAK
-from soundini.media.loudness import (
-    MOMENT,
-    ONSET_LEAD,
-    envelope,
-    full_level,
-    hit_levels,
-    onset_times,
-)
+from soundini.media.loudness import ONSET_LEAD, envelope, full_level, hit_levels, onset_times
+from soundini.media.meter import MOMENT
 from soundini.media.output_sound import LULL, pauses_of
 from soundini.media.sound import (
     Sound,

@@ -9,6 +9,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from soundini.hearing.mel import MelConfig, mel_filterbank, mel_spectrogram
 from soundini.hearing.segments import best_path
+from soundini.media.loudness import strongest
 from soundini.soundtrack.beats import RATE, find_beats, moving_mean, span_means
 
 SAMPLE_RATE = 16_000
@@ -136,16 +137,6 @@ class Piece:
         if (self.counts.max() + 1) % step == 0:
             return self.counts % step == 0
         return (np.arange(len(self.beats)) - self.counts.argmin()) % step == 0
-
-
-def strongest(times: np.ndarray, weights: np.ndarray, gap: float) -> np.ndarray:
-    """Return which of some events remain if each displaces the weaker ones within a gap. The times must not fall."""
-    kept = np.zeros(len(times), bool)
-    firsts = np.searchsorted(times, times - gap, "right")
-    stops = np.searchsorted(times, times + gap, "left")
-    for event in np.argsort(-weights, kind="stable"):
-        kept[event] = not kept[firsts[event] : stops[event]].any()
-    return kept
 
 
 def _decibels(power: np.ndarray) -> np.ndarray:

@@ -1,6 +1,7 @@
 """Turn a visitor's form into the request of an edit."""
 
 from collections.abc import Mapping, Sequence
+from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
@@ -8,6 +9,7 @@ import numpy as np
 from soundini.base.files import write_whole
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
+from soundini.config.written import parse_moment
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, MaskError
@@ -164,3 +166,31 @@ def _resized(path: Path, size: tuple[int, int]) -> Path:
 def _write_mask(mask: np.ndarray, path: Path) -> str:
     write_whole(path, mask_png(mask))
     return str(path)
+
+
+def part_times(
+    form: EditForm, facts: VideoFacts, times: Sequence[float] = ()
+) -> tuple[float, float]:
+    """Return when the part begins and ends, in seconds, to within a frame. Uneven frames need their ``times``."""
+    start = parse_moment(form.start or "0")
+    end = None if form.end is None else parse_moment(form.end)
+
+    def seconds(moment: Fraction | int) -> float:
+        if times and isinstance(moment, int):
+            return times[min(moment, len(times) - 1)]
+        rate = facts.frame_rate if isinstance(moment, int) else 1.0
+        return min(float(moment) / rate, facts.seconds)
+
+    if start >= (facts.frames if isinstance(start, int) else facts.seconds):
+        raise ConfigError(
+            "the video has no frame at {start}; let the part begin earlier", start=form.start
+        )
+    if end is not None and end <= (start if type(end) is type(start) else 0):
+        raise ConfigError(
+            "the part from {start} to {end} is empty; let it end later",
+            start=form.start or "0",
+            end=form.end,
+        )
+    begin = seconds(start)
+    stop = facts.seconds if end is None else seconds(end)
+    return begin, max(stop, begin + 1 / facts.frame_rate)

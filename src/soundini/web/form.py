@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
-from fractions import Fraction
-from typing import TYPE_CHECKING, Annotated, Literal
+from collections.abc import Container
+from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field, model_validator
 
 from soundini.config.presets import override
 from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
-from soundini.config.written import parse_moment
 from soundini.errors import ConfigError, Message
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.request.edit import preset_for
 from soundini.request.paths import is_mask_file
 from soundini.web.limits import Limits, about
-
-if TYPE_CHECKING:
-    from soundini.web.views import VideoFacts
 
 FileId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
 Place = Annotated[float, Field(ge=-1, le=1)]
@@ -308,34 +303,6 @@ def recipe_of(form: EditForm, limits: Limits, models: str, prior: str = "") -> R
     )
     _refuse_excess(recipe, limits)
     return recipe
-
-
-def part_times(
-    form: EditForm, facts: VideoFacts, times: Sequence[float] = ()
-) -> tuple[float, float]:
-    """Return when the part begins and ends, in seconds, to within a frame. Uneven frames need their ``times``."""
-    start = parse_moment(form.start or "0")
-    end = None if form.end is None else parse_moment(form.end)
-
-    def seconds(moment: Fraction | int) -> float:
-        if times and isinstance(moment, int):
-            return times[min(moment, len(times) - 1)]
-        rate = facts.frame_rate if isinstance(moment, int) else 1.0
-        return min(float(moment) / rate, facts.seconds)
-
-    if start >= (facts.frames if isinstance(start, int) else facts.seconds):
-        raise ConfigError(
-            "the video has no frame at {start}; let the part begin earlier", start=form.start
-        )
-    if end is not None and end <= (start if type(end) is type(start) else 0):
-        raise ConfigError(
-            "the part from {start} to {end} is empty; let it end later",
-            start=form.start or "0",
-            end=form.end,
-        )
-    begin = seconds(start)
-    stop = facts.seconds if end is None else seconds(end)
-    return begin, max(stop, begin + 1 / facts.frame_rate)
 
 
 def steps_of(recipe: Recipe) -> int:

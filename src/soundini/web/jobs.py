@@ -427,7 +427,7 @@ class JobQueue:
             for frames in own_folders(self.folder, "owners/*/plays/*"):
                 if last_used(frames) < before:
                     delete_own(frames, PLAYED)
-            for kind in ("overlays", "small"):  # releases up to 0.4.0 kept small copies of videos
+            for kind in ("overlays", "small"):  # older servers kept small copies of videos
                 for film in self.folder.glob(f"owners/*/{kind}/*.mp4"):
                     if last_used(film) < before:
                         delete_own(film, OVERLAY)

@@ -15,12 +15,12 @@ from soundini.base.files import write_whole
 from soundini.editing.edit import FileEdit
 from soundini.errors import ConfigError
 from soundini.models.ready import FOLDER, ready_material
-from soundini.paper.sampling.store import FinishedWindow, RunningWindow
+from soundini.sampling.windows.store import FinishedWindow, RunningWindow
 from soundini.web.form import READY, EditForm
 from soundini.web.limits import MissingError
 
 if TYPE_CHECKING:
-    from soundini.paper.sampling.textures import TextureSampler
+    from soundini.sampling.textures.sampler import TextureSampler
 
 MATERIAL = "material.npy"
 """File in a job's folder with the latents of textures, of which the first is painted, or with none if the sound is drawn."""
@@ -31,7 +31,7 @@ Materials = Sequence[Path | None]
 
 @dataclass(frozen=True)
 class MaterialKeeper:
-    """A :class:`~soundini.paper.sampling.store.WindowStore` that writes the first material of an edit, and resumes nothing."""
+    """A :class:`~soundini.sampling.windows.store.WindowStore` that writes the first material of an edit, and resumes nothing."""
 
     path: Path
 

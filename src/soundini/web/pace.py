@@ -9,9 +9,9 @@ from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
 from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
-from soundini.paper.sampling.plan import at_hits
-from soundini.paper.sampling.stages import chain_cost, step_costs
 from soundini.request.edit import is_sampled
+from soundini.sampling.windows.plan import at_hits
+from soundini.sampling.windows.step_costs import chain_cost, step_costs
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 from soundini.web.form import EditForm, steps_of
 
@@ -32,7 +32,7 @@ VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
 PIXEL_PRODUCTS = 0.0028
-"""Time of a unit of :func:`~soundini.paper.sampling.stages.step_costs`."""
+"""Time of a unit of :func:`~soundini.sampling.windows.step_costs.step_costs`."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
 _TIMED_PRODUCTS = 16
@@ -59,7 +59,7 @@ class Pace:
     def calibrate(self, pack: Pack) -> None:
         """Count the threads, see how busy the machine is, and time the diffusion network on small squares if it is loaded."""
         if pack.has_prior and with_prior(pack).decoder is None and not self._pixel_seconds:
-            from soundini.paper.diffusion.timing import time_network
+            from soundini.sampling.cost import time_network
 
             seconds, side = time_network(with_prior(pack).denoiser)
             self._pixel_seconds = seconds / side**2

@@ -16,8 +16,8 @@ from soundini.errors import ConfigError, Message
 from soundini.events import EditDone, EditEvent, FrameDone, MaskMade
 from soundini.media.video import Video
 from soundini.models.config import EMBEDDED
-from soundini.paper.sampling.store import WindowStore
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.sampling.windows.store import WindowStore
 from soundini.soundtrack.timeline import presence
 
 

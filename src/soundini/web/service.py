@@ -36,11 +36,11 @@ from soundini.request.part import FootageKey, key_of
 from soundini.soundtrack.deciding import meanings
 from soundini.soundtrack.names import labelled_shares, sayable
 from soundini.web.downloads import SharedModel, refuse_while_installing
-from soundini.web.edit_requests import check_masks, edit_request
+from soundini.web.edit_requests import check_masks, edit_request, part_times
 from soundini.web.examples import GENERATED, PAPER, bring_example, write_film, write_picture
 from soundini.web.file_pictures import PARSED_SIDE
 from soundini.web.footage import is_slow_to_read
-from soundini.web.form import EXAMPLE, EditForm, part_times, recipe_of, refuse_gaps
+from soundini.web.form import EXAMPLE, EditForm, recipe_of, refuse_gaps
 from soundini.web.job_runner import run_job
 from soundini.web.jobs import FOR_EVER, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled

@@ -45,7 +45,7 @@ class Evaluate:
     def run(self) -> int:
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import pick_dtype
-        from soundini.paper.packs.loading import load_pack
+        from soundini.sampling.packs import load_pack
         from soundini_lab.evaluation import EvaluationSettings, Subject
         from soundini_lab.evaluation_page import write_evaluation
         from soundini_lab.runs import run_tasks

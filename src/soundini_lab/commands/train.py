@@ -59,7 +59,7 @@ class PackOptions(RunOptions):
     def load_start(self, dtype: str) -> tuple[ModelPack, EmbeddedJointSpace]:
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import pick_dtype
-        from soundini.paper.packs.loading import load_pack
+        from soundini.sampling.packs import load_pack
         from soundini_lab.evaluation import joint_of
 
         pack = load_pack(self.start, dtype=pick_dtype(dtype, pick_device("cpu")))

@@ -57,7 +57,7 @@ def test_the_same_seed_gives_the_same_water_at_the_same_level(make):
 
 @pytest.mark.parametrize(("make", "name"), [(shower, "rain"), (bubbles, "underwater")])
 def test_the_joint_space_recognises_water(make, name):
-    from soundini.paper.packs.loading import load_encoders
+    from soundini.paper.packs.networks import load_encoders
 
     joint = load_encoders().joint
     for seed in (0, 1):

@@ -7,7 +7,7 @@ from soundini.paper.diffusion.adm import AdmConfig, build_unet
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.guidance.compose import GuidedDenoiser, WeightedTerm
-from soundini.paper.guidance.terms import RangeGuidance
+from soundini.paper.guidance.further import RangeGuidance
 
 SCHEDULE = NoiseSchedule.from_diffusers({"num_train_timesteps": 1000, "beta_schedule": "linear"})
 CONFIG = AdmConfig((32, 32), (1,), model_channels=32, num_head_channels=32, num_classes=7)

@@ -8,7 +8,7 @@ import soundini.paper.diffusion.adm as unet_class_module
 SCRIPT = """
 import sys
 from soundini.paper.diffusion.adm import unet_class
-from soundini.paper.packs.loading import load_pack
+from soundini.sampling.packs import load_pack
 
 ours = unet_class()
 load_pack()

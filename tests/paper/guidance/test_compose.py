@@ -8,7 +8,7 @@ from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.guidance.compose import GuidedDenoiser, HeldFrames, WeightedTerm
-from soundini.paper.guidance.terms import RangeGuidance
+from soundini.paper.guidance.further import RangeGuidance
 
 T = 400
 

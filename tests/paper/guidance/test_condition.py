@@ -5,7 +5,7 @@ import torch
 
 from soundini.paper.diffusion.denoiser import ConditionEmbedding
 from soundini.paper.guidance.compose import GuidedDenoiser, HeldFrames, WeightedTerm
-from soundini.paper.guidance.terms import RangeGuidance
+from soundini.paper.guidance.further import RangeGuidance
 from soundini.paper.packs.debug import debug_pack
 
 DIM = 8

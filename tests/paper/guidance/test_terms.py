@@ -4,21 +4,17 @@ import torch.nn.functional as F
 from torch import nn
 
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance.terms import (
-    AugmentConfig,
+from soundini.paper.guidance.further import RangeGuidance
+from soundini.paper.guidance.losses import (
     BackgroundGuidance,
     DirectionalSoundGuidance,
-    EmberGuidance,
     FlowGuidance,
-    RangeGuidance,
-    RegionEmbeddings,
     SoundGuidance,
-    StructureGuidance,
-    affine_views,
-    mask_region,
     pairs_to_frames,
 )
+from soundini.paper.guidance.views import AugmentConfig, RegionEmbeddings, affine_views, mask_region
 from soundini.paper.perceptual.distances import TapDistance
+from soundini.sampling.keyframes.losses import EmberGuidance, StructureGuidance
 
 
 class MeanColour:

@@ -8,8 +8,8 @@ import torch
 import paper_factory
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.packs import loading
-from soundini.paper.sampling.window import WindowInputs
+from soundini.paper.loop.window import WindowInputs
+from soundini.paper.packs import networks as loading
 
 SIZE = paper_factory.UNET.sample_size
 

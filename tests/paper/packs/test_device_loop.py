@@ -14,12 +14,12 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from paper_factory import random_raft
 from soundini.config.presets import load_preset, override
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance import terms
+from soundini.paper.guidance import views as terms
 from soundini.paper.joint.protocol import JointSpace
+from soundini.paper.loop import window
+from soundini.paper.loop.window import WindowInputs, sample_window
 from soundini.paper.packs.debug import debug_pack
 from soundini.paper.perceptual.distances import TapDistance
-from soundini.paper.sampling import window
-from soundini.paper.sampling.window import WindowInputs, sample_window
 
 pytestmark = pytest.mark.long
 

@@ -5,8 +5,9 @@ import torch
 
 from paper_factory import last_step, paper_recipe
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.guidance.terms import FlowGuidance, GuidanceContext
-from soundini.paper.sampling.setup import set_up_models
+from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.guidance.losses import FlowGuidance
+from soundini.paper.loop.setup import set_up_models
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 

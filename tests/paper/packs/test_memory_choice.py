@@ -9,10 +9,10 @@ from soundini.base.memory import free_bytes
 from soundini.config.presets import load_preset
 from soundini.config.recipe import ComputeConfig
 from soundini.paper.arithmetic import pick_dtype
-from soundini.paper.packs.loading import load_pack
-from soundini.paper.sampling import cost
-from soundini.paper.sampling.cost import forecast, ways_to_compute
-from soundini.paper.sampling.footprint import Footprint, footprint, network_bytes
+from soundini.paper.loop.footprint import Footprint, footprint, network_bytes
+from soundini.sampling import cost
+from soundini.sampling.cost import forecast, ways_to_compute
+from soundini.sampling.packs import load_pack
 
 pytestmark = pytest.mark.long
 

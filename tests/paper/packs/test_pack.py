@@ -8,7 +8,7 @@ from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.models.config import embedded_folder
 from soundini.paper.diffusion.adm import unet_class
-from soundini.paper.packs.loading import load_pack
+from soundini.sampling.packs import load_pack
 
 
 @pytest.fixture

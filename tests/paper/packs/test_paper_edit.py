@@ -8,8 +8,8 @@ import torch
 from paper_factory import last_step, paper_recipe
 from soundini.errors import ConfigError
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.packs import loading
-from soundini.paper.sampling.setup import set_up_models
+from soundini.paper.loop.setup import set_up_models
+from soundini.paper.packs import networks as loading
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
@@ -40,7 +40,7 @@ def test_labels_come_from_the_recipe(packs, inputs):
 
 def test_flow_that_carries_no_gradient_is_measured_once(packs, inputs, monkeypatch):
     asked = []
-    monkeypatch.setattr("soundini.paper.sampling.window.estimate_pairs", lambda *_: asked.append(1))
+    monkeypatch.setattr("soundini.paper.loop.window.estimate_pairs", lambda *_: asked.append(1))
     pack = replace(packs["paper-256"], flow=DISFlow())
     settings = paper_recipe("sampling.steps=1", "guidance.lambda_background=0")
     assert settings.guidance.flow_on == "predicted"

@@ -16,10 +16,10 @@ from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline, W
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
+from soundini.paper.loop.footprint import Footprint
+from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline import memory
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.sampling.footprint import Footprint
-from soundini.paper.sampling.window import WindowInputs
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 VIDEO = np.stack([make.texture(32, 40, 0)[:, i : i + 32] for i in range(3)])

@@ -8,9 +8,9 @@ import torch
 from paper_factory import paper_recipe
 from soundini.config.recipe import SoundConfig
 from soundini.media.sound import Sound
-from soundini.paper.packs.loading import load_pack
-from soundini.paper.sampling.targets import embed_track
-from soundini.paper.sampling.window import guidance_terms
+from soundini.paper.loop.window import guidance_terms
+from soundini.sampling.packs import load_pack
+from soundini.sampling.sound.targets import embed_track
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import listen
 

@@ -8,7 +8,7 @@ import torch
 from paper_factory import last_step, paper_recipe
 from soundini.config.presets import override
 from soundini.errors import ModelError
-from soundini.paper.sampling.window import guidance_terms
+from soundini.paper.loop.window import guidance_terms
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 

@@ -12,12 +12,12 @@ from soundini import MediaError, Prior, Sound, SoundiniPipeline, WeightedTerm
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.packs.loading import load_pack
 from soundini.paper.pipeline import timeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.motion import add_own_motion, find_cuts
 from soundini.paper.pipeline.start import prepare_start
+from soundini.sampling.packs import load_pack
 from soundini.scene.parts import PARTS
 
 RATE = 16_000

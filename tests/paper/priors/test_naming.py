@@ -27,8 +27,8 @@ from soundini.models.hub import (
     weights_in,
 )
 from soundini.paper.diffusion.stable import StableDiffusionPrior
-from soundini.paper.packs.loading import load_pack
 from soundini.request.starting import starting_fields
+from soundini.sampling.packs import load_pack
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE
 from soundini.web.service import EditService
@@ -219,7 +219,7 @@ def test_a_renamed_pack_edits_alike(place, clip):
 
 def test_an_encoder_without_words_gets_the_chain_too(debug, clip, monkeypatch):
     recipe = load_preset("paper-small").replace(sampling__steps=2, region__size=32)
-    monkeypatch.setattr("soundini.paper.sampling.choice.FrameSampler", None)
+    monkeypatch.setattr("soundini.sampling.choice.FrameSampler", None)
     result = SoundEditor(debug)(clip, crackle(1.0), mask=np.ones(clip.shape[1:3]), recipe=recipe)
     assert not np.array_equal(result.frames, clip)
 

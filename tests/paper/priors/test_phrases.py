@@ -9,7 +9,7 @@ import pytest
 from soundini.config.recipe import SoundConfig
 from soundini.hearing.tagger import embedded_tagger
 from soundini.media.synthetic.sounds import crackle
-from soundini.paper.sampling.phrases import phrases_of
+from soundini.sampling.sound.phrases import phrases_of
 from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import hear
 

@@ -12,11 +12,13 @@ import hub_factory as hub
 from soundini.errors import ModelError
 from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.packs.loading import load_denoiser, load_encoders, with_own_prior
-from soundini.paper.sampling import trial
-from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
-from soundini.paper.sampling.window import WindowInputs, count_steps, sample_window
+from soundini.paper.loop.stages import FULL_NOISE
+from soundini.paper.loop.window import WindowInputs, count_steps, sample_window
+from soundini.paper.packs.networks import load_denoiser, load_encoders
 from soundini.request.edit import preset_for
+from soundini.sampling import trial
+from soundini.sampling.packs import with_own_prior
+from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
 
 CPU = torch.device("cpu")
 SIDE = hub.SIDE

@@ -1,6 +1,6 @@
 import pytest
 
-from soundini.paper.packs.loading import load_pack
+from soundini.sampling.packs import load_pack
 
 
 @pytest.fixture

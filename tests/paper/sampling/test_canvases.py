@@ -8,11 +8,12 @@ import media_factory as make
 from paper_factory import paint_instead_of_sampling, waves
 from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
-from soundini.paper.compositing.tiles import remove_seam
-from soundini.paper.sampling.chain import CALM_WATER
-from soundini.paper.sampling.planner import FLAME_NOISE
-from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE
-from soundini.paper.surfaces.looks import BOLT
+from soundini.paper.joint.looks import BOLT
+from soundini.paper.loop.stages import FULL_NOISE
+from soundini.sampling.canvases.tiles import remove_seam
+from soundini.sampling.keyframes.chain import CALM_WATER
+from soundini.sampling.keyframes.planner import FLAME_NOISE
+from soundini.sampling.windows.plan import DETAIL_NOISE
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
 

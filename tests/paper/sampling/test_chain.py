@@ -13,27 +13,22 @@ from soundini.base.boxes import Box
 from soundini.cli import main
 from soundini.editing import files
 from soundini.events import FrameDone, StepDone
+from soundini.hearing.looks import LOOKS
 from soundini.jobs.window_files import WindowFiles
-from soundini.materials.looks import LOOKS
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.flow.warp import warp
-from soundini.paper.geometry import flow_between_boxes, to_model
-from soundini.paper.sampling.blending import Standing
-from soundini.paper.sampling.plan import at_hits
-from soundini.paper.sampling.stages import (
-    DETAIL_NOISE,
-    FULL_NOISE,
-    LAYOUT_NOISE,
-    SHAPE_NOISE,
-    stages_of,
-)
-from soundini.paper.sampling.warm_start import match_colours, refill
-from soundini.paper.sampling.window import WindowInputs, count_steps, sample_window
-from soundini.paper.surfaces.looks import LAND, OPEN_SKY
+from soundini.paper.geometry import to_model
+from soundini.paper.loop.stages import FULL_NOISE, stages_of
+from soundini.paper.loop.window import WindowInputs, count_steps, sample_window
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.sampling.keyframes.blending import Standing
+from soundini.sampling.keyframes.regions import flow_between_boxes
+from soundini.sampling.keyframes.warm_start import match_colours, refill
+from soundini.sampling.sound.targets import LAND, OPEN_SKY, without_land
+from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE, at_hits
 from soundini.scene.store import clear as clear_store
 
 PRESET = load_preset("paper-small")
@@ -75,7 +70,7 @@ def asked(monkeypatch):
         x = inputs.strength.view(-1, 1, 1, 1).expand_as(inputs.source)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", paint)
+    monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", paint)
     return windows
 
 
@@ -288,7 +283,7 @@ def test_a_quiet_frame_is_calmer_whatever_the_prior_makes(pack, fire, monkeypatc
         x = (torch.arange(inputs.source.shape[-1]) // 2 % 2 * 0.8 + 0.2).expand_as(inputs.source)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", paint)
+    monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", paint)
     settings = {"sound__envelope": "0s:1,0.15s:1,0.25s:0.28,0.35s:1", "sampling__drift__speed": 0}
     frames = edit(pack, 5, fire, sound__heard_as=heard_as, **settings)[:, 8:56, 24:72].mean(3)
     amounts = (
@@ -392,7 +387,7 @@ def test_coarse_steps_count_for_less_of_the_time(pack, fire):
 
 def test_only_the_target_of_a_sky_leaves_the_land(pack):
     targets = pack.looks.embed_words("a storm").expand(2, -1)
-    sky, ground = pack.looks.without_land(targets, [LOOKS["clouds"], LOOKS["waves"]])
+    sky, ground = without_land(pack.looks, targets, [LOOKS["clouds"], LOOKS["waves"]])
     torch.testing.assert_close(ground, targets[0])
     leads = pack.looks.likeness(torch.stack([sky, ground]), LAND).mean(1)
     leads -= pack.looks.likeness(torch.stack([sky, ground]), OPEN_SKY).mean(1)

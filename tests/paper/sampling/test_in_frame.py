@@ -14,8 +14,8 @@ from soundini import SoundEditor, WeightedTerm, load_preset
 from soundini.events import FrameDone, StepDone
 from soundini.hearing.tagger import Tagger
 from soundini.media.synthetic.sounds import crackle, surf
-from soundini.paper.guidance.terms import RangeGuidance
-from soundini.paper.packs.loading import with_objects
+from soundini.paper.guidance.further import RangeGuidance
+from soundini.sampling.packs import with_objects
 from soundini.scene import store
 
 RECIPE = load_preset("paper-small").replace(

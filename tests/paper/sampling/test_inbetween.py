@@ -3,8 +3,8 @@ import torch
 
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import FlowPairs, carry_noise
-from soundini.paper.flow.paths import region_motion
-from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
+from soundini.paper.flow.smoothing import region_motion
+from soundini.sampling.windows.inbetween import SampledKeyframes, inbetween
 
 SIDE = 64
 

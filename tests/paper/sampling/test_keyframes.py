@@ -17,8 +17,8 @@ from soundini.editing.passes import plan_pass
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
 from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.sampling.plan import Window
 from soundini.placement.region import Region
+from soundini.sampling.windows.plan import Window
 from soundini.soundtrack.align import PlacedSound
 
 SIZE = (64, 96)
@@ -66,7 +66,7 @@ def paint(monkeypatch, change_of):
         x = inputs.source + change_of(inputs)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", edit)
+    monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", edit)
     return asked
 
 

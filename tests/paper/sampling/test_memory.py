@@ -6,7 +6,7 @@ from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
 from soundini.errors import ConfigError
-from soundini.paper.sampling.cost import ways_to_compute
+from soundini.sampling.cost import ways_to_compute
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ import pytest
 
 from soundini.base.boxes import Box
 from soundini.config.recipe import RegionConfig, WindowConfig
-from soundini.paper.sampling.plan import by_stride, plan_windows
+from soundini.sampling.windows.plan import by_stride, plan_windows
 
 
 def planned(bounds, size, region, window, stride):

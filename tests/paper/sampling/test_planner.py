@@ -19,11 +19,11 @@ from soundini.config.presets import recipe_from
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.events import FrameDone
 from soundini.jobs.job import Job
-from soundini.paper.sampling.planner import PLANNER
-from soundini.paper.sampling.stages import SHAPE_NOISE
 from soundini.placement.placement import Placement
 from soundini.placement.survey import Survey
 from soundini.request.edit import EditRequest
+from soundini.sampling.choice import PLANNER
+from soundini.sampling.windows.plan import SHAPE_NOISE
 from soundini.scene.parser import SceneParser
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
@@ -123,7 +123,7 @@ def test_a_job_keeps_its_plan_and_its_site_through_an_update(stop, monkeypatch):
 
     monkeypatch.setattr(Survey, "lay_out", elsewhere)
     monkeypatch.setattr(Placement, "find_sites", lambda *x: tracked.append(x[3]) or find_sites(*x))
-    monkeypatch.setattr("soundini.paper.sampling.planner.at_hits", lambda *_: [(0, 7, [0, 6])])
+    monkeypatch.setattr("soundini.sampling.keyframes.planner.at_hits", lambda *_: [(0, 7, [0, 6])])
     np.testing.assert_array_equal(resume(), whole)
     assert tracked == [4, 5, 6]
 

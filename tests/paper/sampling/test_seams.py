@@ -8,9 +8,9 @@ from soundini.config.recipe import Recipe
 from soundini.drawing.change import rank_correlation
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.sampling.frames import fade_from
-from soundini.paper.sampling.plan import Window
-from soundini.paper.sampling.seams import SeamMeter, border_pairs
+from soundini.sampling.frames import fade_from
+from soundini.sampling.windows.plan import Window
+from soundini.sampling.windows.seams import SeamMeter, border_pairs
 
 SIZE = (8, 8)
 
@@ -90,7 +90,7 @@ def jumps(monkeypatch, hiss, fade, overlap=1):
         x = inputs.source + sign * 0.5 * inputs.mask
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", opposite)
+    monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", opposite)
     mask = np.zeros((48, 64), np.float32)
     mask[8:40, 12:52] = 1
     settings = [

@@ -17,19 +17,19 @@ from soundini.config.recipe import RegionConfig, WindowConfig
 from soundini.editing import files
 from soundini.editing.edit import run_passes
 from soundini.events import FrameDone, StepDone
-from soundini.materials.looks import LOOKS, ShownLooks
+from soundini.hearing.looks import LOOKS, ShownLooks
 from soundini.materials.texture import tint_of
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.packs.loading import load_pack
-from soundini.paper.sampling.latent import sample_textures
-from soundini.paper.sampling.plan import plan_windows, within_shots
-from soundini.paper.sampling.store import FinishedWindow, RunningWindow, WarpSums
-from soundini.paper.sampling.window import WindowInputs
-from soundini.paper.surfaces.prior import MaterialDecoder
+from soundini.paper.loop.window import WindowInputs
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.sampling.packs import load_pack
+from soundini.sampling.textures.latent import sample_textures
+from soundini.sampling.textures.prior import MaterialDecoder
+from soundini.sampling.windows.plan import plan_windows, within_shots
+from soundini.sampling.windows.store import FinishedWindow, RunningWindow, WarpSums
 
 RECIPE = load_preset("paper-cpu").replace(
     sampling__steps=4,
@@ -237,8 +237,8 @@ def planned(pack, monkeypatch, sound, count=32, **settings):
 def test_a_thing_turns_with_the_sound_and_back_without_sampling_again(pack, monkeypatch):
     looks = {name: replace(LOOKS["soil"], thing=name) for name in ("gold", "water")}
     shown = ShownLooks(looks, np.eye(2)[[0] * 3 + [1] * 8 + [0] * 9])
-    monkeypatch.setattr("soundini.paper.sampling.textures.embed_looks", lambda *_: (None, shown))
-    monkeypatch.setattr("soundini.paper.sampling.textures.outlines_thing", lambda *_: True)
+    monkeypatch.setattr("soundini.sampling.textures.sampler.embed_looks", lambda *_: (None, shown))
+    monkeypatch.setattr("soundini.sampling.textures.sampler.outlines_thing", lambda *_: True)
     one = planned(pack, monkeypatch, NOISE, 20, guidance__text="", window__stride=2)
     assert one.steps == one.sampler.window_steps
     edited = np.stack([e.rgb for e in run_passes([one], still(20)) if isinstance(e, FrameDone)])

@@ -6,8 +6,8 @@ import torch
 from soundini.config.presets import load_preset, override
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.packs.loading import load_pack
-from soundini.paper.sampling.window import WindowInputs, noisiest_guided, sample_window
+from soundini.paper.loop.window import WindowInputs, noisiest_guided, sample_window
+from soundini.sampling.packs import load_pack
 
 
 def window_inputs(pack):
@@ -36,7 +36,7 @@ def test_a_strength_of_nothing_computes_no_term(monkeypatch):
     def forbidden(*_):
         raise AssertionError("a term was made")
 
-    monkeypatch.setattr("soundini.paper.sampling.window.guidance_terms", forbidden)
+    monkeypatch.setattr("soundini.paper.loop.window.guidance_terms", forbidden)
     pack = load_pack("debug")
     recipe = override(load_preset("fast"), ["guidance.strength=0", "sampling.steps=2"])
     steps = list(sample_window(pack, window_inputs(pack), recipe))

@@ -6,7 +6,7 @@ import torch
 
 from soundini.materials.texture import Texture
 from soundini.paper.diffusion.schedule import NoiseSchedule
-from soundini.paper.surfaces.prior import MaterialDecoder, light_denoiser
+from soundini.sampling.textures.prior import MaterialDecoder, light_denoiser
 
 DECODER = MaterialDecoder(64)
 

@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 
 from soundini.paper.flow.protocol import EstimatesNeighbours
-from soundini.paper.flow.warp import occlusion, resize_flow, warp
+from soundini.paper.flow.warp import inside, occlusion, resize_flow, warp
 from soundini.paper.geometry import resized
 
 EstimateFlow = Callable[[Tensor, Tensor], Tensor]
@@ -34,6 +34,10 @@ class FlowPairs:
     flow_bwd: Tensor
     visible_fwd: Tensor
     visible_bwd: Tensor
+
+    @classmethod
+    def unoccluded(cls, forward: Tensor, backward: Tensor) -> "FlowPairs":
+        return cls(forward, backward, inside(forward), inside(backward))
 
     @classmethod
     def still(cls, visible: Tensor) -> "FlowPairs":

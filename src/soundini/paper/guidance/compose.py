@@ -15,7 +15,7 @@ from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.prior import ClassLabel, Prediction, Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.diffusion.transfer import send
-from soundini.paper.guidance.terms import GuidanceContext, GuidanceTerm
+from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
 
 GradientMode = Literal["exact", "fast", "secondary"]
 Rule = Literal["normalised", "tapered", "paper"]

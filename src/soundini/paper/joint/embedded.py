@@ -120,7 +120,7 @@ class PlainBlock(nn.Module):
 
 
 class SoundNetwork(nn.Module):
-    """The sound network of packs from releases up to 0.2.0, with the architecture of aiSFX (Ma & Lerch 2022).
+    """The sound network of older packs, with the architecture of aiSFX (Ma & Lerch 2022).
 
     It has four stages of two convolutions with ReLU, with max pooling by two after the first three. The output is the mean over
     frequency of the last three stages, in reverse order.
@@ -230,9 +230,9 @@ _CONTEXT_COLUMNS = 56
 """Receptive field of a feature on either side, rounded up to whole steps."""
 
 _KEY_OF_0_1 = "convs.1.narrow.weight"
-"""A weight that only the sound networks of release 0.1.0 have."""
+"""A weight that only the sound networks of the oldest packs have."""
 _KEY_UP_TO_0_2 = "convs.0.weight"
-"""A weight that only the sound networks of releases up to 0.2.0 have."""
+"""A weight that only the sound networks of older packs have."""
 
 
 class EmbeddedJointSpace(nn.Module):
@@ -392,7 +392,7 @@ class EmbeddedJointSpace(nn.Module):
 
 
 class EarlyJointSpace(EmbeddedJointSpace):
-    """The joint space of packs from release 0.1.0, which recognises a moment by the 2.3 seconds around it."""
+    """The joint space of the oldest packs, which recognises a moment by the 2.3 seconds around it."""
 
     COLUMNS = 100
     """Length of a window in training."""

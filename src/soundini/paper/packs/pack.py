@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import TypeGuard
+from typing import Protocol, TypeGuard
 
 import torch
 from safetensors.torch import load_file
@@ -20,15 +20,23 @@ from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.joint.listener import JointListener
+from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.joint.protocol import EmbedsText, JointSpace, NamesSounds
 from soundini.paper.state_files import read_state
-from soundini.paper.surfaces.looks import Looks
-from soundini.paper.surfaces.prior import MaterialDecoder
 
 PRIOR_FILES = ("unet/diffusion_pytorch_model.safetensors", CONDITION_FILE)
 """The weights of the embedded prior, in its folder."""
+
+
+class TextureDecoder(Protocol):
+    """Turns latents of some size into tiles."""
+
+    @property
+    def size(self) -> tuple[int, int]: ...
+
+    def __call__(self, latents: torch.Tensor) -> torch.Tensor: ...
 
 
 @dataclass(frozen=True)
@@ -96,7 +104,7 @@ class ModelPack(Encoders):
 
     denoiser: Prior = field(kw_only=True)
     secondary_file: Path | None = field(default=None, kw_only=True)
-    decoder: MaterialDecoder | None = field(default=None, kw_only=True)
+    decoder: TextureDecoder | None = field(default=None, kw_only=True)
     has_objects: bool = field(default=False, kw_only=True)
 
     @property

@@ -11,10 +11,12 @@ from torch import nn
 
 from soundini.errors import ConfigError, ModelError
 from soundini.models.compute import pick_device
+from soundini.models.ready import READY_PACK
+from soundini.models.store import LIGHT_PACK
 from soundini.paper.arithmetic import check_sampling
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.flow.raft import RAFTFlow
-from soundini.paper.packs.loading import load_pack
+from soundini.paper.packs.networks import add_prior, load_encoders
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 
@@ -22,10 +24,7 @@ from soundini.paper.pipeline.config import PipelineConfig
 class BasePipeline:
     def __init__(self, pack: ModelPack) -> None:
         if not pack.has_prior or pack.samples_materials or pack.denoiser.is_latent:
-            raise ModelError(
-                "{models} has no diffusion model of pixels; use paper-small or paper-256",
-                models=pack.name,
-            )
+            raise _no_pixel_model(pack.name)
         self.pack = pack
         self.config = PipelineConfig.of(pack)
         self._progress_bar_config: dict[str, Any] = {}
@@ -49,7 +48,10 @@ class BasePipeline:
             torch_dtype: another name for ``dtype``, as in diffusers.
         """
         dtype = torch_dtype or dtype
-        pack = load_pack(name, device=_checked_device(device), dtype=_autocast_type(dtype))
+        if str(name) in (READY_PACK, LIGHT_PACK):
+            raise _no_pixel_model(str(name))
+        device, autocast = _checked_device(device), _autocast_type(dtype)
+        pack = add_prior(load_encoders(name, device=device), name, device, autocast)
         for note in pack.substitutes():
             warnings.warn(str(note), stacklevel=3)
         return cls(pack).to(dtype)
@@ -113,3 +115,9 @@ def _autocast_type(dtype: torch.dtype) -> torch.dtype | None:
             "dtype is {dtype!r}; give torch.float32, torch.float16 or torch.bfloat16", dtype=dtype
         )
     return None if dtype == torch.float32 else dtype
+
+
+def _no_pixel_model(name: str) -> ModelError:
+    return ModelError(
+        "{models} has no diffusion model of pixels; use paper-small or paper-256", models=name
+    )

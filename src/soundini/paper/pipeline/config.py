@@ -8,7 +8,7 @@ from soundini.config.presets import load_preset
 from soundini.config.section import Section, settings_from
 from soundini.models.config import read_config
 from soundini.models.store import SMALL_PACK, UNETS
-from soundini.paper.guidance.terms import AugmentConfig
+from soundini.paper.guidance.views import AugmentConfig
 from soundini.paper.packs.pack import ModelPack
 
 _PAPER = load_preset("paper")

@@ -11,9 +11,8 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.base.pixels import read_lattice
-from soundini.paper.compositing.keying import ramp
 from soundini.paper.diffusion.noise import gaussian
-from soundini.paper.geometry import blurred
+from soundini.paper.geometry import blurred, ramp
 from soundini.paper.pipeline.mattes import close_gaps
 from soundini.paper.pipeline.timeline import Timeline, per_frame
 

@@ -12,7 +12,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.boxes import Box, bounds
+from soundini.base.boxes import Box, bounds, edit_size
 from soundini.conversion import (
     FramesLike,
     GivenFrames,
@@ -28,12 +28,11 @@ from soundini.media.sound import Sound
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.guidance.compose import WeightedTerm
+from soundini.paper.loop.paste import paste_change
+from soundini.paper.loop.window import OwnTerm, WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.paper.sampling.paste import paste_change
-from soundini.paper.sampling.plan import edit_size
-from soundini.paper.sampling.window import OwnTerm, WindowInputs
 
 _MIN_AREA = 16
 """Pixels that a mask has to cover, at the size of sampling, to show anything."""

@@ -13,9 +13,9 @@ from soundini.config.presets import load_preset
 from soundini.errors import ConfigError
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.prior import Prior
+from soundini.paper.loop.footprint import Footprint, footprint
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.sampling.footprint import Footprint, footprint
 
 _CPU_BATCH = 50_000
 """Pixels in a batch on a CPU. Larger batches are slower there."""

@@ -5,8 +5,7 @@ import torch
 from torch import Tensor
 
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
-from soundini.paper.flow.paths import region_motion
-from soundini.paper.flow.warp import inside
+from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.flames import RISE
@@ -75,4 +74,4 @@ def add_own_motion(
     growth = torch.lerp(torch.ones_like(fire), (area[1:] / area[:-1]).sqrt(), explosion)
     forward = torch.lerp(scene.flow_fwd, growth * offset[:-1] - offset[1:], follows) + drift
     backward = torch.lerp(scene.flow_bwd, offset[1:] / growth - offset[:-1], follows) - drift
-    return FlowPairs(forward, backward, inside(forward), inside(backward))
+    return FlowPairs.unoccluded(forward, backward)

@@ -24,18 +24,19 @@ from soundini.paper.diffusion.sampling import ddpm_step
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.geometry import binary
 from soundini.paper.guidance.compose import total_loss as weighted_sum
-from soundini.paper.guidance.terms import (
+from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.guidance.further import RangeGuidance
+from soundini.paper.guidance.losses import (
     BackgroundGuidance,
     DirectionalSoundGuidance,
     FlowGuidance,
-    GuidanceContext,
-    RangeGuidance,
-    RegionEmbeddings,
     SoundGuidance,
 )
+from soundini.paper.guidance.views import RegionEmbeddings
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.joint.samples import embed_samples
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, scale_to_reference
+from soundini.paper.loop.window import OwnTerm
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.base import BasePipeline
 from soundini.paper.pipeline.config import PipelineConfig
@@ -45,7 +46,6 @@ from soundini.paper.pipeline.stages import PipelineStage, plan_stages
 from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.temporal import TemporalAids
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.paper.sampling.window import OwnTerm
 
 Tensors = dict[str, Tensor]
 

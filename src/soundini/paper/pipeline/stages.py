@@ -4,15 +4,17 @@ import math
 from dataclasses import dataclass, replace
 
 from soundini.paper.diffusion.schedule import Transition, plan_transitions
+from soundini.paper.loop.stages import Cascade
+from soundini.paper.loop.window import timesteps_between
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.memory import BatchedPrior, fit_network
-from soundini.paper.sampling.stages import Cascade
-from soundini.paper.sampling.window import timesteps_between
 
 _GROWTH = 1.8
 """Factor on the sides in the second stage."""
+_GUIDED_UNTIL = 0.32
+"""Share of its first timestep below which a single stage is not guided. The small variance there hides the gradient."""
 _ZOOM = 0.7
 """Factor on the side of the second stage's local views."""
 _KEPT_FRAMES = 3
@@ -46,9 +48,8 @@ def plan_stages(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> l
     if not config.second_stage or len(spans) == 1 or size == clip.size:
         network = fit_network(pack, config, clip.size, len(clip.frames))
         steps = plan_transitions(timesteps_between(prior, count, config.strength, 0))
-        # The steps to and from t = 0 have almost no variance, so their gradient would move nothing.
         skips = config.share_gradient and len(steps) > 3
-        gains = [float(step.t_next > 0 or not skips) for step in steps]
+        gains = [float(step.t > _GUIDED_UNTIL * steps[0].t or not skips) for step in steps]
         return [PipelineStage(config, clip.size, steps, network, gains)]
     fine = _look_closer(config) if config.views.local else config
     network = fit_network(pack, fine, size, len(clip.frames))

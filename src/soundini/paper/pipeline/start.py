@@ -11,17 +11,15 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.errors import MediaError
-from soundini.paper.compositing.keying import ramp
-from soundini.paper.geometry import binary, blurred, resized
+from soundini.paper.geometry import binary, blurred, ramp, resized, soften
+from soundini.paper.joint.palette import Palette
+from soundini.paper.loop.paste import detail_gain, enlarged, sharpened
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.flames import heat_of, key_fire, kindle
 from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.mattes import bleed, uncover
 from soundini.paper.pipeline.timeline import Timeline, per_frame
-from soundini.paper.sampling.blending import BROAD, soften
-from soundini.paper.sampling.palette import Palette
-from soundini.paper.sampling.paste import detail_gain, enlarged, sharpened
 from soundini.scene.parser import load_parser
 from soundini.scene.parts import IS_FIGURE
 
@@ -154,7 +152,7 @@ def _overlay(change: Tensor, tinted: Tensor, source: Tensor, video: np.ndarray) 
     parsed = torch.from_numpy(np.stack([load_parser()(frame)[IS_FIGURE].sum(0) for frame in video]))
     figures = resized(parsed[:, None], (source.shape[-2], source.shape[-1])).to(source)
     figures = ramp(soften(figures, 0.015), 0.05, 0.6)
-    ambient, scene = soften(change, 2 * BROAD), source - source.mean((2, 3), keepdim=True)
+    ambient, scene = soften(change, 0.1), source - source.mean((2, 3), keepdim=True)
     shapes = (change - ambient).lerp((change - ambient).mean(1, keepdim=True), 0.6)
     behind, in_front = (tinted + kept * scene + shown * shapes for kept, shown in _OVERLAY)
     return (behind.lerp(in_front, figures) + _AMBIENT * ambient).clamp(-1, 1)

@@ -9,12 +9,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.media.loudness import envelope, full_level, onset_times
+from soundini.media.loudness import envelope, full_level, onset_times, strongest
 from soundini.media.sound import Sound
+from soundini.paper.joint.looks import BOLT, Looks
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.surfaces.looks import BOLT, Looks
-from soundini.soundtrack.piece import strongest
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,120 @@
+"""What a sound can look like: where each belongs in a scene, how it moves, and how much of each a frame shows.
+
+The table was written by a language model.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+import numpy as np
+
+from soundini.hearing.table import MOTIONS, Look
+
+GROUND = ("ground",)
+WATER = ("ground", "water")
+SKY = ("sky",)
+
+LOOKS = {
+    "flames": Look(
+        ("flames", "blazing orange flames", "a fireball"), ("vehicle", "ground"), MOTIONS["blaze"]
+    ),
+    "lava": Look(("lava", "glowing embers", "mud"), GROUND, MOTIONS["creep"]),
+    "waves": Look(("ocean waves", "the sea", "a flood"), WATER, MOTIONS["surge"]),
+    "falls": Look(("a waterfall",), WATER, MOTIONS["fall"]),
+    "stream": Look(("a river", "rapids", "a brook"), WATER, MOTIONS["flow"]),
+    "pond": Look(("a pond", "rain falling on puddles", "a swamp"), WATER, MOTIONS["ripple"]),
+    "plants": Look(("a meadow", "flowers", "grass", "a field"), GROUND, MOTIONS["sway"]),
+    "soil": Look(
+        ("snow", "sand", "fallen leaves", "stones", "moss", "a carpet"), GROUND, MOTIONS["still"]
+    ),
+    "clouds": Look(
+        ("storm clouds", "lightning", "a sunset", "northern lights", "fireworks"),
+        SKY,
+        MOTIONS["drift"],
+    ),
+    "stars": Look(("stars in the night sky", "a galaxy"), SKY, MOTIONS["turn"]),
+    "coating": Look(
+        ("frost", "rust", "gold", "a honeycomb"),
+        ("vehicle", "building", "ground"),
+        MOTIONS["still"],
+    ),
+    "wall": Look(("ivy", "graffiti", "bricks"), ("building",), MOTIONS["still"]),
+    "underwater": Look(("underwater", "bubbles", "a coral reef"), (), MOTIONS["float"]),
+    "rain": Look(("falling rain", "a blizzard"), (), MOTIONS["pour"]),
+    "drops": Look(("raindrops on a window",), (), MOTIONS["trickle"]),
+    "mist": Look(("fog", "smoke", "a dust storm"), (), MOTIONS["waft"]),
+}
+"""The looks of texts and of the embeddings of published sound encoders, by the name under which a command reports them."""
+_STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
+
+
+def is_water(look: Look) -> bool:
+    return "water" in look.parts
+
+
+def is_sky(look: Look) -> bool:
+    return look.parts[:1] == SKY
+
+
+@dataclass(frozen=True)
+class Flowing:
+    """The motion of a material in one frame.
+
+    Args:
+        travel: distance that it has moved (right, down), in tiles.
+        ripple: amplitude of the waves that stir it, in tiles.
+        phase: cycles that these waves have run.
+    """
+
+    travel: tuple[float, float] = (0.0, 0.0)
+    ripple: float = 0.0
+    phase: float = 0.0
+
+
+@dataclass(frozen=True, eq=False)
+class ShownLooks:
+    """Some looks by name, and the share of each in ``T`` frames, ``[T, looks]``."""
+
+    looks: Mapping[str, Look]
+    shares: np.ndarray
+
+    def main_look(self, strength: np.ndarray) -> str:
+        """Name the look that the frames have most of, each counting by its strength."""
+        return list(self.looks)[int(((strength + 1e-6) @ self.shares).argmax())]
+
+    def flowing(self, times: np.ndarray, speed: float) -> list[Flowing]:
+        """Return the motion of the material in each frame.
+
+        Args:
+            times: time of each frame in seconds.
+            speed: factor on all motion.
+        """
+        # Squared, so that a trace of another look does not set a still one adrift.
+        shares = normalised(self.shares.astype(float) ** 2)
+        motions = [look.motion for look in self.looks.values()]
+        right, down, ripple, frequency = (shares @ [(*m.velocity, *m.ripple) for m in motions]).T
+        steps = speed * np.diff(times, prepend=times[0])
+        ways = (np.stack([right, down, frequency]) * steps).cumsum(1).T.tolist()
+        return [
+            Flowing((x, y), min(speed, 1) * amplitude, phase)
+            for (x, y, phase), amplitude in zip(ways, ripple.tolist(), strict=True)
+        ]
+
+
+def normalised(shares: np.ndarray) -> np.ndarray:
+    return shares / np.maximum(shares.sum(1, keepdims=True), 1e-12)
+
+
+def stands(look: Look) -> bool:
+    """Return whether something has an outline of its own, as flames, smoke and falling rain do."""
+    return look.motion in _STANDING
+
+
+def blazes(look: Look) -> bool:
+    return look.motion is MOTIONS["blaze"]
+
+
+def lies(look: Look) -> bool:
+    return not {"ground", "water"}.isdisjoint(look.parts[:2]) and not stands(look)

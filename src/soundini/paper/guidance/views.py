@@ -1,0 +1,285 @@
+"""Cut random views of a region, and embed them with the image encoder f_v."""
+
+import math
+from dataclasses import dataclass, replace
+
+import cv2
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.paper.diffusion.transfer import send
+from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.joint.protocol import EmbedsImages, JointSpace
+
+_CELLS = 12
+"""Rows and columns of the grid on which the centres of local views are chosen."""
+_OVERHANG = 0.35
+"""Share of its half side by which a shared view may reach over the border, where the frame is mirrored."""
+_MOST_SPOTS = 6
+_SPECK = 0.01
+"""Separate spots of a mask that get views of their own, and the share of the largest one's area that they need."""
+
+
+@dataclass(frozen=True)
+class AugmentConfig:
+    """Settings of the random affine views of a region.
+
+    Args:
+        views: number of views per frame and step. The first one is the region without augmentation.
+        min_scale: smallest side of a view, as a fraction of the region's side.
+        max_scale: largest side of a view, as a fraction of the region's side.
+        rotation: maximum rotation in degrees, in both directions.
+        shift: maximum shift of a full-size view, as a fraction of the region's side.
+        local: cut the views by :func:`local_views` instead of :func:`affine_views`.
+        size: side of a view in pixels, or 0 for the image encoder's own.
+        noise: standard deviation of the noise that is added to a view.
+        shared: give all frames the same local views of their regions, so that L_DSG compares like with like. They
+            are spread evenly, and reach the borders.
+        perspective: share by which local views shrink towards the top of the frame, as things on the ground do.
+    """
+
+    views: int = 4
+    min_scale: float = 0.5
+    max_scale: float = 1.1
+    rotation: float = 10.0
+    shift: float = 0.1
+    local: bool = False
+    size: int = 0
+    noise: float = 0.0
+    shared: bool = False
+    perspective: float = 0.0
+
+
+def affine_views(
+    images: Tensor,
+    region: tuple[float, float, float, float],
+    size: int,
+    config: AugmentConfig,
+    generator: torch.Generator,
+) -> Tensor:
+    """Crop the same random views from every frame.
+
+    All frames share the geometry of a view, so that they differ only in their content. Frames that would be shrunk are
+    average-pooled first, to avoid aliasing.
+
+    Args:
+        region: left, top, right, bottom in pixels. A view is a square with the longer side.
+        generator: a generator on the CPU.
+
+    Shape:
+        ``images``: ``[T, C, H, W]``; returns ``[views, T, C, size, size]``.
+    """
+    count, _, height, width = images.shape
+    left, top, right, bottom = region
+    side = max(right - left, bottom - top)
+    factor = max(1, int(side / size))
+    pooled = F.avg_pool2d(images, factor, ceil_mode=True) if factor > 1 else images
+    draw = torch.rand(4, config.views, generator=generator).double()
+    low = math.log(config.min_scale)
+    high = math.log(config.max_scale)
+    scale = torch.exp(low + (high - low) * draw[0])
+    angle = (2 * draw[1] - 1) * math.radians(config.rotation)
+    # a small view can be anywhere in the region, and a large one can at least move by ``shift``
+    reach = torch.maximum((1 - scale) / 2, torch.full_like(scale, config.shift))
+    shift_x, shift_y = (2 * draw[2:] - 1) * reach
+    # the first view is not augmented
+    scale[0] = 1.0
+    angle[0] = 0.0
+    shift_x[0] = 0.0
+    shift_y[0] = 0.0
+    centre_x = (left + right) / width - 1
+    centre_y = (top + bottom) / height - 1
+    span_x = side / width
+    span_y = side / height
+    theta = torch.zeros(config.views, 2, 3, dtype=torch.float64)
+    theta[:, 0, 0] = scale * span_x * angle.cos()
+    theta[:, 0, 1] = -scale * span_x * angle.sin()
+    theta[:, 0, 2] = centre_x + 2 * shift_x * span_x
+    theta[:, 1, 0] = scale * span_y * angle.sin()
+    theta[:, 1, 1] = scale * span_y * angle.cos()
+    theta[:, 1, 2] = centre_y + 2 * shift_y * span_y
+    grids = F.affine_grid(
+        send(theta, images.device, images.dtype),
+        [config.views, images.shape[1], size, size],
+        align_corners=False,
+    )
+    views = [
+        F.grid_sample(
+            pooled, grid.expand(count, -1, -1, -1), padding_mode="border", align_corners=False
+        )
+        for grid in grids
+    ]
+    return torch.stack(views)
+
+
+def local_views(
+    images: Tensor, mask: Tensor, size: int, config: AugmentConfig, generator: torch.Generator
+) -> Tensor:
+    """Crop random views around points of each frame's region, some of them mirrored.
+
+    Unlike :func:`affine_views`, they show the surroundings too, and each frame may have its own. Their scale is a fraction of the
+    root of the region's area.
+
+    Args:
+        generator: a generator on the CPU.
+
+    Shape:
+        ``images``: ``[T, C, H, W]``; ``mask``: ``[T, 1, H, W]``, on the CPU; returns ``[views, T, C, size, size]``.
+    """
+    count, _, height, width = images.shape
+    draw = torch.rand(3, count, config.views, generator=generator)
+    largest = int(mask.sum((1, 2, 3)).argmax())
+    if config.shared:
+        draw = draw[:, [largest] * count]
+    scale = config.min_scale * (config.max_scale / config.min_scale) ** draw[0]
+    side = (scale * mask.sum((1, 2, 3)).sqrt()[:, None]).clamp(max=min(height, width))
+    angle = (2 * draw[1] - 1) * math.radians(config.rotation)
+    mirror = torch.where(draw[2] < 0.5, -1.0, 1.0)
+    # points deep inside the region are the likeliest
+    depth = F.adaptive_avg_pool2d(mask, _CELLS).flatten(1) ** 3 + 1e-12
+    if config.shared:
+        cells = _spread_cells(depth, config.views, generator)
+    else:
+        cell = torch.multinomial(depth, config.views, replacement=True, generator=generator)
+        cells = torch.stack([cell % _CELLS, cell // _CELLS], -1)
+    centre = 2 * (cells + torch.rand(cells.shape, generator=generator)) / _CELLS - 1
+    if config.shared:
+        centroids = _centroids(depth)
+        centre = centre[largest] + (centroids - centroids[largest])[:, None]
+    side = side * (1 - config.perspective * (1 - centre[..., 1]) / 2)
+    span = side[..., None] / torch.tensor([width, height])
+    reach = 1 - span * (1 - _OVERHANG * config.shared)
+    centre = centre.clamp(-reach, reach)
+    turn = torch.stack([mirror * angle.cos(), -angle.sin(), mirror * angle.sin(), angle.cos()], -1)
+    theta = torch.cat([span[..., None] * turn.unflatten(-1, (2, 2)), centre[..., None]], -1)
+    grids = F.affine_grid(
+        send(theta.flatten(0, 1), images.device).to(images.dtype),
+        [count * config.views, images.shape[1], size, size],
+        align_corners=False,
+    )
+    views = F.grid_sample(
+        images, grids.view(count, -1, size, 2), padding_mode="reflection", align_corners=False
+    )
+    # An image encoder's gradient has a pattern of single pixels, which would be woven into the picture.
+    views = views.unflatten(2, (config.views, size)).permute(2, 0, 1, 3, 4).flatten(0, 1)
+    smooth = F.avg_pool2d(F.pad(views, (0, 1, 0, 1), mode="replicate"), 2, 1)
+    return (smooth + (views - smooth).detach()).unflatten(0, (config.views, count))
+
+
+def _spread_cells(weights: Tensor, views: int, generator: torch.Generator) -> Tensor:
+    """Draw one cell from each of some equally heavy bands of columns: ``[T, cells]`` -> column and row, ``[T, views, 2]``."""
+    totals = weights.unflatten(1, (_CELLS, _CELLS)).mT.flatten(1).double().cumsum(1)
+    shares = (torch.arange(views) + torch.rand(len(weights), views, generator=generator)) / views
+    cell = torch.searchsorted(totals, shares * totals[:, -1:]).clamp(max=_CELLS**2 - 1)
+    return torch.stack([cell // _CELLS, cell % _CELLS], -1)
+
+
+def _centroids(weights: Tensor) -> Tensor:
+    """Return the x and y in [-1, 1] of the centre of weights on the grid of cells: ``[T, cells]`` -> ``[T, 2]``."""
+    places = (2 * torch.arange(_CELLS) + 1) / _CELLS - 1
+    return F.normalize(weights, p=1, dim=1) @ torch.cartesian_prod(places, places).flip(1)
+
+
+class RegionEmbeddings:
+    """Embeds the masked region of every frame, once per step for all terms.
+
+    Args:
+        anchor: a finished frame before the first, ``[1, 3, H, W]``, which gets the same views.
+    """
+
+    def __init__(
+        self,
+        joint: EmbedsImages,
+        mask: Tensor,
+        augment: AugmentConfig,
+        anchor: Tensor | None = None,
+    ) -> None:
+        self.joint = joint
+        self.mask = mask
+        self.augment = augment
+        self.anchor = anchor
+        self.region = mask_region(mask)
+        self._mask = mask if anchor is None else torch.cat([mask[:1], mask])
+        local = self._mask.float().cpu() if augment.local else self._mask
+        self._spots = spots_of(local) if augment.local and augment.shared else [local]
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        """Return the embeddings of this step's views, ``[views, T, D]``."""
+        return context.once(self, lambda: self._embed(self._views(context)[:, -len(self.mask) :]))
+
+    def with_anchor(self, context: GuidanceContext) -> Tensor:
+        """Return the same, after those of the anchor if there is one."""
+        if self.anchor is None:
+            return self(context)
+        return torch.cat([self._embed(self._views(context)[:, :1].detach()), self(context)], 1)
+
+    def _embed(self, views: Tensor) -> Tensor:
+        return self.joint.embed_images(views.flatten(0, 1)).unflatten(0, views.shape[:2])
+
+    def _views(self, context: GuidanceContext) -> Tensor:
+        return context.once(self._spots, lambda: self._cut(context))
+
+    def _cut(self, context: GuidanceContext) -> Tensor:
+        augment = self.augment
+        generator = context.generator
+        size = min(augment.size or self.joint.image_size, self.joint.image_size)
+        frames = context.x_in if self.anchor is None else torch.cat([self.anchor, context.x_in])
+        if augment.local:
+            views = _views_of_spots(frames, self._spots, size, augment, generator)
+        else:
+            views = affine_views(frames * self._mask, self.region, size, augment, generator)
+        if augment.noise:
+            noise = torch.randn(views.shape, generator=generator)
+            views = views + augment.noise * send(noise, views.device)
+        return views
+
+
+def spots_of(mask: Tensor) -> list[Tensor]:
+    """Split masks on the CPU into their separate spots, the largest first. Specks count as part of that one."""
+    covered = (mask.amax((0, 1)) > 0.02).byte().numpy()
+    _, labels, stats, _ = cv2.connectedComponentsWithStats(covered)
+    areas = stats[1:, cv2.CC_STAT_AREA]
+    others = [i + 1 for i in (-areas).argsort()[1:_MOST_SPOTS] if areas[i] > _SPECK * areas.max()]
+    spots = [mask * torch.from_numpy(labels == label) for label in others]
+    return [mask - sum(spots), *spots]
+
+
+def _views_of_spots(
+    frames: Tensor,
+    spots: list[Tensor],
+    size: int,
+    config: AugmentConfig,
+    generator: torch.Generator,
+) -> Tensor:
+    """Give each spot :func:`local_views` of its own size, and about the same gradient for a pixel."""
+    views = [local_views(frames, spots[0], size, config, generator)]
+    fewer = replace(config, views=-(-config.views // 2))
+    for spot in spots[1:]:
+        own = local_views(frames, spot, size, fewer, generator)
+        views.append(
+            torch.lerp(own.detach(), own, min(1, float(spot.sum() / spots[0].sum())) ** 0.5)
+        )
+    return torch.cat(views)
+
+
+@torch.no_grad()
+def region_similarity(
+    joint: JointSpace, frames: Tensor, mask: Tensor, sound_embeds: Tensor
+) -> Tensor:
+    """Compute the cosine between each frame's region and sound, ``[T]``."""
+    plain = AugmentConfig(views=1)
+    region = mask_region(mask)
+    views = affine_views(frames * mask, region, joint.image_size, plain, torch.Generator())
+    return (joint.embed_images(views[0]) * sound_embeds).sum(-1)
+
+
+def mask_region(mask: Tensor) -> tuple[float, float, float, float]:
+    """Return the left, top, right and bottom of a window's masks, in pixels: where they exceed 0.5, or else 0."""
+    covered = mask.amax((0, 1)) > 0.5
+    if not bool(covered.any()):
+        covered = mask.amax((0, 1)) > 0
+    rows, columns = (torch.nonzero(covered.any(dim)).flatten() for dim in (1, 0))
+    if len(rows) == 0:
+        return 0.0, 0.0, float(mask.shape[-1]), float(mask.shape[-2])
+    return float(columns[0]), float(rows[0]), float(columns[-1] + 1), float(rows[-1] + 1)

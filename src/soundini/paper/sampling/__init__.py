@@ -1,1 +1,0 @@
-"""Sample frames by guided diffusion: the paper's method, and the baselines."""

@@ -1,0 +1,1 @@
+"""Sample the keyframes' tiles and plates, and composite them as surfaces, fires and explosions."""

@@ -1,0 +1,163 @@
+"""Track fires and explosions through a shot, and show a picture at each."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, field, replace
+from typing import Protocol
+
+import numpy as np
+from pydantic import TypeAdapter
+
+from soundini.base.pixels import add_scaled, scale
+from soundini.drawing.backdrop import Backdrop
+from soundini.drawing.stream import Frame
+from soundini.effects.explosion import OUTLASTS
+from soundini.kit.layout import Spot
+from soundini.placement.sites import Site
+from soundini.sampling.canvases.elements import PlateFrame, add_layer
+
+KINDLING = 0.05
+"""Seconds in which a sprite gets two thirds of the way to a new size."""
+
+
+@dataclass(eq=False)
+class Sprite:
+    """A fire or a cloud in one frame.
+
+    Args:
+        age: in seconds.
+        size: relative to that of the site.
+        number: identifies it through the frames.
+    """
+
+    site: Site
+    age: float
+    size: float
+    opacity: float = 1.0
+    number: int = 0
+
+    def spot_at(self, at: Backdrop) -> Spot:
+        return at.spot_of(self.site)
+
+    def distance(self, at: Backdrop, site: Site) -> float:
+        return abs(self.spot_at(at).column - at.spot_of(site).column)
+
+
+@dataclass(eq=False)
+class Sprites:
+    """The state of tracking in one frame.
+
+    Args:
+        active: the largest fire, or the newest cloud, first.
+        count: of all that were spawned so far.
+        headroom: see :meth:`~soundini.placement.placement.Placement.find_headroom`; None until it is measured.
+    """
+
+    frame: int = 0
+    active: list[Sprite] = field(default_factory=list)
+    fading: list[Sprite] = field(default_factory=list)
+    count: int = 0
+    headroom: float | None = None
+
+    def carry(self, at: PlateFrame) -> Sprites:
+        """Return the state in the next frame: older, moved with the ground, and without what has faded."""
+        seconds = float(at.cue.durations[0])
+
+        def older(each: Sprite, fade: float) -> Sprite:
+            site = each.site
+            # What does not spill has to stay in its mask, wherever that goes.
+            if at.placement.spills and self.frame in at.placement.frames:
+                site = at.placement.carry(site, self.frame, at.number)
+            return replace(each, site=site, age=each.age + seconds, opacity=each.opacity - fade)
+
+        fade = seconds / OUTLASTS
+        fading = [older(each, fade) for each in self.fading if each.opacity > fade]
+        active = [older(each, 0) for each in self.active]
+        return replace(self, frame=at.number, active=active, fading=fading)
+
+    def spawn(self, site: Site, age: float, size: float) -> None:
+        self.active.append(Sprite(site, age, size, number=self.count))
+        self.count += 1
+
+    def grow(self, at: PlateFrame, size: float) -> None:
+        for each in self.active:
+            each.size += (size - each.size) * -math.expm1(-float(at.cue.durations[0]) / KINDLING)
+
+
+class Element(Protocol):
+    """How one kind of sprite moves and is drawn. Layers are premultiplied RGBA."""
+
+    def update(self, at: PlateFrame, sprites: Sprites) -> None:
+        """Match the sprites to the sites and the sound of a frame."""
+        ...
+
+    def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
+        """Return the rectangle around a sprite, by the middle of its lower edge."""
+        ...
+
+    def draft(self, at: PlateFrame, sprite: Sprite, plate: np.ndarray, rows: int) -> np.ndarray:
+        """Arrange copies of a plate in a layer of some height that spans the extent."""
+        ...
+
+    def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+        """Return a layer of the whole scene, with a cut-out in the extent."""
+        ...
+
+
+def blank_draft(spot: Spot, extent: Spot, rows: int) -> tuple[np.ndarray, Spot]:
+    """Return an empty layer that spans an extent, and a spot in heights of that layer."""
+    unit = max(extent.height, 1e-3)
+    layer = np.zeros((rows, max(1, round(rows * extent.width / unit)), 4), np.float32)
+    row, column = 1 + (spot.row - extent.row) / unit, extent.width / 2 / unit
+    return layer, Spot(row, column, spot.height / unit, spot.width / unit)
+
+
+_STATES = TypeAdapter(list[Sprites])
+
+
+class SpriteCompositor:
+    """Composites the sprites of one element into successive frames. Each frame is tracked once."""
+
+    def __init__(self, element: Element, headroom: float | None = None) -> None:
+        self._element = element
+        self._latest = Sprites(headroom=headroom)
+        self._ahead: dict[int, Sprites] = {}
+        self._pictures: dict[int, np.ndarray] = {}
+
+    def track(
+        self, frames: Sequence[PlateFrame], stored: Sequence[object] = ()
+    ) -> list[dict[str, object]]:
+        """Track the next frames before they are rendered, and return their states as JSON values.
+
+        Args:
+            stored: what this returned before a job was interrupted. Those frames are not tracked again.
+        """
+        known = {state.frame: state for state in _STATES.validate_python(stored)}
+        for at in frames:
+            if (state := known.get(at.number)) is None:
+                state = self._latest.carry(at)
+                self._element.update(at, state)
+            self._ahead[at.number] = self._latest = state
+        return [asdict(self._ahead[at.number]) for at in frames]
+
+    def main_sprite(self, at: PlateFrame) -> Sprite | None:
+        """Return the first active sprite of a frame that is tracked and not yet rendered."""
+        return next(iter(self._ahead.get(at.number, Sprites()).active), None)
+
+    def render(self, at: PlateFrame, cutout: np.ndarray) -> Frame:
+        """Return the next frame with a cut-out at each active sprite. One that fades keeps its last."""
+        if at.number not in self._ahead:
+            self.track([at])
+        scene, state = at.scene, self._ahead.pop(at.number)
+        self._pictures = {x.number: self._pictures.get(x.number, cutout) for x in state.fading}
+        self._pictures |= {x.number: cutout for x in state.active}
+        picture = scene.picture
+        for each in (*state.fading, *state.active[::-1]):
+            layer = self._element.layer(at, each, self._pictures[each.number])
+            picture = add_layer(scene, picture, layer, at.hiding(each.site))
+        if at.placement.spills:
+            return at.with_scene(picture, None)
+        picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)
+        return at.with_scene(picture, scene.matte)

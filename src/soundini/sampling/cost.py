@@ -1,0 +1,205 @@
+"""Estimate the time and memory of sampling, and choose settings that fit into the memory."""
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+
+import torch
+
+from soundini.base.memory import FREE_FRACTION, free_bytes
+from soundini.config.presets import override, setting
+from soundini.config.recipe import ComputeConfig, Recipe
+from soundini.drawing.stream import Frame
+from soundini.events import FitStepDone, StepDone
+from soundini.paper.diffusion.prior import Prior
+from soundini.paper.loop.footprint import footprint
+from soundini.paper.loop.stages import stages_of
+from soundini.paper.packs.pack import ModelPack, paints
+from soundini.sampling.windows.dispatch import method_of
+from soundini.sampling.windows.method import SOUNDINI
+from soundini.sampling.windows.plan import Keyframe, Window, place_keyframes
+from soundini.sampling.windows.sampler import Sampler
+from soundini.sampling.windows.step_costs import chain_cost
+from soundini.sampling.windows.store import Progress
+
+TIMED_FRAMES = 4
+"""The most frames that a step is timed on."""
+_TIMED_STEPS = 2
+"""The first step also warms up caches. The second one counts."""
+_GUIDANCE = 1.35
+"""Time of a guided step, in steps without guidance."""
+TIMED_SIDE = 96
+"""Side of the timed pictures in pixels, before it is rounded up to the network's stride."""
+_TIMED_RUNS = 3
+
+
+def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfig, float]:
+    """Return how a pack computes on this machine, and the seconds for some square frames."""
+    side = -(-recipe.region.size // pack.denoiser.stride) * pack.denoiser.stride
+    taken = footprint(pack, recipe, (side, side))
+    exact = recipe.guidance.gradient == "exact"
+    free = FREE_FRACTION * free_bytes(pack.device)
+    chosen = first_that_fits(
+        recipe, lambda way: taken.need(way.window.frames, way.compute, exact=exact), free
+    )
+    steps = SOUNDINI.evaluations(recipe, pack)
+    if paints(pack):  # one material serves all frames
+        return chosen.compute, _time_views(pack, recipe) * steps
+    seconds, timed_side = time_network(pack.denoiser)
+    window = recipe.window
+    if window.chained:
+        areas = sum(stage.recipe.sampling.steps * stage.scale**2 for stage in stages_of(recipe))
+        views = steps * _time_views(pack, recipe) / window.frames
+        keyframe = seconds * (side / timed_side) ** 2 * areas + views
+        return chosen.compute, keyframe * chain_cost(
+            recipe, len(place_keyframes(frames, window.stride))
+        )
+    overlapped = frames * window.frames / (window.frames - window.overlap)
+    scale = _GUIDANCE * (side / timed_side) ** 2
+    return chosen.compute, seconds * scale * steps * overlapped
+
+
+def _time_views(pack: ModelPack, recipe: Recipe) -> float:
+    """Return the seconds of a step whose cost is the image encoder's."""
+    augment = recipe.guidance.augment
+    side = min(augment.size or pack.joint.image_size, pack.joint.image_size)
+    views = torch.zeros(augment.views * recipe.window.frames, 3, side, side, device=pack.device)
+    began = time.perf_counter()
+    with torch.enable_grad():
+        (gradient,) = torch.autograd.grad(
+            pack.joint.embed_images(views.requires_grad_()).sum(), views
+        )
+    float(gradient.sum())  # reading the result waits for the device
+    return _GUIDANCE * (time.perf_counter() - began)
+
+
+def first_that_fits(recipe: Recipe, need: Callable[[Recipe], float], budget: float) -> Recipe:
+    """Return the fastest way to compute within the budget, or the leanest of all."""
+    ways = list(ways_to_compute(recipe))
+    return next((way for way in ways if need(way) <= budget), ways[-1])
+
+
+def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
+    """Yield the recipe with its open settings chosen, from the fastest way to the leanest.
+
+    All frames pass the network at once; then they pass in chunks, or activations are computed twice; then both. With a limit
+    in ``compute.memory``, windows become shorter after that.
+    """
+    compute = recipe.compute
+    frames = recipe.window.frames
+    chunks = [compute.chunk]
+    if compute.chunk == "auto" or compute.memory:
+        widest = min(compute.chunk or frames, frames) if compute.chunk != "auto" else frames
+        chunks = [0 if widest == frames else widest, *range(widest - 1, 0, -1)]
+    checkpoints = [False, True] if compute.checkpoint == "auto" else [compute.checkpoint]
+    offloads = [False, True] if compute.offload == "auto" else [compute.offload]
+    layouts = [(chunks[0], checkpoint) for checkpoint in checkpoints]
+    layouts += [(chunk, checkpoint) for checkpoint in checkpoints for chunk in chunks[1:]]
+    leanest = recipe
+    for chunk, checkpoint in layouts:
+        for offload in offloads:
+            update = {"chunk": chunk, "checkpoint": checkpoint, "offload": offload, "memory": ""}
+            leanest = recipe.model_copy(update={"compute": compute.model_copy(update=update)})
+            yield leanest
+    shortest = max(1, 2 * recipe.window.overlap)
+    for count in range(frames - 1, shortest - 1, -1) if compute.memory else ():
+        window = recipe.window.model_copy(update={"frames": count})
+        yield leanest.model_copy(update={"window": window})
+
+
+def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
+    """Return a function that counts, for some settings, the bytes of a step and the native frames that its window holds."""
+    taken = footprint(sampler.pack, sampler.recipe, sampler.windows[0].size)
+
+    def need(recipe: Recipe) -> tuple[int, int]:
+        window = method_of(sampler.recipe).settings(recipe).window
+        together = min(window.frames, len(sampler.cues))
+        exact = recipe.guidance.gradient == "exact"
+        sampled = 1 if window.chained and window.warm else together
+        step = taken.need(sampled, recipe.compute, exact=exact)
+        after_last = 1 if window.overlap else window.stride
+        native = min((together - 1) * window.stride + after_last, len(sampler.cues))
+        return step, native
+
+    return need
+
+
+def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) -> float:
+    """Return the seconds that sampling takes, and fits before it, from a few timed steps.
+
+    Args:
+        read: returns some of the frames.
+    """
+    if not (sampled := [each for each in sampler.plan if each.rows]):
+        return 0.0
+    unit, fit_step = _time_steps(sampler, sampled[0], read)
+    fitted = method_of(sampler.recipe).fit_steps
+    fit = fit_step * setting(sampler.recipe, fitted) if fitted else 0
+    coding = time_coding(sampler.pack.denoiser, sampled[0].window.size)
+    return sum(
+        unit * float(sampler.step_costs(k).sum()) + coding * k.pictures + fit for k in sampled
+    )
+
+
+def _time_steps(
+    sampler: Sampler, first: Keyframe, read: Callable[[range], Sequence[Frame]]
+) -> tuple[float, float]:
+    """Time a few frames of an entry. Return the seconds of one unit of its step costs, and those of a step of the fit."""
+    window = first.window
+    keyframes = window.sampled[: min(TIMED_FRAMES, len(first.rows))]
+    timed = range(window.start, window.start + keyframes[-1] + 1)
+    few = sampler.select(list(timed))
+    fitted = method_of(sampler.recipe).fit_steps
+    steps = max(_TIMED_STEPS, sampler.recipe.sampling.steps)
+    shorter = f"{fitted}={_TIMED_STEPS}" if fitted else f"sampling.steps={steps}"
+    # With a seed of its own, the store has no result that would save the steps.
+    quick = replace(
+        few.at_full_strength(),
+        recipe=override(sampler.recipe, [shorter, f"seed={2**62}"]),
+        windows=[Window(0, 0, len(timed), window.box, window.size, keyframes)],
+    )
+    events = quick.run(iter(read(timed)), Progress(None, quick.steps))
+    step = 0.0
+    fit_step = 0.0
+    began = time.perf_counter()
+    for event in events:
+        spent = time.perf_counter() - began
+        if isinstance(event, FitStepDone):
+            fit_step = spent
+        elif isinstance(event, StepDone):
+            step = spent
+            if event.step == min(_TIMED_STEPS, event.total):
+                break
+        began = time.perf_counter()
+    return step and step / float(quick.step_costs(quick.plan[0])[0]), fit_step
+
+
+def time_network(denoiser: Prior) -> tuple[float, int]:
+    """Time the network without guidance, which adds about a third.
+
+    Returns:
+        Seconds per picture in the fastest of three runs, and the side of the square pictures in pixels.
+    """
+    side = -(-TIMED_SIDE // denoiser.stride) * denoiser.stride
+    frames = torch.zeros(TIMED_FRAMES, 3, side, side, device=denoiser.device)
+    durations = []
+    with torch.no_grad():
+        frames = denoiser.encode(frames)
+        for _ in range(_TIMED_RUNS):
+            start = time.perf_counter()
+            float(denoiser.output(frames, 500).sum())  # reading the result waits for the device
+            durations.append(time.perf_counter() - start)
+    return min(durations) / TIMED_FRAMES, side
+
+
+@torch.no_grad()
+def time_coding(prior: Prior, size: tuple[int, int]) -> float:
+    """Return the seconds that encoding and decoding add to a frame of that height and width, from a smaller one."""
+    if not prior.is_latent:
+        return 0.0
+    side = prior.stride * max(1, min(size) // 2 // prior.stride)
+    frame = torch.zeros(1, 3, side, side, device=prior.device)
+    began = time.perf_counter()
+    prior.encode(frame)  # a keyframe's draft is encoded beside its source
+    float(prior.decode(prior.encode(frame)).sum())
+    return (time.perf_counter() - began) * size[0] * size[1] / side**2

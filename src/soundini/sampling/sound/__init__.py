@@ -1,0 +1,1 @@
+"""What each frame is to show of its sound."""

@@ -1,0 +1,178 @@
+"""The embedding that each frame is guided towards."""
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.looks import LOOKS, ShownLooks, blazes, is_sky, is_water
+from soundini.hearing.table import SAMPLED, Look, SoundClass, read_table
+from soundini.hearing.tagger import MOMENT_SECONDS, Tagger
+from soundini.materials.course import class_shares, steadied
+from soundini.models.listeners import with_second_ear
+from soundini.paper.joint.looks import TEMPLATES, Looks
+from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
+from soundini.paper.joint.protocol import (
+    JointSpace,
+    KnowsSoundClasses,
+    KnowsTypicalSounds,
+)
+from soundini.paper.joint.samples import embed_samples
+from soundini.paper.packs.pack import ModelPack, paints
+from soundini.sampling.sound.dynamics import Dynamics
+from soundini.soundtrack.hearing import Classes, SoundTrack
+from soundini.soundtrack.names import no_classes
+
+ENCODER_WINDOW = 3.0
+"""Seconds of sound around a frame that a published encoder gets, unless ``sound.window`` says otherwise."""
+PASSAGE_SHARE = 0.3
+"""Probability that the class of a passage gets in addition at each moment. It decides where nothing like it is heard."""
+SHARE_STEPS = 16
+"""Steps to which the shares of classes are rounded, so that a steady sound has a steady target."""
+LOUD = ("intense, dramatic and powerful", "a huge bright burst", "a dazzling flash")
+QUIET = ("faint, calm and gentle", "a tiny dim trace", "quiet and subdued")
+SWING = 0.3
+"""Distance by which a target moves towards the first of these at a hit, and towards the second as its sound dies away."""
+LAND = (
+    "trees",
+    "houses in a village",
+    "a green field",
+    "a city skyline",
+    "a landscape with a horizon",
+)
+OPEN_SKY = ("the sky", "clouds seen from below")
+NO_LAND = 0.3
+"""Distance by which the target of a sky moves from the first of these to the second."""
+
+
+def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -> Tensor:
+    """Embed the sound around each frame, or what it is said to be: ``[T, D]``.
+
+    Args:
+        inside: see :meth:`soundini.soundtrack.align.AlignedSound.for_network`.
+    """
+    if isinstance(joint, KnowsSoundClasses) and (track.is_labelled or track.named or track.table):
+        return joint.embed_shares(
+            torch.from_numpy(_shares_of(track.chosen_effects, joint.sound_classes))
+        )
+    if isinstance(joint, PhraseSpace) and track.table:
+        shares = track.chosen_classes.shares
+        used = shares.any(0)
+        embeds = joint.embed_classes(np.eye(len(track.table), dtype=np.float32)[used], track.table)
+        return F.normalize(torch.from_numpy(shares[:, used]) @ embeds, dim=-1)
+    if track.is_labelled and not track.table:
+        raise no_classes()
+    around = track.aligned.for_network(joint.sample_rate, joint.window_seconds, inside=inside)
+    waveform, times, window = around
+    return embed_samples(joint, waveform, times, window)
+
+
+def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
+    """Let each frame show what is heard around it, in place of one class for its whole passage.
+
+    Only kinds of water mix, and kinds of fire, so a wrong guess puts no flames into a river. A user's own rows never mix.
+    """
+    tagger, aligned = pack.listener, track.aligned
+    if track.is_labelled or not (track.table and isinstance(tagger, Tagger)):
+        return track
+    tagger = with_second_ear(tagger, aligned.config.second_ear)
+    waveform, times, window = aligned.for_network(tagger.sample_rate, tagger.window_seconds)
+    # The median drops a guess of one moment, and the mean of three medians smooths the rest.
+    times, rows = np.unique(np.round(4 * times) / 4, return_inverse=True)
+    around = (times + MOMENT_SECONDS * np.arange(-2, 3)[:, None]).ravel()
+    heard = tagger(waveform, around, window or MOMENT_SECONDS).reshape(5, len(times), -1)
+    local = np.zeros_like(track.chosen_classes.shares)
+    local[:, : heard.shape[2]] = np.mean([np.median(heard[i : i + 3], 0) for i in range(3)], 0)[
+        rows
+    ]
+    shipped = read_table()
+    families = np.array(
+        [_family_of(row) if row == shipped.get(name) else name for name, row in track.table.items()]
+    )
+    local *= families == families[track.chosen_classes.shares.argmax(1), None]
+    local += PASSAGE_SHARE * track.chosen_classes.shares
+    shares = np.round(SHARE_STEPS * local / local.max(1, keepdims=True))
+    return replace(
+        track,
+        chosen_classes=Classes(track.chosen_classes.names, shares / shares.sum(1, keepdims=True)),
+    )
+
+
+def _family_of(row: SoundClass) -> str:
+    if is_water(row) and row.effect != SAMPLED:
+        return "water"
+    return "fire" if blazes(row) else row.kind
+
+
+def by_intensity(looks: Looks, targets: Tensor, intensity: np.ndarray) -> Tensor:
+    """Move targets ``[T, D]`` towards a faint picture or a violent one, by an intensity in [-1, 1] for each."""
+    louder = looks.direction(LOUD, QUIET)
+    return F.normalize(targets + SWING * torch.tensor(intensity).float()[:, None] * louder)
+
+
+def without_land(looks: Looks, targets: Tensor, shown: Iterable[Look]) -> Tensor:
+    """Move the targets ``[T, D]`` of skies away from the land that photographs show below them."""
+    land = looks.direction(map(TEMPLATES[0].format, LAND), map(TEMPLATES[0].format, OPEN_SKY))
+    return F.normalize(targets - NO_LAND * torch.tensor([*map(is_sky, shown)])[:, None] * land)
+
+
+def shipped_targets(pack: ModelPack, dynamics: Dynamics) -> Tensor:
+    """Return the targets that some frames would have by the shipped table alone, ``[T, D]``. Words count as their kind."""
+    table = read_table()
+    first = {row.effect: row for row in reversed(list(table.values()))}
+    rows = [
+        table.get(getattr(look, "name", "")) or first.get(kind, first["sea"])
+        for look, kind in zip(dynamics.look, dynamics.category, strict=True)
+    ]
+    embeds = torch.stack([embed_phrases(pack.text_space, row.phrases) for row in rows])
+    return without_land(pack.looks, pack.looks.targets(embeds), dynamics.look)
+
+
+def embed_looks(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor, ShownLooks]:
+    """Embed what each frame is to show, ``[T, D]``, and choose its look. Words take the place of the sound."""
+    if not pack.has_looks:
+        return _plain(track, pack, words)
+    if words:
+        embeds = pack.looks.embed_words(words).expand(len(track.strength), -1)
+        return embeds, pack.looks.shown(embeds)
+    if not isinstance(pack.joint, PhraseSpace) and not track.aligned.config.window:
+        config = track.aligned.config.model_copy(update={"window": ENCODER_WINDOW})
+        track = replace(track, aligned=replace(track.aligned, config=config))
+    embeds = embed_track(track, pack.joint, inside=True)
+    if track.table and not paints(pack):  # keyframes morph, and show nothing of the sound before
+        return embeds, ShownLooks(track.table, track.chosen_classes.shares)
+    embeds = F.normalize(torch.from_numpy(steadied(embeds.numpy(), track)), dim=-1)
+    if not track.table:
+        return embeds, pack.looks.shown(embeds)
+    return embeds, ShownLooks(track.table, class_shares(track))
+
+
+def _plain(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor, ShownLooks]:
+    """Return the targets of an encoder that is not CLIP as they are. Without a table of classes, the picture stands still."""
+    if words:
+        embeds = pack.text_space.embed_text([words]).cpu().expand(len(track.strength), -1)
+    else:
+        embeds = embed_track(track, pack.joint, inside=True)
+    if track.table and not words:
+        return embeds, ShownLooks(track.table, class_shares(track))
+    return embeds, ShownLooks({"": LOOKS["soil"]}, np.ones((len(embeds), 1)))
+
+
+def typical_targets(embeds: Tensor, joint: JointSpace, typical: float) -> Tensor:
+    """Move embeddings towards what is typical of their classes."""
+    if typical and isinstance(joint, KnowsTypicalSounds):
+        embeds = torch.lerp(embeds, joint.typical_sounds(embeds), typical)
+    return F.normalize(embeds, dim=-1)
+
+
+def _shares_of(classes: Classes, known: tuple[str, ...]) -> np.ndarray:
+    """Return the shares of the classes that a joint space knows. All others count as having no effect."""
+    shares = np.zeros((len(classes.shares), len(known)), np.float32)
+    for name, column in zip(classes.names, classes.shares.T, strict=True):
+        if (own := name if name in known else NO_EFFECT) in known:
+            shares[:, known.index(own)] += column
+    return shares

@@ -1,0 +1,1 @@
+"""Sample the textures of materials."""

@@ -1,0 +1,204 @@
+"""Sample a flat texture once for each kind of sound, before the frames that show it are painted."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any, Self
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.config.recipe import Recipe
+from soundini.cues.sheet import Cues
+from soundini.drawing.stream import Frame
+from soundini.materials.body import outlines_thing
+from soundini.materials.course import MaterialCourse
+from soundini.materials.finishes import FINISHES
+from soundini.materials.painting import Painting
+from soundini.materials.shader import Finish, Material
+from soundini.materials.texture import Texture
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.geometry import mask_to_model, to_model
+from soundini.paper.joint.looks import Looks
+from soundini.paper.loop.stages import MAX_VIEWS
+from soundini.paper.loop.window import WindowInputs
+from soundini.paper.packs.pack import ModelPack
+from soundini.placement.placement import Placements
+from soundini.sampling.sound.targets import embed_looks
+from soundini.sampling.textures.latent import sample_textures
+from soundini.sampling.windows.plan import Keyframe, Window, plan_windows, within_shots
+from soundini.sampling.windows.sampler import Renderer, Sampler, WindowFrames
+from soundini.sampling.windows.store import FinishedWindow, RunningWindow
+from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.hearing import SoundTrack
+
+SAME_TARGET = 0.6
+"""Likeness above which two targets call for the same tile."""
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class TextureSampler(Sampler):
+    """Samples the materials of a painting, each in the first window that shows it. The frames pass unchanged.
+
+    A window's result is the latents of its new materials.
+
+    Args:
+        wanted: the target and the finish of each material, by its name in the course.
+        materials: the painting's, to which they are added.
+    """
+
+    course: MaterialCourse
+    wanted: Mapping[str, tuple[Tensor, Finish]]
+    materials: dict[str, Material]
+
+    def split(self) -> list[Window]:
+        spans = within_shots(self.cues.shot_borders, self.recipe.window)
+        whole_frame = self.recipe.region.replace(spread=True)
+        stride = self.pack.denoiser.stride
+        return plan_windows(spans, self.bounds, self.frame_size, whole_frame, stride)
+
+    def select(self, frames: list[int]) -> Self:
+        return replace(super().select(frames), course=self.course[frames])
+
+    def at_full_strength(self) -> Self:
+        return replace(self, course=replace(self.course, strength=np.ones(len(self.cues))))
+
+    def make_plan(self) -> list[Keyframe]:
+        return [self._plan_window(window) for window in self.windows]
+
+    def _plan_window(self, window: Window) -> Keyframe:
+        if not (count := len(self.new_materials.get(window.index, ()))):
+            return Keyframe(window)
+        views = self.recipe.guidance.augment.views * max(1, self.recipe.window.frames // count)
+        settings = {"guidance__augment__views": min(views, MAX_VIEWS)}
+        return Keyframe(window, "texture", window.sampled_rows[:count], count, settings=settings)
+
+    def renderer(self, batch: WindowFrames) -> Renderer:
+        return _TextureRenderer(self, batch, self.new_materials[batch.window.index])
+
+    def fits(self, keyframe: Keyframe, stored: FinishedWindow | RunningWindow) -> bool:
+        if isinstance(stored, FinishedWindow):
+            return stored.result.size > 0
+        return len(stored.x) == keyframe.pictures  # older jobs sampled other latents
+
+    def denoise(
+        self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
+    ) -> Iterator[SamplingStep]:
+        return sample_textures(self.pack, inputs, recipe, state)
+
+    def made_of(self, latent: np.ndarray) -> dict[str, Material]:
+        """Return the materials, all with one texture that was sampled before."""
+        texture = Texture(latent)
+        return {name: Material(texture, finish) for name, (_, finish) in self.wanted.items()}
+
+    @cached_property
+    def new_materials(self) -> dict[int, list[str]]:
+        """The materials that show first in each window, by its index."""
+        first: dict[str, int] = {}
+        for window in self.windows:
+            for name in self.course[window.start : window.stop].names if window.box else ():
+                first.setdefault(name, window.index)
+        return {i: [name for name in first if first[name] == i] for i in first.values()}
+
+
+@dataclass(frozen=True)
+class _TextureRenderer(Renderer):
+    sampler: TextureSampler
+    batch: WindowFrames
+    names: list[str]
+
+    def prepare(self) -> WindowInputs:
+        """Sample at full strength. The loudness decides how much of a material each frame shows."""
+        sampler, batch, names = self.sampler, self.batch, self.names
+        window, device = batch.window, sampler.pack.device
+        assert window.box is not None
+        frames = [max(batch.frames, key=lambda frame: frame.mask[::8, ::8].sum())] * len(names)
+        mask = mask_to_model([f.mask for f in frames], window.box, window.size, device=device)
+        return WindowInputs(
+            indices=tuple(map(list(sampler.wanted).index, names)),
+            source=to_model([f.source for f in frames], window.box, window.size, device=device),
+            mask=mask,
+            sound_embeds=torch.stack([sampler.wanted[name][0] for name in names]).to(device),
+            strength=mask.new_ones(len(names)),
+            pairs=FlowPairs.still(mask[1:]),
+            own_terms=sampler.terms,
+        )
+
+    def finish(self, x: Tensor) -> FinishedWindow:
+        return FinishedWindow(x.cpu().numpy())
+
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], None]:
+        # Older jobs hold a latent for each keyframe.
+        rows = np.linspace(0, len(finished.result) - 1, len(self.names)).round().astype(int)
+        for name, latent in zip(self.names, finished.result[rows], strict=True):
+            self.sampler.materials[name] = Material(Texture(latent), self.sampler.wanted[name][1])
+        return list(self.batch.frames), None
+
+
+def plan_textures(
+    track: SoundTrack,
+    driver: AlignedSound,
+    placements: Placements,
+    *,
+    pack: ModelPack,
+    recipe: Recipe,
+    cues: Cues,
+    **common: Any,
+) -> tuple[TextureSampler, Painting]:
+    """Choose the materials of a sound, or of the words that replace it, and plan to sample and to paint them.
+
+    A thing is made of what the sound's look says, and a surface shows the sound itself. Only the frames that would be keyframes
+    call for new materials, so that a sound that wavers does not take many.
+    """
+    looks, words = pack.looks, recipe.guidance.words
+    embeds, shown = embed_looks(track, pack, words)
+    is_shaded = placements.first.is_a(outlines_thing)
+    substances = [words or look.thing or look.phrases[0] for look in shown.looks.values()]
+    substances = [substances[column] for column in shown.shares.argmax(1)]
+    spans = within_shots(cues.shot_borders, recipe.window)
+    heard = [row for *_, keyframes in spans for row in keyframes if cues.strength[row]]
+    candidates = [int(cues.strength.argmax()), *heard]
+    if is_shaded:
+        embedded = {substance: looks.embed_words(substance) for substance in set(substances)}
+        embeds = torch.stack([embedded[substance] for substance in substances])
+    targets = looks.targets(embeds)
+    kinds: list[int] = []
+    for row in candidates:
+        is_like = looks.mutual_likeness(targets[[row]], targets[kinds])[0] >= SAME_TARGET
+        if not any((substances[row] == substances[k] for k in kinds) if is_shaded else is_like):
+            kinds.append(row)
+    nearest = looks.mutual_likeness(targets, targets[kinds]).argmax(1).tolist()
+    names = [str(kind) for kind in nearest]
+    course = MaterialCourse.of(names, shown, cues, driver, recipe.sampling.drift.speed)
+    main = shown.main_look(cues.strength)
+    look = shown.looks[main]
+    painting = Painting(
+        course=course,
+        materials={},
+        name=(words or look.thing or look.phrases[0]) if is_shaded else main,
+        look=look,
+        is_thing=outlines_thing,
+        placements=placements,
+    )
+    sampler = TextureSampler(
+        pack=pack,
+        recipe=recipe,
+        cues=cues,
+        embeds=targets,
+        course=course,
+        wanted={
+            str(i): (targets[row], _finish_of(looks, substances[row]))
+            for i, row in enumerate(kinds)
+        },
+        materials=painting.materials,
+        **common,
+    )
+    return sampler, painting
+
+
+def _finish_of(looks: Looks, substance: str) -> Finish:
+    rows = [(finish, phrase) for finish in FINISHES.values() for phrase in finish.phrases]
+    likeness = looks.likeness(looks.embed_captions([substance]), (phrase for _, phrase in rows))
+    return rows[int(likeness.argmax())][0]

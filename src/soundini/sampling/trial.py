@@ -1,0 +1,68 @@
+"""Sample one picture with a prior, and let CLIP name it."""
+
+from collections.abc import Generator
+from dataclasses import dataclass
+
+import numpy as np
+import torch
+
+from soundini.base.boxes import round_side
+from soundini.config.recipe import Recipe
+from soundini.events import StepDone
+from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.paper.flow.pairs import estimate_pairs
+from soundini.paper.geometry import resized
+from soundini.paper.loop.finite import check_steps
+from soundini.paper.loop.window import WindowInputs, sample_window
+from soundini.paper.packs.pack import ModelPack
+
+WANTED = "a blazing fire"
+OTHERS = (
+    *("ocean waves", "storm clouds", "a meadow", "a city street", "a person", "a dog"),
+    *("a sunset", "random noise", "an abstract pattern", "a blank picture"),
+)
+
+
+@dataclass(frozen=True)
+class Trial:
+    """The result of asking for :data:`WANTED`.
+
+    Args:
+        picture: ``uint8 [H, W, 3]``.
+        named: what CLIP takes it for.
+    """
+
+    picture: np.ndarray
+    named: str
+
+
+def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Trial]:
+    """Sample a whole picture as an edit samples a keyframe. If the prior reads text, the losses favour none of the phrases."""
+    prior, space = pack.denoiser, pack.text_space
+    texts = space.embed_text([f"a photo of {text}" for text in (WANTED, *OTHERS)]).to(pack.device)
+    phrases, target = {WANTED: 1.0}, pack.looks.targets(texts[:1].cpu())
+    if prior.read([phrases]) is not None:  # or CLIP would approve of its own traces
+        steps = round(recipe.sampling.steps / recipe.sampling.start)
+        recipe = recipe.replace(sampling__start=1.0, sampling__steps=steps)
+        target = torch.nn.functional.normalize(texts.mean(0, keepdim=True))
+    side = round_side(recipe.region.size, prior.stride)
+    grey = torch.zeros(1, 3, side, side, device=pack.device)
+    inputs = WindowInputs(
+        indices=(0,),
+        source=grey,
+        mask=torch.ones_like(grey[:, :1]),
+        sound_embeds=target.to(grey),
+        strength=grey.new_ones(1),
+        pairs=estimate_pairs(grey, pack.flow),
+        phrases={0: phrases},
+    )
+    frame, picture = grey, np.empty(0)
+    for step in check_steps(sample_window(pack, inputs, recipe)):
+        assert isinstance(step, SamplingStep)
+        frame = (step.x if step.index + 1 == step.total else step.pred_xstart).clamp(-1, 1)
+        picture = ((frame[0] + 1) * 127.5).round().byte().permute(1, 2, 0).cpu().numpy()
+        losses = {name: float(loss) for name, loss in step.diagnostics.items()}
+        yield StepDone(0, step.index + 1, step.total, losses, picture)
+    with torch.no_grad():
+        seen = space.embed_images(resized(frame, (space.image_size, space.image_size)))
+    return Trial(picture, (WANTED, *OTHERS)[int((texts @ seen[0]).argmax())])

@@ -1,0 +1,1 @@
+"""Split a video into windows, and sample, store and join them."""

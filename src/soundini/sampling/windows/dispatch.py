@@ -1,0 +1,61 @@
+"""Ways to edit a window: the paper's method, or a baseline on the same models."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from soundini.config.recipe import Recipe
+from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
+from soundini.paper.joint.protocol import NamesSounds
+from soundini.paper.loop.window import (
+    WindowInputs,
+)
+from soundini.paper.packs.pack import ModelPack
+from soundini.sampling.windows.method import SOUNDINI, Method
+
+
+def applied(recipe: Recipe) -> Recipe:
+    """Return a recipe with the changes that its method makes."""
+    method = "soundini" if recipe.method == "auto" else recipe.method
+    return method_of(recipe).settings(recipe.replace(method=method))
+
+
+def takes_amount(pack: ModelPack, recipe: Recipe) -> bool:
+    """Return whether the prior itself draws more of an effect for a louder sound.
+
+    Such a prior sees the source and takes the sound as a condition.
+    """
+    sampling = recipe.sampling
+    sees = pack.denoiser.sees_source and sampling.see
+    return sees and pack.prior_hears and sampling.condition > 0
+
+
+def refines(pack: ModelPack, recipe: Recipe) -> bool:
+    """Return whether effects are to be drawn into the frames before they are sampled."""
+    recipe = applied(recipe)
+    draws = recipe.sampling.draft > 0 and not recipe.window.chained
+    return draws and isinstance(pack.joint, NamesSounds) and takes_amount(pack, recipe)
+
+
+def extra_weights(pack: ModelPack, recipe: Recipe) -> dict[str, Path]:
+    """Return the weight files that sampling reads in addition to the pack's, by name."""
+    files = method_of(recipe).weights(pack, recipe)
+    if recipe.guidance.gradient == "secondary" and pack.secondary_file is not None:
+        files["secondary"] = pack.secondary_file
+    return files
+
+
+def edit_window(
+    pack: ModelPack, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None = None
+) -> Iterator[SamplingStep | FitStep]:
+    """Edit one window by the recipe's method. The last step's ``x`` holds the edited frames."""
+    method = method_of(recipe)
+    return method.edit(pack, inputs, recipe, *([state] if method.resumes else []))
+
+
+def method_of(recipe: Recipe) -> Method:
+    """Return how a recipe samples: by the paper's method, unless it names a baseline."""
+    if recipe.method in ("auto", "drawn", "soundini"):
+        return SOUNDINI
+    from soundini.baselines.methods import BASELINES
+
+    return BASELINES[recipe.method]

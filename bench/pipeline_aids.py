@@ -74,6 +74,7 @@ def main(
         figures = *measure(frames, masks), seconds[-1] / seconds[0]
         print("| {} | {:.1f} | {:.1f} | {:.2f} | {:.2f} |".format(name, *figures), flush=True)
         strips.append(np.hstack(frames))
+    print(f"With the defaults, a frame took {seconds[0] / len(video):.0f} s of processor time.")
     Image.fromarray(np.vstack(strips)).save(output)
 
 

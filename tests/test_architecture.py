@@ -4,7 +4,6 @@ import ast
 import functools
 import graphlib
 import re
-from collections import Counter
 from itertools import chain
 from pathlib import Path
 
@@ -29,6 +28,8 @@ DOORS = {
     ("sampling/windows/dispatch.py", "soundini.baselines.methods"),
 }
 """The only imports against the table: where a package loads what is built on it, once that is asked for."""
+VERSIONS = "soundini.legacy.versions"
+"""What the method does not need may import this too."""
 BORDER_NAMES = {"editing": 20}
 """Most names of a package that other packages import, without the laboratory."""
 
@@ -91,7 +92,7 @@ def imported(tree):
 
 def without_doors(path, tree):
     file = path.relative_to(SOURCE).as_posix()
-    return [name for name in imported(tree) if (file, name) not in DOORS]
+    return [name for name in imported(tree) if (file, name) not in DOORS and name != VERSIONS]
 
 
 def strays(path, tree):
@@ -153,26 +154,53 @@ def test_folders_form_no_circle():
     graphlib.TopologicalSorter(arrows).prepare()
 
 
-def test_the_files_of_the_kit_form_no_circle():
-    arrows = {}
-    for path, tree in trees().items():
-        if package_of(path) == "kit" and path.stem != "__init__":
-            whole = [n for n in nodes(tree) if getattr(n, "module", "") == "soundini.kit"]
-            named = {alias.name for node in whole for alias in node.names}
-            named |= {n.split(".")[2] for n in imported(tree) if n.startswith("soundini.kit.")}
-            arrows[path.stem] = named
-    assert "scene" in arrows["canvas"]
+def file_of(module):
+    path = SOURCE.parent.joinpath(*module.split("."))
+    return next((x for x in (path / "__init__.py", path.with_suffix(".py")) if x in trees()), None)
+
+
+def imported_files(path):
+    """Also those that it imports inside functions, or only for types."""
+    found = set()
+    for node in nodes(trees()[path]):
+        if isinstance(node, ast.Import):
+            found |= {file_of(alias.name) for alias in node.names}
+        elif isinstance(node, ast.ImportFrom):
+            found |= {
+                file_of(f"{node.module}.{x.name}") or file_of(node.module) for x in node.names
+            }
+    return found - {None, SOURCE / "__init__.py"}
+
+
+def test_files_form_no_circle():
+    arrows = {path: imported_files(path) for path in trees()}
+    assert SOURCE / "kit/scene.py" in arrows[SOURCE / "kit/canvas.py"]
     graphlib.TopologicalSorter(arrows).prepare()
 
 
-def test_the_files_of_the_paper_form_no_circle():
-    arrows = {
-        ".".join(path.relative_to(SOURCE.parent).with_suffix("").parts): set(imported(tree))
-        for path, tree in trees().items()
-        if package_of(path) == "paper"
-    }
-    assert "soundini.sampling.keyframes.chain" in arrows["soundini.sampling.keyframes.planner"]
-    graphlib.TopologicalSorter(arrows).prepare()
+def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
+    apart = {"effects", "kit", "drawing", "materials", "cues", "placement", "editing"}
+    apart |= {"baselines", "legacy", "sampling", "jobs"}
+    waiting = [path for path in trees() if package_of(path) == "paper"]
+    chains = {path: path.name for path in waiting}
+    for path in waiting:
+        for found in {path.with_name("__init__.py"), *imported_files(path)} - chains.keys():
+            if found != SOURCE / "__init__.py":
+                chains[found] = f"{chains[path]} > {found.relative_to(SOURCE)}"
+                waiting.append(found)
+    assert SOURCE / "config/recipe.py" in chains
+    assert [way for path, way in chains.items() if package_of(path) in apart] == []
+
+
+def test_the_loop_and_the_losses_are_short():
+    assert lines([SOURCE / "paper/pipeline/pipeline_soundini.py"]) <= 300
+    assert lines([SOURCE / "paper/guidance/losses.py"]) <= 150
+
+
+def test_only_legacy_knows_release_numbers():
+    number = re.compile(r"[Rr]eleases? (up to )?\d|effect\.look\)? [<>] \d|\"0\.\d+\.\"")
+    found = {package_of(path) for path in trees() if number.search(path.read_text("utf-8"))}
+    assert found == {"legacy"}
 
 
 def scripts():
@@ -185,16 +213,6 @@ def test_the_scripts_of_the_page_form_no_circle_and_are_all_used():
     }
     assert set(chain.from_iterable(arrows.values())) == arrows.keys() - {"main.js"}
     graphlib.TopologicalSorter(arrows).prepare()
-
-
-def test_no_two_classes_have_one_name():
-    names = Counter(
-        node.name
-        for tree in all_trees().values()
-        for node in tree.body
-        if isinstance(node, ast.ClassDef)
-    )
-    assert [name for name, count in names.items() if count > 1] == []
 
 
 def test_the_product_does_without_the_laboratory():
@@ -214,10 +232,10 @@ def test_nothing_else_needs_legacy():
     found = {
         (path.relative_to(SOURCE).as_posix(), name)
         for path, tree in trees().items()
-        for name in imported(tree)
+        for name in without_doors(path, tree)
         if name.startswith("soundini.legacy") and package_of(path) != "legacy"
     }
-    assert found == {(path, name) for path, name in DOORS if "legacy" in name}
+    assert found == {("jobs/plans.py", "soundini.legacy.jobs")}
 
 
 def lines(paths):

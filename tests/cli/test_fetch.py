@@ -15,7 +15,7 @@ from soundini.checkpoints.files import random_tensors
 from soundini.checkpoints.formats import vipant_format
 from soundini.models import store
 from soundini.models.store import Source
-from soundini.paper.packs import networks as loading
+from soundini.paper.packs import networks
 from soundini.paper.packs.networks import load_encoders
 from weights_mirror import running
 
@@ -68,7 +68,7 @@ def mirror(published, dead, monkeypatch):
         entries = tuple(replace(e, sources=tuple(sources(e)), numbers=1) for e in store.entries())
         monkeypatch.setattr(store, "entries", lambda: entries)
         paper_factory.accept_tiny(monkeypatch)
-        monkeypatch.setattr(loading, "_RAFT_ITERATIONS", 1)
+        monkeypatch.setattr(networks, "_RAFT_ITERATIONS", 1)
         yield server
 
 

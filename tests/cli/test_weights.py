@@ -14,7 +14,7 @@ from soundini.base.files import HOME_VARIABLE
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names
 from soundini.models.store import SOUND_ENCODERS, entries, find_entry, inventory
-from soundini.paper.packs import networks as loading
+from soundini.paper.packs import networks
 
 from .conftest import assert_refused
 
@@ -41,7 +41,7 @@ def home(tmp_path, monkeypatch):
 @pytest.fixture
 def full_home(imported, monkeypatch):
     monkeypatch.setenv(HOME_VARIABLE, str(imported))
-    monkeypatch.setattr(loading, "_RAFT_ITERATIONS", 1)
+    monkeypatch.setattr(networks, "_RAFT_ITERATIONS", 1)
     return imported
 
 

@@ -85,14 +85,14 @@ def test_only_frames_with_a_mask_are_edited(editor, clip, hiss, mask):
     assert (result.frames[5] != clip[5]).any()
 
 
-@pytest.mark.parametrize(
-    ("noise", "method"),
-    [("shared", "ddpm"), ("independent", "ddim"), ("warped", "ddpm"), ("evolving", "dpmpp_2m")],
-)
-def test_every_sampler_and_noise_runs(editor, clip, hiss, mask, noise, method):
-    recipe = override(QUICK, [f"sampling.noise={noise}", f"sampling.method={method}"])
-    result = editor(clip[:3], hiss, mask=mask, recipe=recipe)
-    assert (result.frames[:, mask > 0] != clip[:3][:, mask > 0]).any()
+def test_every_sampler_and_noise_makes_its_own_picture(editor, clip, hiss, mask):
+    noises = [(noise, "ddpm") for noise in ("shared", "independent", "warped", "evolving")]
+    pictures = [clip[2]]
+    for noise, method in [*noises, ("shared", "ddim"), ("shared", "dpmpp_2m")]:
+        recipe = QUICK.replace(sampling__noise=noise, sampling__method=method, sampling__eta=0)
+        picture = editor(clip[:3], hiss, mask=mask, recipe=recipe).frames[2]
+        assert all((picture != other)[mask > 0].mean() > 0.3 for other in pictures), (noise, method)
+        pictures.append(picture)
 
 
 def test_paper_settings_run_on_any_pack(editor, clip, hiss, mask):

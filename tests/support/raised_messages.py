@@ -15,7 +15,7 @@ ERRORS = {
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
     *("models/store.py", "models/ready.py"),
-    *("cues", "drawing", "effects", "kit", "scene", "paper/sampling", "hearing/table.py"),
+    *("cues", "drawing", "effects", "kit", "scene", "paper/loop", "sampling", "hearing/table.py"),
     *("base/settings_files.py", "base/files.py", "errors.py"),
     # a visitor's settings may ask for weights
     *(
@@ -38,6 +38,7 @@ NOT_REACHED = {
         ],
         "the server does not start",
     ),
+    "sampling/packs.py": "the server's models",
     "web/app.py:listen": "the server does not start",
     "web/service.py:_lock_folder": "the server does not start",
     "models/pack.py:find_pack": "the server does not start",

@@ -19,7 +19,6 @@ from soundini.config.written import (
     parse_bytes,
 )
 from soundini.errors import Message
-from soundini.legacy.versions import has_first_effects
 
 Method = Literal["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"]
 Velocity = tuple[
@@ -123,6 +122,7 @@ class AugmentSettings(Section):
     """Standard deviation of the noise that is added to each view, so that guidance cannot rely on faint patterns."""
 
 
+_FIRST_LOOK = 1
 MAX_GUIDANCE = 2
 
 
@@ -217,7 +217,7 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=5, ge=1, le=5)
+    look: int = Field(default=5, ge=_FIRST_LOOK, le=5)
     """Rendering version, which lets stored recipes and jobs keep their appearance. Leave it unchanged for new edits. 1 draws
     older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter only with ``window.chained``."""
     limit_flashes: bool = True
@@ -455,8 +455,7 @@ class Recipe(Section):
         """Turn sampling on if one of its settings is given. A text may name a material or an effect instead."""
         turns_on = self.method == "auto" and any(map(is_of_sampling, {*names} - {"guidance.text"}))
         implied: dict[str, Any] = {"method": "soundini"} if turns_on else {}
-        begins_chain = "window.chained" in names and not self.window.chained
-        if begins_chain and not has_first_effects(self.effect.look):
+        if "window.chained" in names and not self.window.chained and self.effect.look > _FIRST_LOOK:
             implied["effect.look"] = EffectConfig().look  # there is no earlier chain to repeat
         return implied | ({"region.explicit_feather": True} if "region.feather" in names else {})
 

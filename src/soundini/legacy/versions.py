@@ -1,4 +1,4 @@
-"""Tell by its ``effect.look`` what a stored recipe expects. Any package may import this."""
+"""Tell by its ``effect.look`` what a stored recipe expects. This imports nothing, so lower packages may ask it."""
 
 
 def has_first_effects(look: int) -> bool:

@@ -9,7 +9,8 @@ import paper_factory
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.loop.window import WindowInputs
-from soundini.paper.packs import networks as loading
+from soundini.paper.packs import networks
+from soundini.sampling.packs import load_pack
 
 SIZE = paper_factory.UNET.sample_size
 
@@ -27,15 +28,15 @@ def home(tmp_path_factory):
 def paper_home(home, monkeypatch):
     """Where the packs of the paper are looked for; RAFT is refined once, which is enough to see."""
     monkeypatch.setenv("SOUNDINI_HOME", str(home))
-    monkeypatch.setattr(loading, "_RAFT_ITERATIONS", 1)
+    monkeypatch.setattr(networks, "_RAFT_ITERATIONS", 1)
 
 
 @pytest.fixture(scope="module")
 def packs(home):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(loading, "_RAFT_ITERATIONS", 1)
+        patch.setattr(networks, "_RAFT_ITERATIONS", 1)
         patch.setenv("SOUNDINI_HOME", str(home))
-        return {n: loading.load_pack(n) for n in loading.UNETS}
+        return {n: load_pack(n) for n in networks.UNETS}
 
 
 @pytest.fixture

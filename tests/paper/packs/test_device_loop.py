@@ -14,7 +14,7 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from paper_factory import random_raft
 from soundini.config.presets import load_preset, override
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance import views as terms
+from soundini.paper.guidance import views
 from soundini.paper.joint.protocol import JointSpace
 from soundini.paper.loop import window
 from soundini.paper.loop.window import WindowInputs, sample_window
@@ -65,7 +65,7 @@ def _on(device):
 @pytest.fixture
 def pack(monkeypatch):
     # where the mask lies is asked once a window, before the loop
-    monkeypatch.setattr(terms, "mask_region", lambda _: (4.0, 4.0, 28.0, 28.0))
+    monkeypatch.setattr(views, "mask_region", lambda _: (4.0, 4.0, 28.0, 28.0))
     monkeypatch.setattr(window, "load_perceptual", lambda *_: _Distance())
     return replace(debug_pack("meta"), flow=_Flow())
 

@@ -9,7 +9,7 @@ from paper_factory import last_step, paper_recipe
 from soundini.errors import ConfigError
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.loop.setup import set_up_models
-from soundini.paper.packs import networks as loading
+from soundini.sampling.packs import load_pack
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
@@ -54,7 +54,7 @@ def test_the_same_edit_on_a_gpu(packs, inputs, home, gpu, monkeypatch, settings)
     monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", False)
     chosen = paper_recipe("sampling.steps=1", "guidance.text=fire", *settings)
     expected = last_step(packs["paper-256"], inputs, chosen)
-    pack = loading.load_pack("paper-256", device=gpu)
+    pack = load_pack("paper-256", device=gpu)
     there = replace(
         inputs,
         source=inputs.source.to(gpu),

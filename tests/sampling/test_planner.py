@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-import soundini.paper
+import soundini.sampling
 from lawn import parse_by_colour, view
 from paper_factory import paint_instead_of_sampling
 from soundini import Recipe, load_preset
@@ -81,7 +81,7 @@ def stop(fire, pack, tmp_path, asked):
 
 
 def test_a_fire_of_40_frames_has_the_plan_that_the_page_shows(fire):
-    page = Path(soundini.paper.__file__).with_name("README.md").read_text("utf-8")
+    page = Path(soundini.sampling.__file__).with_name("README.md").read_text("utf-8")
     with closing(fire(40, stride=10)) as edit:
         plan = edit.passes[0].sampler.plan
     listed = [(each.kind, *map(str, each.rows), str(each.predecessor).lower()) for each in plan]

@@ -274,7 +274,8 @@ class CompositeCrops:
 
     def _draw(self, size: int, rng: np.random.Generator) -> Composite:
         if self.unconditional and (size < _MIN_SCENE or rng.random() < self.unconditional):
-            return self._unconditional(size, rng)
+            picture = self.photographs.patch(ANYTHING, size, rng)
+            return self._without_source(picture, NO_EFFECT, 0.0, rng)
         if self.holes and rng.random() < self.holes:
             return self._with_hole(size, rng)
         names = list(self.effects)
@@ -286,17 +287,12 @@ class CompositeCrops:
         withheld = rng.random() < self.withheld
         shown = withheld and rng.random() < self.shown
         if shown and self.photographs.has(*labels_of(effect)):
-            return self._photograph(effect, size, rng)
+            picture = self.photographs.view(labels_of(effect), size, rng)
+            return self._without_source(picture, effect, 1.0, rng)
         composite = self.composite(effect, amount, size, rng, whole=withheld)
         if amount and effect != NO_EFFECT and rng.random() < self.two:
             composite = self._add_effect(composite, names[rng.integers(len(names))], amount, rng)
         return replace(composite, withheld=withheld)
-
-    def _unconditional(self, size: int, rng: np.random.Generator) -> Composite:
-        picture = self.photographs.patch(ANYTHING, size, rng)
-        everywhere = np.ones((size, size), np.float32)
-        empty = self._condition(NO_EFFECT, 0.0, rng)
-        return Composite(picture, picture, everywhere, empty, NO_EFFECT, withheld=True)
 
     def _with_hole(self, size: int, rng: np.random.Generator) -> Composite:
         picture = self.photographs.view(ANYTHING, size, rng)
@@ -305,11 +301,12 @@ class CompositeCrops:
         empty = self._condition(NO_EFFECT, 0.0, rng)
         return Composite(picture, source, region, empty, NO_EFFECT, rng.random() < self.withheld)
 
-    def _photograph(self, effect: str, size: int, rng: np.random.Generator) -> Composite:
-        """Choose a photograph of the effect itself, which has no source."""
-        picture = self.photographs.view(labels_of(effect), size, rng)
-        everywhere = np.ones((size, size), np.float32)
-        condition = self._condition(effect, 1.0, rng)
+    def _without_source(
+        self, picture: np.ndarray, effect: str, amount: float, rng: np.random.Generator
+    ) -> Composite:
+        """Use a photograph as it is, such as one of the effect itself."""
+        everywhere = np.ones(picture.shape[:2], np.float32)
+        condition = self._condition(effect, amount, rng)
         return Composite(picture, picture, everywhere, condition, effect, withheld=True)
 
     def _add_effect(

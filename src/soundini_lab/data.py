@@ -160,8 +160,7 @@ def index_folder(folder: Path) -> Iterator[tuple[Path, int]]:
         text = io.StringIO()
         writer = csv.DictWriter(text, columns, restval="", lineterminator="\n")
         writer.writeheader()
-        for row in rows:
-            writer.writerow(old_rows.get(row["path"], {}) | row)
+        writer.writerows(old_rows.get(row["path"], {}) | row for row in rows)
         write_whole(path, text.getvalue())
         yield path, len(rows)
 

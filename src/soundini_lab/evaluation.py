@@ -503,8 +503,7 @@ def _prior(subject: Subject, inputs: dict[str, Any], pack: ModelPack) -> Figures
     generator = torch.Generator().manual_seed(settings.seed)
     noise = torch.randn(composed.target.shape, generator=generator)
     condition = composed.condition if pack.denoiser.condition is not None else None
-    with torch.no_grad():
-        drawn = draw_samples(unet_of(pack), noise, condition, composed.seen if seen else None)
+    drawn = draw_samples(unet_of(pack), noise, condition, composed.seen if seen else None)
     pictures = {"source": composed.seen[:, :3], "drawn": drawn, "composed": composed.target}
     losses = held_out.losses(unet_of(pack), withheld=not seen)
     return {

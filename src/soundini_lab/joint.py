@@ -280,15 +280,13 @@ def train_image_tower(
     face_directions(tower.out, basis)
     rng = np.random.default_rng(recipe.seed)
     common = mean_shares(lambda: draw_mixtures(images, recipe.batch, 16, rng)[1])
+    balanced = _even_probabilities(sounds[1])
     trainer = Trainer(tower, adamw([(tower, recipe.lr)]), recipe, folder, recipe.steps, workers)
     for step in range(trainer.done, recipe.steps):
         rng = np.random.default_rng((recipe.seed, step))
         x, targets = draw_seen(denoiser, images, recipe, rng, attacks)
-        chosen = torch.from_numpy(
-            rng.choice(len(sounds[0]), recipe.batch, p=_even_probabilities(sounds[1]))
-        )
-        sound = sounds[0][chosen]
-        sound_targets = sounds[1][chosen]
+        chosen = torch.from_numpy(rng.choice(len(balanced), recipe.batch, p=balanced))
+        sound, sound_targets = (part[chosen] for part in sounds)
         batch = (x, targets, *_perturbation(x, recipe, rng))
         own_x, own_targets, size, noise = (workers.part(tensor) for tensor in batch)
         attacked = _attacked(tower, own_x, own_targets, size, noise, basis)

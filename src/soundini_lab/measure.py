@@ -39,6 +39,7 @@ from soundini_lab.data import CLASSES
 from soundini_lab.features import PooledFeatures, region_crops
 from soundini_lab.judge import SENTENCES, Judge, class_columns
 from soundini_lab.metrics import FidelityMeter, MotionMeter, peak_alignment
+from soundini_lab.report import spread_frames
 
 _CHUNK_FRAMES = 8
 """Frames that are in memory at a time, in addition to the last one before them."""
@@ -254,8 +255,7 @@ class _Figures:
         self._network = PooledFeatures()
         self._judge = judge
         count = len(sound_embeds)
-        judged = np.linspace(0, count - 1, min(count, _MAX_JUDGED_FRAMES)).round()
-        self._judged = set(judged.astype(int).tolist())
+        self._judged = set(spread_frames(count, min(count, _MAX_JUDGED_FRAMES)))
         self._region = WarpSums()
         self._whole = WarpSums()
         self._motion = MotionMeter()
@@ -349,6 +349,7 @@ class _Figures:
         """
         columns = self._classes
         before, after = (self._probabilities(side) for side in (0, 1))
+        likeness = [_compute_each(side, lambda c: c[columns].max()) for side in self._likeness]
         return EditMeasures(
             sound=self._sound,
             region=self._region.figures(),
@@ -367,10 +368,8 @@ class _Figures:
             if len(columns) > 1
             else [],
             joint_score=(_mean(self._scores[0]), _mean(self._scores[1])),
-            likeness_before=_compute_each(
-                self._likeness[0], lambda cosines: cosines[columns].max()
-            ),
-            likeness_after=_compute_each(self._likeness[1], lambda cosines: cosines[columns].max()),
+            likeness_before=likeness[0],
+            likeness_after=likeness[1],
             clip_score=(_mean(self._clip_scores[0]), _mean(self._clip_scores[1])),
         )
 

@@ -92,9 +92,9 @@ def write_sheet(path: Path, rows: Rows) -> None:
     write(path, out.getvalue())
 
 
-def spread_frames(count: int) -> list[int]:
-    """Choose :data:`SHOWN` evenly spaced frames, including both ends."""
-    return np.linspace(0, count - 1, SHOWN).round().astype(int).tolist()
+def spread_frames(count: int, wanted: int = SHOWN) -> list[int]:
+    """Choose ``wanted`` evenly spaced frames, including both ends."""
+    return np.linspace(0, count - 1, wanted).round().astype(int).tolist()
 
 
 def few_frames(

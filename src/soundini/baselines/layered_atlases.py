@@ -86,9 +86,7 @@ class ClipPoints:
         )
 
     def _points(self, numbers: Tensor) -> Tensor:
-        column = numbers % self.width
-        row = numbers.div(self.width, rounding_mode="floor") % self.height
-        frame = numbers.div(self.width * self.height, rounding_mode="floor")
+        frame, row, column = torch.unravel_index(numbers, (self.frames, self.height, self.width))
         centred = [
             (column - (self.width - 1) / 2) * self.step,
             (row - (self.height - 1) / 2) * self.step,
@@ -359,9 +357,7 @@ class Crop:
         height, width = self.size
         v = self.centre[1] + (torch.arange(height) - (height - 1) / 2) * self.pixel
         u = self.centre[0] + (torch.arange(width) - (width - 1) / 2) * self.pixel
-        return torch.stack(
-            [u.expand(height, width), v[:, None].expand(height, width)], dim=-1
-        ).view(-1, 2)
+        return torch.stack(torch.meshgrid(u, v, indexing="xy"), dim=-1).view(-1, 2)
 
     def pixels(self, positions: Tensor) -> Tensor:
         """Convert positions ``[..., 2]`` to fractional columns and rows."""

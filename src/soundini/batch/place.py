@@ -73,13 +73,13 @@ class Place:
     def matches(self, text: str) -> list[Path]:
         """Return the same paths as :meth:`inputs`, or none if nothing matches."""
         path = self.input(text)
-        if not glob.has_magic(text) or _exists(path):
+        if not glob.has_magic(text) or os.path.exists(path):  # noqa: PTH110 -- of any name
             return [path]
         pattern = in_any_case(PurePath(resolve_named(Path(), text)).as_posix())
         forms = {unicodedata.normalize(form, pattern) for form in ("NFC", "NFD")}
         names = {n for p in forms for n in glob.glob(p, root_dir=self.folder, recursive=True)}  # noqa: PTH207 -- absolute ones too
         paths = [self.input(name) for name in sorted(names)]
-        return [path for path in paths if not _exists(sidecar_path(path))]
+        return [path for path in paths if not os.path.exists(sidecar_path(path))]  # noqa: PTH110
 
     def output_folder(self, text: str) -> Path:
         """Resolve the folder of the outputs. No part of its path below the root may be a link."""
@@ -140,13 +140,6 @@ def _both(letter: str) -> str:
     cases = {letter, letter.lower(), letter.upper()}
     one = len(letter) == 1 and max(map(len, cases)) == 1
     return f"[{''.join(sorted(cases))}]" if one else letter
-
-
-def _exists(path: Path) -> bool:
-    try:
-        return path.exists()
-    except OSError:  # for example, the name is too long
-        return False
 
 
 def refuse_links(path: Path, root: Path) -> None:

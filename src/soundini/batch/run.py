@@ -179,11 +179,7 @@ def _as_begun(row: Row, jobs: Path) -> Row:
     chosen = {"models": LIGHT_PACK, "recipe": begun.recipe, "also": begun.also}
     if is_old and row.any_models and row.edit.model_copy(update=chosen).is_same(begun):
         return replace(row, request=begun, any_models=False)  # today, its material may be ready
-    return (
-        replace(row, any_models=False)
-        if is_old and record.request.models == row.edit.models
-        else row
-    )
+    return replace(row, any_models=False) if is_old and begun.models == row.edit.models else row
 
 
 def _keep_others(row: Row, place: Place) -> Row:

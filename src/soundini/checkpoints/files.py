@@ -14,7 +14,7 @@ import torch
 from safetensors import SafetensorError, safe_open
 from torch import Tensor
 
-from soundini.base.files import PartialFile, make_folder_of, write_error
+from soundini.base.files import PartialFile, make_folder_of, writing
 from soundini.errors import ModelError
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.state_files import first_line, named_tensors, read_stored
@@ -100,14 +100,11 @@ def write_safetensors(path: Path, state: Mapping[str, Tensor], notes: Mapping[st
     text += b" " * (-len(text) % 8)
     make_folder_of(path)
     with PartialFile(path) as target:
-        try:
-            with target.partial.open("wb") as file:
-                file.write(len(text).to_bytes(8, "little") + text)
-                for value in state.values():
-                    flat = value.detach().contiguous().reshape(-1).view(torch.uint8)
-                    file.write(flat.numpy().data)
-        except OSError as error:
-            raise write_error(path, error) from None
+        with writing(path), target.partial.open("wb") as file:
+            file.write(len(text).to_bytes(8, "little") + text)
+            for value in state.values():
+                flat = value.detach().contiguous().reshape(-1).view(torch.uint8)
+                file.write(flat.numpy().data)
         target.commit()
     return path
 

@@ -53,7 +53,7 @@ class Demo:
         if not own:
             print(f"video: frames {start} to {int(end) - 1} of {FILE}, from the package {PACKAGE}")
         strip = check_picture(self.output / "before-after.png", force=self.force)
-        sound = self.sound or self._synthetic("crackle", "a fire's crackle")
+        sound = self.sound or self._write_crackle()
         request = EditRequest(
             video=video,
             sound=sound,
@@ -83,12 +83,12 @@ class Demo:
             print(f"\nDrawn: {done.path}. Sampled: {sampled.path}. {strip} shows both.")
         return 0
 
-    def _synthetic(self, name: str, what: str) -> str:
+    def _write_crackle(self) -> str:
         from soundini.media.synthetic import sounds
 
-        path = self.output / f"{name}-synthetic.wav"
-        sounds.write_wav(path, getattr(sounds, name)(4.0))
-        print(f"sound: {path}, {what} that is SYNTHETIC: computed, not recorded")
+        path = self.output / "crackle-synthetic.wav"
+        sounds.write_wav(path, sounds.crackle(4.0))
+        print(f"sound: {path}, a fire's crackle that is SYNTHETIC: computed, not recorded")
         return str(path)
 
     @staticmethod

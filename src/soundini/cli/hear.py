@@ -151,18 +151,13 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
         wave.plot(heard.aligned.times, heard.strength, color="#c2410c", label="effect")
         wave.set(ylim=(-1, 1.05), yticks=[])
         wave.legend(loc="upper left", fontsize="x-small", bbox_to_anchor=(1.0, 1.0))
-        names = [
-            name
-            for name in heard.predicted_effects.mean
-            if name in _columns(heard.predicted_effects, 0.01)
-        ]
+        effects = heard.predicted_effects
+        visible = _columns(effects, 0.01)
+        names = [name for name in effects.mean if name in visible]
         spare = iter(_OTHERS * len(names))
         shares.stackplot(
             heard.aligned.times,
-            [
-                heard.predicted_effects.shares[:, heard.predicted_effects.names.index(name)]
-                for name in names
-            ],
+            [effects.shares[:, effects.names.index(name)] for name in names],
             labels=names,
             colors=[colours.get(name) or next(spare) for name in names],
         )

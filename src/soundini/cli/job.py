@@ -15,7 +15,6 @@ from soundini.cli.options import print_warning, shown
 from soundini.cli.progress import (
     EditProgress,
     PreviewFile,
-    format_losses,
     format_span,
     shown_preparation,
     stop_on_interrupt,
@@ -353,6 +352,7 @@ def _summarise(
         where = "in the frame" if place == "frame" else f"on a {place}, apart from the video"
         print(f"sampled     {where}; losses that acted: {', '.join(acted) or 'none'}")
     if end.losses:
-        print(f"losses      {format_losses(end.losses)}")
+        losses = ", ".join(f"{name} {value:.3g}" for name, value in end.losses.items())
+        print(f"losses      {losses}")
     for warning in warnings:
         print_warning(warning)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import signal
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from types import FrameType
@@ -246,10 +246,6 @@ class PreviewFile:
         if self._path is not None and (is_last or now - self._written >= _SECONDS_BETWEEN_PREVIEWS):
             self._written = now
             write_png(self._path, picture)
-
-
-def format_losses(losses: Mapping[str, float]) -> str:
-    return ", ".join(f"{name} {value:.3g}" for name, value in losses.items())
 
 
 @contextmanager

@@ -51,9 +51,10 @@ class Fetch:
     def run(self) -> int:
         from soundini.cli.fetching import fetch
 
-        _require(
-            self.names, "name the weights to fetch, or a pack: soundini weights fetch recommended"
-        )
+        if not self.names:
+            raise ConfigError(
+                "name the weights to fetch, or a pack: soundini weights fetch recommended"
+            )
         return fetch(
             self.names, yes=self.yes, offline=self.offline, sound_encoder=self.sound_encoder
         )
@@ -71,7 +72,8 @@ class Import:
         from soundini.checkpoints.copying import copy_published
         from soundini.cli.fetching import report_import
 
-        _require(self.paths, "name the files to import, or their folder")
+        if not self.paths:
+            raise ConfigError("name the files to import, or their folder")
         for path in self.paths:
             if copied := copy_published(path):
                 report_import(copied)
@@ -138,11 +140,6 @@ class Weights:
 
     def run(self) -> int:
         return self.action.run()
-
-
-def _require(given: tuple[object, ...], remedy: str) -> None:
-    if not given:
-        raise ConfigError(remedy)
 
 
 def _print_inventory(*, check: bool) -> int:

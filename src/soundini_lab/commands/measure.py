@@ -119,15 +119,13 @@ def _sound_classes(text: str) -> list[str]:
 
 def _table(measures: EditMeasures, seams: Mapping[str, float] | None) -> str:
     """Format the figures, one per line. The seams come from the recipe."""
-    similar = [_number(value, 4) for value in measures.similarity]
-    scores = [_number(value, 3) for value in measures.joint_score]
     motion = f"{measures.motion or 0:.2%} of the frame's shorter side per frame (region, relative to the source's flow)"
     lines = {
         "frames": str(len(measures.change)),
         "warp error, region": _temporal(measures.region),
         "warp error, frame": _temporal(measures.whole),
         "moves on its own": "no two frames to compare" if measures.motion is None else motion,
-        "neighbours alike": f"source {similar[0]}, edited {similar[1]} (cosine of ImageNet features, region)",
+        "neighbours alike": f"{_pair(measures.similarity, 4)} (cosine of ImageNet features, region)",
         "PSNR outside": f"{_number(measures.psnr_outside, 1)} dB",
         "SSIM outside": _number(measures.ssim_outside, 4),
         "perceptual outside": f"{_number(measures.perceptual_outside, 4)} ({measures.perceptual})",
@@ -135,13 +133,11 @@ def _table(measures: EditMeasures, seams: Mapping[str, float] | None) -> str:
         "peaks align": f"{_number(measures.peaks_align, 2)} (AV-Align of loudness and change)",
     }
     if measures.probability[1] is not None:
-        before, after = measures.probability
-        likeness = [_number(value, 3) for value in measures.likeness]
         lines[f"looks like {measures.sound}"] = (
-            f"source {_number(before, 2)}, edited {_number(after, 2)} (the judge's probability, region)"
+            f"{_pair(measures.probability, 2)} (the judge's probability, region)"
         )
         lines["likeness"] = (
-            f"source {likeness[0]}, edited {likeness[1]} (cosine with sentences about {measures.sound}, region)"
+            f"{_pair(measures.likeness, 3)} (cosine with sentences about {measures.sound}, region)"
         )
     if measures.follows_turn is not None:
         lines["follows the turn"] = f"{measures.follows_turn:.2f} (rank correlation with time)"
@@ -149,11 +145,10 @@ def _table(measures: EditMeasures, seams: Mapping[str, float] | None) -> str:
         figures = ", ".join(f"{n} {value:.2f}" for n, value in seams.items() if n != "pairs")
         lines["seams"] = f"{figures} (grey levels, before encoding, from the recipe)"
     lines["joint space"] = (
-        f"source {scores[0]}, edited {scores[1]} (cosine with the sound; it guided the edit, so do not compare by it)"
+        f"{_pair(measures.joint_score, 3)} (cosine with the sound; it guided the edit, so do not compare by it)"
     )
-    clip = [_number(value, 3) for value in measures.clip_score]
     lines["CLIP score"] = (
-        f"source {clip[0]}, edited {clip[1]} (the paper's: cosine with a sentence about {measures.sound}, region)"
+        f"{_pair(measures.clip_score, 3)} (the paper's: cosine with a sentence about {measures.sound}, region)"
         if measures.clip_score[1] is not None
         else "none (it needs CLIP: soundini weights fetch clip_vit_b32)"
     )
@@ -165,6 +160,10 @@ def _temporal(figures: TemporalFigures | None) -> str:
     if figures is None:
         return "no two frames to compare"
     return f"source {figures.source:.4f}, edited {figures.edited:.4f}, ratio {figures.ratio:.2f}"
+
+
+def _pair(values: tuple[float | None, float | None], digits: int) -> str:
+    return f"source {_number(values[0], digits)}, edited {_number(values[1], digits)}"
 
 
 def _number(value: float | None, digits: int) -> str:

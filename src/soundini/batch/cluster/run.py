@@ -47,11 +47,10 @@ class ClusterBatch(LocalBatch):
     def __init__(self, batch: BatchPlan, needs: WorkerNeeds, count: int | None = None) -> None:
         super().__init__(batch)
         place = batch.place
-        shared = None
+        self._shared = None
         if not isinstance(place, RemotePlace):
-            self.jobs = shared = batch.output / JOBS
-            refuse_links(shared, place.root)
-        self._shared = shared
+            self.jobs = self._shared = batch.output / JOBS
+            refuse_links(self._shared, place.root)
         fitting = needs.fitting(ray.nodes())
         if count is None and fitting == 0:
             raise ConfigError(
@@ -64,7 +63,7 @@ class ClusterBatch(LocalBatch):
             )
         count = min(count or fitting, max(1, len(batch.rows)))
         url = getattr(place, "url", "")
-        arguments = (place.root, url, shared, needs.cpus, __version__, needs.gpus > 0)
+        arguments = (place.root, url, self._shared, needs.cpus, __version__, needs.gpus > 0)
         self._pool = Pool(Worker, arguments, count, needs)
 
     def __enter__(self) -> ClusterBatch:

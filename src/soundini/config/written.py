@@ -4,7 +4,6 @@ Every function raises a ``ValueError`` with one sentence if it cannot read the t
 """
 
 import json
-import math
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -171,7 +170,7 @@ def _share(text: str) -> float | None:
         share = parse_number(text)
     except ValueError:
         return None
-    return share if math.isfinite(share) and 0 < share <= 1e6 else None
+    return share if 0 < share <= 1e6 else None
 
 
 def parse_bytes(text: str) -> int:

@@ -13,7 +13,7 @@ from soundini.media.decoding import choose_track, describe_tracks
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.loudness import full_level
 from soundini.media.notes import input_notes
-from soundini.media.opening import contents_of, open_input
+from soundini.media.opening import contents_of
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
@@ -120,8 +120,7 @@ def sound_notes(request: EditRequest) -> Iterator[Message]:
     path = request.sound_path
     if request.recipe.sound.track or len(contents_of(path).default_tracks) < 2:
         return
-    with open_input(path) as container:
-        tracks = describe_tracks(container)
+    tracks = describe_tracks(path)
     chosen = (choose_track(path) or 0) + 1
     yield Message(
         "{file}: uses sound track {track} of {there}; choose another with {option}",

@@ -240,7 +240,7 @@ class Job:
         try:
             job = cls(folder.absolute(), read_record(folder), lock)
             if job.record.state == "done":
-                job.drop_work()  # left over if the process was killed just before it deleted them
+                _drop_work(job.folder)  # left over if the process was killed as it finished
         except BaseException:
             lock.release()
             raise
@@ -303,10 +303,6 @@ class Job:
         """Change fields of the record, also on disk."""
         self.record = self.record.model_copy(update=changes)
         self.record.write(self.folder)
-
-    def drop_work(self) -> None:
-        """Delete the finished windows and the state, not the record."""
-        _drop_work(self.folder)
 
     def preparing(
         self, output: Path | None = None, pack: Pack | None = None, moved_to: Path | None = None
@@ -415,7 +411,7 @@ class Job:
                         elif isinstance(event, FileDone):
                             log.report("done", seconds=round(event.seconds, 2))
                             self.update(state="done", ended=_now())
-                            self.drop_work()
+                            _drop_work(self.folder)
                         yield event
             except BaseException as error:
                 stopped = isinstance(error, GeneratorExit | KeyboardInterrupt)
@@ -462,6 +458,7 @@ def delete_job(folder: Path) -> None:
 
 
 def _drop_work(folder: Path) -> None:
+    """Delete the finished windows and the state, not the record."""
     delete_own(folder / WINDOWS, _WINDOW_FILES)
     for path in (folder / STATE, *folder.glob(".*.part*")):
         delete_own(path, _FILES)

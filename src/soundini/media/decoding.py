@@ -180,7 +180,15 @@ def choose_track(path: Path, wanted: int = 0) -> int | None:
     """
     tracks = contents_of(path).default_tracks
     if wanted > len(tracks):
-        raise _no_track(path, wanted) if tracks else _no_sound(path)
+        if not tracks:
+            raise _no_sound(path)
+        raise MediaError(
+            "{file}: has no sound track {track}, only {there}; choose another with {option}",
+            file=path,
+            track=wanted,
+            there=describe_tracks(path),
+            option=Option("sound.track"),
+        )
     if wanted:
         return wanted - 1
     if len(tracks) < 2:
@@ -189,23 +197,13 @@ def choose_track(path: Path, wanted: int = 0) -> int | None:
     return next((i for i in order if _is_audible(path, i)), order[0])
 
 
-def _no_track(path: Path, wanted: int) -> MediaError:
-    with open_input(path) as container:
-        return MediaError(
-            "{file}: has no sound track {track}, only {there}; choose another with {option}",
-            file=path,
-            track=wanted,
-            there=describe_tracks(container),
-            option=Option("sound.track"),
-        )
-
-
-def describe_tracks(container: InputContainer) -> str:
+def describe_tracks(path: Path) -> str:
     """Describe the sound tracks of a file, such as ``1 (aac, stereo, eng), 2 (aac, mono, default)``."""
-    return ", ".join(
-        f"{i} ({', '.join(_track_details(track))})"
-        for i, track in enumerate(container.streams.audio, 1)
-    )
+    with open_input(path) as container:
+        return ", ".join(
+            f"{i} ({', '.join(_track_details(track))})"
+            for i, track in enumerate(container.streams.audio, 1)
+        )
 
 
 def track_title(track: AudioStream) -> str:
@@ -400,13 +398,11 @@ def picture_start(path: Path) -> Fraction | None:
         if video is None or video.codec_context is None or video.codec_context.codec is None:
             return None
         base = Fraction(video.time_base or 1)
-        try:
+        with suppress(av.error.FFmpegError):  # reading the pictures reports what is wrong
             for frame in frames_of(container, video):
                 if frame.pts is not None:
                     return frame.pts * Fraction(frame.time_base or base)
                 break
-        except av.error.FFmpegError:
-            pass  # reading the pictures reports what is wrong
         return None if video.start_time is None else video.start_time * base
 
 
@@ -426,13 +422,10 @@ def _is_missing(gap: Fraction, frame: AudioFrame, after: Iterator[tuple[AudioFra
 @once_per_file()
 def _first_position(path: Path, index: int) -> int:
     """Return the position of a stream's first packet in the file, in bytes, or 0 if it is unknown."""
-    with open_input(path) as container:
-        try:
-            sound = next(s for s in container.streams.audio if s.index == index)
-            for packet in packets_of(container, sound):
-                return packet.pos or 0
-        except av.error.FFmpegError:
-            pass  # decoding reports what is wrong
+    with open_input(path) as container, suppress(av.error.FFmpegError):  # decoding reports it
+        sound = next(s for s in container.streams.audio if s.index == index)
+        for packet in packets_of(container, sound):
+            return packet.pos or 0
     return 0
 
 

@@ -108,7 +108,7 @@ class OutputSound:
                 rate = _aac_rate(guide.sample_rate)
                 channels = len(guide.samples)
                 blocks = _blocks_of(_as_channels(guide, rate, channels))
-                self._encode(limited(blocks, rate), rate, channels)
+                self._feeds.append(_EncodeFeed(output, limited(blocks, rate), rate, channels, {}))
         except BaseException:
             self.close()
             raise
@@ -155,7 +155,7 @@ class OutputSound:
                 pauses = pauses_of(guide) if self._pauses is None else self._pauses
                 blocks = _within(blocks, pauses, rate)
             blocks = limited(_mixed(blocks, _as_channels(guide, rate, channels)), rate)
-        self._encode(blocks, rate, channels, found.about)
+        self._feeds.append(_EncodeFeed(self._output, blocks, rate, channels, found.about))
 
     def _add_other_tracks(self, path: Path, first: int, *, is_mixed: bool) -> None:
         """Add the other tracks of the source, such as the microphone in the recording of a game.
@@ -185,15 +185,6 @@ class OutputSound:
                 {"file": path, "track": index + 1},
             )
             self.warnings += (lost,)
-
-    def _encode(
-        self,
-        blocks: Iterator[np.ndarray],
-        rate: int,
-        channels: int,
-        about: dict[str, str] | None = None,
-    ) -> None:
-        self._feeds.append(_EncodeFeed(self._output, blocks, rate, channels, about or {}))
 
 
 def chapters_between(path: Path, start: Fraction, end: Fraction | None) -> list[Any]:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 from typing import NamedTuple
@@ -113,7 +114,7 @@ def clock_restarts(path: Path) -> list[Restart]:
         end = Fraction(0)
         shift = Fraction(0)
         position = 0
-        try:
+        with suppress(av.error.FFmpegError):  # decoding reports where it is damaged
             for packet in packets_of(container, stream):
                 order = packet.dts if packet.dts is not None else packet.pts
                 if packet.size == 0 or packet.pts is None or order is None:
@@ -125,8 +126,6 @@ def clock_restarts(path: Path) -> list[Restart]:
                 position = packet.pos or 0
                 length = packet.duration * base if packet.duration else nominal
                 end = max(end, packet.pts * base + shift + length)
-        except av.error.FFmpegError:
-            pass  # decoding reports where it is damaged
     return restarts
 
 

@@ -197,14 +197,12 @@ class Video:
             return
         turn = self.info.orientation.apply
         to_sdr = _sdr_converter(self.info)
-        converter: ColorConverter | None = None
+        converter = ColorConverter(self.info.color, self.info.width, self.info.height)
         for index, decoded, time, duration in self._shown(start, stop):
             if index < start:
                 continue
             alpha = alpha_of(decoded) if self._alpha else None
             frame = to_sdr(decoded)
-            if converter is None:
-                converter = ColorConverter(self.info.color, frame.width, frame.height)
             rgb = turn(converter.to_rgb(frame, self._side))
             planes = None if self._planes is None else planes_of(frame, self._planes)
             yield VideoFrame(
@@ -301,8 +299,7 @@ class Video:
             time = due
             stamp = self._time(frame)
             if stamp is not None:
-                first = held is not None and not stamped
-                if held is not None and (first or stamp + shift < held[2] - RESTART):
+                if held is not None and (not stamped or stamp + shift < held[2] - RESTART):
                     shift = due - stamp
                 stamped = True
                 time = stamp + shift

@@ -117,7 +117,6 @@ class VideoWriter:
         self._like = like
         odd = like.width % 2 or like.height % 2
         self._pixel_format = pixel_format or ("yuv444p" if odd else COMMON)
-        self._start = start
         self._time_base = Fraction(like.time_base)
         self._converter = ColorConverter(like.color.for_yuv(), like.width, like.height)
         self._last: tuple[int, int] | None = None

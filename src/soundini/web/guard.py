@@ -1,7 +1,6 @@
 """Check every request before it is answered: its sender, origin, rate and size."""
 
 import base64
-import binascii
 import hashlib
 import hmac
 import ipaddress
@@ -10,6 +9,7 @@ import re
 import secrets
 import time
 from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -65,7 +65,7 @@ class Credentials:
         scheme, _, value = authorization.partition(" ")
         try:
             given = base64.b64decode(value.strip(), validate=True)
-        except (binascii.Error, ValueError):
+        except ValueError:
             return False
         same = hmac.compare_digest(given, self.text.encode())
         return same and scheme.lower() == "basic"
@@ -156,11 +156,8 @@ class Sessions:
 
 def _read_secret(path: Path) -> bytes:
     flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_NOFOLLOW", 0)
-    try:
-        with os.fdopen(os.open(path, flags, 0o600), "wb") as file:
-            file.write(secrets.token_bytes(_SECRET_BYTES))
-    except FileExistsError:
-        pass
+    with suppress(FileExistsError), os.fdopen(os.open(path, flags, 0o600), "wb") as file:
+        file.write(secrets.token_bytes(_SECRET_BYTES))
     status = path.lstat()
     if os.name == "posix" and (path.is_symlink() or status.st_mode & 0o077):
         raise ConfigError(

@@ -14,7 +14,7 @@ from pathlib import Path
 import numpy as np
 from filelock import FileLock
 
-from soundini.base.files import home_folder, take_lock, write_error
+from soundini.base.files import home_folder, take_lock, writing
 from soundini.config.recipe import Recipe
 from soundini.drawing.catalog import EffectEntry, catalog
 from soundini.editing.models import ModelCache, load_listener
@@ -541,10 +541,8 @@ class EditService(JobResults):
 
 def _lock_folder(folder: Path) -> FileLock:
     """Create the server's folder for this user alone, and lock it."""
-    try:
+    with writing(folder):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    except OSError as error:
-        raise write_error(folder, error) from None
     held = Message(
         "another soundini web uses {folder}; stop it, or choose another with --folder",
         {"folder": folder},

@@ -21,7 +21,7 @@ from uuid import UUID
 
 from pydantic import ConfigDict, Field
 
-from soundini.base.files import delete_own, rename_over, write_durably, write_error
+from soundini.base.files import delete_own, rename_over, write_durably, writing
 from soundini.base.settings_files import MAX_JSON, read_json
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.masks.masks import read_mask_image
@@ -149,11 +149,9 @@ class Incoming:
         self._size = 0
         self._hash = hashlib.sha256()
         self._staging = staging / secrets.token_hex(16)
-        try:
+        with writing(self._staging):
             self._staging.mkdir()
             self._file = (self._staging / CONTENTS[kind]).open("xb")
-        except OSError as error:
-            raise write_error(self._staging, error) from None
 
     def __enter__(self) -> Incoming:
         return self
@@ -166,10 +164,8 @@ class Incoming:
         self.expect(self._size + len(block))
         self._size += len(block)
         self._hash.update(block)
-        try:
+        with writing(Path(self._label)):
             self._file.write(block)
-        except OSError as error:
-            raise write_error(Path(self._label), error) from None
 
     def expect(self, size: int) -> None:
         """Raise an error if a file of that many bytes is too large."""
@@ -203,10 +199,8 @@ class Incoming:
         )
         write_durably(self._staging / _ABOUT, stored.model_dump_json().encode())
         self._folder.mkdir(parents=True, exist_ok=True)
-        try:
+        with writing(Path(self._label)):
             rename_over(self._staging, kept)
-        except OSError as error:
-            raise write_error(Path(self._label), error) from None
         return stored
 
 

@@ -158,8 +158,10 @@ class Graph:
         affine = [self._constant(self.weights[f"{name}.{part}"]) for part in ("weight", "bias")]
         return self._layer("LayerNormalization", [x.name, *affine], x.channels, axis=2, epsilon=eps)
 
-    def attention(self, query: Value, key: Value, value: Value, head_width: int) -> Value:
-        """Add attention with several heads, whose queries are scaled already."""
+    def attention(self, x: Value, names: Sequence[str], head_width: int) -> Value:
+        """Add self-attention with several heads, given the names of the ``Linear`` of its queries, keys and values."""
+        query = self.linear(x, names[0], head_width**-0.5)
+        key, value = (self.linear(x, name) for name in names[1:])
         width = query.channels
 
         def heads(x: Value, order: tuple[int, ...]) -> str:

@@ -63,9 +63,7 @@ def _build_layers(weights: Mapping[str, np.ndarray]) -> Network:
     states = [graph.input]
     for layer in layers:
         x = graph.layer_norm(states[-1], f"{layer}.self_attn_layer_norm", _NORM_EPS)
-        query = graph.linear(x, f"{layer}.self_attn.q_proj", HEAD_WIDTH**-0.5)
-        key, value = (graph.linear(x, f"{layer}.self_attn.{name}_proj") for name in "kv")
-        x = graph.attention(query, key, value, HEAD_WIDTH)
+        x = graph.attention(x, [f"{layer}.self_attn.{name}_proj" for name in "qkv"], HEAD_WIDTH)
         attended = graph.add(states[-1], graph.linear(x, f"{layer}.self_attn.out_proj"))
         x = graph.layer_norm(attended, f"{layer}.final_layer_norm", _NORM_EPS)
         x = graph.gelu(graph.linear(x, f"{layer}.fc1"))

@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.base.pixels import box_above
 from soundini.base.resize import fit_within
 from soundini.kit.layout import Spot
 from soundini.scene.figures import pieces
@@ -97,12 +96,9 @@ def find_pieces(mask: np.ndarray, occluders: tuple[str, ...]) -> list[Site]:
         parts += [piece & columns for columns in pieces(stands, SMALLEST_PIECE)]
     sites = []
     for part in sorted(parts, key=np.count_nonzero, reverse=True)[:MOST_SITES]:
-        box = box_above(part.view(np.uint8), 0)
-        assert box is not None
-        (top, foot), (left, right) = (
-            (each.start / size, each.stop / size)
-            for each, size in zip(box, small.shape, strict=True)
-        )
+        x, y, wide, high = cv2.boundingRect(part.view(np.uint8))
+        top, foot = y / small.shape[0], (y + high) / small.shape[0]
+        left, right = x / small.shape[1], (x + wide) / small.shape[1]
         middle, height = (left + right) / 2, FILLED * (foot - top)
         sites.append(Site(middle, foot, right - left, height, foot, occluders=occluders))
     return sites

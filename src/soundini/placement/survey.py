@@ -21,7 +21,7 @@ from soundini.kit.water import HAS_GROUND, HAS_WATER
 from soundini.scene.footage import Footage
 from soundini.scene.matching import agreement, median_move
 from soundini.scene.mattes import MatteSource
-from soundini.scene.parts import FOREGROUND, PARTS
+from soundini.scene.parts import FOREGROUND, total_share
 from soundini.scene.shot import ShotFootage
 
 MAX_VIEWS = 8
@@ -212,8 +212,7 @@ class _Ground:
 
 def _fixed(shares: np.ndarray) -> np.ndarray:
     """Return where no people, animals, vehicles or water are near, on :data:`GRID`: they move by themselves."""
-    moving = sum(shares[PARTS.index(name)] for name in (*FOREGROUND, "water"))
-    near = cv2.dilate(shrink(np.asarray(moving, np.float32), GRID), np.ones((3, 3)))
+    near = cv2.dilate(shrink(total_share(shares, *FOREGROUND, "water"), GRID), np.ones((3, 3)))
     return np.clip(1 - 2 * near, 0, 1)
 
 

@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 
 from soundini.base.dnn import Graph, Network, log_softmax, reading_weights, softmax
+from soundini.base.pixels import read
 from soundini.base.resize import shrink
 from soundini.models.store import LARGE_PARSER
 from soundini.scene.parts import FOREGROUND, PARTS
@@ -55,11 +56,10 @@ def _build_encoder(weights: Mapping[str, np.ndarray]) -> Network:
     states = [graph.input]
     for number in range(LAYERS[-1]):
         layer = f"encoder.layer.{number}"
-        query, key, value = (f"{layer}.attention.{name}" for name in _PUBLISHED.values())
+        projections = [f"{layer}.attention.{name}" for name in _PUBLISHED.values()]
         gains = [weights[f"{layer}.layer_scale{branch}.lambda1"] for branch in (1, 2)]
         x = graph.layer_norm(states[-1], f"{layer}.norm1", _NORM_EPS)
-        projected = graph.linear(x, query, HEAD_WIDTH**-0.5), graph.linear(x, key)
-        x = graph.attention(*projected, graph.linear(x, value), HEAD_WIDTH)
+        x = graph.attention(x, projections, HEAD_WIDTH)
         attended = graph.add(
             states[-1], graph.linear(x, f"{layer}.attention.output.dense", gains[0])
         )
@@ -150,8 +150,7 @@ class LargeNetwork:
         shifts = own.shifts.reshape(2, PLACES, PLACES, rows, columns).transpose(0, 3, 1, 4, 2)
         places = np.indices((PLACES * rows, PLACES * columns), np.float32)[::-1]
         x, y = (places + 0.5) / PLACES - 0.5 + shifts.reshape(places.shape)
-        border = cv2.BORDER_REPLICATE
-        return np.stack([cv2.remap(c, x, y, cv2.INTER_LINEAR, borderMode=border) for c in coarse])
+        return np.stack([read(each, y, x) for each in coarse])
 
 
 def _voted(own: Patches, others: Sequence[Patches]) -> np.ndarray:

@@ -6,7 +6,7 @@ from functools import cached_property, reduce
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, smoothstep
+from soundini.base.pixels import blur, grey, smoothstep
 from soundini.base.resize import Pyramid, shrink, size_within
 from soundini.scene.figures import FIGURE_SHARE, Figure
 from soundini.scene.outlines import (
@@ -200,7 +200,7 @@ class Layers:
 
     @cached_property
     def _light(self) -> np.ndarray:
-        return cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
+        return grey(self.picture)
 
     def _enlarged(self, names: tuple[str, ...]) -> np.ndarray:
         """Enlarge the outlines of some parts along the edges of the picture."""
@@ -228,7 +228,7 @@ def guided(
 
     It makes the part locally a linear function of ``light``, the luminance of the large picture.
     """
-    guide = cv2.cvtColor(small, cv2.COLOR_RGB2GRAY)
+    guide = grey(small)
     mean, average = _local_mean(guide, side), _local_mean(part, side)
     variance = _local_mean(guide * guide, side) - mean * mean + np.float32(flat)
     slope = (_local_mean(guide * part, side) - mean * average) / variance

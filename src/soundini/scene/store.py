@@ -19,7 +19,7 @@ import cv2
 import numpy as np
 
 from soundini import __version__
-from soundini.base.files import PartialFile, delete_own, home_folder, rename_over, write_error
+from soundini.base.files import PartialFile, delete_own, home_folder, rename_over, writing
 from soundini.base.sealed import read_sealed, sealed
 from soundini.errors import MediaError
 
@@ -62,11 +62,9 @@ def delete(entry: Path) -> None:
 
 def make(entry: Path) -> None:
     """Create the folder of an object or a clip. Only its owner can enter it, because it shows frames."""
-    try:
+    with writing(entry):
         entry.parent.mkdir(0o700, parents=True, exist_ok=True)
         entry.mkdir(0o700, exist_ok=True)
-    except OSError as error:
-        raise write_error(entry, error) from None
 
 
 def use(key: str) -> Path:

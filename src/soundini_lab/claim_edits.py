@@ -20,7 +20,8 @@ from soundini.media.sound import Sound, resample
 from soundini.models.listeners import with_second_ear
 from soundini.models.store import SMALL_PACK, has_second_ear
 from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.flow.pairs import estimate_pairs, warp_error
+from soundini.paper.flow.pairs import estimate_pairs
+from soundini.sampling.windows.coherence import warp_error
 from soundini.paper.geometry import binary
 from soundini.paper.joint.phrases import sharpen_probabilities
 from soundini.paper.loop.window import WindowInputs

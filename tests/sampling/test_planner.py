@@ -15,10 +15,12 @@ from paper_factory import paint_instead_of_sampling
 from soundini import Recipe, load_preset
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
+from soundini.cli.dry_run import print_plan
 from soundini.config.presets import recipe_from
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.events import FrameDone
+from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job
+from soundini.placement import survey
 from soundini.placement.placement import Placement
 from soundini.placement.survey import Survey
 from soundini.request.edit import EditRequest
@@ -42,10 +44,11 @@ def asked(monkeypatch):
 
 @pytest.fixture
 def fire(pack, tmp_path, asked):
-    def prepare(count, recipe=PRESET, stride=3):
-        settings = {"sound__heard_as": "fire", "sound__envelope": "off", "region__size": 32}
+    def prepare(count, recipe=PRESET, stride=3, size=32, shots=(view,)):
+        settings = {"sound__heard_as": "fire", "sound__envelope": "off", "region__size": size}
+        frames = [shot() for shot in shots for _ in range(count)]
         request = EditRequest(
-            video=make.write_video(tmp_path / "in.mp4", [view()] * count, fps=25),
+            video=make.write_video(tmp_path / "in.mp4", frames, fps=25),
             sound=str(make.write_sound(tmp_path / "in.wav", make.tone(2, 900))),
             output=tmp_path / "out.mp4",
             models="paper-small",
@@ -126,6 +129,30 @@ def test_a_job_keeps_its_plan_and_its_site_through_an_update(stop, monkeypatch):
     monkeypatch.setattr("soundini.sampling.keyframes.planner.at_hits", lambda *_: [(0, 7, [0, 6])])
     np.testing.assert_array_equal(resume(), whole)
     assert tracked == [4, 5, 6]
+
+
+def test_a_job_surveys_each_shot_once_when_it_gets_there(fire, tmp_path, monkeypatch):
+    ground, surveyed = survey._Ground, []
+    monkeypatch.setattr(survey, "_Ground", lambda *x: surveyed.append(x[0].first) or ground(*x))
+    edit = fire(10, stride=9, shots=(view, lambda: view()[::-1, ::-1].copy()))
+    with Job.create(edit, tmp_path / "job") as job, closing(job.run(edit)) as events:
+        next(event for event in events if isinstance(event, FrameDone))
+        assert surveyed == [0]
+        next(event for event in events if isinstance(event, FrameDone) and event.index == 19)
+        assert len(read_sealed(job.folder / "windows/plan-0.safetensors")[1]["sites"]) == 2
+    assert surveyed == [0, 10]
+
+
+def test_a_dry_run_describes_what_is_sampled(fire, asked, capsys):
+    edit = fire(4, size=128)
+    steps = [event for event in run_edit(edit) if isinstance(event, StepDone)]
+    areas = [inputs.source[0, 0].numel() for inputs in asked]
+    print_plan(edit.request.model_copy(update={"output": edit.request.output.with_stem("dry")}))
+    printed = capsys.readouterr().out
+    sizes = re.findall(r"(\d+)x(\d+) pixels are sampled", printed)
+    assert [int(width) * int(height) for width, height in sizes] == pytest.approx(areas, rel=0.2)
+    assert "plate at 0 from noise level 0.82" in printed
+    assert f"keyframes    {steps[-1].keyframes[1]}: 1 on a plate, and 2 of 4 frames" in printed
 
 
 def test_a_job_without_a_plan_and_tracks_keeps_its_windows_and_its_height(

@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from soundini.base.files import file_hash
+from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed
 from soundini.batch.file import Outcome, read_batch
 from soundini.batch.run import LocalBatch, job_of
@@ -16,7 +18,9 @@ from soundini.config.recipe import GuidanceConfig, Recipe
 from soundini.config.section import setting_names
 from soundini.config.stored import ABSENT, FORMAT
 from soundini.events import StepDone
-from soundini.jobs.job import jobs_folder
+from soundini.jobs.job import Job, jobs_folder
+from soundini.media.video import Video
+from soundini.paper.packs.pack import clip_file
 from soundini.web.guard import key_of
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits
@@ -102,6 +106,24 @@ def test_row_of_the_fast_that_sampled_goes_on_sampling_at_its_places(tmp_path, m
         assert rows == [site["row"] for site in before["hearths"]] != []
     written = json.loads(output.with_suffix(".recipe.json").read_text())
     assert written["request"]["recipe"]["method"] == "soundini"
+
+
+def test_a_sampled_fire_goes_on_within_its_last_keyframe(tmp_path, installed, monkeypatch):
+    """Release 0.16.0 took ten of its twelve steps. A tiny CLIP stands in for the real one."""
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+    monkeypatch.delattr("soundini.placement.survey._follow_layout")  # its site is stored
+    monkeypatch.delattr("soundini.sampling.keyframes.planner._plan_plate")  # and so is its plan
+    shutil.copytree(DATA / "inputs", tmp_path, dirs_exist_ok=True)
+    record = shutil.copytree(DATA / "keyframes", tmp_path / "job") / "job.json"
+    record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))
+    with Job.open(record.parent) as job:
+        job.update(weights=job.record.weights | {"clip_vit_b32": file_hash(clip_file())})
+        events = list(job.run(finish(job.preparing())))
+    assert [(x.window, x.step) for x in events if isinstance(x, StepDone)] == [(3, 11), (3, 12)]
+    with Video(tmp_path / "street.mp4") as source, Video(tmp_path / "fire.mp4") as edited:
+        for before, after in zip(source.frames(0, 5), edited.frames(), strict=True):
+            red, _, blue = (after.rgb - before.rgb.astype(int)).T
+            assert (red - blue).max() > 80
 
 
 def test_server_goes_on(stored):

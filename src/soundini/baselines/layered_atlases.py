@@ -14,8 +14,8 @@ from torch import Tensor, nn
 
 from soundini.config.recipe import LayeredAtlasesConfig
 from soundini.paper.diffusion.noise import stable_seed
-from soundini.paper.diffusion.sampling import FitStep
 from soundini.paper.flow.pairs import FlowPairs
+from soundini.sampling.windows.method import FitStep
 
 
 @dataclass(frozen=True)

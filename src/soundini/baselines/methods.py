@@ -26,20 +26,21 @@ from soundini.models.store import PACKS, models_folder, ready_weights
 from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.guidance.views import region_similarity
+from soundini.paper.guidance.views import AugmentConfig, affine_views, mask_region
+from soundini.paper.joint.protocol import JointSpace
 from soundini.paper.loop.window import (
     WindowInputs,
     guidance_terms,
     sample_window,
 )
-from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.textures.latent import sample_frames
 from soundini.sampling.windows.method import SOUNDINI, Method
 
 
 def _sample(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Iterator[SamplingStep]:
     """Sample frames for a baseline, by the pack's kind of prior."""
-    return (sample_frames if paints(pack) else sample_window)(pack, inputs, recipe)
+    return (sample_frames if pack.samples_materials else sample_window)(pack, inputs, recipe)
 
 
 def _best_of_candidates(
@@ -179,3 +180,14 @@ BASELINES = {
     ),
 }
 """By the names that ``Recipe.method`` takes."""
+
+
+@torch.no_grad()
+def region_similarity(
+    joint: JointSpace, frames: Tensor, mask: Tensor, sound_embeds: Tensor
+) -> Tensor:
+    """Compute the cosine between each frame's region and sound, ``[T]``."""
+    plain = AugmentConfig(views=1)
+    region = mask_region(mask)
+    views = affine_views(frames * mask, region, joint.image_size, plain, torch.Generator())
+    return (joint.embed_images(views[0]) * sound_embeds).sum(-1)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from textwrap import shorten
-from typing import Any
+from typing import Any, Self
 
 import torch
 from safetensors.torch import load_file
@@ -135,3 +135,14 @@ def loading(what: str, folder: Path, remedy: str) -> Iterator[None]:
 
 def first_line(error: Exception) -> str:
     return (str(error) or type(error).__name__).splitlines()[0].rstrip(":")
+
+
+class PublishedNetwork(nn.Module):
+    """A network with the sizes of its published weights."""
+
+    @classmethod
+    def from_state(cls, state: Mapping[str, Tensor]) -> Self:
+        """Load converted weights, for inference."""
+        network = cls()
+        network.load_state_dict(dict(state))
+        return network.eval().requires_grad_(False)

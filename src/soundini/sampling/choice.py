@@ -17,7 +17,7 @@ from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.loop.setup import check_settings
 from soundini.paper.loop.window import OwnTerm
-from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.packs.pack import ModelPack
 from soundini.placement.placement import Placements
 from soundini.sampling.canvases.fires import ExplosionRenderer, FireRenderer
 from soundini.sampling.canvases.renderers import PlateRenderer, TileRenderer
@@ -92,15 +92,15 @@ def plan_sampling(
     common["phrases"] = phrases_of(track, cues.frames.tolist(), words, named)
     # In a chain, words take the place of the sound, so the encoder has to read them.
     is_chained = recipe.window.chained and (pack.reads_texts or not words)
-    if not paints(pack) and not is_chained:
+    if not pack.samples_materials and not is_chained:
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
         if refines(pack, recipe):
             return FinishingSampler(embeds=embeds, **common).planned(recipe, bounds), None
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
-    if paints(pack) and recipe.method in ("auto", "soundini"):
+    if pack.samples_materials and recipe.method in ("auto", "soundini"):
         sampler, painting = plan_textures(track, driver, placements, **common)
         return sampler.planned(recipe, bounds), painting
-    if paints(pack):
+    if pack.samples_materials:
         embeds = pack.looks.targets(embed_looks(track, pack, words)[0])
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
     return _chain(track, placements, driver, write_cues, **common).planned(recipe, bounds), None

@@ -14,7 +14,7 @@ from soundini.events import FitStepDone, StepDone
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.loop.footprint import footprint
 from soundini.paper.loop.stages import stages_of
-from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.dispatch import method_of
 from soundini.sampling.windows.method import SOUNDINI
 from soundini.sampling.windows.plan import Keyframe, Window, place_keyframes
@@ -43,7 +43,7 @@ def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfi
         recipe, lambda way: taken.need(way.window.frames, way.compute, exact=exact), free
     )
     steps = SOUNDINI.evaluations(recipe, pack)
-    if paints(pack):  # one material serves all frames
+    if pack.samples_materials:  # one material serves all frames
         return chosen.compute, _time_views(pack, recipe) * steps
     seconds, timed_side = time_network(pack.denoiser)
     window = recipe.window

@@ -12,9 +12,9 @@ from soundini.events import StepDone
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.geometry import resized
-from soundini.paper.loop.finite import check_steps
 from soundini.paper.loop.window import WindowInputs, sample_window
 from soundini.paper.packs.pack import ModelPack
+from soundini.sampling.windows.method import check_steps
 
 WANTED = "a blazing fire"
 OTHERS = (

@@ -3,7 +3,8 @@ import torch
 
 from paper_factory import random_raft
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs, visible_share, warp_error
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.sampling.windows.coherence import visible_share, warp_error
 
 
 def test_both_directions_of_every_pair(translating, uniform_flow):

@@ -72,15 +72,6 @@ class SamplingStep:
         return SamplingState(self.index + 1, self.x, self.history)
 
 
-@dataclass(frozen=True)
-class FitStep:
-    """A finished step of fitting a clip's layers, counted from 0, with its unweighted loss terms."""
-
-    index: int
-    total: int
-    losses: Mapping[str, Tensor]
-
-
 def sample(
     denoise: Denoise,
     schedule: NoiseSchedule,
@@ -105,7 +96,7 @@ def sample(
         method: ``ddpm`` (Ho et al. 2020), ``ddim`` (Song et al. 2021), ``dpmpp_2m`` (Lu et al. 2022, arXiv 2211.01095), or
             ``lcm`` for consistency models, which noises each estimate anew (Luo et al. 2023, arXiv 2310.04378).
         eta: fraction of fresh noise in DDIM, 0 (none) to 1.
-        clip: for DDIM and DPM-Solver++, clamp the guided estimate of the clean frames to [-1, 1] at every step. Otherwise
+        clip: for DDIM and DPM-Solver++, clamp the guided estimate of the clean frames to [-1, 1] after guidance. Otherwise
             guidance accumulates over the steps, colours leave the range of the training, and areas turn flat.
         constrain: ``constrain(x, t)`` is applied after every step and may hold parts of ``x`` fixed.
 

@@ -1,12 +1,12 @@
 """A small denoiser that replaces the large one for gradients (K. Crowson's secondary model)."""
 
-from __future__ import annotations
-
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 import torch
 from torch import Tensor, nn
+
+from soundini.paper.state_files import PublishedNetwork
 
 WIDTHS = (64, 128, 128, 256, 256, 512)
 """Channels of each level of the published model, the finest first."""
@@ -14,7 +14,7 @@ WIDTHS = (64, 128, 128, 256, 256, 512)
 _TIME_FEATURES = 16
 
 
-class SecondaryDenoiser(nn.Module):
+class SecondaryDenoiser(PublishedNetwork):
     """A convolutional U-Net with 14 million parameters that roughly estimates the clean frames.
 
     It has 3x3 convolutions and ReLUs, average pooling in the encoder, bilinear upsampling in the decoder, and concatenating skip
@@ -37,12 +37,6 @@ class SecondaryDenoiser(nn.Module):
                 _convolution(2 * widths[0], widths[0]),
                 nn.Conv2d(widths[0], 3, 3, padding=1),
             )
-
-    @classmethod
-    def from_state(cls, state: Mapping[str, Tensor]) -> SecondaryDenoiser:
-        denoiser = cls()
-        denoiser.load_state_dict(dict(state))
-        return denoiser.eval().requires_grad_(False)
 
     def forward(self, x: Tensor, abar: float) -> Tensor:
         """Estimate the clean frames, differentiably. ``abar`` is alpha squared, the signal's fraction of the variance."""

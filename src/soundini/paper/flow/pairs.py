@@ -1,4 +1,4 @@
-"""Flows between neighbouring frames, and averages and errors along them."""
+"""Flows between neighbouring frames, and averages and noise along them."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -165,68 +165,6 @@ def smooth_along(x: Tensor, pairs: FlowPairs, rounds: int = 1) -> Tensor:
         return x
     near = torch.ones(len(x), len(x)).tril(1).triu(-1)
     return average_along(x, pairs, (near / near.sum(1, keepdim=True)).matrix_power(rounds))
-
-
-def warp_error(
-    frames: Tensor,
-    pairs: FlowPairs,
-    mask: Tensor | None = None,
-    effect: FlowPairs | None = None,
-) -> Tensor:
-    """Measure how frames differ from their warped neighbours.
-
-    For pair i this is ``mean |x_{i+1}(p + flow_fwd(p)) - x_i(p)|`` over the visible pixels p of frame i, averaged with the error
-    in the other direction. A direction without visible pixels is ignored. The measure follows Lai et al., ECCV 2018, but uses
-    both directions and the L1 norm.
-
-    To compare an edit with its source, use the pairs of the source for both. The source has an error too, from sensor noise,
-    blur and inexact flow. If the edit has a similar error, it flickers no more than its source.
-
-    Args:
-        frames: frames in [-1, 1]. The error is in the same units, 0 to 2.
-        mask: weight of each pixel, or None for the whole frame.
-        effect: flow of an effect that does not move with the scene. For each pixel, the motion with the smaller error counts, if
-            it is visible along both.
-
-    Shape:
-        ``frames``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; returns ``[T-1]``, 0 for pairs without visible pixels.
-    """
-
-    def difference(flow: Tensor, source: slice, target: slice) -> Tensor:
-        return (warp(frames[target], flow) - frames[source]).abs().mean(dim=1, keepdim=True)
-
-    def one_direction(direction: int) -> tuple[Tensor, Tensor]:
-        flow, _, source, target = pairs.directions()[direction]
-        error = difference(flow, source, target)
-        weight = _weights(pairs, mask)[direction]
-        if effect is not None:
-            effect_flow, visible, *_ = effect.directions()[direction]
-            smaller = torch.minimum(error, difference(effect_flow, source, target))
-            error = torch.where(visible > 0.5, smaller, error)
-        area = weight.sum(dim=(1, 2, 3))
-        # torch.where, because the error of an occluded pixel may be infinite or NaN
-        total = torch.where(weight > 0, error * weight, 0).sum(dim=(1, 2, 3))
-        return total / torch.where(area > 0, area, 1), (area > 0).to(error.dtype)
-
-    mean_fwd, is_visible_fwd = one_direction(0)
-    mean_bwd, is_visible_bwd = one_direction(1)
-    return (mean_fwd + mean_bwd) / (is_visible_fwd + is_visible_bwd).clamp(min=1)
-
-
-def visible_share(pairs: FlowPairs, mask: Tensor | None = None) -> Tensor:
-    """Compute the fraction of pixels that :func:`warp_error` uses, ``[T-1]``."""
-    weight_fwd, weight_bwd = _weights(pairs, mask)
-    if mask is None:
-        return (weight_fwd + weight_bwd).mean(dim=(1, 2, 3)) / 2
-    area = (mask[:-1] + mask[1:]).sum(dim=(1, 2, 3))
-    return (weight_fwd + weight_bwd).sum(dim=(1, 2, 3)) / area.clamp(min=1e-6)
-
-
-def _weights(pairs: FlowPairs, mask: Tensor | None) -> list[Tensor]:
-    return [
-        visible if mask is None else visible * mask[source]
-        for _, visible, source, _ in pairs.directions()
-    ]
 
 
 def carry_noise(

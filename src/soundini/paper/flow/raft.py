@@ -25,6 +25,8 @@ def refine(
     Shape:
         ``features_a``, ``features_b``: ``[B, C, h, w]``; returns ``[B, 2, 8 h, 8 w]``.
     """
+    from torchvision.models.optical_flow.raft import upsample_flow
+
     block = network.update_block
     radius = network.corr_block.radius
     pyramid = _correlations(features_a, features_b, network.corr_block.num_levels)
@@ -39,7 +41,7 @@ def refine(
         hidden, step = block(hidden, inputs, correlations, target - start)
         target = target + step
     mask = None if network.mask_predictor is None else network.mask_predictor(hidden)
-    return _upsample(target - start, mask)
+    return upsample_flow(target - start, mask)
 
 
 def _correlations(features_a: Tensor, features_b: Tensor, levels: int) -> list[Tensor]:
@@ -82,23 +84,6 @@ def _grid(like: Tensor) -> Tensor:
     count, _, height, width = like.shape
     x, y = (torch.arange(n, device=like.device, dtype=like.dtype) for n in (width, height))
     return torch.stack(torch.meshgrid(x, y, indexing="xy")).expand(count, -1, -1, -1)
-
-
-def _upsample(flow: Tensor, mask: Tensor | None) -> Tensor:
-    """Upsample a flow eight times.
-
-    With a mask, vectors are weighted means of nine cells. Otherwise, they are interpolated.
-
-    Shape:
-        ``flow``: ``[B, 2, h, w]``; ``mask``: ``[B, 9 * 64, h, w]``; returns ``[B, 2, 8 h, 8 w]``.
-    """
-    height, width = flow.shape[-2:]
-    size = (CELL * height, CELL * width)
-    if mask is None:
-        return CELL * F.interpolate(flow, size=size, mode="bilinear", align_corners=True)
-    weights = mask.unflatten(1, (9, CELL, CELL)).softmax(1)
-    cells = F.unfold(CELL * flow, 3, padding=1).unflatten(1, (2, 9)).unflatten(-1, (height, width))
-    return torch.einsum("bkrcyx,bdkyx->bdyrxc", weights, cells).reshape(-1, 2, *size)
 
 
 _MIN_SIDE = 128

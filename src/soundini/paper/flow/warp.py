@@ -4,6 +4,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.paper.geometry import resized
+
 
 def warp(x: Tensor, flow: Tensor, mode: str = "bilinear") -> Tensor:
     """Warp ``x`` backwards: ``output(p) = x(p + flow(p))``.
@@ -66,14 +68,10 @@ def resize_flow(flow: Tensor, size: tuple[int, int]) -> Tensor:
     height, width = flow.shape[-2:]
     if (height, width) == tuple(size):
         return flow
-    if flow.shape[0] == 0:
-        return flow.new_zeros(0, 2, *size)
     # in float32, because half precision rounds vectors of tens of pixels to 1/32 px, and has no CPU kernel
-    resized = F.interpolate(
-        flow.float(), size=size, mode="bilinear", align_corners=False, antialias=True
-    )
-    scale = resized.new_tensor([size[1] / width, size[0] / height]).view(1, 2, 1, 1)
-    return (resized * scale).to(flow.dtype)
+    vectors = resized(flow.float(), size)
+    scale = vectors.new_tensor([size[1] / width, size[0] / height]).view(1, 2, 1, 1)
+    return (vectors * scale).to(flow.dtype)
 
 
 @torch.no_grad()

@@ -16,10 +16,10 @@ Value = TypeVar("Value")
 class GuidanceContext:
     """The state of a sampling step that guidance terms see.
 
-    Gradients are taken with respect to ``x`` and ``pred_xstart``.
+    The gradient with respect to ``x`` passes through ``pred_xstart`` and ``x_in``.
 
     Args:
-        x_in: sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t, the input of the image encoder.
+        x_in: the input of the image encoder. In the paper it is sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t.
         generator: random generator for the augmentations of this step.
         carried: always None, like ``texture``; older terms may read them.
         guided: the frames that the image encoder sees in this step, or None for all.

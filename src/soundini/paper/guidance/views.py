@@ -10,7 +10,7 @@ from torch import Tensor
 
 from soundini.paper.diffusion.transfer import send
 from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.joint.protocol import EmbedsImages, JointSpace
+from soundini.paper.joint.protocol import EmbedsImages
 
 _CELLS = 12
 """Rows and columns of the grid on which the centres of local views are chosen."""
@@ -26,7 +26,7 @@ class AugmentConfig:
     """Settings of the random affine views of a region.
 
     Args:
-        views: number of views per frame and step. The first one is the region without augmentation.
+        views: number of views per frame and step. Unless they are local, the first is the region without augmentation.
         min_scale: smallest side of a view, as a fraction of the region's side.
         max_scale: largest side of a view, as a fraction of the region's side.
         rotation: maximum rotation in degrees, in both directions.
@@ -261,17 +261,6 @@ def _views_of_spots(
             torch.lerp(own.detach(), own, min(1, float(spot.sum() / spots[0].sum())) ** 0.5)
         )
     return torch.cat(views)
-
-
-@torch.no_grad()
-def region_similarity(
-    joint: JointSpace, frames: Tensor, mask: Tensor, sound_embeds: Tensor
-) -> Tensor:
-    """Compute the cosine between each frame's region and sound, ``[T]``."""
-    plain = AugmentConfig(views=1)
-    region = mask_region(mask)
-    views = affine_views(frames * mask, region, joint.image_size, plain, torch.Generator())
-    return (joint.embed_images(views[0]) * sound_embeds).sum(-1)
 
 
 def mask_region(mask: Tensor) -> tuple[float, float, float, float]:

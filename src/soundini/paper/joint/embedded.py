@@ -19,6 +19,8 @@ from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
 from soundini.hearing.networks import STRIDE
 from soundini.hearing.segments import segment_steps, sharpen, smooth
 from soundini.hearing.tagger import TAG_LAYERS
+from soundini.models.config import embedded_folder
+from soundini.models.pack import joint_folder
 from soundini.paper.joint.pooling import SoundSteps, pool_around, pooled_width
 from soundini.paper.joint.spectrogram import log_power, mel_power, sliding_windows
 from soundini.paper.state_files import loading
@@ -434,3 +436,10 @@ def _of_full_rank(state: dict[str, Tensor]) -> dict[str, Tensor]:
         full[f"{conv}weight"] = torch.einsum("or,rihw->oihw", wide, state[name])
         full[f"{conv}bias"] = full.pop(f"{conv}wide.bias")
     return full
+
+
+def load_joint(folder: Path) -> EmbeddedJointSpace:
+    """Load the joint space of a pack's folder, or the embedded one if it has none."""
+    joint = EmbeddedJointSpace.from_folder(joint_folder(folder))
+    joint.is_tagged = joint_folder(folder).parent == embedded_folder()
+    return joint

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
 import torch
 import torch.nn.functional as F
@@ -16,7 +16,7 @@ from torch import Tensor, nn
 from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, FrontEnd, sliding_windows
-from soundini.paper.state_files import load_weights, loading, naming, read_state
+from soundini.paper.state_files import PublishedNetwork, load_weights, loading, naming, read_state
 
 _MEAN = (0.48145466, 0.4578275, 0.40821073)
 _STD = (0.26862954, 0.26130258, 0.27577711)
@@ -173,18 +173,7 @@ def _tokenizer() -> Any:
     return import_open_clip().SimpleTokenizer()
 
 
-class _LoadedEncoder(nn.Module):
-    """An encoder with the sizes of its published weights."""
-
-    @classmethod
-    def from_state(cls, state: Mapping[str, Tensor]) -> Self:
-        """Load converted weights, for inference."""
-        encoder = cls()
-        encoder.load_state_dict(dict(state))
-        return encoder.eval().requires_grad_(False)
-
-
-class SwinSoundEncoder(_LoadedEncoder):
+class SwinSoundEncoder(PublishedNetwork):
     """timm's ``swin_tiny_patch4_window7_224`` with one input channel and 512 outputs.
 
     Its parameters have the names of timm 0.9 and later, to which the "tpami_encoder" checkpoint is converted.
@@ -231,7 +220,7 @@ _WAV2CLIP_HOP = 353
 _WAV2CLIP_SECONDS = 10
 
 
-class ResNetSoundEncoder(_LoadedEncoder):
+class ResNetSoundEncoder(PublishedNetwork):
     """A 3x3 convolution from one channel to three, followed by timm's ``resnet18`` with 512 outputs.
 
     The mel window is resized to 512 rows and 128 columns, and then reshaped, not transposed, to 128 rows and 512 columns. This
@@ -284,7 +273,7 @@ WAV2CLIP_FRONT_END = FrontEnd(
 """A linear spectrogram with 257 bands. The encoder normalises each window, so loudness has no effect."""
 
 
-class Wav2ClipSoundEncoder(_LoadedEncoder):
+class Wav2ClipSoundEncoder(PublishedNetwork):
     """torchvision's ResNet-18 with one input channel, followed by two linear layers into CLIP's space.
 
     Shape:

@@ -145,8 +145,8 @@ def sample_window(
 ) -> Iterator[SamplingStep]:
     """Edit one window. The last step's ``x`` holds the edited frames; with a latent prior, the others' hold latents.
 
-    The louder a frame's sound, the stronger its guidance. A silent frame is held at the noised source and costs no network
-    evaluation. Frames that a safety checker refuses are discarded, and sampled from other noise within the last step.
+    A louder sound guides more strongly, except by the rule ``paper``. A silent frame is held at the noised source and costs no
+    network evaluation. Frames that a safety checker refuses are discarded, and sampled from other noise within the last step.
 
     Args:
         state: of the same window, to resume from.
@@ -326,9 +326,7 @@ def _hold_source(
     def hold(x: Tensor, t: int) -> Tensor:
         known = schedule.q_sample(source, start_noise, t)
         free = send(audible, x.device, x.dtype).view(-1, 1, 1, 1)
-        if t >= 0 and not at_every_step:
-            return free * x + (1 - free) * known
-        inside = mask * free
+        inside = mask * free if at_every_step or t < 0 else free
         return inside * x + (1 - inside) * known
 
     return hold

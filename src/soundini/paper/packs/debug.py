@@ -1,26 +1,16 @@
-"""Packs with the embedded joint space: folders, and ``debug``, which runs every part of the program within a second."""
-
-from pathlib import Path
+"""The pack ``debug``, which runs every part of the program within a second."""
 
 import torch
 import torch.nn.functional as F
 from torch import nn
 
-from soundini.models.config import embedded_folder
-from soundini.models.pack import DEBUG_CLASSES, joint_folder
+from soundini.models.pack import DEBUG_CLASSES
 from soundini.paper.diffusion.adm import unet_class
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
 from soundini.paper.packs.pack import ModelPack
-
-
-def load_joint(folder: Path) -> EmbeddedJointSpace:
-    """Load the joint space of a pack's folder, or the embedded one if it has none."""
-    joint = EmbeddedJointSpace.from_folder(joint_folder(folder))
-    joint.is_tagged = joint_folder(folder).parent == embedded_folder()
-    return joint
 
 
 class _TinyTower(nn.Module):

@@ -42,7 +42,7 @@ from soundini.paper.state_files import loading
 
 _MAX_LAYERS = 32
 _MAX_LEVELS = 16
-"""Limits of a U-Net, ten times those of the largest known one."""
+"""Limits of a U-Net, well above those of the largest known one."""
 
 
 def load_denoiser(
@@ -188,7 +188,8 @@ def load_encoders(
     """Load a pack without its prior, which has most of the weights. See :func:`~soundini.sampling.packs.load_pack`."""
     if str(name) in PACKS:
         return _paper_encoders(str(name), device, flow, sound_encoder)
-    from soundini.paper.packs.debug import debug_pack, load_joint
+    from soundini.paper.joint.embedded import load_joint
+    from soundini.paper.packs.debug import debug_pack
 
     check_sound_encoder(name, sound_encoder)
     if str(name) == "debug":

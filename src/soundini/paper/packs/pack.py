@@ -1,10 +1,10 @@
-"""A model pack: a prior and an encoder, with optical flow. What they can do decides how they are used, never their name."""
+"""A model pack: a prior and an encoder, with optical flow."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import Protocol, TypeGuard
+from typing import Protocol
 
 import torch
 from safetensors.torch import load_file
@@ -158,11 +158,6 @@ class ModelPack(Encoders):
     def device(self) -> torch.device:
         """Where the denoiser is."""
         return self.denoiser.device
-
-
-def paints(pack: Pack) -> TypeGuard[ModelPack]:
-    """Return whether a pack samples materials, with which frames are painted."""
-    return isinstance(pack, ModelPack) and pack.decoder is not None
 
 
 def check_sound_encoder(name: str | Path, sound_encoder: str) -> None:

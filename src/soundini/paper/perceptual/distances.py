@@ -342,12 +342,10 @@ def load_perceptual(name: str = "auto", folder: Path | None = None) -> Perceptua
         )
     if name == "none":
         return None
-    if name == "imagenet":
-        return ImageNetDistance()
-    files = _find_lpips(folder)
+    files = None if name == "imagenet" else _find_lpips(folder)
     if files is not None:
         return LPIPS(*map(read_state, files))
-    if name == "auto":
+    if name != "lpips":
         return ImageNetDistance()
     raise ModelError(
         "There are no LPIPS weights in {folder}: put {trunk} (torchvision) and {lins} (LPIPS "

@@ -22,7 +22,7 @@ from soundini.paper.joint.protocol import (
     KnowsTypicalSounds,
 )
 from soundini.paper.joint.samples import embed_samples
-from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.sound.dynamics import Dynamics
 from soundini.soundtrack.hearing import Classes, SoundTrack
 from soundini.soundtrack.names import no_classes
@@ -143,7 +143,9 @@ def embed_looks(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor,
         config = track.aligned.config.model_copy(update={"window": ENCODER_WINDOW})
         track = replace(track, aligned=replace(track.aligned, config=config))
     embeds = embed_track(track, pack.joint, inside=True)
-    if track.table and not paints(pack):  # keyframes morph, and show nothing of the sound before
+    if (
+        track.table and not pack.samples_materials
+    ):  # keyframes morph, and show nothing of the sound before
         return embeds, ShownLooks(track.table, track.chosen_classes.shares)
     embeds = F.normalize(torch.from_numpy(steadied(embeds.numpy(), track)), dim=-1)
     if not track.table:

@@ -9,7 +9,8 @@ from torch import Tensor
 from soundini.base.boxes import Box
 from soundini.events import TemporalFigures
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs, visible_share, warp_error
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.sampling.windows.store import WarpSums
 
@@ -48,3 +49,65 @@ def measure_frames(
     source = to_model(sources, *whole)
     pairs = estimate_pairs(source, DISFlow())
     return warp_sums(source, to_model(edits, *whole), pairs, mask_to_model(masks, *whole)).figures()
+
+
+def warp_error(
+    frames: Tensor,
+    pairs: FlowPairs,
+    mask: Tensor | None = None,
+    effect: FlowPairs | None = None,
+) -> Tensor:
+    """Measure how frames differ from their warped neighbours.
+
+    For pair i this is ``mean |x_{i+1}(p + flow_fwd(p)) - x_i(p)|`` over the visible pixels p of frame i, averaged with the error
+    in the other direction. A direction without visible pixels is ignored. The measure follows Lai et al., ECCV 2018, but uses
+    both directions and the L1 norm.
+
+    To compare an edit with its source, use the pairs of the source for both. The source has an error too, from sensor noise,
+    blur and inexact flow. If the edit has a similar error, it flickers no more than its source.
+
+    Args:
+        frames: frames in [-1, 1]. The error is in the same units, 0 to 2.
+        mask: weight of each pixel, or None for the whole frame.
+        effect: flow of an effect that does not move with the scene. For each pixel, the motion with the smaller error counts, if
+            it is visible along both.
+
+    Shape:
+        ``frames``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; returns ``[T-1]``, 0 for pairs without visible pixels.
+    """
+
+    def difference(flow: Tensor, source: slice, target: slice) -> Tensor:
+        return (warp(frames[target], flow) - frames[source]).abs().mean(dim=1, keepdim=True)
+
+    def one_direction(direction: int) -> tuple[Tensor, Tensor]:
+        flow, _, source, target = pairs.directions()[direction]
+        error = difference(flow, source, target)
+        weight = _weights(pairs, mask)[direction]
+        if effect is not None:
+            effect_flow, visible, *_ = effect.directions()[direction]
+            smaller = torch.minimum(error, difference(effect_flow, source, target))
+            error = torch.where(visible > 0.5, smaller, error)
+        area = weight.sum(dim=(1, 2, 3))
+        # torch.where, because the error of an occluded pixel may be infinite or NaN
+        total = torch.where(weight > 0, error * weight, 0).sum(dim=(1, 2, 3))
+        return total / torch.where(area > 0, area, 1), (area > 0).to(error.dtype)
+
+    mean_fwd, is_visible_fwd = one_direction(0)
+    mean_bwd, is_visible_bwd = one_direction(1)
+    return (mean_fwd + mean_bwd) / (is_visible_fwd + is_visible_bwd).clamp(min=1)
+
+
+def visible_share(pairs: FlowPairs, mask: Tensor | None = None) -> Tensor:
+    """Compute the fraction of pixels that :func:`warp_error` uses, ``[T-1]``."""
+    weight_fwd, weight_bwd = _weights(pairs, mask)
+    if mask is None:
+        return (weight_fwd + weight_bwd).mean(dim=(1, 2, 3)) / 2
+    area = (mask[:-1] + mask[1:]).sum(dim=(1, 2, 3))
+    return (weight_fwd + weight_bwd).sum(dim=(1, 2, 3)) / area.clamp(min=1e-6)
+
+
+def _weights(pairs: FlowPairs, mask: Tensor | None) -> list[Tensor]:
+    return [
+        visible if mask is None else visible * mask[source]
+        for _, visible, source, _ in pairs.directions()
+    ]

@@ -1,13 +1,25 @@
 """What a way to edit a window consists of, and the paper's own."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from torch import Tensor
+
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.sampling import FitStep, SamplingStep
+from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.paper.loop.finite import not_finite
 from soundini.paper.loop.window import count_steps, sample_window, sampling_plan
-from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.packs.pack import ModelPack
+
+
+@dataclass(frozen=True)
+class FitStep:
+    """A finished step of fitting a clip's layers, counted from 0, with its unweighted loss terms."""
+
+    index: int
+    total: int
+    losses: Mapping[str, Tensor]
 
 
 @dataclass(frozen=True)
@@ -35,7 +47,20 @@ class Method:
 
 
 def _sampled(recipe: Recipe, pack: ModelPack) -> int:
-    return len(sampling_plan(recipe, pack)) if paints(pack) else count_steps(recipe, pack)
+    return len(sampling_plan(recipe, pack)) if pack.samples_materials else count_steps(recipe, pack)
 
 
 SOUNDINI = Method(lambda recipe: recipe, _sampled, sample_window, resumes=True)
+
+
+def check_steps(steps: Iterable[SamplingStep | FitStep]) -> Iterator[SamplingStep | FitStep]:
+    """Pass steps on while they are finite. Refuse the last one if every guided step has lost its gradient."""
+    lost = []
+    for step in steps:
+        if isinstance(step, SamplingStep):
+            if step.lost_guidance is not None:
+                lost.append(bool(step.lost_guidance))
+            is_unguided = step.index + 1 == step.total and lost and all(lost)
+            if is_unguided or not step.x.isfinite().all():
+                raise not_finite()
+        yield step

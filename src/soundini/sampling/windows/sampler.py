@@ -20,12 +20,12 @@ from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.kit.effect import Effect
-from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
-from soundini.paper.loop.finite import check_steps
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.loop.window import OwnTerm, WindowInputs, count_steps
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.canvas_store import StoredCanvas
 from soundini.sampling.windows.dispatch import applied, edit_window, method_of
+from soundini.sampling.windows.method import FitStep, check_steps
 from soundini.sampling.windows.plan import Keyframe, Window
 from soundini.sampling.windows.step_costs import step_costs
 from soundini.sampling.windows.store import FinishedWindow, Progress, RunningWindow

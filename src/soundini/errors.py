@@ -210,3 +210,12 @@ def _format(value: Any, conversion: str, kind: str | None, option: Callable[[Opt
     if conversion == "r":
         value = repr(value)
     return format(value if isinstance(value, int | float | str) else str(value), kind or "")
+
+
+@contextmanager
+def on_failure(clean_up: Callable[[], object]) -> Iterator[None]:
+    try:
+        yield
+    except BaseException:
+        clean_up()
+        raise

@@ -21,7 +21,6 @@ from soundini.models.listeners import with_second_ear
 from soundini.models.store import SMALL_PACK, has_second_ear
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.sampling.windows.coherence import warp_error
 from soundini.paper.geometry import binary
 from soundini.paper.joint.phrases import sharpen_probabilities
 from soundini.paper.loop.window import WindowInputs
@@ -30,6 +29,7 @@ from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 from soundini.paper.pipeline.start import prepare_start
 from soundini.paper.pipeline.timeline import Timeline
+from soundini.sampling.windows.coherence import warp_error
 from soundini.sampling.windows.dispatch import applied, edit_window
 from soundini_lab.claim_cases import GAPS, RATE, SECONDS, Case, Course
 from soundini_lab.data import CLASSES

@@ -28,11 +28,7 @@ from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.guidance.views import AugmentConfig, affine_views, mask_region
 from soundini.paper.joint.protocol import JointSpace
-from soundini.paper.loop.window import (
-    WindowInputs,
-    guidance_terms,
-    sample_window,
-)
+from soundini.paper.loop.window import WindowInputs, guidance_terms, sample_window
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.textures.latent import sample_frames
 from soundini.sampling.windows.method import SOUNDINI, Method

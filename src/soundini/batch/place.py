@@ -11,13 +11,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path, PurePath, PurePosixPath, PureWindowsPath
 from typing import Any
 
-from soundini.base.files import (
-    PartialFile,
-    delete_own,
-    home_folder,
-    write_whole,
-    writing,
-)
+from soundini.base.files import PartialFile, delete_own, home_folder, write_whole, writing
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError, message_of
 from soundini.media.picture_folders import is_own_picture
 from soundini.request.paths import find_named, resolve_named, sidecar_path, spelled_on_disk

@@ -24,12 +24,7 @@ from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
 from soundini.config.short_names import OF_MASK as MASK_FLAGS
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message, Option, message_of, shell_command
-from soundini.request.edit import (
-    AddedSound,
-    EditRequest,
-    MaskRequest,
-    recipe_of_next_sound,
-)
+from soundini.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, read_request
 from soundini.request.starting import (

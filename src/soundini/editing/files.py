@@ -19,7 +19,7 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import Reading, reading_edit
 from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import WrittenSound, written_sound
-from soundini.errors import Message, Option
+from soundini.errors import Message, Option, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.media.layer import check_layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
@@ -74,11 +74,8 @@ def preparing_edit(
     began = time.perf_counter()
     edit = yield from reading_edit(request, load, reading, terms)
     edit = replace(edit, reading_seconds=time.perf_counter() - began)
-    try:
+    with on_failure(edit.close):
         passes = tuple(map(fit_to_memory, edit.passes))
-    except BaseException:
-        edit.close()
-        raise
     return replace(edit, passes=passes, request=request.with_recipes([p.recipe for p in passes]))
 
 

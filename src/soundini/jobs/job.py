@@ -16,21 +16,14 @@ from filelock import FileLock
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from soundini import __version__
-from soundini.base.files import (
-    delete_own,
-    files_in,
-    home_folder,
-    take_lock,
-    write_durably,
-    writing,
-)
+from soundini.base.files import delete_own, files_in, home_folder, take_lock, write_durably, writing
 from soundini.base.settings_files import read_json
 from soundini.config.presets import differing, load_preset, preset_names, setting
 from soundini.config.stored import FORMAT, completed
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.models import weight_hashes
-from soundini.errors import ConfigError, MediaError, Message
+from soundini.errors import ConfigError, MediaError, Message, on_failure
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.jobs.cues import stored_cues
 from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
@@ -237,13 +230,10 @@ class Job:
         """
         read_record(folder)
         lock = _locked(folder, patience)
-        try:
+        with on_failure(lock.release):
             job = cls(folder.absolute(), read_record(folder), lock)
             if job.record.state == "done":
                 _drop_work(job.folder)  # left over if the process was killed as it finished
-        except BaseException:
-            lock.release()
-            raise
         return job
 
     @classmethod
@@ -268,20 +258,14 @@ class Job:
                 if is_running(folder):
                     raise
             else:
-                try:
+                with on_failure(job.close):
                     if job.record.is_of(request, pack):
                         return job, (yield from job.preparing(pack=pack))
-                except BaseException:
-                    job.close()
-                    raise
                 job.close()
             delete_job(folder)
         edit = yield from preparing_edit(request, pack)
-        try:
+        with on_failure(edit.close):
             return cls.create(edit, folder), edit
-        except BaseException:
-            edit.close()
-            raise
 
     def __enter__(self) -> Job:
         return self
@@ -330,7 +314,7 @@ class Job:
             request = request.model_copy(update={"output": place, "layer": layer})
         self._refuse(differences(inputs, hash_inputs(request)))
         edit = yield from preparing_edit(request, pack)
-        try:
+        with on_failure(edit.close):
             weights = weight_hashes(edit.pack, *edit.request.recipes)
             notes = [*moves.notes, *edit.notes]
             changed = differences(record.weights, weights)
@@ -357,9 +341,6 @@ class Job:
                 )
             if changed or request != record.request:
                 self.update(request=request, weights=weights, inputs=inputs)
-        except BaseException:
-            edit.close()
-            raise
         return replace(edit, notes=tuple(notes))
 
     def _refuse(self, changed: list[str]) -> None:

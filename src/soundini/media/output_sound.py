@@ -16,7 +16,7 @@ import numpy as np
 from av.audio.frame import AudioFrame
 from numpy.lib.stride_tricks import sliding_window_view
 
-from soundini.errors import MediaError, Message
+from soundini.errors import MediaError, Message, on_failure
 from soundini.media.decoding import (
     GAP,
     choose_track,
@@ -86,7 +86,7 @@ class OutputSound:
         source = source if mode in ("source", "mix", "fill") else None
         self._fills = mode == "fill"
         self._pauses = pauses
-        try:
+        with on_failure(self.close):
             first = None
             # A damaged sound that nobody asked for must not stop the edit.
             with contextlib.suppress(MediaError) if self._fills else contextlib.nullcontext():
@@ -109,9 +109,6 @@ class OutputSound:
                 channels = len(guide.samples)
                 blocks = _blocks_of(_as_channels(guide, rate, channels))
                 self._feeds.append(_EncodeFeed(output, limited(blocks, rate), rate, channels, {}))
-        except BaseException:
-            self.close()
-            raise
 
     def until(self, time: Fraction) -> Iterator[Packet]:
         """Yield the packets that start before ``time``, in seconds of the output."""
@@ -274,15 +271,12 @@ class _CopyFeed:
     ) -> None:
         self._path = path
         self._container = open_input(path)
-        try:
+        with on_failure(self._container.close):
             self._source = source = self._container.streams.audio[index]
             if not (source.codec_context.sample_rate and source.codec_context.channels):
                 raise ValueError("no audio stream that can be copied")
             self._stream = output.add_stream_from_template(source)
             self._stream.metadata.update(_track_metadata(source))
-        except BaseException:
-            self._container.close()
-            raise
         self._time_base = Fraction(source.time_base or 1)
         self._shift = round(((picture_start(path) or Fraction(0)) + start) / self._time_base)
         self._stop = None if end is None else (end - start) / self._time_base

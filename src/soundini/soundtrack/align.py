@@ -19,14 +19,7 @@ from soundini.media.decoding import AUDIBLE_PEAK
 from soundini.media.loudness import ONSET_LEAD, envelope, full_level, hit_levels, onset_times
 from soundini.media.meter import MOMENT
 from soundini.media.output_sound import LULL, pauses_of
-from soundini.media.sound import (
-    Sound,
-    Stretch,
-    fit_sound,
-    in_band,
-    require_audible,
-    resample,
-)
+from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
 from soundini.soundtrack.piece import SAMPLE_RATE, Piece
 from soundini.soundtrack.speech import STEP, speech_gains
 from soundini.soundtrack.timeline import CUT, Span, presence, repeated

@@ -4,7 +4,7 @@ import torch
 from paper_factory import random_raft
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
-from soundini.sampling.windows.coherence import visible_share, warp_error
+from soundini.sampling.windows.coherence import warp_error, warp_sums
 
 
 def test_both_directions_of_every_pair(translating, uniform_flow):
@@ -65,7 +65,7 @@ def test_error_of_a_known_offset_is_exact_and_only_where_masked(uniform_flow):
     assert torch.allclose(warp_error(frames, pairs), torch.tensor(0.2))
     assert torch.allclose(warp_error(frames, pairs, mask), torch.tensor(0.4))
     assert torch.allclose(warp_error(frames, pairs, 1 - mask), torch.tensor(0.0), atol=1e-6)
-    assert torch.allclose(visible_share(pairs, mask), torch.tensor(1.0))
+    assert warp_sums(frames, frames, pairs, mask).pairs == 1
 
 
 def test_a_direction_without_visible_pixels_is_ignored(uniform_flow):
@@ -73,7 +73,7 @@ def test_a_direction_without_visible_pixels_is_ignored(uniform_flow):
     pairs = FlowPairs(zero, zero, ones, 0 * ones)
     frames = torch.stack((torch.zeros(3, 8, 8), torch.full((3, 8, 8), 0.3)))
     assert torch.allclose(warp_error(frames, pairs), torch.tensor(0.3))
-    assert torch.allclose(visible_share(pairs), torch.tensor(0.5))
+    assert warp_sums(frames, frames, pairs, torch.ones(2, 1, 8, 8)).pairs == 1
 
 
 def test_nothing_visible_gives_zero_and_finite_gradients(uniform_flow):
@@ -83,7 +83,7 @@ def test_nothing_visible_gives_zero_and_finite_gradients(uniform_flow):
     error = warp_error(frames, pairs)
     error.sum().backward()
     assert error.item() == 0
-    assert visible_share(pairs).item() == 0
+    assert warp_sums(*[frames.detach()] * 2, pairs, torch.ones(2, 1, 8, 8)).pairs == 0
     assert torch.equal(frames.grad, torch.zeros_like(frames))
 
 
@@ -95,4 +95,3 @@ def test_tensors_are_made_on_the_device_of_the_input(masked):
     pairs = FlowPairs(flow, flow, ones, ones)
     mask = frames.new_ones(3, 1, 16, 16) if masked else None
     assert warp_error(frames, pairs, mask).device.type == "meta"
-    assert visible_share(pairs, mask).device.type == "meta"

@@ -227,7 +227,7 @@ class GuidedDenoiser:
             mean_square = (square * self.roi).sum((1, 2, 3), keepdim=True) / area.clamp_min(1)
         unit = (gradient / (mean_square.sqrt() + 1e-12)).clamp(-self.clamp, self.clamp)
         strength = torch.as_tensor(self.strength, dtype=unit.dtype, device=unit.device)
-        scale = strength.view(-1, 1, 1, 1) if strength.ndim else strength
+        scale = strength.view(-1, 1, 1, 1)
         abar = self.denoiser.schedule.abar(t)
         if self.rule == "tapered":
             scale = scale * math.sqrt(abar)

@@ -12,9 +12,7 @@ from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import embedded_folder, read_config
-from soundini.models.hub import (
-    variant_in,
-)
+from soundini.models.hub import variant_in
 from soundini.models.pack import find_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import (

@@ -16,11 +16,7 @@ from soundini.materials.course import class_shares, steadied
 from soundini.models.listeners import with_second_ear
 from soundini.paper.joint.looks import TEMPLATES, Looks
 from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
-from soundini.paper.joint.protocol import (
-    JointSpace,
-    KnowsSoundClasses,
-    KnowsTypicalSounds,
-)
+from soundini.paper.joint.protocol import JointSpace, KnowsSoundClasses, KnowsTypicalSounds
 from soundini.paper.joint.samples import embed_samples
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.sound.dynamics import Dynamics

@@ -14,11 +14,7 @@ from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, sampl
 from soundini.paper.geometry import pooled
 from soundini.paper.guidance.compose import Decoded, GuidedDenoiser
 from soundini.paper.loop.setup import set_up_models
-from soundini.paper.loop.window import (
-    WindowInputs,
-    guidance_terms,
-    sampling_plan,
-)
+from soundini.paper.loop.window import WindowInputs, guidance_terms, sampling_plan
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.textures.prior import GUIDANCE_GAIN, MaterialDecoder
 

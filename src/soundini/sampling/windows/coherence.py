@@ -32,7 +32,7 @@ def warp_sums(
     """
     if len(source) < 2:
         return WarpSums()
-    seen = visible_share(pairs, mask) > 0
+    seen = torch.cat(_weights(pairs, mask), 1).sum((1, 2, 3)) > 0
     return WarpSums(
         float(warp_error(source, pairs, mask)[seen].sum()),
         float(warp_error(edited, pairs, mask, effect)[seen].sum()),
@@ -95,15 +95,6 @@ def warp_error(
     mean_fwd, is_visible_fwd = one_direction(0)
     mean_bwd, is_visible_bwd = one_direction(1)
     return (mean_fwd + mean_bwd) / (is_visible_fwd + is_visible_bwd).clamp(min=1)
-
-
-def visible_share(pairs: FlowPairs, mask: Tensor | None = None) -> Tensor:
-    """Compute the fraction of pixels that :func:`warp_error` uses, ``[T-1]``."""
-    weight_fwd, weight_bwd = _weights(pairs, mask)
-    if mask is None:
-        return (weight_fwd + weight_bwd).mean(dim=(1, 2, 3)) / 2
-    area = (mask[:-1] + mask[1:]).sum(dim=(1, 2, 3))
-    return (weight_fwd + weight_bwd).sum(dim=(1, 2, 3)) / area.clamp(min=1e-6)
 
 
 def _weights(pairs: FlowPairs, mask: Tensor | None) -> list[Tensor]:

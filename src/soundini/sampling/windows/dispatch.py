@@ -6,9 +6,7 @@ from pathlib import Path
 from soundini.config.recipe import Recipe
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.joint.protocol import NamesSounds
-from soundini.paper.loop.window import (
-    WindowInputs,
-)
+from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.method import SOUNDINI, FitStep, Method
 

@@ -17,8 +17,8 @@ from soundini.scene.parser import SceneParser
 
 TOGETHER = ("browser", "cluster")
 """Folders whose tests share a browser or a cluster."""
-LONG = ("baselines", "embedded", "lab")
-"""Folders that no default edit needs. Their tests count as ``long``."""
+LONG = (*TOGETHER, "baselines", "checkpoints", "embedded", "lab")
+"""Folders whose tests count as ``long``."""
 FIRST = (*TOGETHER, "test_installation.py", "fuzz", "lab", "docs", "cli", "editing", "web", "paper")
 """Folders that take longest; what takes long must not begin last."""
 
@@ -45,13 +45,23 @@ def folder_of(name):
     return name.partition("::")[0].removeprefix("tests/").partition("/")[0]
 
 
+def pytest_ignore_collect(collection_path, config):
+    """Spare the quick tests the imports of the long ones."""
+    is_long = collection_path.parent == Path(__file__).parent and collection_path.name in LONG
+    return (is_long and config.option.markexpr == "not long") or None
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
     for item in items:
-        if folder_of(item.nodeid) in LONG:
+        if folder_of(item.nodeid) in LONG or item.get_closest_marker("exhaustive"):
             item.add_marker("long")
     rank = {name: number for number, name in enumerate(FIRST)}
     items.sort(key=lambda item: rank.get(folder_of(item.nodeid), len(FIRST)))
+
+
+def pytest_sessionstart():
+    gc.set_threshold(50_000)  # as the command line does
 
 
 def pytest_collection_finish():

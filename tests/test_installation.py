@@ -74,11 +74,15 @@ class Environment:
     def install(self, *words: str | Path) -> None:
         self.pip("install", "--quiet", "--no-compile", *words)
 
+    def install_by_uv(self, *words: str | Path) -> None:
+        """Install much faster than pip, but without seeing borrowed packages."""
+        self.run(sys.executable, "-m", "uv", "pip", "install", "--python", self.folder, *words)
+
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("wheel")
-    command = [sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "-w", folder, ROOT]
+    command = [sys.executable, "-m", "uv", "build", "--quiet", "--wheel", "-o", folder, ROOT]
     subprocess.run(command, check=True, timeout=300)
     (path,) = folder.glob("soundini-*.whl")
     return path
@@ -95,7 +99,10 @@ def is_edited(path: Path) -> bool:
 
 
 @pytest.mark.long
-def test_soundini_leaves_an_older_transformers_as_it_is(tmp_path: Path, wheel: Path) -> None:
+@pytest.mark.skipif(not (ROOT / ".git").exists(), reason="not a git checkout")
+def test_soundini_installs_from_git_and_leaves_an_older_transformers_as_it_is(
+    tmp_path: Path,
+) -> None:
     """As docs/layers.md installs it: many ComfyUI have transformers 4, which refuses a newer huggingface_hub."""
     environment = Environment(tmp_path / "comfyui")
     environment.borrow_packages(without=HUB_PACKAGES)
@@ -104,23 +111,12 @@ def test_soundini_leaves_an_older_transformers_as_it_is(tmp_path: Path, wheel: P
     before = environment.run("python", "-c", show)
     installed = environment.pip("list", "--format=freeze", "--exclude=av")
     (environment.folder / "installed.txt").write_text(installed, "utf-8")
-    environment.install(f"{wheel}[paper]", "--constraint", "installed.txt")
-    assert environment.run("python", "-c", show) == before
-    write_inputs(environment.folder)
-    environment.run("soundini", "edit", "in.mp4", "--sound", "x.wav", "-o", "out.mp4")
-    assert is_edited(environment.folder / "out.mp4")
-
-
-@pytest.mark.long
-@pytest.mark.skipif(not (ROOT / ".git").exists(), reason="not a git checkout")
-def test_soundini_installs_from_git(tmp_path: Path) -> None:
-    environment = Environment(tmp_path / "git")
-    environment.borrow_packages()
     # Like a public host, this one lets pip leave out the files of earlier commits.
     host = tmp_path / "soundini.git"
     clone = ["git", "clone", "--quiet", "--bare", "--shared", "-c", "uploadpack.allowFilter=true"]
     subprocess.run([*clone, ROOT, host], check=True)
-    environment.install(f"git+{host.as_uri()}")
+    environment.install(f"soundini[paper] @ git+{host.as_uri()}", "--constraint", "installed.txt")
+    assert environment.run("python", "-c", show) == before
     assert "demo.mp4" in environment.run("soundini", "demo", "-o", "demo")
     assert (environment.folder / "demo" / "demo.mp4").stat().st_size > 10_000
 
@@ -141,8 +137,8 @@ def light(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Environment:
     """The installation that requirements-light.txt describes, with a clip and a sound."""
     environment = Environment(tmp_path_factory.mktemp("light"))
     tested = ("--constraint", ROOT / "constraints.txt")
-    environment.install("-r", LIGHT, *tested)
-    environment.install("--no-deps", wheel, "scikit-video", *tested)
+    environment.install_by_uv("-r", LIGHT, *tested)
+    environment.install_by_uv("--no-deps", wheel, "scikit-video", *tested)
     write_inputs(environment.folder)
     return environment
 
@@ -209,16 +205,10 @@ def test_the_light_installation_says_what_sampling_needs(light: Environment) -> 
 @pytest.mark.long
 def test_the_lowest_versions_hear_parse_and_draw(tmp_path: Path, wheel: Path) -> None:
     lowest = Environment(tmp_path / "lowest")
-    install = sys.executable, "-m", "uv", "pip", "install", "--python", lowest.folder
-    lowest.run(
-        *install,
-        "--resolution=lowest-direct",
-        "--only-binary=:all:",
-        "-r",
-        LIGHT,
-        "pillow-heif>=1.1",
+    lowest.install_by_uv(
+        "--resolution=lowest-direct", "--only-binary=:all:", "-r", LIGHT, "pillow-heif>=1.1"
     )
-    lowest.run(*install, "--no-deps", wheel)
+    lowest.install_by_uv("--no-deps", wheel)
     from_pillow(Image.fromarray(make.field())).save(lowest.folder / "in.heic", tile_size=64)
     make.write_sound(lowest.folder / "x.wav", crackle(1.0).samples, 44_100)
     lowest.run("soundini", "edit", "in.heic", "--sound", "x.wav", "-o", "out.mp4")

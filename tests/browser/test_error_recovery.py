@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import Error, expect
 
 import media_factory as make
+from thinning import extra
 from web_visitor import LONG, SCREENS, STROKE
 
 VIDEO_NAME = ".pill[data-kind=video] .pill-name"
@@ -17,7 +18,7 @@ STOP_THE_CLOCK = "() => { const now = Date.now(); Date.now = () => now; }"
 """A button that has changed ignores clicks for less time than a busy test takes to notice it."""
 
 
-@pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
 def test_a_file_that_is_none_is_told_beside_where_it_was_chosen(visit, media, tmp_path, screen):
     notes = tmp_path / "notes<b>.mp4"
     notes.write_text("no video at all")

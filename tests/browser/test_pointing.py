@@ -7,6 +7,7 @@ from PIL import Image
 import media_factory as make
 import paper_factory
 from soundini.media.video import Video
+from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, STROKE
 
 BRIEF = ("region.size=64", "guidance.augment.views=1")
@@ -124,7 +125,7 @@ def test_a_description_becomes_a_picture(visit, server, media, axe):
     assert visitor.trouble == []
 
 
-@pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.parametrize("screen", ["desktop", extra("phone")])
 def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
     visit, server, media, axe, tmp_path, screen
 ):

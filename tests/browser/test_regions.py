@@ -7,6 +7,7 @@ import media_factory as make
 import paper_factory
 from soundini.media.video import Video
 from soundini.scene import store
+from thinning import crossed
 from web_visitor import DRAFT, LONG, PLAYS
 
 TINY = ("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1")
@@ -115,8 +116,12 @@ def change_at(point, edited, source):
     return cv2.absdiff(edited, source)[row - 2 : row + 3, column - 2 : column + 3].max(2).mean()
 
 
-@pytest.mark.parametrize("region", [automatic, part, clicked, painted, kept, added, erased])
-@pytest.mark.parametrize("way", ["effect", "material", "paper"])
+@pytest.mark.parametrize(
+    ("way", "region"),
+    crossed(
+        ["effect", "material", "paper"], [clicked, part, automatic, kept, painted, added, erased]
+    ),
+)
 def test_the_download_changes_the_region(visit, server, clip, way, region):
     path, source = clip
     visitor = visit()

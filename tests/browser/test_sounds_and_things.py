@@ -7,6 +7,7 @@ from PIL import Image
 import media_factory as make
 from soundini.media.sound import Sound, load_sound, resample
 from soundini.media.synthetic.sounds import crackle, shower
+from thinning import extra
 from web_visitor import DRAFT, LONG, SCREENS
 
 RATE = 44_100
@@ -183,7 +184,7 @@ def test_the_preview_is_as_loud_as_the_download(visit, tmp_path):
     assert visitor.trouble == []
 
 
-@pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
 def test_the_second_guess_is_one_click_away(visit, media, axe, screen):
     def unsure(route):
         shares = {"river": 0.54, "rain": 0.23}

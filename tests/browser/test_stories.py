@@ -8,6 +8,7 @@ import media_factory as make
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.music import music
 from soundini.media.video import Video
+from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS
 
 SMALLEST = """() => [...document.querySelectorAll("button, .button, select, input[type=number]")]
@@ -104,6 +105,7 @@ def the_papers_example_is_finished_and_survives_muting_and_trimming(visitor, fol
     assert visitor.trouble == []
 
 
+@pytest.mark.parametrize("screen", ["desktop", extra("phone")], indirect=True)
 def test_rain_stops_and_then_a_bang_comes_with_its_fireball(visit, screen, axe, field, tmp_path):
     visitor = visit(**screen)
     page = visitor.page
@@ -157,6 +159,7 @@ def test_rain_stops_and_then_a_bang_comes_with_its_fireball(visit, screen, axe, 
     assert page.evaluate(f"[{DRAFT}.span, {DRAFT}.others[0].heardAs]") == [None, "rain"]
 
 
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"], indirect=True)
 def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     """The server has no network for objects. Half way, the ball leaps to the right and turns blue."""
     height, width = make.field().shape[:2]
@@ -229,6 +232,7 @@ def test_a_change_to_a_look_alike_is_marked_on_the_bar(visit, tmp_path):
     assert visitor.trouble == []
 
 
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"], indirect=True)
 def test_a_song_gets_a_style_and_begins_where_it_is_chosen(visit, screen, axe, tmp_path):
     clip = make.write_video(tmp_path / "me.mp4", 12, size=(160, 90), fps=6, audio=make.tone(2.0))
     song = make.write_sound(tmp_path / "song.wav", music(12.0).samples, 44_100)

@@ -45,7 +45,3 @@ def driver(cluster, connection):
     yield cluster
     while len(cluster.worker_nodes) < 2:
         cluster.add_node(**NODE)
-
-
-def pytest_itemcollected(item):
-    item.add_marker("long")

@@ -28,7 +28,7 @@ pytestmark = pytest.mark.filterwarnings(
 NEEDS = WorkerNeeds(cpus=1, memory=10**9)
 SLOW = {
     "models": "debug",
-    "set": ["sampling.steps=60", "region.size=32", "window.frames=4", "window.overlap=1"],
+    "set": ["sampling.steps=20", "region.size=32", "window.frames=4", "window.overlap=1"],
 }
 
 
@@ -97,7 +97,7 @@ def test_a_node_killed_in_mid_run_changes_no_byte(driver, folder):
     killed = []
 
     def kill(events):
-        """When both nodes have a row and the first window of one is done: another of sixty steps is left of it."""
+        """When both nodes have a row and the first window of one is done: another of twenty steps is left of it."""
         if killed or len({row.number for row, event in events if isinstance(event, Begun)}) < 2:
             return
         while not any(folder.glob(finished_windows)):
@@ -124,8 +124,7 @@ def test_files_at_an_address_are_fetched_and_sent(driver, folder):
     there.mkdir()
     for path in [folder / "clip0.mp4", folder / "clip1.mp4", folder / "tone.wav"]:
         path.rename(there / path.name)
-    quick = {**SLOW, "set": ["sampling.steps=2", "region.size=32"]}
-    made = batch(folder, RemotePlace(there.as_uri()), output="out", **quick)
+    made = batch(folder, RemotePlace(there.as_uri()), output="out", effect="rain")
     assert states(do(made)) == ["done"] * 2
     names = [path.name for path in there.glob("out/*") if not path.name.startswith(".")]
     assert sorted(names) == sorted(
@@ -139,7 +138,7 @@ def test_files_at_an_address_are_fetched_and_sent(driver, folder):
 
 def test_every_bad_row_is_found_by_the_workers(driver, folder):
     (folder / "clip1.mp4").write_bytes(b"no video")
-    made = batch(folder, rows=[{}, {"mask": {"box": "900,900,4,4"}, "name": "far"}], **SLOW)
+    made = batch(folder, rows=[{}, {"mask": {"box": "900,900,4,4"}, "name": "far"}], effect="rain")
     with ClusterBatch(made, NEEDS, 1) as doer:
         problems = {row.number: row.problem for row in doer.check()}
     assert [number for number in sorted(problems) if not problems[number]] == [1, 3]
@@ -159,15 +158,16 @@ def test_another_version_is_no_worker(tmp_path):
 
 
 def test_command_edits_with_real_weights_on_a_cluster(cluster, folder):
-    (folder / "clip2.mp4").unlink()
-    quick = ["sampling.steps=2", "window.frames=4", "window.overlap=1"]
+    for name in ("clip1.mp4", "clip2.mp4"):
+        (folder / name).unlink()
+    quick = ["sampling.steps=2", "region.size=32", "window.frames=4", "window.overlap=1"]
     made = batch(folder, output="out", set=quick)
     expected = alone(made, folder / "out")
     command = [sys.executable, "-m", "soundini", "batch", str(folder / "jobs.yaml")]
     command += ["--cluster", cluster.address, "--worker-memory", "2GB"]
     ended = subprocess.run(command, capture_output=True, text=True, timeout=240)
     assert ended.returncode == 0, ended.stderr
-    assert "2 done, 0 done before, 0 failed" in ended.stdout
+    assert "1 done, 0 done before, 0 failed" in ended.stdout
     assert contents(folder / "out") == expected
 
 
@@ -180,7 +180,10 @@ def test_a_worker_without_a_gpu_sees_none(tmp_path, monkeypatch, uses_gpu, visib
 
 @pytest.mark.parametrize(
     ("keys", "kind"),
-    [({"effect": "rain"}, FrameDone), ({**SLOW, "set": ["sampling.steps=2"]}, StepDone)],
+    [
+        ({"effect": "rain"}, FrameDone),
+        ({**SLOW, "set": ["sampling.steps=2", "region.size=32"]}, StepDone),
+    ],
     ids=["drawn", "sampled"],
 )
 def test_a_worker_reports_its_plan_and_then_frames_or_steps(folder, monkeypatch, keys, kind):

@@ -133,7 +133,7 @@ def main(asked: dict) -> dict:
         length[number] = time.monotonic() - began
         found["codes"].append(code)
     round_ = 0
-    while kills < asked["kills"]:
+    while kills < asked["kills"] or round_ < len(requests):
         number = round_ % len(requests)
         folder, output = root / f"job{round_}", root / f"out{round_}.mp4"
         request = requests[number].model_copy(update={"output": output})

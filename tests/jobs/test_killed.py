@@ -1,4 +1,4 @@
-"""Thirty edits that are killed at random points, and go on to the same bytes."""
+"""Edits that are killed at random points, and go on to the same bytes."""
 
 import json
 import os
@@ -10,13 +10,13 @@ import pytest
 
 from soundini.jobs.job import RECORD
 from soundini.jobs.log import LOG, LOSSES
-
-KILLS = 30
+from thinning import extra
 
 
 @pytest.mark.long
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="forks")
-def test_killed_edits_go_on_to_the_same_bytes(request_for, tmp_path):
+@pytest.mark.parametrize("kills", [8, extra(30)])
+def test_killed_edits_go_on_to_the_same_bytes(request_for, tmp_path, kills):
     requests = [
         request_for("a.mp4"),
         request_for(
@@ -29,7 +29,7 @@ def test_killed_edits_go_on_to_the_same_bytes(request_for, tmp_path):
     ]
     asked = {
         "seed": 20260101,
-        "kills": KILLS,
+        "kills": kills,
         "folder": str(tmp_path),
         "requests": [r.model_dump(mode="json") for r in requests],
     }
@@ -44,7 +44,7 @@ def test_killed_edits_go_on_to_the_same_bytes(request_for, tmp_path):
     assert done.returncode == 0, done.stderr
     found = json.loads(done.stdout)
     assert found["codes"] == [0] * len(requests), done.stderr
-    assert sum(job["kills"] for job in found["jobs"]) >= KILLS
+    assert sum(job["kills"] for job in found["jobs"]) >= kills
     for job in found["jobs"]:
         plain = (tmp_path / f"plain{job['plain']}.mp4").read_bytes()
         assert Path(job["output"]).read_bytes() == plain, job

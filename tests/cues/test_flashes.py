@@ -29,11 +29,14 @@ from soundini.media.sound import Sound
 from soundini.placement.placement import Placements
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
+from thinning import extra
 
 FRAMES = 32
 STREET = sample_scene()
 PICTURE = np.uint8(255 * detailed_picture())
 PARTS = STREET.layers.shares[:, ::3, ::3]
+WITHOUT_FLASHES = {"rain", "snow_wind", "river", "sea", "underwater", "smoke", "gust"}
+"""Effects that only follow the strength, as the fire and the night do."""
 
 
 @cache
@@ -67,7 +70,9 @@ def drawn(name, sound, **settings):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", registry.all_effects())
+@pytest.mark.parametrize(
+    "name", [extra(name) if name in WITHOUT_FLASHES else name for name in registry.all_effects()]
+)
 def test_fast_drums_make_no_effect_flash_too_often_at_its_highest_settings(name):
     envelope = "beat" if registry.all_effects()[name].strikes else "onset"
     settings = _largest_settings(registry.all_effects()[name])
@@ -117,7 +122,8 @@ def test_an_own_clock_is_limited_too_and_only_where_it_flashes(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("distance", "roll", "fade"), [(13, 0.9, None), (39, 2.7, None), (30, 0, 0.3), (18, 0, 0.5)]
+    ("distance", "roll", "fade"),
+    [extra(13, 0.9, None), (39, 2.7, None), (30, 0, 0.3), extra(18, 0, 0.5)],
 )
 def test_a_shaking_camera_moves_a_detailed_picture_without_flashing(distance, roll, fade):
     shake = effect("shake")(lambda scene, canvas: canvas.shake(distance, roll=roll, fade=fade))

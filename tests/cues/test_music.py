@@ -15,6 +15,7 @@ from soundini.media.synthetic.music import TEMPO, music
 from soundini.placement.placement import Placements
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
+from thinning import extra
 
 BEAT = 60 / TEMPO
 DROP = 16 * BEAT
@@ -108,7 +109,7 @@ def test_other_effects_get_no_music_and_older_sheets_give_the_default():
     assert moments(cues_along(song(), 2, "rain")) == [Music()] * 2
 
 
-@pytest.mark.parametrize("every", [1, 2, 4, 3])
+@pytest.mark.parametrize("every", [1, extra(2), 4, 3])
 def test_the_strength_and_the_strikes_follow_every_nth_beat(every):
     cues, storm = (
         cues_along(song(), 90, name, sound__envelope="beat", sound__every=every)

@@ -12,6 +12,7 @@ from soundini.drawing.settings import effect_settings
 from soundini.errors import ConfigError
 from soundini.media.sound import Sound
 from soundini.sampling.packs import load_pack
+from thinning import crossed
 
 RATE = 24.0
 
@@ -107,8 +108,9 @@ def test_frames_between_keyframes_have_drops_of_their_own(pack):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("size", [(2, 1000), (200, 2)])
-@pytest.mark.parametrize("kind", ["fire", "river", "underwater"])
+@pytest.mark.parametrize(
+    ("size", "kind"), crossed([(2, 1000), (200, 2)], ["fire", "river", "underwater"])
+)
 def test_a_very_thin_video_is_edited(pack, size, kind):
     rng = np.random.default_rng(0)
     frames = np.stack([rng.integers(0, 255, (*size, 3), np.uint8)] * 2)

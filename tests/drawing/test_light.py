@@ -14,6 +14,7 @@ from soundini.errors import ConfigError
 from soundini.kit import effect
 from soundini.kit.compose import Composition, Take
 from soundini.kit.testing import SIZE, sample_scene
+from thinning import crossed
 
 pytestmark = pytest.mark.long
 
@@ -54,15 +55,16 @@ def test_a_fire_shines_in_the_night(names):
     assert lit.mean() > 0.05
 
 
-@pytest.mark.parametrize("light", LIGHTS)
-def test_no_light_is_put_out_by_a_later_darkness(light):
+@pytest.mark.parametrize(
+    ("light", "dark"), [case for case in crossed(LIGHTS, DARKS) if len(set(case.values)) == 2]
+)
+def test_no_light_is_put_out_by_a_later_darkness(light, dark):
     moments = [replace(STREET.moment, age=0.12)]
     alone = in_one_pass(light, moments=moments).max(-1)
     gained = alone.astype(int) - FRAME.source.max(-1)
     shines = gained >= np.quantile(gained, 0.999)
-    for dark in set(DARKS) - {light}:
-        later = in_one_pass(light, dark, moments=moments).max(-1)
-        assert later[shines].mean() > 0.8 * alone[shines].mean(), dark
+    later = in_one_pass(light, dark, moments=moments).max(-1)
+    assert later[shines].mean() > 0.8 * alone[shines].mean()
 
 
 def test_effects_that_are_heard_together_combine_too():

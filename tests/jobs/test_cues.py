@@ -18,6 +18,7 @@ from soundini.jobs.window_files import WINDOWS
 from soundini.media.synthetic.sounds import crackle
 from soundini.placement import survey
 from soundini.request.edit import EditRequest, preset_for
+from thinning import extra
 
 CUES = f"{WINDOWS}/cues-0.safetensors"
 
@@ -79,7 +80,16 @@ def halve_strengths(monkeypatch):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("update", [choose_other_layouts, halve_strengths])
+@pytest.mark.parametrize(
+    ("begun", "update"),
+    [
+        ("fire", halve_strengths),
+        extra("fire", choose_other_layouts),
+        ("river", choose_other_layouts),
+        extra("river", halve_strengths),
+    ],
+    indirect=["begun"],
+)
 @pytest.mark.parametrize("stored", [True, False])
 def test_stored_cues_outlast_an_update(stopped, monkeypatch, update, stored):
     folder, expected = stopped

@@ -12,6 +12,7 @@ from soundini.events import FileDone, StepDone
 from soundini.jobs.job import RECORD, Job, find_job, is_running, jobs_folder, read_record
 from soundini.jobs.log import LOG, LOSSES
 from soundini.jobs.window_files import STATE, WINDOWS
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -65,7 +66,7 @@ def test_done_job_leaves_its_output_and_a_small_record(request_for, plain, home)
     assert read_record(job.folder).state == "done"
 
 
-@pytest.mark.parametrize("steps", [1, 6, 16])
+@pytest.mark.parametrize("steps", [extra(1), 6, 16])
 def test_what_is_done_is_not_done_again(request_for, plain, tmp_path, steps):
     request = request_for()
     folder = stopped(tmp_path / "job", request, steps)
@@ -76,11 +77,12 @@ def test_what_is_done_is_not_done_again(request_for, plain, tmp_path, steps):
     assert request.output.read_bytes() == plain
 
 
-def test_what_lies_between_keyframes_comes_to_the_same_bytes(request_for, tmp_path):
+@pytest.mark.parametrize("stops", [[7], extra([2, 4])])
+def test_what_lies_between_keyframes_comes_to_the_same_bytes(request_for, tmp_path, stops):
     settings = ("window.stride=3", "window.frames=4", "window.overlap=1")  # 0 3 6 9, 9 12 13
     whole = request_for("whole.mp4", *settings)
     resumed(stopped(tmp_path / "whole", whole, 0))
-    for steps in (2, 4, 7):
+    for steps in stops:
         request = request_for(f"out{steps}.mp4", *settings)
         done = steps_of(resumed(stopped(tmp_path / f"job{steps}", request, steps)))
         assert [step for _, step in done] == list(range(steps + 1, 9))
@@ -96,7 +98,7 @@ def test_states_are_seldom_and_windows_are_kept_at_once(request_for, plain, tmp_
     assert request_for().output.read_bytes() == plain
 
 
-@pytest.mark.parametrize("harm", ["cut", "emptied", "flipped", "foreign"])
+@pytest.mark.parametrize("harm", ["cut", extra("emptied"), "flipped", "foreign"])
 def test_damaged_files_are_computed_again(request_for, plain, tmp_path, harm):
     folder = stopped(tmp_path / "job", request_for(), 14)
     if harm == "foreign":
@@ -177,6 +179,7 @@ def test_output_may_be_another(request_for, plain, tmp_path):
     assert not request_for().output.exists()
 
 
+@pytest.mark.exhaustive
 def test_job_that_was_moved_goes_on(request_for, plain, tmp_path):
     folder = stopped(tmp_path / "job", request_for(), 6)
     shutil.move(folder, tmp_path / "moved")
@@ -184,7 +187,7 @@ def test_job_that_was_moved_goes_on(request_for, plain, tmp_path):
     assert request_for().output.read_bytes() == plain
 
 
-def test_inputs_that_were_moved_are_found_from_their_new_folder(
+def test_a_moved_job_finds_moved_inputs_from_their_new_folder(
     request_for, plain, tmp_path, monkeypatch
 ):
     folder = stopped(tmp_path / "job", request_for(), 6)
@@ -193,7 +196,7 @@ def test_inputs_that_were_moved_are_found_from_their_new_folder(
     for name in ("in.mp4", "noise.wav"):
         shutil.move(tmp_path / name, moved / name)
     monkeypatch.chdir(moved)
-    resumed(folder)
+    resumed(folder.rename(tmp_path / "moved"))
     assert request_for().output.read_bytes() == plain
 
 

@@ -69,6 +69,7 @@ def test_the_example_is_short():
 
 
 @pytest.mark.long
+@pytest.mark.exhaustive
 def test_the_example_is_found_and_keeps_the_contract(site):
     install(site, "sandstorm", EXAMPLE["sandstorm.py"])
     assert_the_example_works()
@@ -81,7 +82,7 @@ def test_pip_installs_the_example(site, tmp_path):
     for name, text in EXAMPLE.items():
         (package / name).write_text(text)
     pip = [sys.executable, "-m", "pip", "install", "-q", "--no-deps", "--target", site, package]
-    subprocess.run(pip, check=True)
+    subprocess.run([*pip, "--no-index", "--no-build-isolation"], check=True)
     assert_the_example_works()
 
 

@@ -10,10 +10,12 @@ from soundini.errors import MaskError
 from soundini.masks.masks import Masks
 from soundini.media.video import Video
 from strange_masks import DISC, SIZE, made, mask_video, write_numbered
+from thinning import crossed
 
 
-@pytest.mark.parametrize("base", [0, 1])
-@pytest.mark.parametrize("name", ["{:05d}.png", "frame_{}.png", "clip2_{:03d}_mask.png"])
+@pytest.mark.parametrize(
+    ("base", "name"), crossed([0, 1], ["{:05d}.png", "frame_{}.png", "clip2_{:03d}_mask.png"])
+)
 def test_numbers_are_frames_from_0_or_1(tmp_path, clip, base, name):
     folder = write_numbered(tmp_path / "m", range(base, 12 + base), name)
     masks, _ = made(folder, clip)

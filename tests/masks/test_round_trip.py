@@ -14,6 +14,7 @@ from soundini.cli import main
 from soundini.editing.files import prepare_edit
 from soundini.request.edit import EditRequest, MaskRequest
 from strange_masks import masks_of
+from thinning import extra
 
 COUNT = 14
 BARS = np.zeros((COUNT, 64, 96), np.uint8)
@@ -50,7 +51,7 @@ def export(name, start, end):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(9))
+@pytest.mark.parametrize("seed", [0, 1, 2, *map(extra, range(3, 9))])
 def test_any_part_at_any_spacing_reads_back(tmp_path, seed):
     rng = np.random.default_rng(seed)
     first, stop = sorted(rng.choice(COUNT + 1, 2, replace=False))

@@ -6,6 +6,7 @@ import pytest
 import media_factory as make
 from soundini.media.loudness import envelope, full_level, onset_times
 from soundini.media.sound import Sound, in_band
+from thinning import crossed
 
 HISS = 10 ** (-60 / 20)
 
@@ -28,9 +29,9 @@ def strength(sound, times, kind="loudness"):
     return envelope(sound, times, kind=kind, reference=full_level(sound).reference)
 
 
-@pytest.mark.parametrize("kind", ["loudness", "onset"])
-@pytest.mark.parametrize("seconds", [8, 40, 200])
-@pytest.mark.parametrize("hits", [(5.0,), (5.0, 6.5)])
+@pytest.mark.parametrize(
+    ("kind", "seconds", "hits"), crossed(["loudness", "onset"], [8, 40, 200], [(5.0,), (5.0, 6.5)])
+)
 def test_one_bang_and_two_knocks(kind, seconds, hits):
     sound = recording(seconds, *hits)
     before, *at, after = strength(sound, [4.5, *(hit + 0.05 for hit in hits), 7.9], kind)

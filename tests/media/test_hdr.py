@@ -11,6 +11,7 @@ from soundini.media.color import ColorTags
 from soundini.media.notes import left_out
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
+from thinning import crossed
 
 PQ, HLG = 16, 18
 WHITE, PEAK = 203.0, 1000.0
@@ -104,8 +105,7 @@ def middles(picture):
     return picture[12:20, 12::32].mean(0)
 
 
-@pytest.mark.parametrize("codec", ["libx265", "libx264"])
-@pytest.mark.parametrize("transfer", [HLG, PQ])
+@pytest.mark.parametrize(("codec", "transfer"), crossed(["libx265", "libx264"], [HLG, PQ]))
 def test_light_comes_out_as_the_standards_say(tmp_path, transfer, codec):
     path = write_hdr(tmp_path / "a.mp4", transfer, codec)
     with Video(path, planes="yuv420p") as reader:

@@ -15,6 +15,7 @@ from soundini.media.rare import sound_parts
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
+from thinning import crossed, extra
 
 FORMS = [((1, 48000), (2, 48000)), ((2, 48000), (1, 24000)), ((1, 24000), (2, 48000))]
 
@@ -59,8 +60,7 @@ def pitch(sound, begin):
     return int(spectrum.argmax()) * 4
 
 
-@pytest.mark.parametrize("suffix", [".wav", ".flac", ".oga", ".opus"])
-@pytest.mark.parametrize("forms", FORMS)
+@pytest.mark.parametrize(("suffix", "forms"), crossed([".wav", ".flac", ".oga", ".opus"], FORMS))
 def test_sounds_go_on_at_any_rate_and_with_any_channels(tmp_path, suffix, forms):
     parts = [
         write(tmp_path / f"{i}{suffix}", sine(hertz, channels, rate), rate)
@@ -109,9 +109,9 @@ def clicks(path):
         (".ts", "libx264", "aac"),
         (".mpg", "mpeg2video", "mp2"),
         (".avi", "mpeg4", "libmp3lame"),
-        (".flv", "flv1", "libmp3lame"),
+        extra(".flv", "flv1", "libmp3lame"),
         (".flv", "libx264", "aac"),
-        (".vob", "mpeg2video", "mp2"),
+        extra(".vob", "mpeg2video", "mp2"),
     ],
 )
 def test_pictures_and_sound_go_on_together(tmp_path, suffix, codec, sound):
@@ -223,14 +223,16 @@ def test_of_joined_nut_the_first_is_read(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("one", "other"), [("aac", "mp2"), ("mp2", "aac"), ("aac", "ac3"), ("libmp3lame", "aac")]
+    ("codecs", "before"),
+    crossed(
+        [("aac", "mp2"), ("mp2", "aac"), ("aac", "ac3"), ("libmp3lame", "aac")], [b"", bytes(4)]
+    ),
 )
-@pytest.mark.parametrize("before", [b"", bytes(4)])
-def test_a_broadcast_changes_the_codec_of_its_sound(tmp_path, one, other, before):
+def test_a_broadcast_changes_the_codec_of_its_sound(tmp_path, codecs, before):
     """As it is, and as Blu-ray stores it, with four bytes before each packet."""
     parts = [
         film(tmp_path / f"{i}.ts", 2.0, 12 + 24 * i, options={"g": "12"}, audio_codec=codec)
-        for i, codec in enumerate((one, other))
+        for i, codec in enumerate(codecs)
     ]
     data = strange.join(tmp_path / "both.ts", *parts).read_bytes()
     path = tmp_path / "both.m2ts"

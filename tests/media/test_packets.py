@@ -8,6 +8,7 @@ import pytest
 
 import media_factory as make
 from soundini.media.video import Video
+from thinning import extra
 
 FRAMES = 90
 X264 = {"crf": "20", "g": "24", "bf": "3"}
@@ -43,7 +44,10 @@ def film(tmp_path_factory):
     return call
 
 
-@pytest.mark.parametrize("name", CODED)
+@pytest.mark.parametrize(
+    "name",
+    [extra(name) if name in {"closed.mp4", "mpeg4.mp4", "vp9.webm"} else name for name in CODED],
+)
 @pytest.mark.long
 def test_frames_are_the_same_wherever_decoding_begins(film, name):
     with Video(film(name)) as video:

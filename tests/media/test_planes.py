@@ -13,6 +13,7 @@ from soundini.media.color import ColorConverter, ColorTags, planes_of
 from soundini.media.video import Video
 from soundini.media.video_info import kept_format
 from soundini.media.writer import VideoWriter
+from thinning import crossed
 
 SIZE = (64, 96)
 MASK = make.disc_mask(SIZE) > 0
@@ -64,8 +65,7 @@ def block_mask(shape):
 FORMATS = ["yuv420p", "yuv422p", "yuv444p", "yuv420p10le", "yuv422p10le", "yuv444p10le"]
 
 
-@pytest.mark.parametrize("pixel_format", FORMATS)
-@pytest.mark.parametrize("color", [(1, 1, 1, 1), (2, 5, 2, 2)])
+@pytest.mark.parametrize(("pixel_format", "color"), crossed(FORMATS, [(1, 1, 1, 1), (2, 5, 2, 2)]))
 def test_samples_outside_the_mask_are_the_sources_to_the_bit(tmp_path, pixel_format, color):
     path = make.write_video(
         tmp_path / "a.mkv", noise(), codec="ffv1", pixel_format=pixel_format, color=color

@@ -12,6 +12,7 @@ from soundini.media.decoding import decode
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
+from thinning import extra
 
 
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
@@ -59,9 +60,9 @@ def test_a_part_after_a_gap_is_copied_in_its_place(tmp_path, suffix):
 @pytest.mark.parametrize(
     ("suffix", "codec", "missing"),
     [
-        *((".mkv", "aac", 1), (".mkv", "libmp3lame", 2), (".mkv", "libopus", 7)),
-        *((".mkv", "pcm_s16le", 1), (".mp4", "aac", 7), (".mp4", "ac3", 2)),
-        *((".ts", "aac", 1), (".ts", "mp2", 7), (".flv", "aac", 2)),
+        *((".mkv", "aac", 1), extra(".mkv", "libmp3lame", 2), extra(".mkv", "libopus", 7)),
+        *((".mkv", "pcm_s16le", 1), extra(".mp4", "aac", 7), (".mp4", "ac3", 2)),
+        *(extra(".ts", "aac", 1), (".ts", "mp2", 7), extra(".flv", "aac", 2)),
     ],
 )
 def test_single_packets_that_are_missing(tmp_path, suffix, codec, missing):
@@ -83,11 +84,13 @@ def test_single_packets_that_are_missing(tmp_path, suffix, codec, missing):
 @pytest.mark.parametrize(
     ("name", "video", "codec"),
     [
-        *(("a.mkv", "libx264", codec) for codec in ("aac", "libmp3lame", "libopus", "pcm_s16le")),
-        *(("a.mp4", "libx264", codec) for codec in ("aac", "libmp3lame", "ac3")),
-        *(("a.ts", "libx264", codec) for codec in ("aac", "mp2")),
-        *(("a.mpg", "mpeg2video", codec) for codec in ("mp2", "ac3")),
-        *(("a.flv", "flv1", codec) for codec in ("aac", "libmp3lame")),
+        ("a.mkv", "libx264", "aac"),
+        *(extra("a.mkv", "libx264", codec) for codec in ("libmp3lame", "libopus", "pcm_s16le")),
+        ("a.mp4", "libx264", "ac3"),
+        *(extra("a.mp4", "libx264", codec) for codec in ("aac", "libmp3lame")),
+        *(("a.ts", "libx264", "mp2"), extra("a.ts", "libx264", "aac")),
+        *(("a.mpg", "mpeg2video", "ac3"), extra("a.mpg", "mpeg2video", "mp2")),
+        *(("a.flv", "flv1", "libmp3lame"), extra("a.flv", "flv1", "aac")),
         *(("a.webm", "libvpx", "libopus"), ("a.nut", "libx264", "aac")),
         *(("a.mov", "libx264", "pcm_s16le"), ("a.avi", "mpeg4", "libmp3lame")),
     ],

@@ -12,6 +12,7 @@ from soundini.media.sound import Sound, load_sound
 from soundini.media.video import Video
 from soundini.media.video_info import Orientation, PictureFormat
 from soundini.media.writer import VideoWriter
+from thinning import extra
 
 FORMAT = PictureFormat(96, 64, Fraction(24), Fraction(1, 24))
 
@@ -41,7 +42,8 @@ def guide(seconds=1.0, times=(0.5,), channels=1):
 
 
 @pytest.mark.parametrize(
-    "color", [(1, 1, 1, 1), (1, 6, 6, 6), (1, 5, 5, 6), (2, 1, 1, 1), (0, 2, 2, 2), (1, 1, 12, 13)]
+    "color",
+    [(1, 1, 1, 1), (1, 6, 6, 6), extra((1, 5, 5, 6)), (2, 1, 1, 1), (0, 2, 2, 2), (1, 1, 12, 13)],
 )
 def test_a_round_trip_keeps_pictures_and_tags(tmp_path, color):
     source = make.write_video(tmp_path / "a.mp4", 24, color=color)
@@ -163,14 +165,14 @@ def test_a_loud_guide_is_turned_down(tmp_path):
 
 SOURCES = [
     (".mp4", "aac", "libx264"),
-    (".mkv", "flac", "libx264"),
+    extra(".mkv", "flac", "libx264"),
     (".mkv", "libopus", "libx264"),
-    (".mkv", "pcm_s16le", "libx264"),
+    extra(".mkv", "pcm_s16le", "libx264"),
     (".ts", "aac", "libx264"),
     (".avi", "libmp3lame", "mpeg4"),
-    (".mov", "alac", "libx264"),
+    extra(".mov", "alac", "libx264"),
     (".mov", "pcm_s16le", "libx264"),
-    (".mp4", "ac3", "libx264"),
+    extra(".mp4", "ac3", "libx264"),
 ]
 
 

@@ -17,6 +17,7 @@ from soundini.placement.sites import Site, find_pieces
 from soundini.request.edit import preset_for
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parser import SceneParser
+from thinning import crossed
 
 RATE = 8
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 16_000)
@@ -24,7 +25,6 @@ SAMPLED = load_preset("paper-small").replace(
     region__size=32, window__stride=8, region__feather=0, effect__amount=2
 )
 BOTH = pytest.mark.parametrize("is_drawn", [True, False], ids=["drawn", "sampled"])
-KINDS = pytest.mark.parametrize("kind", ["fire", "explosion"])
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -79,8 +79,7 @@ def bangs(*times, dying=0.6):
     return Sound(NOISE.samples * levels.max(0).astype(np.float32), 16_000)
 
 
-@KINDS
-@pytest.mark.parametrize("degrees", [-10, 10])
+@pytest.mark.parametrize(("kind", "degrees"), crossed(["fire", "explosion"], [-10, 10]))
 def test_what_is_sampled_stands_at_its_point_under_a_rolling_camera(editor, kind, degrees):
     frames = [turned(view(), degrees * (n / 3 - 1), 1.1) for n in range(7)]
     edited = edit(editor, frames, kind, place=(0.8, 0.8, 6), size=0.5, times=[0.4])
@@ -208,8 +207,7 @@ def test_a_distant_figure_is_behind_a_near_explosion_unless_it_is_kept(editor, i
     )
 
 
-@BOTH
-@KINDS
+@pytest.mark.parametrize(("kind", "is_drawn"), crossed(["fire", "explosion"], [True, False]))
 def test_a_site_is_chosen_beside_what_is_kept(editor, kind, is_drawn):
     plain = edit(editor, [view()] * 4, kind, is_drawn)[3]
     column = round(WIDTH * middle_of(plain)[0])

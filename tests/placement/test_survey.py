@@ -20,6 +20,7 @@ from soundini.scene.camera import CameraPath
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parts import PARTS
+from thinning import extra
 
 HEIGHT, WIDTH = SIZE = 108, 192
 
@@ -143,7 +144,7 @@ def test_water_without_ground_stays_in_the_scene_when_the_camera_tilts(ground_be
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("speed", [-5, 5])
+@pytest.mark.parametrize("speed", [extra(-5), 5])
 def test_a_river_stays_in_sight_on_a_long_way_and_back(ground_below, speed):
     picture = make.texture(*SIZE, 1)
     path = CameraPath()
@@ -201,13 +202,14 @@ def test_the_places_of_earlier_releases_are_read(packed):
     assert_same(found, unpack_layouts(arrays, facts))
 
 
-@pytest.mark.parametrize("name", ["horizon", "open", "drift", "sites"])
 @pytest.mark.parametrize("value", [None, "x", [1, 2, 3]])
-def test_anything_else_is_refused(packed, name, value):
+def test_anything_else_is_refused(packed, value):
     _, arrays, facts = packed
-    facts["frames"][3][name] = value
-    with pytest.raises((LookupError, TypeError, ValueError)):
-        unpack_layouts(arrays, facts)
+    intact = facts["frames"][3]
+    for name in ("horizon", "open", "drift", "sites"):
+        facts["frames"][3] = intact | {name: value}
+        with pytest.raises((LookupError, TypeError, ValueError)):
+            unpack_layouts(arrays, facts)
 
 
 def test_the_views_of_earlier_shots_leave_the_memory(ground_below):

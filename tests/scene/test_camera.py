@@ -7,6 +7,7 @@ import pytest
 import media_factory as make
 from cue_factory import cues_of, path_of, turned
 from soundini.scene.picture import WHOLE, has_bars, picture_edges, within
+from thinning import crossed
 
 HEIGHT, WIDTH = SIZE = 108, 192
 SCENE = make.texture(*SIZE, 1)
@@ -53,16 +54,18 @@ def lit_below(frame):
     return np.concatenate([frame[:40], np.full_like(frame[40:], 255)])
 
 
-@pytest.mark.parametrize("count", [1, 4])
 @pytest.mark.parametrize(
-    "spoil",
-    [
-        lambda frame: cv2.convertScaleAbs(frame, alpha=1.3, beta=40),
-        lambda frame: np.full_like(frame, 255),
-        np.zeros_like,
-        lit_below,
-        lambda frame: make.texture(*SIZE, 9),
-    ],
+    ("count", "spoil"),
+    crossed(
+        [1, 4],
+        [
+            lambda frame: cv2.convertScaleAbs(frame, alpha=1.3, beta=40),
+            lambda frame: np.full_like(frame, 255),
+            np.zeros_like,
+            lit_below,
+            lambda frame: make.texture(*SIZE, 9),
+        ],
+    ),
 )
 def test_the_shot_goes_on_after_a_disturbance(spoil, count):
     frames = pan(1, 10)
@@ -198,8 +201,7 @@ def test_a_ticker_may_end_a_bar_and_a_white_sky_is_none():
     assert path_of([lit_below(SCENE)[::-1].copy()]).shots[0].edges == WHOLE
 
 
-@pytest.mark.parametrize("veil", [0, 255])
-@pytest.mark.parametrize("overlay", [with_logo, with_ticker])
+@pytest.mark.parametrize(("veil", "overlay"), crossed([0, 255], [with_logo, with_ticker]))
 def test_an_overlay_hides_no_fade(overlay, veil):
     shown = [0, 0, 0.25, 0.5, 0.75, *[1] * 8, 0.7, 0.4, 0.1, *[0] * 7, 0.2, 0.6, *[1] * 7]
     scenes = [SCENE] * 18 + [SCENE[::-1]] * 14

@@ -9,6 +9,7 @@ import pytest
 import media_factory as make
 from soundini.scene.flow import estimate_flow
 from soundini.scene.tracking import move_mask, track_masks
+from thinning import extra
 
 STEP = 2
 
@@ -73,7 +74,7 @@ def test_between_keyframes_the_nearer_one_weighs_more():
     assert masks[-1][second] == 1
 
 
-@pytest.mark.parametrize("keys", [(0,), (0, 23), (12,)])
+@pytest.mark.parametrize("keys", [extra((0,)), (0, 23), (12,)])
 def test_a_moving_disc_is_followed(keys):
     frames, truth = make.moving_disc(24, (96, 160), step=STEP)
     tracked = list(track_masks(keys, truth.__getitem__, frames))

@@ -5,10 +5,12 @@ import pytest
 
 from soundini.media.loudness import onset_times
 from soundini.media.synthetic import hits
+from thinning import crossed
 
 
-@pytest.mark.parametrize("name", ["gust", "impact", "shatter", "quake", "sparks"])
-@pytest.mark.parametrize("seconds", [0.1, 1.0])
+@pytest.mark.parametrize(
+    ("name", "seconds"), crossed(["gust", "impact", "shatter", "quake", "sparks"], [0.1, 1.0])
+)
 def test_a_sound_has_its_length_and_peak_and_depends_on_the_seed_alone(name, seconds):
     first, again, other = (getattr(hits, name)(seconds, seed) for seed in (0, 0, 1))
     assert first.duration == pytest.approx(seconds)

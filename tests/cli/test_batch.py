@@ -9,6 +9,7 @@ import pytest
 import media_factory as make
 from soundini.errors import MediaError
 from soundini.jobs.job import Job
+from soundini.paper.loop.window import sample
 
 from .conftest import assert_refused, start
 
@@ -107,7 +108,9 @@ def test_what_is_no_batch_file_is_told_in_a_line(batch, run, tmp_path):
     assert_refused(batch(SHARED + "video: ../in.mp4"), "leads out of", "--root")
 
 
-def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(batch, run, folder, home):
+def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(
+    batch, run, folder, home, monkeypatch
+):
     """First kill -9 in the midst of the second row, then Ctrl-C, then the same command to the end."""
     text = f"{SHARED}video: [in.mp4, two.mp4]\nset: [{SLOW}]\n"
     (folder / "jobs.yaml").write_text(text)
@@ -124,16 +127,16 @@ def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(batch, run, 
     assert [line["state"] for line in manifest_lines(folder)] == ["done"]
     assert not (folder / "two-noise.mp4").exists()
 
-    process = start(*command)
-    assert process.stdout is not None
-    out = ""
-    while "row 2/2  step" not in out:
-        line = process.stdout.readline()
-        assert line, process.communicate()[1]
-        out += line
-    process.send_signal(signal.SIGINT)
-    _, err = process.communicate(timeout=60)
-    assert process.returncode == 130
+    def interrupted(*arguments, **options):
+        for number, step in enumerate(sample(*arguments, **options)):
+            if number == 2:
+                signal.raise_signal(signal.SIGINT)
+            yield step
+
+    with monkeypatch.context() as patch:
+        patch.setattr("soundini.paper.loop.window.sample", interrupted)
+        code, out, err = run(*command)
+    assert code == 130
     assert err == f"soundini: stopped; go on with: soundini batch {folder / 'jobs.yaml'}\n"
     first = int(re.search(r"row 2/2  step (\d+)/", out)[1])
     assert first > 20, "the first window is not done again"
@@ -166,7 +169,7 @@ def test_example_of_the_page_works(run, folder, tmp_path):
     for name in ("clips", "sounds", "masks"):
         (folder / name).mkdir()
     for seed, name in enumerate(("street", "beach")):
-        frames = make.moving_frames(3, seed=seed)
+        frames = make.moving_frames(2, seed=seed)
         make.write_video(folder / "clips" / f"{name}.mp4", frames, audio=make.tone(0.2))
         make.write_image(folder / "masks" / f"{name}.png", make.disc_mask())
     for name in ("fire", "rain"):

@@ -5,9 +5,10 @@ import shutil
 import pytest
 
 import media_factory as make
-from small_judge import SmallClip, small_judge
+from small_judge import SmallClip, measure_with_small_networks
 from soundini.cli import main
 from soundini.errors import ModelError
+from soundini.paper.perceptual.distances import imagenet_classifier
 
 from .conftest import BOX, SUITE, assert_refused, rows, write_suite
 
@@ -15,9 +16,8 @@ pytestmark = pytest.mark.long
 
 
 @pytest.fixture(autouse=True)
-def _judge(monkeypatch):
-    """Judge edits with a tiny random network."""
-    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
+def _small(monkeypatch):
+    measure_with_small_networks(monkeypatch)
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +26,7 @@ def finished(tmp_path_factory):
     folder = write_suite(tmp_path_factory.mktemp("finished"))
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("SOUNDINI_HOME", str(tmp_path_factory.mktemp("home")))
-        patch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
+        measure_with_small_networks(patch)
         run = ["--run", str(folder / "run"), "--models", "debug"]
         assert main(["benchmark", str(folder / "suite.yaml"), *run]) == 0
     return folder
@@ -183,7 +183,8 @@ def test_files_can_be_in_another_folder(run, done, tmp_path):
     assert run(*suite, "--data", done)[0] == 0
 
 
-def test_edits_can_be_compared_with_photographs(benchmark, done, tmp_path):
+def test_edits_can_be_compared_with_photographs(benchmark, done, tmp_path, monkeypatch):
+    measure_with_small_networks(monkeypatch, classifier=imagenet_classifier)
     data, page = tmp_path / "data", tmp_path / "page.md"
     data.mkdir()
     make.write_pictures(data, {"fire": (1.0, 0.5, 0.2), "sea": (0.2, 0.4, 1.0)}, 60)

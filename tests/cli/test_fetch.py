@@ -22,7 +22,7 @@ from weights_mirror import running
 from .conftest import assert_refused
 
 FEW = ("sampling.steps=1", "guidance.augment.views=2", "region.size=32")
-SMALL = tuple(word for setting in FEW for word in ("--set", setting))
+SMALL = ("--end", "2", *(word for setting in FEW for word in ("--set", setting)))
 
 
 @pytest.fixture(scope="session")

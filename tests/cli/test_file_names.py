@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 import media_factory as make
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -76,7 +77,7 @@ def test_any_name_is_a_name(run, called, tmp_path):
     assert [path.name for path in tmp_path.iterdir() if path.name.startswith(("out ", "-2"))] == []
 
 
-@pytest.mark.parametrize("name", ["-dash", "--double", "100% new\nline: 'it's' 한글", "0=b"])
+@pytest.mark.parametrize("name", [extra("-dash"), "--double", "100% new\nline: 'it's' 한글", "0=b"])
 def test_an_edit_and_its_recipe_under_a_name(run, called, tmp_path, name):
     video, sound, mask = called(name)
     out = f"{name} out.mp4"

@@ -1,5 +1,6 @@
 """Whole edits on an imitated GPU: no tensors of different devices meet, and the result is that of the CPU."""
 
+import json
 import subprocess
 import sys
 from pathlib import Path
@@ -17,9 +18,20 @@ pytestmark = [
     pytest.mark.skipif(not imitated_gpu.IS_POSSIBLE, reason="torch is too old"),
 ]
 
-MISTAKES = """
-import pytest, torch, imitated_gpu
+RUNNER = """
+import contextlib, json, sys, traceback, imitated_gpu
 imitated_gpu.install()
+for line in sys.stdin:
+    try:
+        with contextlib.redirect_stdout(sys.stderr):
+            exec(json.loads(line), {})
+        print("passed", flush=True)
+    except Exception:
+        traceback.print_exc()
+        print("failed", flush=True)
+"""
+MISTAKES = """
+import pytest, torch
 there = torch.ones(2).to("gpu")
 assert (2 * there).tolist() == [2, 2]
 with pytest.raises(RuntimeError, match="two devices"):
@@ -30,8 +42,7 @@ with pytest.raises(RuntimeError, match="sizes that divide"):
     torch.nn.functional.adaptive_avg_pool2d(torch.ones(1, 1, 5, 5).to("gpu"), 3)
 """
 OWN_NETWORKS = """
-import numpy as np, torch, imitated_gpu
-imitated_gpu.install()
+import numpy as np, torch
 from soundini import SoundEditor, SoundiniPipeline, load_preset
 from soundini.media.synthetic.sounds import crackle
 from soundini.sampling.packs import with_objects
@@ -45,9 +56,10 @@ class Encoder(torch.nn.Linear):
 
 video, mask, sound = np.full((2, 32, 32, 3), 99, np.uint8), np.tri(32), crackle(1.0)
 pipe = SoundiniPipeline.from_pretrained("paper-small").to("gpu")
+pipe.config = pipe.config.replace(size=32, views__views=2)
 assert pipe.pack.device.type != "cpu"
 assert (pipe(video, sound.samples, mask, sample_rate=44100, fps=5, num_inference_steps=1).frames != 99).any()
-recipe = load_preset("paper-small").replace(sampling__steps=2, region__size=32)
+recipe = load_preset("paper-small").replace(sampling__steps=2, region__size=32, guidance__augment__views=2)
 editor = SoundEditor(with_objects(pipe.pack, None, Encoder(4, 3)))
 assert editor(video, sound, mask=mask, recipe=recipe).losses["sound"] > 0
 own = SoundiniPipeline(with_objects(pipe.pack, None, Encoder(4, 3)))
@@ -60,11 +72,24 @@ assert (pipe(video[[0] * 4], np.sin(np.arange(44100)), mask, sample_rate=44100, 
 """
 
 
-def run_python(*arguments):
-    command = [sys.executable, *map(str, arguments)]
-    folder = Path(imitated_gpu.__file__).parent
-    ended = subprocess.run(command, cwd=folder, capture_output=True, text=True)
-    assert ended.returncode == 0, ended.stderr
+@pytest.fixture(scope="module")
+def run_there(tmp_path_factory):
+    """Run code with a given home in the one process that has the GPU."""
+    log = tmp_path_factory.mktemp("gpu") / "log"
+    command, folder = [sys.executable, "-c", RUNNER], Path(imitated_gpu.__file__).parent
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with (
+        log.open("w") as file,
+        subprocess.Popen(command, cwd=folder, stderr=file, **pipes) as process,
+    ):
+
+        def call(code, home):
+            code = f"import os; os.environ['SOUNDINI_HOME'] = {str(home)!r}\n{code}"
+            print(json.dumps(code), file=process.stdin, flush=True)
+            assert process.stdout.readline() == "passed\n", log.read_text()
+
+        yield call
+        process.kill()
 
 
 def frames_of(path):
@@ -72,32 +97,32 @@ def frames_of(path):
         return np.stack([frame.rgb for frame in reader.frames()])
 
 
-def test_it_refuses_what_a_gpu_refuses():
-    run_python("-c", MISTAKES)
+def test_it_refuses_what_a_gpu_refuses(run_there, home):
+    run_there(MISTAKES, home)
 
 
-def test_the_pipeline_and_an_encoder_with_weights_run_there(installed, monkeypatch):
-    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
-    run_python("-c", OWN_NETWORKS)
+def test_the_pipeline_and_an_encoder_with_weights_run_there(run_there, installed):
+    run_there(OWN_NETWORKS, installed)
 
 
 @pytest.mark.parametrize(
     ("models", "way"), [("embedded", "box"), ("paper-cpu", "object"), ("paper-small", "box")]
 )
-def test_a_whole_edit_is_that_of_the_cpu(run, video, sound, tmp_path, home, models, way):
+def test_a_whole_edit_is_that_of_the_cpu(run, run_there, video, sound, tmp_path, home, models, way):
     asked = ["edit", video, "--sound", sound, f"--{way}", "24,12,40,40"]
     if models != "embedded":
         paper_factory.import_tiny_clip(home)
         asked += ["--set", "region.spread=true"]
     else:
         asked += ["--heard-as", "fire"]
-    asked += ["--models", models, "--stride", "3"]
+    asked += ["--models", models, "--stride", "3", "--set", "guidance.augment.views=2"]
     for setting in ("sampling.steps=2", "region.size=32", "compute.dtype=float32", "output.crf=0"):
         asked += ["--set", setting]
     if models == "paper-small":
         asked[asked.index("sampling.steps=2")] = "sampling.steps=6"
         asked += ["--set", "sampling.coarse=16"]
-    run_python(imitated_gpu.__file__, *asked, "--device", "gpu", "-o", tmp_path / "gpu.mp4")
+    words = [*map(str, asked), "--device", "gpu", "-o", str(tmp_path / "gpu.mp4")]
+    run_there(f"from soundini.cli import main; assert main({words}) == 0", home)
     assert run(*asked, "--device", "cpu", "-o", tmp_path / "cpu.mp4")[0] == 0
     on_gpu, on_cpu = frames_of(tmp_path / "gpu.mp4"), frames_of(tmp_path / "cpu.mp4")
     assert make.psnr(on_gpu, on_cpu) > 50

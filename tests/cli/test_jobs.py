@@ -2,10 +2,13 @@ import json
 import re
 import resource
 import signal
+import time
 
 import pytest
 
-from .conftest import BOX, QUICK, assert_refused, start
+import media_factory as make
+
+from .conftest import assert_refused, start
 
 pytestmark = pytest.mark.long
 
@@ -123,17 +126,12 @@ def test_clean_asks_and_deletes_what_does_not_run(edit, run, interrupted, out, h
     assert "there are no jobs" in run("jobs")[1]
 
 
-def test_running_job_is_left_alone_and_its_lock_dies_with_it(run, video, sound, out, home):
-    process = start(
-        *("edit", video, "-s", sound, "--box", BOX, "-o", out, *QUICK),
-        *("--set", "sampling.steps=1000", "--set", "region.size=96"),
-    )
-    assert process.stdout is not None
-    told = ""
-    while "step 1/" not in told:
-        line = process.stdout.readline()
-        assert line, process.communicate()[1]
-        told += line
+def test_running_job_is_left_alone_and_its_lock_dies_with_it(run, out, home, tmp_path):
+    still = make.write_image(tmp_path / "yard.png", make.texture(64, 96))
+    process = start("edit", still, "--effect", "rain", "--end", "60s", "-o", out)
+    while not list(out.parent.iterdir()):  # the partial file
+        assert process.poll() is None, process.communicate()[1]
+        time.sleep(0.05)
     (folder,) = (home / "jobs").iterdir()
     assert re.search(rf"{folder.name} +running +[0-9]+%", run("jobs")[1])
     assert_refused(run("resume", folder.name), "another process")
@@ -151,19 +149,16 @@ def test_running_job_is_left_alone_and_its_lock_dies_with_it(run, video, sound, 
 
 
 @pytest.mark.parametrize("limit", [6000, 12_000])
-def test_full_disk_leaves_a_job_that_goes_on(run, edit, video, sound, out, tmp_path, limit):
+def test_full_disk_leaves_a_job_that_goes_on(run, edit, out, tmp_path, monkeypatch, limit):
     """The limit of a process on the size of its files stands in for a disk that fills up, at several points."""
-
-    def restrict():
-        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
-        resource.setrlimit(resource.RLIMIT_FSIZE, (limit, limit))
-
-    process = start(
-        *("edit", video, "-s", sound, "--box", BOX, "-o", out, *QUICK, *WINDOWS),
-        preexec_fn=restrict,
-    )
-    _, err = process.communicate(timeout=120)
-    assert_refused((process.returncode, "", err), "too large", "go on with: soundini resume out-")
+    monkeypatch.setattr("sys.dont_write_bytecode", True)  # it would be cut short
+    before = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (limit, before[1]))
+    try:
+        code, _, err = edit(*WINDOWS)
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, before)
+    assert_refused((code, "", err), "too large", "go on with: soundini resume out-")
     assert list(out.parent.iterdir()) == []
     assert run("resume", name_in(err))[0] == 0
     plain = tmp_path / "plain.mp4"

@@ -5,9 +5,10 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from small_judge import SmallClip, small_judge
+from small_judge import SmallClip, measure_with_small_networks
 from soundini.cli import main
 from soundini.errors import ModelError
+from soundini.paper.perceptual.distances import imagenet_classifier
 
 from .conftest import BOX, QUICK, assert_refused, write_noise
 
@@ -17,9 +18,8 @@ FIRE = ("--sound-class", "fire")
 
 
 @pytest.fixture(autouse=True)
-def _judge(monkeypatch):
-    """Judge edits with a tiny random network."""
-    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
+def _small(monkeypatch):
+    measure_with_small_networks(monkeypatch)
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +42,8 @@ def edited(done, tmp_path):
     return tmp_path / "out" / "out.mp4"
 
 
-def test_an_edit_is_measured_from_its_recipe(run, edited, tmp_path):
+def test_an_edit_is_measured_from_its_recipe(run, edited, tmp_path, monkeypatch):
+    measure_with_small_networks(monkeypatch, classifier=imagenet_classifier)
     output = tmp_path / "figures.json"
     before = sorted(p.name for p in edited.parent.iterdir())
     code, printed, err = run("measure", edited, *FIRE, "--json", output)
@@ -78,7 +79,8 @@ def test_a_class_may_be_called_as_the_sound_is(run, edited):
     assert_refused(run("measure", edited, "--sound-class", "fier"), "the nearest is fire")
 
 
-def test_a_copy_of_the_source_changes_nothing(run, edited, video, tmp_path):
+def test_a_copy_of_the_source_changes_nothing(run, edited, video, tmp_path, monkeypatch):
+    measure_with_small_networks(monkeypatch, classifier=imagenet_classifier)
     copy, found = tmp_path / "copy.mp4", tmp_path / "figures.json"
     shutil.copy(video, copy)
     recipe = edited.with_suffix(".recipe.json")

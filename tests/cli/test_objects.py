@@ -14,6 +14,7 @@ from soundini.media.video import Video
 from soundini.request.record import Record
 from soundini.scene import store
 from soundini.scene.objects import following
+from thinning import extra
 
 from .conftest import assert_refused
 
@@ -51,7 +52,9 @@ def exported(folder):
     return [np.array(Image.open(file)) for file in sorted(folder.iterdir())]
 
 
-@pytest.mark.parametrize("mark", ["0.31,0.5", "50,48", "0.42,0.5@6", "30,28,40,40", "subject"])
+@pytest.mark.parametrize(
+    "mark", [extra("0.31,0.5"), "50,48", "0.42,0.5@6", "30,28,40,40", "subject"]
+)
 def test_a_mark_at_any_time_gives_the_mask_of_every_frame(run, ball, tmp_path, mark):
     code, printed, _ = run("mask", "export", ball, "--object", mark, "-o", tmp_path / "masks")
     assert code == 0
@@ -105,7 +108,7 @@ def test_a_shot_without_a_mark_is_named(run, tmp_path):
 
 
 def test_each_sound_has_its_own_object_and_the_recipe_keeps_them(run, ball, out):
-    first = ("--effect", "fire", "--object", "50,48", "--object", "not:10,10")
+    first = ("--end", 4, "--effect", "fire", "--object", "50,48", "--object", "not:10,10")
     assert (
         run("edit", ball, *first, "--and", "--effect", "sparks", "--object", "subject", "-o", out)[
             0
@@ -119,8 +122,8 @@ def test_each_sound_has_its_own_object_and_the_recipe_keeps_them(run, ball, out)
 
 
 def test_python_and_a_batch_make_the_same_edit(run, ball, tmp_path):
-    edit_file(ball, output=tmp_path / "python.mp4", effect="smoke", object=(50, 48))
-    row = {"video": ball.name, "effect": "smoke", "object": [50, 48], "name": "batch"}
+    edit_file(ball, output=tmp_path / "python.mp4", effect="smoke", object=(50, 48), end=4)
+    row = {"video": ball.name, "effect": "smoke", "object": [50, 48], "name": "batch", "end": 4}
     (tmp_path / "rows.json").write_text(json.dumps(row))
     assert run("batch", tmp_path / "rows.json")[0] == 0
     assert (tmp_path / "batch.mp4").read_bytes() == (tmp_path / "python.mp4").read_bytes()

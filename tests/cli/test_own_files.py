@@ -39,17 +39,20 @@ def test_a_video_of_another_program_is_only_replaced_when_asked(edit, out):
         ("heard.png", "hear {sound} --plot {file}"),
         (
             "used.csv",
-            "edit {video} --sound {sound} --whole-frame --models debug -o {out} --curve {file}",
+            "edit {video} --sound {sound} --whole-frame --models debug --end 1 -o {out} --curve {file}",
         ),
         (
             "used.json",
-            "edit {video} --sound {sound} --whole-frame --models debug -o {out} --curve {file}",
+            "edit {video} --sound {sound} --whole-frame --models debug --end 1 -o {out} --curve {file}",
         ),
         (
             "work.png",
-            "edit {video} --sound {sound} --whole-frame --models debug -o {out} --preview-file {file}",
+            "edit {video} --sound {sound} --whole-frame --models debug --end 1 -o {out} --preview-file {file}",
         ),
-        ("out.recipe.json", "edit {video} --sound {sound} --whole-frame --models debug -o {out}"),
+        (
+            "out.recipe.json",
+            "edit {video} --sound {sound} --whole-frame --models debug --end 1 -o {out}",
+        ),
     ],
 )
 def test_no_output_replaces_a_file_of_another_program(run, video, sound, out, name, command):

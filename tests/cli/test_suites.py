@@ -4,7 +4,7 @@ import pytest
 import torch
 
 import media_factory as make
-from small_judge import small_judge
+from small_judge import measure_with_small_networks
 from soundini.config.presets import load_preset
 
 from .conftest import SUITE, assert_refused, rows
@@ -13,9 +13,8 @@ pytestmark = pytest.mark.long
 
 
 @pytest.fixture(autouse=True)
-def _judge(monkeypatch):
-    """Judge edits with a tiny random network."""
-    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
+def _small(monkeypatch):
+    measure_with_small_networks(monkeypatch)
 
 
 def test_a_sweep_and_a_changing_sound_are_measured(benchmark, folder):
@@ -39,12 +38,18 @@ def test_a_sweep_and_a_changing_sound_are_measured(benchmark, folder):
     assert len(sound) > 2 * 5 * 44100 * 2
 
 
-def test_fvd_is_measured_with_weights_of_i3d(benchmark, folder):
+def test_fvd_is_measured_with_weights_of_i3d(benchmark, folder, monkeypatch):
+    """Only the last layer computes here; tests/lab/test_i3d.py runs the whole network."""
     from safetensors.torch import save_file
 
     from soundini.checkpoints.files import layout_of
     from soundini_lab.metrics import I3D
 
+    def last_layer(network, clip):
+        cells = torch.nn.functional.adaptive_avg_pool2d(clip, 32).mean((0, 1))
+        return network.logits(cells.reshape(1, -1, 1, 1, 1)).flatten().detach()
+
+    monkeypatch.setattr(I3D, "forward", last_layer)
     generator = torch.Generator().manual_seed(0)
     state = {
         key: 0.05 * torch.randn(shape, generator=generator).abs()

@@ -53,8 +53,13 @@ def with_clip(home):
 
 @pytest.fixture
 def brief(monkeypatch):
-    few = {"sampling.steps": 2, "region.size": 64, "guidance.augment.views": 1}
+    few = {"sampling.steps": 2, "region.size": 32, "guidance.augment.views": 1}
     monkeypatch.setitem(_LIGHT_PRESETS, "fast", few)
+
+
+@pytest.fixture
+def painted(monkeypatch):
+    paper_factory.paint_instead_of_sampling(monkeypatch)
 
 
 def frames_of(path):
@@ -69,9 +74,13 @@ def test_a_sound_with_an_effect_is_drawn(run, video, patter, out):
     assert "it is drawn, in about" in printed
 
 
-def test_another_sound_is_sampled(run, video, patter, moss, out, with_clip, brief):
+def test_another_sound_is_sampled(run, video, patter, moss, out, with_clip, brief, monkeypatch):
+    added = []
+    add = CameraPath.add
+    monkeypatch.setattr(CameraPath, "add", lambda path, frame: added.append(add(path, frame)))
     code, printed, _ = run("edit", video, "-s", patter, *moss, "--seed", 4, "-o", out)
     assert code == 0
+    assert len(added) == len(frames_of(video)), "the method is chosen before a frame is read"
     assert 'it shows "wet moss"' in printed
     assert "it is sampled by paper-cpu, in about" in printed
     request = Record.read(out.with_suffix(".recipe.json")).request
@@ -80,8 +89,9 @@ def test_another_sound_is_sampled(run, video, patter, moss, out, with_clip, brie
     assert np.abs(frames_of(out) - frames_of(video)).mean() > 3
 
 
+@pytest.mark.usefixtures("painted")
 def test_the_preset_quality_samples_it_too(run, video, patter, moss, out, with_clip, monkeypatch):
-    few = {"sampling.steps": 3, "region.size": 64, "guidance.augment.views": 1}
+    few = {"sampling.steps": 3, "region.size": 32, "guidance.augment.views": 1}
     monkeypatch.setitem(_LIGHT_PRESETS, "quality", few)
     asked = ("edit", video, "-s", patter, *moss, "--preset", "quality", "--seed", 4, "-o", out)
     assert run(*asked)[0] == 0
@@ -111,6 +121,7 @@ def test_without_clip_the_command_that_gets_it_is_named(run, video, patter, moss
         edit_file(video, patter, out, recipe=recipe)
 
 
+@pytest.mark.usefixtures("painted")
 def test_a_batch_takes_the_same_way(run, video, patter, tmp_path, home, brief):
     row = {"video": video.name, "sound": patter.name, "name": "made", "end": 2}
     row["set"] = f"sound.table={json.dumps(table_for(rain=''))}"
@@ -163,16 +174,6 @@ def test_hear_gives_effects_classes_and_a_phrase(run, patter, moss):
     assert_refused(run("hear", patter, "--table", "absent.csv"), "absent.csv")
 
 
-def test_the_method_is_chosen_before_a_frame_is_read(
-    run, video, patter, moss, out, with_clip, brief, monkeypatch
-):
-    added = []
-    add = CameraPath.add
-    monkeypatch.setattr(CameraPath, "add", lambda path, frame: added.append(add(path, frame)))
-    assert run("edit", video, "-s", patter, *moss, "-o", out)[0] == 0
-    assert len(added) == len(frames_of(video))
-
-
 @pytest.fixture
 def fire_then_patter(tmp_path):
     samples = np.concatenate([crackle(4.0).samples, shower(4.0).samples], 1)
@@ -181,6 +182,7 @@ def fire_then_patter(tmp_path):
     return video, "-s", tmp_path / "both.wav"
 
 
+@pytest.mark.usefixtures("painted")
 def test_each_passage_gets_what_fits_it(run, fire_then_patter, moss, out, with_clip, brief):
     code, printed, _ = run("edit", *fire_then_patter, *moss, "--whole-frame", "-o", out)
     assert code == 0

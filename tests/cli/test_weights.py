@@ -15,6 +15,7 @@ from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names
 from soundini.models.store import SOUND_ENCODERS, entries, find_entry, inventory
 from soundini.paper.packs import networks
+from soundini.sampling.cost import forecast
 
 from .conftest import assert_refused
 
@@ -222,7 +223,13 @@ def test_the_page_names_what_there_is():
 
 
 @pytest.mark.long
-def test_doctor_knows_the_pack(run, full_home):
+def test_doctor_knows_the_pack(run, full_home, monkeypatch):
+    def small(pack, recipe, **options):
+        return forecast(
+            pack, recipe.replace(region__size=32, guidance__augment__views=2), **options
+        )
+
+    monkeypatch.setattr("soundini.sampling.cost.forecast", small)
     code, out, err = run("doctor", "--models", "paper-256")
     assert (code, err) == (0, "")
     assert all(name in out for name in SIX)

@@ -121,7 +121,9 @@ def stopped_job(place, home, monkeypatch, capfd):
 def batch_files(place):
     """The files of docs/batch.md, with settings for small edits."""
     block = next(b for b in BLOCKS if b.page.name == "batch.md" and b.language == "yaml")
-    (place / "jobs.yaml").write_text(f"{block.text}end: 4\nset: [{', '.join(SMALL)}]\n")
+    (place / "jobs.yaml").write_text(
+        f"{block.text}end: 2\nmodels: debug\nset: [{', '.join(SMALL)}]\n"
+    )
     for folder in ("clips", "sounds", "masks"):
         (place / folder).mkdir(exist_ok=True)
     for name in ("street", "beach"):
@@ -192,6 +194,7 @@ def test_commands_of_long_videos_run(capfd):
 
 
 @pytest.mark.usefixtures("batch_files")
+@pytest.mark.exhaustive
 def test_batch_runs(capfd):
     for arguments in commands_of("batch.md"):
         assert main(arguments) == 0, capfd.readouterr().err
@@ -219,6 +222,7 @@ def test_python_runs(block, place, monkeypatch):
     monkeypatch.setattr("soundini.request.edit.load_preset", lambda _name: small)
     with Video(place / "street.mp4") as reader:
         frames = np.stack([frame.rgb for frame in reader.frames(0, 4)])
+    make.write_video(place / "street.mp4", frames, audio=crackle(0.2, make.RATE).samples)
     mask = cv2.imread(str(place / "mask.png"), cv2.IMREAD_GRAYSCALE) / 255
     names = {"frames": frames, "mask": mask}
     exec(compile(block.text, str(block), "exec"), names)  # our own pages

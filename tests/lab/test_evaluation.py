@@ -1,4 +1,5 @@
 import json
+import shutil
 from collections import Counter
 
 import numpy as np
@@ -51,36 +52,54 @@ def data(tmp_path_factory):
     return folder
 
 
-@pytest.fixture(autouse=True)
-def _judge(monkeypatch):
-    """Judge edits with a tiny random network."""
-    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
+@pytest.fixture(scope="module", autouse=True)
+def _small():
+    """Judge edits with a tiny random network, and measure the prior on few pictures."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
+        patch.setattr("soundini_lab.prior._COMPOSITES_PER_CLASS", 1)
+        patch.setattr("soundini_lab.prior.SAMPLED_STEPS", 2)
+        yield
+
+
+def run_command(data, folder, *more, settings=SETTINGS):
+    asked = ["evaluate", "embedded", str(data), "--run", str(folder / "run")]
+    asked += ["-o", str(folder / "docs" / "page.md"), "--models", "debug"]
+    asked += ["--clips", str(data / "clips.yaml"), *more]
+    return main([*asked, *(word for s in settings for word in ("--set", s))])
 
 
 @pytest.fixture
-def evaluate(data, tmp_path, capsys, monkeypatch):
+def evaluate(data, tmp_path, capsys):
     """The command on made-up media with the tiny random models: exit code, stderr."""
-    monkeypatch.setattr("soundini_lab.prior._COMPOSITES_PER_CLASS", 1)
 
     def call(*more, settings=SETTINGS):
-        asked = ["evaluate", "embedded", str(data), "--run", str(tmp_path / "run")]
-        asked += ["-o", str(tmp_path / "docs" / "page.md"), "--models", "debug"]
-        asked += ["--clips", str(data / "clips.yaml"), *more]
-        code = main([*asked, *(word for s in settings for word in ("--set", s))])
-        return code, capsys.readouterr().err
+        return run_command(data, tmp_path, *more, settings=settings), capsys.readouterr().err
 
     return call
 
 
-def results(tmp_path):
-    return [json.loads(path.read_text()) for path in (tmp_path / "run").glob("*.json")]
+@pytest.fixture(scope="module")
+def finished(data, tmp_path_factory, shared_home):
+    """The folder of a whole evaluation."""
+    folder = tmp_path_factory.mktemp("finished")
+    assert run_command(data, folder, "--baseline", "debug") == 0
+    return folder
 
 
-def test_the_page_has_the_results(evaluate, tmp_path):
-    code, errors = evaluate("--baseline", "debug")
-    assert code == 0, errors
-    page = (tmp_path / "docs" / "page.md").read_text()
-    found = results(tmp_path)
+@pytest.fixture
+def measured(finished, tmp_path):
+    """A copy of its results, without the page."""
+    shutil.copytree(finished / "run", tmp_path / "run")
+
+
+def results(folder):
+    return [json.loads(path.read_text()) for path in (folder / "run").glob("*.json")]
+
+
+def test_the_page_has_the_results(finished):
+    page = (finished / "docs" / "page.md").read_text()
+    found = results(finished)
     parts = [item["made_by"]["part"] for item in found]
     counts = {"judge": 1, "spaces": 2, "edits": 4, "loudness": 2, "coherence": 2, "prior": 2}
     assert Counter(parts) == counts
@@ -92,7 +111,7 @@ def test_the_page_has_the_results(evaluate, tmp_path):
     for figures in (item for item in found if item["made_by"]["part"] == "edits"):
         assert len(figures["before"]) == len(figures["after"]) == 3
         assert 0 <= min(figures["after"]) <= max(figures["after"]) <= 1
-    images = tmp_path / "docs" / "images" / "evaluation"
+    images = finished / "docs" / "images" / "evaluation"
     for line in page.splitlines():
         for name in (part.split(")")[0] for part in line.split("](images/evaluation/")[1:]):
             with Image.open(images / name) as picture:
@@ -103,9 +122,10 @@ def test_the_page_has_the_results(evaluate, tmp_path):
         "prior.png",
         "all.png",
     }
-    assert str(tmp_path) not in page
+    assert str(finished) not in page
 
 
+@pytest.mark.usefixtures("measured")
 def test_finished_items_are_not_measured_again(evaluate, tmp_path, monkeypatch):
     assert evaluate("--part", "edits")[0] == 0
     page = (tmp_path / "docs" / "page.md").read_text()
@@ -120,6 +140,7 @@ def test_finished_items_are_not_measured_again(evaluate, tmp_path, monkeypatch):
         evaluate("--part", "edits", settings=(*SETTINGS, "seed=1"))
 
 
+@pytest.mark.usefixtures("measured")
 def test_only_clips_that_may_be_published_are_shown(evaluate, tmp_path):
     settings = (*SETTINGS, 'shown=["two"]')
     assert evaluate("--part", "edits", settings=settings)[0] == 0
@@ -135,6 +156,7 @@ def test_only_clips_that_may_be_published_are_shown(evaluate, tmp_path):
     assert page.count("| one |") == 1
 
 
+@pytest.mark.usefixtures("measured")
 def test_no_photographs_are_shown_if_only_some_clips_may_be_published(evaluate, tmp_path):
     sheet = tmp_path / "docs" / "images" / "evaluation" / "prior.png"
     heights = []
@@ -224,7 +246,9 @@ def test_without_a_judge_the_other_figures_are_written(evaluate, tmp_path, monke
 
     monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", missing)
     parts = ("--part", "judge", "--part", "edits", "--part", "loudness")
-    code, errors = evaluate(*parts)
+    code, errors = evaluate(
+        *parts, settings=(*SETTINGS, 'sounds=["fire"]', 'loudness_sounds=["fire"]')
+    )
     assert code == 0, errors
     page = (tmp_path / "docs" / "page.md").read_text()
     assert "Scene kept under fire" in page

@@ -9,7 +9,6 @@ import pytest
 import torch
 import torch.nn.functional as F
 from safetensors.torch import load_file
-from timm.models.swin_transformer import SwinTransformer
 from torch import nn
 
 import media_factory as make
@@ -19,29 +18,25 @@ from soundini.checkpoints.files import write_safetensors
 from soundini.cli import main
 from soundini.errors import ConfigError
 from soundini.paper.joint.paper import PaperJointSpace, SwinSoundEncoder
-from soundini_lab.loop import CheckpointSaved, TrainStep, Workers
+from soundini_lab.loop import Workers
 from soundini_lab.recipes import SoundEncoderRecipe, load_train_recipe
 from soundini_lab.sound_encoder import (
     MAX_SCALE,
-    ClipTargets,
-    VggSoundClip,
     cyclic_lr,
     info_nce,
     new_encoder,
     prepare,
-    train_sound_encoder,
 )
+from training_runs import COUNT, DIM, run_encoder
 from two_processes import printed_by_two
 
 COLOURS = {"fire crackling": (230, 60, 20), "sea waves": (20, 90, 220), "wind, gusting": (200,) * 3}
-COUNT = 6
-DIM = 24
 
 
-def write_clips(folder):
+def write_clips(folder, count=COUNT):
     """Clips of half a second: a colour and a tone for each label, and the list of them."""
     rows = []
-    for number in range(COUNT):
+    for number in range(count):
         label = list(COLOURS)[number % 3]
         stem = f"clip-{number}_{10 * number:06d}"
         frames = [np.full((48, 64, 3), COLOURS[label], np.uint8)] * 12
@@ -58,51 +53,12 @@ def clips(tmp_path_factory):
     return write_clips(tmp_path_factory.mktemp("clips"))
 
 
-def made_up_targets(clips):
-    """Clips whose pictures and labels lie anywhere, at unit length."""
-    paths = sorted(p for p in Path(clips).iterdir() if p.suffix in (".mp4", ".wav"))
-    files = [VggSoundClip(p.stem, 0, "", p, p) for p in paths]
-    drawn = torch.randn(2, len(files), DIM, generator=torch.Generator().manual_seed(0))
-    return ClipTargets(files, *F.normalize(drawn, dim=-1), {})
-
-
-def small_encoder():
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(0)  # in fork_rng
-        network = SwinTransformer(
-            img_size=28,
-            patch_size=4,
-            in_chans=1,
-            num_classes=DIM,
-            embed_dim=16,
-            depths=(2,),
-            num_heads=(2,),
-            window_size=7,
-        )
-    return prepare(SwinSoundEncoder(network, side=28))
-
-
-def run(clips, folder, epochs, stop=None, workers=Workers(), encoder=None, **settings):  # noqa: B008 -- frozen
-    recipe = SoundEncoderRecipe(
-        epochs=epochs, **{"batch": 4, "save_every": 2, "max_lr": 0.02} | settings
-    )
-    losses = []
-    for event in train_sound_encoder(
-        encoder or small_encoder(), made_up_targets(clips), recipe, folder, workers
-    ):
-        if isinstance(event, TrainStep):
-            losses.append(event.loss)
-        if isinstance(event, CheckpointSaved) and event.step == stop:
-            break
-    return losses
-
-
 def test_a_resumed_run_goes_on_bit_for_bit(clips, tmp_path):
     state = torch.random.get_rng_state()
-    whole = run(clips, tmp_path / "whole", 5)
+    whole = run_encoder(clips, tmp_path / "whole", 5)
     assert torch.equal(torch.random.get_rng_state(), state)
-    first = run(clips, tmp_path / "parts", 5, stop=2)
-    rest = run(clips, tmp_path / "parts", 5)
+    first = run_encoder(clips, tmp_path / "parts", 5, stop=2)
+    rest = run_encoder(clips, tmp_path / "parts", 5)
     assert first + rest == whole
     a, b = (load_file(tmp_path / n / "last.safetensors") for n in ("whole", "parts"))
     assert all(torch.equal(a[k], b[k]) for k in a)
@@ -110,23 +66,24 @@ def test_a_resumed_run_goes_on_bit_for_bit(clips, tmp_path):
 
 
 def test_reading_ahead_changes_nothing(clips, tmp_path):
-    assert run(clips, tmp_path / "a", 2) == run(clips, tmp_path / "b", 2, loaders=1)
+    assert run_encoder(clips, tmp_path / "a", 2) == run_encoder(clips, tmp_path / "b", 2, loaders=1)
 
 
-def test_two_processes_train_as_one(clips, tmp_path):
+@pytest.mark.exhaustive
+def test_two_processes_of_torchrun_train_as_one(clips, tmp_path):
     """The same global batch gives the same losses and weights, however many share it."""
-    alone = run(clips, tmp_path / "alone", 3)
+    alone = run_encoder(clips, tmp_path / "alone", 3)
     script = tmp_path / "shared.py"
     script.write_text(
         f"""
 import sys
-sys.path[:0] = [{str(Path(__file__).parent)!r}, {str(Path(make.__file__).parent)!r}]
+sys.path[:0] = [{str(Path(make.__file__).parent)!r}]
 import torch
-import test_sound_encoder as t
+import training_runs as t
 from soundini_lab.loop import Workers
 torch.set_num_threads(1)
 workers = Workers.join()
-losses = t.run({str(clips)!r}, t.Path({str(tmp_path / "shared")!r}), 3, workers=workers)
+losses = t.run_encoder({str(clips)!r}, t.Path({str(tmp_path / "shared")!r}), 3, workers=workers)
 workers.leave()
 if workers.first:
     print(losses)
@@ -150,12 +107,12 @@ def test_an_encoder_learns(tmp_path):
         network = nn.Sequential(nn.Flatten(), nn.Linear(784, 64), nn.GELU(), nn.Linear(64, DIM))
     encoder = prepare(SwinSoundEncoder(network, side=28))
     settings = {"batch": 6, "save_every": 100, "lr": 0.02, "encoder": encoder}
-    losses = run(tmp_path, tmp_path / "run", 16, **settings)
+    losses = run_encoder(tmp_path, tmp_path / "run", 16, **settings)
     assert sum(losses[-5:]) < 0.6 * sum(losses[:5])
 
 
 def test_scales_stay_within_their_bound(clips, tmp_path):
-    run(clips, tmp_path, 3, lr=1e4, max_lr=1e4)
+    run_encoder(clips, tmp_path, 3, lr=1e4, max_lr=1e4)
     state = load_file(tmp_path / "last.safetensors")
     assert max(float(state[f"model.logit_scale_{k}"]) for k in ("ai", "at")) <= MAX_SCALE
 
@@ -193,13 +150,13 @@ def test_a_folder_of_another_network_is_refused(clips, tmp_path):
     other = {"model.weight": torch.zeros(2)}
     write_safetensors(tmp_path / "last.safetensors", other, {"step": "1", "ema_updates": "1"})
     with pytest.raises(ConfigError, match="another network"):
-        run(clips, tmp_path, 1)
+        run_encoder(clips, tmp_path, 1)
 
 
 @pytest.mark.parametrize(("batch", "workers"), [(7, Workers()), (4, Workers(0, 3))])
 def test_a_batch_that_does_not_fit_is_refused(clips, tmp_path, batch, workers):
     with pytest.raises(ConfigError, match=f"batch={batch}"):
-        run(clips, tmp_path, 1, batch=batch, workers=workers)
+        run_encoder(clips, tmp_path, 1, batch=batch, workers=workers)
 
 
 def test_the_recipe_is_whole_and_that_of_the_paper():
@@ -224,7 +181,7 @@ def test_the_command_trains_what_an_edit_listens_with(home, tmp_path, monkeypatc
     """From clips to a checkpoint, through its import, to an edit; on the way the run is left and goes on."""
     monkeypatch.setenv(HOME_VARIABLE, str(home))
     (tmp_path / "clips").mkdir()
-    clips = write_clips(tmp_path / "clips")
+    clips = write_clips(tmp_path / "clips", 4)
     (clips / "clip-1_000010.mp4").unlink()
     whole = (clips / "clip-2_000020.mp4").read_bytes()
     (clips / "clip-2_000020.mp4").write_bytes(whole[: len(whole) // 2])
@@ -238,21 +195,23 @@ def test_the_command_trains_what_an_edit_listens_with(home, tmp_path, monkeypatc
     assert "1 missing (clip-1_000010), 1 damaged (clip-2_000020; " in told[0]
     assert main([*asked, "--set", "epochs=2"]) == 0
     with (folder / "log.csv").open() as file:
-        assert [row["step"] for row in csv.DictReader(file)] == ["1", "2", "3", "4"]
+        assert [row["step"] for row in csv.DictReader(file)] == ["1", "2"]
 
     assert main(["weights", "import", str(checkpoint)]) == 0
     assert "trained by soundini" in capsys.readouterr().out
     models = home / "models"
     space = PaperJointSpace.from_folders(models / "clip_vit_b32", models / "swin_audio")
-    trained = new_encoder(0)
+    encoder = new_encoder(0)
     average = load_file(folder / "last.safetensors")
-    trained.load_state_dict({k[4:]: v for k, v in average.items() if k.startswith("ema.")})
-    windows = torch.rand(2, 128, 864, generator=torch.Generator().manual_seed(0))
+    windows = torch.rand(1, 128, 864, generator=torch.Generator().manual_seed(0))
     with torch.no_grad():
-        assert torch.equal(space.sound_encoder(windows), trained(windows))
-        assert not torch.allclose(trained(windows), new_encoder(0)(windows))
+        untrained = encoder(windows)
+        encoder.load_state_dict({k[4:]: v for k, v in average.items() if k.startswith("ema.")})
+        trained = encoder(windows)
+        assert torch.equal(space.sound_encoder(windows), trained)
+        assert not torch.allclose(trained, untrained)
 
-    video = make.write_video(tmp_path / "in.mp4", 2)
+    video = make.write_video(tmp_path / "in.mp4", 1)
     sound = make.write_sound(tmp_path / "tone.wav", make.tone(0.3))
     edit = ["edit", str(video), "--sound", str(sound), "--box", "24,12,40,40"]
     small = ["--models", "paper-256", "--set", "sampling.steps=1", "--set", "region.size=32"]

@@ -19,7 +19,7 @@ from soundini_lab.data import CLASSES
 from soundini_lab.joint import Attacks, attack, face_directions, fit_image_head
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.probe import class_directions
-from soundini_lab.recordings import WindowSampler, load_recordings, targets_of
+from soundini_lab.recordings import WindowSampler, targets_of
 from soundini_lab.sound_tower import (
     FOLDS,
     fit_sound_head,
@@ -27,7 +27,7 @@ from soundini_lab.sound_tower import (
     listen_to,
     take_teacher,
 )
-from training_runs import RECIPE, run_image, run_sound, seeded
+from training_runs import RECIPE, recordings_in, run_image, run_sound, seeded
 
 
 @pytest.mark.parametrize("run", [run_sound, run_image])
@@ -64,7 +64,7 @@ def test_a_quiet_effect_is_hardly_one():
 
 
 def test_what_is_heard_is_a_distribution_and_louder_is_more(sounds):
-    windows = WindowSampler(load_recordings(sounds, debug_pack().joint.mel))
+    windows = WindowSampler(recordings_in(sounds))
     heard = windows.draw(64, np.random.default_rng(0))
     torch.testing.assert_close(heard.targets.sum(1), torch.ones(64))
     assert torch.isfinite(heard.windows).all()
@@ -119,10 +119,14 @@ def hearing():
 
 
 @pytest.fixture(scope="module")
-def learned(sounds, hearing):
+def steps(sounds, hearing):
+    return listen_to(hearing, recordings_in(sounds))
+
+
+@pytest.fixture(scope="module")
+def learned(sounds, hearing, steps):
     """Fit the head of ``hearing``, and return its examples."""
-    recordings = load_recordings(sounds, hearing.mel)
-    steps = listen_to(hearing, recordings)
+    recordings = recordings_in(sounds)
     examples = gather(hearing.sound_network, recordings, steps, (4, 0, 0, 0))
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("soundini_lab.sound_tower._STEPS", 70)
@@ -131,10 +135,9 @@ def learned(sounds, hearing):
 
 
 @pytest.mark.usefixtures("learned")
-def test_the_sound_head_tells_the_classes_apart(sounds, hearing):
+def test_the_sound_head_tells_the_classes_apart(sounds, hearing, steps):
     """A probe of what a network says names the recordings it was fitted on."""
-    recordings = load_recordings(sounds, hearing.mel)
-    steps = listen_to(hearing, recordings)
+    recordings = recordings_in(sounds)
     shares = np.stack([hearing.step_shares(each).mean(0) for each in steps])
     named = [hearing.sound_classes[number] for number in shares.argmax(1)]
     right = [name == CLASSES[r.kind] for name, r in zip(named, recordings, strict=True)]
@@ -155,9 +158,10 @@ def test_the_sound_head_doubts_what_is_unlike_all_it_knows(hearing, learned):
         assert torch.equal(plain.argmax(1), head(x).argmax(1))
 
 
-def test_examples_of_all_effects_count_alike_and_lie_in_the_fold_of_their_group(sounds, hearing):
-    recordings = load_recordings(sounds, hearing.mel)
-    steps = listen_to(hearing, recordings)
+def test_examples_of_all_effects_count_alike_and_lie_in_the_fold_of_their_group(
+    sounds, hearing, steps
+):
+    recordings = recordings_in(sounds)
     examples = gather(hearing.sound_network, recordings, steps, (4, 4, 2, 2))
     assert float(examples.share.sum()) == pytest.approx(1, abs=1e-4)
     whole = examples.whole >= 0

@@ -32,8 +32,10 @@ def test_a_resumed_prior_gives_the_same_bits(data, tmp_path):
     assert all(torch.equal(a[k], b[k]) for k in a)
 
 
-def test_the_command_trains_and_the_pack_edits(data, sounds, tmp_path, capsys):
+def test_the_command_trains_and_the_pack_edits(data, sounds, tmp_path, capsys, monkeypatch):
     """Run ``soundini train prior``, and edit with the pack that it writes."""
+    monkeypatch.setattr("soundini_lab.prior._COMPOSITES_PER_CLASS", 1)
+    monkeypatch.setattr("soundini_lab.prior.SAMPLED_STEPS", 2)
     run, pack = tmp_path / "run", tmp_path / "pack"
     asked = ["train", "prior", str(data), "--run", str(run), "-o", str(pack)]
     effects = 'effects={"fire": 0.5, "none": 0.5}'  # the loss is measured for each
@@ -141,7 +143,8 @@ def test_the_loss_weighs_levels_and_pixels():
     assert float(loss) == pytest.approx(total / weight_sum, rel=1e-4)
 
 
-def test_held_out_losses_are_by_class_and_level(data):
+def test_held_out_losses_are_by_class_and_level(data, monkeypatch):
+    monkeypatch.setattr("soundini_lab.prior._COMPOSITES_PER_CLASS", 2)
     crops = composite_crops(data, shares={"underwater": 0.5, "none": 0.5})
     held_out = HeldOutComposites.draw(crops, 32)
     denoiser = debug_pack().denoiser

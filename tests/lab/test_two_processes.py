@@ -4,6 +4,8 @@ import json
 from pathlib import Path
 
 import pytest
+import torch
+from safetensors.torch import load_file
 from torch.distributed.run import parse_args
 
 import training_runs
@@ -16,6 +18,10 @@ def test_two_processes_train_as_one(sounds, tmp_path):
     shared = json.loads(printed_by_forks(Path(training_runs.__file__), sounds, tmp_path / "shared"))
     for name, losses in alone.items():
         assert shared[name] == pytest.approx(losses, rel=1e-3), name
+    assert shared["encoder"] == pytest.approx(alone["encoder"], rel=1e-5)
+    a, b = (load_file(tmp_path / n / "encoder" / "last.safetensors") for n in ("alone", "shared"))
+    for key, value in a.items():
+        torch.testing.assert_close(b[key], value, rtol=1e-4, atol=1e-6)
 
 
 def test_the_torchrun_command_of_the_docs_works():

@@ -12,7 +12,6 @@ import torch.nn.functional as F
 from torch.overrides import TorchFunctionMode
 from torch.utils import backend_registration
 from torch.utils._python_dispatch import TorchDispatchMode, return_and_correct_aliasing
-from torch.utils._pytree import tree_leaves, tree_map_only
 
 NAME = "gpu"
 IS_POSSIBLE = hasattr(backend_registration, "_setup_privateuseone_for_python_backend")
@@ -63,9 +62,29 @@ def _is_gpu(device):
     return device is not None and torch.device(device).type == NAME
 
 
+def _tensors(values):
+    """Yield the tensors in nested sequences. Torch's own functions for trees take longer than most operations."""
+    for value in values:
+        if isinstance(value, list | tuple):
+            yield from _tensors(value)
+        elif isinstance(value, torch.Tensor):
+            yield value
+
+
+def _mapped(kind, change, value):
+    if isinstance(value, list | tuple):
+        return type(value)([_mapped(kind, change, each) for each in value])
+    return change(value) if isinstance(value, kind) else value
+
+
+def _on_cpu(value):
+    return _mapped(GpuTensor, lambda tensor: tensor.on_cpu, value)
+
+
 def _compute(func, args, kwargs):
     """Do an operation on the CPU, after the checks that a GPU makes."""
-    is_there = any(isinstance(value, GpuTensor) for value in tree_leaves((args, kwargs)))
+    given = (*args, *kwargs.values())
+    is_there = any(isinstance(value, GpuTensor) for value in _tensors(given))
     target = kwargs.get("device")
     if not is_there and not _is_gpu(target):
         return func(*args, **kwargs)
@@ -73,31 +92,31 @@ def _compute(func, args, kwargs):
         func = torch.ops.aten.convolution.default
     name = func.overloadpacket.__name__
     if is_there and name not in _BETWEEN_DEVICES:
-        _refuse_cpu(name, (args[0], args[2:]) if name in _INDEXING else (args, kwargs))
+        _refuse_cpu(name, (args[0], args[2:]) if name in _INDEXING else given)
     if name == "_adaptive_avg_pool2d":
         sides = zip(args[0].shape[-2:], args[1], strict=True)
         if any(max(pair) % min(pair) for pair in sides):
             raise RuntimeError("adaptive pooling needs sizes that divide")
     if kwargs.get("generator") is not None:
         raise RuntimeError(f"{name} gets a generator of the CPU for the GPU")
-    plain_args, plain_kwargs = tree_map_only(GpuTensor, lambda t: t.on_cpu, (args, kwargs))
+    plain_kwargs = {key: _on_cpu(value) for key, value in kwargs.items()}
     if _is_gpu(target):
         plain_kwargs["device"] = torch.device("cpu")
-    result = func(*plain_args, **plain_kwargs)
+    result = func(*_on_cpu(args), **plain_kwargs)
     if name == "copy_":
         return args[0]
     if target is not None and not _is_gpu(target):
         return result
-    result = tree_map_only(torch.Tensor, GpuTensor, result)
-    if is_there and name != "_to_copy":
+    result = _mapped(torch.Tensor, GpuTensor, result)
+    if is_there and (func.is_view or func._schema.is_mutable):
         return return_and_correct_aliasing(func, args, kwargs, result)
     return result
 
 
 def _refuse_cpu(name, values):
     """Refuse tensors of the CPU, except single numbers."""
-    for value in tree_leaves(values):
-        if isinstance(value, torch.Tensor) and not isinstance(value, GpuTensor) and value.ndim:
+    for value in _tensors(values):
+        if not isinstance(value, GpuTensor) and value.ndim:
             raise RuntimeError(f"{name} gets tensors of two devices")
 
 

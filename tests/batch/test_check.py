@@ -7,6 +7,7 @@ import media_factory as make
 from soundini.batch.run import find_clashes
 from soundini.errors import ConfigError
 from soundini.scene import store
+from thinning import crossed
 
 STREET = {"video": "clips/street.mp4"}
 
@@ -81,8 +82,10 @@ def test_outputs_lie_in_their_folder(batch, problems, name):
     assert "leads out of" in found
 
 
-@pytest.mark.parametrize("key", ["video", "sound", "mask", "recipe", "models"])
-@pytest.mark.parametrize("how", ["dots", "absolute", "link"])
+@pytest.mark.parametrize(
+    ("how", "key"),
+    crossed(["dots", "absolute", "link"], ["video", "sound", "mask", "recipe", "models"]),
+)
 def test_inputs_lie_in_the_root(batch, problems, folder, tmp_path, key, how):
     """What is outside is refused, even where it is there and good."""
     sources = {

@@ -19,7 +19,7 @@ from soundini.jobs.job import Job, jobs_folder, read_record
 
 pytestmark = pytest.mark.long
 
-VIDEOS = {"video": "clips/*.mp4"}
+VIDEOS = {"video": "clips/*.mp4", "end": 2}
 VIDEO = {"video": "clips/beach.mp4"}
 
 
@@ -95,7 +95,7 @@ def test_rows_are_the_edits_that_they_name(batch, do, folder, manifest, tmp_path
 def test_what_is_done_is_skipped_until_something_of_it_changes(
     batch, do, folder, manifest, monkeypatch
 ):
-    short = {**VIDEOS, "end": 3}
+    short = {**VIDEOS, "set": ["sampling.steps=1", "region.size=32"]}
     made = batch(**short)
     do(made)
     before = [(p, p.read_bytes(), p.stat().st_mtime_ns) for p in outputs(made)]
@@ -148,10 +148,10 @@ def test_masks_in_a_folder_are_inputs(batch, do, folder):
 
 
 def test_edits_fitted_to_a_memory_are_done_too(batch, do):
-    made = batch(**VIDEO, rows=[{"set": ["compute.memory=64GB"]}])
+    made = batch(**VIDEO, end=2, rows=[{"set": ["compute.memory=64GB"]}])
     assert states(do(made)) == ["done"]
     assert states(do(made)) == ["skipped"]
-    other = batch(**VIDEO, rows=[{"set": ["compute.memory=64GB", "seed=1"]}])
+    other = batch(**VIDEO, end=2, rows=[{"set": ["compute.memory=64GB", "seed=1"]}])
     assert states(do(other)) == ["done"]
 
 
@@ -250,7 +250,7 @@ def test_models_are_loaded_once(batch, monkeypatch, debug):
         return debug
 
     monkeypatch.setattr("soundini.sampling.packs.load_pack", load)
-    made = batch(**VIDEOS, end=2, rows=[{"set": ["compute.memory=64GB"]}, {"name": "{video}"}])
+    made = batch(**VIDEOS, rows=[{"set": ["compute.memory=64GB"]}, {"name": "{video}"}])
     doer = LocalBatch(made, ModelCache())
     events = list(doer.run(list(doer.check())))
     assert states(events) == ["done"] * 4

@@ -21,6 +21,7 @@ from soundini.request.record import Record
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
 from strange_masks import masks_of
+from thinning import crossed
 
 SIZE = (96, 160)
 RAIN = load_preset("fast").replace(effect__name="rain")
@@ -150,8 +151,9 @@ def test_another_region_leaves_the_corrections_of_a_recipe():
     assert corrections_after("--keep none --keep person")[0] == ["person", "animal"]
 
 
-@pytest.mark.parametrize("option", ["keep", "add"])
-@pytest.mark.parametrize("absent", ["vehicle", "subject", "80,50", "black.png"])
+@pytest.mark.parametrize(
+    ("absent", "option"), crossed(["vehicle", "subject", "80,50", "black.png"], ["keep", "add"])
+)
 def test_a_correction_of_which_nothing_is_there_is_a_warning(option, absent):
     make.write_video(Path("in.mp4"), [scene(None, None)] * 2)
     make.write_image(Path("black.png"), np.zeros(SIZE))
@@ -258,16 +260,18 @@ def soft_pixels(options, recipe=()):
     return np.count_nonzero((mask > 0.02) & (mask < 0.98))
 
 
-@pytest.mark.parametrize("feather", [0.05, 0.1])
 @pytest.mark.parametrize(
-    "options",
-    [
-        "--text gold --object 0.69,0.62",
-        "--effect rain --object 0.69,0.62",
-        "--text gold --region animal",
-        "--text gold --mask big.png --spread",
-        "--effect rain --box 0,0,1,1 --add big.png",
-    ],
+    ("options", "feather"),
+    crossed(
+        [
+            "--text gold --object 0.69,0.62",
+            "--effect rain --object 0.69,0.62",
+            "--text gold --region animal",
+            "--text gold --mask big.png --spread",
+            "--effect rain --box 0,0,1,1 --add big.png",
+        ],
+        [0.05, 0.1],
+    ),
 )
 def test_a_feather_that_is_given_softens_any_outline(options, feather):
     make.write_video(Path("in.mp4"), [cv2.resize(scene(), (320, 192))] * 2)

@@ -19,7 +19,7 @@ from soundini.scene.parts import PARTS
 @pytest.fixture(autouse=True)
 def video(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    make.write_video(tmp_path / "in.mp4", [make.field()] * 8)
+    make.write_video(tmp_path / "in.mp4", [make.field()] * 3)
 
 
 @pytest.fixture

@@ -24,6 +24,7 @@ from soundini.media.sound import Sound, load_sound
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.footage import seen_along
 from soundini.scene.picture import WHOLE, monochrome_tones, within
+from thinning import extra
 
 HEIGHT, WIDTH = SIZE = 72, 128
 SCENE = make.texture(*SIZE, 1) // 2 + 60
@@ -229,7 +230,7 @@ def test_bursts_follow_the_sound_that_drives_them(tmp_path):
         assert set(edit.passes[0].cues.onsets.tolist()) == {0, 3, 9}
 
 
-@pytest.mark.parametrize("fps", [8, 24])
+@pytest.mark.parametrize("fps", [8, extra(24)])
 def test_lightning_on_a_clap_is_bright_at_any_frame_rate(fps):
     claps = Sound(make.clicks(1.5, (0.1, 1.01)), make.RATE)
     recipe = override(RECIPE, ["effect.name=thunderstorm"])

@@ -13,10 +13,12 @@ from lawn import PERSON, SIZE, parse_by_colour, view
 from soundini.config.presets import override
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.editing.files import prepare_edit
+from soundini.editing.models import ModelCache
 from soundini.errors import Option
 from soundini.events import FrameDone
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.scene.parser import SceneParser
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -43,6 +45,7 @@ OF_OTHER_THINGS = {
 
 RIGHT, LEFT = np.s_[:, 40:66, 72:120], np.s_[:, 40:66, 44:64]
 BOX = {"box": "72,40,48,26"}
+LAWN = np.s_[:, view().argmax(-1) == 1]
 LOW = {"box": "0,30,128,42"}
 
 
@@ -131,10 +134,41 @@ CASES = {
 }
 """For each option: other options, its value, and what must be true of the change that it makes beside the one without it."""
 
+IN_CI = {
+    "paths": ["drawn night", "tiled material", "sampled sea"],
+    "box": list(WAYS),
+    "ellipse": ["drawn sea"],
+    "polygon": ["tiled material"],
+    "object": ["drawn fire", "drawn night", "shaded material", "sampled fire"],
+    "region": ["drawn fire", "tiled material", "sampled explosion"],
+    "whole_frame": ["drawn fire", "tiled material", "sampled fire"],
+    "keep": ["drawn fire", "tiled material", "sampled fire"],
+    "add": ["drawn fire", "drawn sea", "drawn night", "tiled material", "sampled fire"],
+    "mask_label": ["drawn night"],
+    "track": ["drawn fire", "tiled material", "sampled sea"],
+    "dilate": ["drawn sea", "shaded material", "sampled fire"],
+    "feather": ["drawn night", "tiled material", "sampled sea"],
+    "invert": ["drawn fire", "shaded material", "sampled sea"],
+    "spread": ["drawn fire", "drawn sea", "tiled material", "sampled fire"],
+    "place": ["drawn fire", "drawn night", "tiled material", "sampled fire"],
+    "size": ["drawn fire", "tiled material", "sampled fire"],
+    "during": ["drawn night", "tiled material", "sampled sea"],
+    "times": ["drawn explosion", "drawn night", "shaded material", "sampled explosion"],
+    "offset": ["drawn fire", "shaded material", "sampled fire"],
+    "sound_at": ["drawn sea"],
+    "loudest_at": ["drawn explosion"],
+    "sound_from": ["drawn fire"],
+    "sound_to": ["drawn fire"],
+    "start": ["drawn sea", "shaded material", "sampled explosion"],
+    "end": ["tiled material"],
+}
+"""The ways in which each option is always tried. One is enough for another means of giving a mask or a time."""
+
 
 def test_the_table_has_every_declared_option():
     declared = {*EditRequest.model_fields, *MaskRequest.model_fields, *SETTINGS}
     assert declared - OF_OTHER_THINGS == CASES.keys()
+    assert all(ways and set(ways) <= WAYS.keys() for ways in IN_CI.values())
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -166,6 +200,8 @@ def edit(tmp_path_factory, installed):
     cv2.imwrite(str(folder / "labels.png"), labels[0])
     cv2.imwrite(str(folder / "right.png"), np.uint8(255 * (labels[0] == 2)))
 
+    packs = ModelCache()
+
     @cache
     def run(way, options):
         (models, settings), options = WAYS[way], dict(options)
@@ -177,9 +213,8 @@ def edit(tmp_path_factory, installed):
         mask |= {"paths": [mask["paths"]]} if "paths" in mask else {}
         recipe = override(preset_for(models, "fast"), [*settings, *own, "mattes=quick"])
         fields = {"video": "in.mp4", "sound": "noise.wav", "output": "out.mp4"} | options
-        with closing(
-            prepare_edit(EditRequest(**fields, mask=mask, models=models, recipe=recipe))
-        ) as prepared:
+        request = EditRequest(**fields, mask=mask, models=models, recipe=recipe)
+        with closing(prepare_edit(request, packs.open(request))) as prepared:
             sources = [frame.rgb for frame in prepared.sources()]
             frames = [event.rgb for event in prepared.run(sources) if isinstance(event, FrameDone)]
             return np.abs(np.float32(frames) - sources).max(-1), prepared.warnings
@@ -199,8 +234,10 @@ def said_of(option, messages):
     )
 
 
-@pytest.mark.parametrize("option", CASES)
-@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(
+    ("way", "option"),
+    [(way, name) if way in IN_CI[name] else extra(way, name) for way in WAYS for name in CASES],
+)
 def test_an_option_acts_or_says_that_it_cannot(edit, way, option):
     for base, value, is_as_documented in CASES[option]:
         others = {} if option == "whole_frame" else base
@@ -208,5 +245,7 @@ def test_an_option_acts_or_says_that_it_cannot(edit, way, option):
         said = said_of(option, warnings)
         if "changes nothing" in said:
             np.testing.assert_array_equal(new, old, f"it is said to change nothing, with {base}")
-        elif "changes little" not in said:
+        elif "changes little" in said:
+            assert only_in(LAWN)(new, old), f"it is said to stay in its region, with {base}"
+        else:
             assert is_as_documented(new, old), f"with {base}"

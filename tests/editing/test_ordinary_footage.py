@@ -1,5 +1,7 @@
 """Every way of editing, tried on what ordinary footage has. A parser that goes by colours sees the scene."""
 
+from functools import cache, partial
+
 import cv2
 import numpy as np
 import pytest
@@ -10,6 +12,7 @@ from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
 from soundini.request.edit import preset_for
 from soundini.scene.parser import SceneParser
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -36,20 +39,31 @@ def pictures_are_parsed_once():
         yield
 
 
-@pytest.fixture(scope="module", params=WAYS)
-def way(request):
-    return request.param
+def every_way(*in_ci):
+    """Try a test in every way, and always in those that are named."""
+    return pytest.mark.parametrize(
+        "way", [*in_ci, *(extra(way) for way in WAYS if way not in in_ci)]
+    )
 
 
 @pytest.fixture(scope="module")
-def edit(way, installed):
-    """Return a function that edits frames in one way."""
-    pack, options = WAYS[way]
+def edit_in(installed):
+    """Return a function that edits frames in a given way."""
+    editor_of = cache(SoundEditor.from_pretrained)
+
+    def run(way, frames):
+        pack, options = WAYS[way]
+        return editor_of(pack)(np.array(frames), NOISE, frame_rate=RATE, **options).frames
+
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("SOUNDINI_HOME", str(installed))
         paper_factory.paint_instead_of_sampling(patch)
-        editor = SoundEditor.from_pretrained(pack)
-        yield lambda frames: editor(np.array(frames), NOISE, frame_rate=RATE, **options).frames
+        yield run
+
+
+@pytest.fixture
+def edit(edit_in, way):
+    return partial(edit_in, way)
 
 
 @pytest.fixture(autouse=True)
@@ -58,9 +72,14 @@ def home(installed, monkeypatch):
 
 
 @pytest.fixture(scope="module")
-def plain(edit):
+def plain_in(edit_in):
+    return cache(lambda way: edit_in(way, [view()] * 16))
+
+
+@pytest.fixture
+def plain(plain_in, way):
     """The edit of a shot in which nothing happens."""
-    return edit([view()] * 16)
+    return plain_in(way)
 
 
 def dimmed(frame, factor):
@@ -86,6 +105,7 @@ def strayed(later, first, plain_later, plain_first):
     return off[inside].mean() / np.abs(1.0 * plain_later - view())[inside].mean()
 
 
+@every_way("ground", "sampled")
 def test_bars_with_captions(edit, plain):
     frame = np.pad(view(), ((60, 60), (0, 0), (0, 0)))
     for row in (30, 50, 155):
@@ -96,6 +116,7 @@ def test_bars_with_captions(edit, plain):
     assert overlap(changed(plain[5]), changed(edited[60:-60])) > 0.85
 
 
+@every_way("drawn")
 def test_a_logo_that_outlasts_a_fade(edit):
     frames = [dimmed(view(), factor) for factor in (1, 1, 1, 0.75, 0.5, 0.25, 0, 0, 0, 0)]
     for frame in frames:
@@ -105,6 +126,7 @@ def test_a_logo_that_outlasts_a_fade(edit):
     assert np.array_equal(edited[6:], frames[6:])
 
 
+@every_way("drawn", "figure", "sampled")
 def test_a_cut(edit):
     other = view(horizon=40, seed=5, column=90)
     edited = edit([view()] * 6 + [other] * 6)
@@ -112,6 +134,7 @@ def test_a_cut(edit):
     assert overlap(changed(edited[4]), changed(edited[5])) > 0.85
 
 
+@every_way("drawn", "ground", "sampled")
 def test_a_flash(edit, plain):
     frames = [view()] * 10
     frames[4] = cv2.convertScaleAbs(view(), beta=160)
@@ -121,6 +144,7 @@ def test_a_flash(edit, plain):
         assert overlap(changed(plain[frame]), changed(edited[frame])) > 0.85
 
 
+@every_way("figure", "sampled")
 def test_a_fade(edit, plain):
     factors = (1, 1, 1, 1, 1, 0.8, 0.6, 0.4, 0.2, 0, 0)
     edited = edit([dimmed(view(), factor) for factor in factors])
@@ -129,6 +153,7 @@ def test_a_fade(edit, plain):
         assert strayed(edited[frame] / factors[frame], edited[0], plain[frame], plain[0]) < 0.25
 
 
+@every_way("drawn", "ground", "sampled")
 def test_lights_going_out(edit, plain):
     edited = edit([dimmed(view(), factor) for factor in (1, 1, 1, 1, 0.75, 0.5, *[0.3] * 10)])[-1]
     inside = changed(plain[-1])
@@ -136,6 +161,7 @@ def test_lights_going_out(edit, plain):
     assert changed(edited, dimmed(view(), 0.3))[inside].mean() > 0.8
 
 
+@every_way("drawn", "ground", "sampled")
 def test_a_tilt(edit):
     ups = [0, 0, 0, 0, 0, 3, 6, 9, 12, 15, 18, 18]
     edited = edit([view(up) for up in ups])
@@ -144,6 +170,7 @@ def test_a_tilt(edit):
     assert not after[:18].any()
 
 
+@every_way("drawn", "figure", "sampled")
 def test_a_passer_by(edit, plain, way):
     frames = [with_person(view(), 24 * frame - 168, 96) for frame in range(16)]
     edited = edit(frames)
@@ -153,6 +180,7 @@ def test_a_passer_by(edit, plain, way):
     assert strayed(edited[-1], edited[0], plain[-1], plain[0]) < 0.25
 
 
+@every_way("figure", "ground")
 def test_someone_who_enters_late(edit, way):
     lefts = [WIDTH] * 9 + [120, 112, 104, 96, 88, 80, 72]
     frames = [with_person(view(), left, 16, np.s_[20:68]) for left in lefts]

@@ -12,6 +12,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import MediaError
 from soundini.media.sound import load_sound
 from soundini.request.edit import EditRequest, MaskRequest
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -43,7 +44,7 @@ def loudest(prepared):
     return prepared.frames[0] + int(prepared.track.strength.argmax())
 
 
-@pytest.mark.parametrize("start", ["1s", "24", "1.0s"])
+@pytest.mark.parametrize("start", ["1s", "24", extra("1.0s")])
 def test_it_begins_where_the_part_begins(ask, start):
     with closing(
         prepare_edit(ask("sound.release=0.05", "sound.envelope=onset", start=start, end="44"))

@@ -13,6 +13,7 @@ from soundini.errors import ConfigError, MediaError
 from soundini.events import FrameDone
 from soundini.media.sound import Sound, load_sound
 from soundini.request.edit import EditRequest, MaskRequest
+from thinning import crossed, extra
 
 pytestmark = pytest.mark.long
 
@@ -30,15 +31,20 @@ def recording():
     return samples
 
 
+@pytest.fixture(scope="module")
+def video(tmp_path_factory):
+    path = tmp_path_factory.mktemp("place") / "clip.mp4"
+    return make.write_video(path, 72, size=(32, 48), audio=make.clicks(3.0, (0.5, 1.5, 2.5)))
+
+
 @pytest.fixture
-def lay(tmp_path, recording):
+def lay(tmp_path, video, recording, debug):
     """The sound as it is laid along a part of three seconds of video."""
-    make.write_video(tmp_path / "clip.mp4", 72, audio=make.clicks(3.0, (0.5, 1.5, 2.5)))
     make.write_sound(tmp_path / "long.wav", recording)
 
     def call(*settings, sound="long.wav", **part):
         request = EditRequest(
-            video=tmp_path / "clip.mp4",
+            video=video,
             sound=sound if sound == "self" else str(tmp_path / sound),
             output=tmp_path / "out.mp4",
             mask=MaskRequest(whole_frame=True),
@@ -46,7 +52,7 @@ def lay(tmp_path, recording):
             models="debug",
             **part,
         )
-        with closing(prepare_edit(request)) as edit:
+        with closing(prepare_edit(request, debug)) as edit:
             return edit.track
 
     return call
@@ -56,7 +62,7 @@ def onset(track):
     return make.onset(track.sound.samples, track.sound.sample_rate)
 
 
-@pytest.mark.parametrize(("begin", "end"), [("2", ""), ("1.5s", "3s"), ("0:02", "2500 ms")])
+@pytest.mark.parametrize(("begin", "end"), [("2", ""), extra("1.5s", "3s"), ("0:02", "2500 ms")])
 def test_a_part_of_a_recording_is_as_a_file_of_it(lay, tmp_path, recording, begin, end):
     seconds = {"2": 2, "1.5s": 1.5, "0:02": 2, "": 10, "3s": 3, "2500 ms": 2.5}
     cut = recording[:, round(seconds[begin] * RATE) : round(seconds[end] * RATE)]
@@ -66,8 +72,7 @@ def test_a_part_of_a_recording_is_as_a_file_of_it(lay, tmp_path, recording, begi
     assert np.array_equal(ours.strength, theirs.strength)
 
 
-@pytest.mark.parametrize("at", ["1.5s", "0:01.5", "36"])
-@pytest.mark.parametrize("start", [None, "1s", "12"])
+@pytest.mark.parametrize(("start", "at"), crossed([None, "1s", "12"], ["1.5s", "0:01.5", "36"]))
 def test_it_starts_where_the_video_is_named(lay, at, start):
     """Whichever part is edited: the first click lies a second after the start."""
     began = {None: 0, "1s": 1, "12": 0.5}[start]
@@ -77,7 +82,7 @@ def test_it_starts_where_the_video_is_named(lay, at, start):
     assert onset(later) == pytest.approx(2.7 - began, abs=0.02)
 
 
-@pytest.mark.parametrize("start", [None, "1s"])
+@pytest.mark.parametrize("start", [extra(None), "1s"])
 def test_its_loudest_moment_lies_there(lay, start):
     track = lay("sound.loudest_at=2s", "sound.attack=0", start=start)
     began = 0 if start is None else 1

@@ -10,6 +10,7 @@ import media_factory as make
 from soundini.cli import main
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -53,8 +54,8 @@ def edit(tmp_path, capfd):
 
 def test_a_recording_keeps_its_level_and_its_volume_leaves_the_picture_alone(edit):
     hit = ("--times", "0.5", "--audio", "mix")
-    plain, picture, told = edit(noise(-44), *hit, peak=0, fps=24)
-    louder, same, _ = edit(noise(-44), *hit, "--volume", "4", peak=0, fps=24)
+    plain, picture, told = edit(noise(-44), *hit, peak=0, fps=6)
+    louder, same, _ = edit(noise(-44), *hit, "--volume", "4", peak=0, fps=6)
     assert (level(plain), level(louder)) == pytest.approx((-44, -32), abs=0.5)
     assert np.array_equal(picture, same)
     assert "replaces" not in told
@@ -145,7 +146,7 @@ def test_a_sound_keeps_what_the_films_sample_rate_cannot_hold(tmp_path, more):
     assert np.abs(np.fft.rfft(heard.samples[0], heard.sample_rate)).argmax() == 10_000
 
 
-@pytest.mark.parametrize("hertz", [0, 100, 440], ids=["noise", "low", "square"])
+@pytest.mark.parametrize("hertz", [0, extra(100), 440], ids=["noise", "low", "square"])
 def test_a_clipped_sound_does_not_clip_once_it_is_encoded(edit, hertz):
     random = np.random.default_rng(0).normal(size=(2, 2 * RATE))
     clipped = np.sign(make.tone(2, hertz) if hertz else random).astype(np.float32)

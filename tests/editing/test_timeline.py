@@ -18,6 +18,7 @@ from soundini.media.synthetic import hits, sounds
 from soundini.media.synthetic.music import music
 from soundini.media.video import Video
 from soundini.request.edit import AddedSound, EditRequest
+from thinning import crossed
 
 FAST = load_preset("fast")
 
@@ -112,10 +113,12 @@ def shower(tmp_path_factory):
     return str(path)
 
 
-@pytest.mark.parametrize("name", ["night", "birds", "fireworks", "applause", "siren"])
 @pytest.mark.parametrize(
-    "settings",
-    [{"sound__envelope": "loudness*0s:1,1s:1,1.2s:0"}, {"sound__during": "0-1.2"}],
+    ("settings", "name"),
+    crossed(
+        [{"sound__envelope": "loudness*0s:1,1s:1,1.2s:0"}, {"sound__during": "0-1.2"}],
+        ["night", "birds", "fireworks", "applause", "siren"],
+    ),
 )
 def test_what_the_user_sets_outranks_lingering(shower, name, settings):
     strength, *_ = planned(shower, end="4s", effect__name=name, **settings)
@@ -187,9 +190,9 @@ def test_a_track_of_the_sound_that_drives_it_is_not_heard_twice(wav):
 
 
 @pytest.mark.parametrize(
-    "quiet", [{"sound__volume": 0}, {"sound__volume": 0.01}, {"sound__gain": 0.01}]
+    ("is_later", "quiet"),
+    crossed([False, True], [{"sound__volume": 0}, {"sound__volume": 0.01}, {"sound__gain": 0.01}]),
 )
-@pytest.mark.parametrize("is_later", [False, True])
 def test_a_driver_of_the_same_length_keeps_its_level(wav, quiet, is_later):
     song = music(2.0)
     fire = {"sound": wav("fire.wav", sounds.crackle(2.0)), "driven_by": wav("song.wav", song)}

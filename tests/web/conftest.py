@@ -5,7 +5,7 @@ import sys
 import threading
 import time
 from contextlib import closing, contextmanager
-from functools import partial
+from functools import cache, partial
 
 import httpx
 import numpy as np
@@ -14,6 +14,8 @@ import uvicorn
 
 import media_factory as make
 from soundini.media.video import Video
+from soundini.sampling import cost
+from soundini.web import pace
 from soundini.web.app import address_of, listen, make_app
 from soundini.web.form import EditForm, PaintedMask
 from soundini.web.jobs import FOR_EVER
@@ -25,6 +27,7 @@ SLOW = ("sampling.steps=200", "region.size=64", "window.frames=4", "window.overl
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 """Without it, every client would first read all certificates."""
 ME, YOU = "a" * 32, "b" * 32
+_SPEEDS = {}
 
 
 @pytest.fixture(scope="session")
@@ -37,6 +40,23 @@ def media(tmp_path_factory):
     make.write_sound(folder / "fire.wav", swell[None].astype(np.float32))
     make.write_image(folder / "disc.png", make.disc_mask())
     return folder
+
+
+@pytest.fixture(scope="module", autouse=True)
+def speed_is_measured_once():
+    """Remember the speed of the machine and of each network, which every new service would measure."""
+    measure = cost.time_network
+
+    def remembered(denoiser):
+        shapes = tuple(weights.shape for weights in denoiser.parameters())
+        if shapes not in _SPEEDS:
+            _SPEEDS[shapes] = measure(denoiser)
+        return _SPEEDS[shapes]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(cost, "time_network", remembered)
+        patch.setattr(pace, "_product_seconds", cache(pace._product_seconds))
+        yield
 
 
 @pytest.fixture
@@ -126,10 +146,10 @@ def serving(service, *arguments, **options):
 
 
 @contextmanager
-def commanded(folder, *arguments, models="debug"):
+def commanded(folder, models="debug"):
     """The real command in a process, with its page: the process and its address."""
     command = [sys.executable, "-m", "soundini", "web", "--no-browser", "--port", "0"]
-    options = ["--folder", str(folder), "--models", models, *arguments]
+    options = ["--folder", str(folder), "--models", models]
     with subprocess.Popen(
         [*command, *options], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as process:

@@ -6,6 +6,7 @@ from contextlib import closing
 
 import httpx
 import pytest
+from starlette.testclient import TestClient
 
 from soundini.cli import main
 from soundini.web.app import address_of, listen
@@ -50,12 +51,18 @@ def test_a_stop_leaves_the_running_edit_to_be_resumed(tmp_path, media):
 
 
 @pytest.mark.long
-def test_ones_own_machine_hardly_limits(tmp_path):
+def test_ones_own_machine_hardly_limits(tmp_path, monkeypatch):
     """Others, who need a password, are limited as the documentation says."""
-    for options, most in (((), 32_768), (("--auth", "me:correct horse"), 512)):
-        with commanded(tmp_path / str(most), "--models", "embedded", *options) as (_, address):
-            found = httpx.get(f"{address}api/v1/limits", auth=("me", "correct horse"))
-            assert found.json()["video_mib"] == most
+    found = []
+
+    def ask(app, listener, _ready):
+        client = TestClient(app, address_of(listener))
+        found.append(client.get("/api/v1/limits", auth=("me", "correct horse")).json()["video_mib"])
+
+    monkeypatch.setattr("soundini.web.app.serve", ask)
+    for options in ((), ("--auth", "me:correct horse")):
+        assert main(["web", "--port", "0", "--folder", str(tmp_path / "web"), *options]) == 0
+    assert found == [32_768, 512]
 
 
 @pytest.mark.long

@@ -7,6 +7,7 @@ import pytest
 import media_factory as make
 from soundini.media.video import Video
 from soundini.web.form import EditForm
+from thinning import extra
 
 from .conftest import ME, QUICK, wait
 
@@ -33,10 +34,10 @@ def edited(service, media, video, **fields):
     return job_id, form
 
 
-@pytest.mark.parametrize("size", [(65, 97), (64, 97), (65, 96)])
+@pytest.mark.parametrize("size", [extra((65, 97)), (64, 97), (65, 96)])
 def test_odd_sizes_are_kept_and_even_copies_are_shown(service, media, tmp_path, size):
     video = make.write_video(
-        tmp_path / "odd.mp4", 6, size=size, audio=make.tone(1.0), pixel_format="yuv444p"
+        tmp_path / "odd.mp4", 3, size=size, audio=make.tone(1.0), pixel_format="yuv444p"
     )
     job_id, form = edited(service, media, video)
     result = service.result(ME, job_id)

@@ -109,7 +109,7 @@ def test_a_preview_overtakes_an_edit_which_then_goes_on(service, form_for, monke
 @pytest.mark.parametrize("end", ["cancel", "delete"])
 def test_an_edit_is_stopped_while_it_waits_for_a_preview(service, form_for, monkeypatch, end):
     monkeypatch.setattr(jobs, "TURN", 0.0)
-    edit = service.submit(ME, form_for(service, settings=SLOW))
+    edit = service.submit(ME, form_for(service, settings=SLOW, end="4"))
     running(service, ME, edit)
 
     def stopping(*arguments):

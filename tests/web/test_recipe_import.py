@@ -13,6 +13,7 @@ from soundini.errors import ConfigError, MaskError
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.request.record import Record, with_masks
 from soundini.web.uploads import film_with, recipe_box
+from thinning import extra
 
 from .conftest import ME, YOU, frames_of, wait
 
@@ -50,19 +51,19 @@ def masks_of(request):
 @pytest.mark.parametrize(
     ("mask", "becomes"),
     [
-        ({"box": "24,16,48,32"}, "box"),
+        extra({"box": "24,16,48,32"}, "box"),
         ({"box": "31,7,29,41"}, "box"),  # no share of 96 or 64 is written in few digits
         ({"box": "60,-5,500,40"}, "box"),  # what lies outside the frame is not edited
         ({"ellipse": "40,30,17,11"}, "ellipse"),
         ({"ellipse": "0.5,0.5,0.2,0.3"}, "ellipse"),
         ({"ellipse": "90,60,110,30"}, "masks"),
         ({"polygon": "10,10,80,14,50,60"}, "masks"),
-        ({"polygon": "0.1,0.1,0.9,0.2,0.5,0.9"}, "masks"),
+        extra({"polygon": "0.1,0.1,0.9,0.2,0.5,0.9"}, "masks"),
         ({"polygon": "-9,-9,200,-9,200,200,-9,200"}, "whole_frame"),
     ],
 )
 def test_shapes_come_back_as_the_same_mask(service, recipe_of, media, tmp_path, mask, becomes):
-    request, recipe = recipe_of("region.track=true", mask=mask, start="8")
+    request, recipe = recipe_of("region.track=true", mask=mask, start="20")
     put(service, ME, "video", media / "clip.mp4")
     put(service, ME, "sound", media / "fire.wav")
     found = service.restored(ME, put(service, ME, "recipe", recipe))

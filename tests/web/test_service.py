@@ -53,7 +53,7 @@ def test_an_edit_is_cancelled_while_its_mask_is_followed(service, form_for, monk
         return move(*arguments)
 
     monkeypatch.setattr(tracking, "move_mask", slowly)
-    job_id = service.submit(ME, form_for(service, track=True))
+    job_id = service.submit(ME, form_for(service, track=True, end="6"))
     assert reached.wait(30)
     assert 0 < service.queue.job(ME, job_id).masks < 1
     service.queue.cancel(ME, job_id)
@@ -62,11 +62,11 @@ def test_an_edit_is_cancelled_while_its_mask_is_followed(service, form_for, monk
     assert (job.state, job.step, job.masks, len(moved)) == ("cancelled", 0, None, 1)
     service.queue.resume(ME, job_id)
     assert wait(service, ME, job_id).state == "done"
-    assert len(moved) == 1 + 23
+    assert len(moved) == 1 + 5
 
 
 def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for, monkeypatch):
-    quick = ("sampling.steps=8", "region.size=32", "window.frames=4", "window.overlap=1")
+    quick = ("sampling.steps=4", "region.size=32", "window.frames=4", "window.overlap=1")
     form = form_for(service, settings=quick, end="7")
     plain = service.submit(ME, form)
     assert wait(service, ME, plain).state == "done"

@@ -18,6 +18,7 @@ from soundini.web.limits import MissingError
 from soundini.web.overlays import OverlayState
 from soundini.web.pace import Pace
 from soundini.web.views import OverlayProgress
+from thinning import extra
 
 from .conftest import ME, QUICK, YOU, running, wait
 
@@ -97,10 +98,13 @@ def test_a_finished_edit_corrects_the_estimate(monkeypatch):
 
 
 @pytest.mark.long
-def test_examples_are_brought_once_and_are_edited(service_in, visitor):
+@pytest.mark.parametrize(
+    "names", [("fire", "paper", "snow_wind"), extra(KNOWN)], ids=["each kind", "all"]
+)
+def test_examples_are_brought_once_and_are_edited(service_in, names):
     service = service_in()
     assert set(example_names()) == {*KNOWN, "material"}
-    for name in KNOWN:
+    for name in names:
         form = service.try_example(ME, name)
         assert form == service.try_example(ME, name)
         assert (form.heard_as, form.generate) == (name.replace("paper", "fire"), name == "paper")

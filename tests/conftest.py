@@ -1,7 +1,6 @@
 import gc
 import os
 import tempfile
-from functools import lru_cache, wraps
 from importlib import import_module
 from pathlib import Path
 
@@ -9,17 +8,29 @@ import numpy as np
 import pytest
 import torch
 
+from parse_cache import remember_parses
 from soundini.base.files import file_hash
 from soundini.media.file_cache import once_per_file
 from soundini.media.sound import Sound
 from soundini.sampling.packs import load_pack
-from soundini.scene.parser import SceneParser
 
 TOGETHER = ("browser", "cluster")
 """Folders whose tests share a browser or a cluster."""
 LONG = (*TOGETHER, "baselines", "checkpoints", "embedded", "lab")
 """Folders whose tests count as ``long``."""
-FIRST = (*TOGETHER, "test_installation.py", "fuzz", "lab", "docs", "cli", "editing", "web", "paper")
+FIRST = (
+    *TOGETHER,
+    "test_installation.py",
+    "fuzz",
+    "lab",
+    "docs",
+    "cli",
+    "editing",
+    "web",
+    "checkpoints",
+    "paper",
+    "sampling",
+)
 """Folders that take longest; what takes long must not begin last."""
 
 
@@ -90,25 +101,11 @@ def pytest_xdist_make_scheduler(config, log):
     return ByFile(config, log)
 
 
-@lru_cache(128)
-def _parsed(parse, parser, shape, pixels):
-    return parse(parser, np.frombuffer(pixels, np.uint8).reshape(shape))
-
-
 @pytest.fixture(scope="module", autouse=True)
 def pictures_are_parsed_once():
-    """Remember the parser's results: most tests edit the same few pictures, and parsing takes longer than editing them.
-
-    Tests of the parser itself override this fixture. Those that count its calls still see them all.
-    """
-    parse = SceneParser.parse_resized
-
-    @wraps(parse)
-    def remembered(parser, picture):
-        return _parsed(parse, parser, picture.shape, picture.tobytes()).copy()
-
+    """Tests of the parser itself override this fixture. Those that count its calls still see them all."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(SceneParser, "parse_resized", remembered)
+        remember_parses(patch.setattr)
         yield
 
 

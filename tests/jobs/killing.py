@@ -29,6 +29,7 @@ from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.jobs.job import RECORD, Job
 from soundini.jobs.window_files import STATE, WINDOWS
+from soundini.paper.loop.footprint import footprint
 from soundini.paper.packs.pack import ModelPack
 from soundini.request.edit import EditRequest
 from soundini.sampling.packs import load_pack
@@ -124,6 +125,9 @@ def main(asked: dict) -> dict:
     chance = random.Random(asked["seed"])
     requests = [EditRequest.model_validate(r) for r in asked["requests"]]
     root, pack = Path(asked["folder"]), load_pack("debug")
+    footprint(
+        pack, requests[0].recipe, (32, 32)
+    )  # it imports much of torch, which each child would
     kills, found = 0, {"stages": Counter(), "jobs": [], "codes": []}
     length = {}
     for number, request in enumerate(requests):

@@ -112,7 +112,6 @@ def test_a_sampled_fire_goes_on_within_its_last_keyframe(tmp_path, installed, mo
     """Release 0.16.0 took ten of its twelve steps. A tiny CLIP stands in for the real one."""
     monkeypatch.setenv("SOUNDINI_HOME", str(installed))
     monkeypatch.delattr("soundini.placement.survey._follow_layout")  # its site is stored
-    monkeypatch.delattr("soundini.sampling.keyframes.planner._plan_plate")  # and so is its plan
     shutil.copytree(DATA / "inputs", tmp_path, dirs_exist_ok=True)
     record = shutil.copytree(DATA / "keyframes", tmp_path / "job") / "job.json"
     record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))

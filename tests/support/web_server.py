@@ -11,6 +11,8 @@ import time
 from contextlib import closing, contextmanager
 from pathlib import Path
 
+from parse_cache import remember_parses
+
 HOLD = "hold"
 
 
@@ -70,6 +72,7 @@ class Server:
 
 def main() -> None:
     """Run ``python -m soundini``, with edits that can be held."""
+    remember_parses()
     sys.path[0] = str(Path.cwd())
     from soundini.events import StepDone
     from soundini.web import job_runner

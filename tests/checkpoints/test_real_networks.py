@@ -2,7 +2,9 @@
 
 import json
 import warnings
+from functools import cache
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import open_clip
@@ -33,6 +35,8 @@ pytestmark = [
 
 FETCHED = downloads_folder()
 """Published files that are already on this machine. The tests have a home of their own."""
+WITHOUT_L_SG = {"guidance__lambda_sound": 0, "guidance__gradient": "fast"}
+"""The other losses still act, but without a backward pass through the prior."""
 COLOURS = {"red": (1, -1, -1), "green": (-1, 1, -1), "blue": (-1, -1, 1), "white": (1, 1, 1)}
 
 
@@ -87,7 +91,20 @@ def imported(clip_file, installed):
 
 @pytest.fixture(scope="module")
 def towers(imported):
-    return ClipTowers(load_file(imported.weights))
+    """One CLIP for all packs, which embeds the same texts once."""
+    towers = ClipTowers.from_folder(imported.weights.parent)
+    embed = cache(towers.embed_text)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(towers, "embed_text", lambda texts: embed(tuple(texts)).clone())
+        patch.setattr(ClipTowers, "from_folder", lambda _: towers)
+        yield towers
+
+
+@pytest.fixture(scope="module")
+def editor(towers, installed):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", str(installed))
+        return SoundEditor.from_pretrained("paper-small")
 
 
 @pytest.fixture(scope="module")
@@ -96,13 +113,15 @@ def vgg_file():
 
 
 @torch.no_grad()
-def test_clip_matches_pictures_with_sentences(clip_file, imported, towers):
+def test_clip_matches_pictures_with_sentences(clip_file, imported, towers, monkeypatch):
     assert imported.format == "clip_vit_b32"
     plain = torch.tensor(list(COLOURS.values()), dtype=torch.float32)
     pictures = plain[:, :, None, None].expand(-1, -1, towers.image_size, towers.image_size)
     sentences = [f"a plain {colour} background" for colour in COLOURS]
     images, texts = towers.embed_images(pictures), towers.embed_text(sentences)
 
+    for fill in ("kaiming_uniform_", "xavier_uniform_", "normal_"):  # the file replaces all weights
+        monkeypatch.setattr(torch.nn.init, fill, lambda tensor, *_, **__: tensor)
     with torch.random.fork_rng(devices=[]):
         theirs = open_clip.create_model("ViT-B-32-quickgelu", pretrained=str(clip_file)).eval()
     mean = torch.tensor(open_clip.OPENAI_DATASET_MEAN).view(1, 3, 1, 1)
@@ -156,8 +175,7 @@ def test_the_losses_alone_make_what_is_heard(towers):
     assert flames(sampling__steps=2, guidance__strength=0) < 0.1
 
 
-def test_two_sounds_make_two_things_of_one_seed_and_neither_comes_without_l_sg(towers):
-    editor = SoundEditor.from_pretrained("paper-small")
+def test_two_sounds_make_two_things_of_one_seed_and_neither_comes_without_l_sg(editor, towers):
     frames = (127.5 * (photograph(demo_clip(), int(START)) + 1)).byte().movedim(1, 3).numpy()
     mask = np.zeros((224, 224))
     mask[32:192, 32:192] = 1
@@ -180,12 +198,11 @@ def test_two_sounds_make_two_things_of_one_seed_and_neither_comes_without_l_sg(t
 
     for thing, sound in enumerate((crackle(3.0), surf(3.0))):
         assert seen(sound)[thing] > 0.8
-        assert seen(sound, guidance__lambda_sound=0)[thing] < 0.1
+        assert seen(sound, **WITHOUT_L_SG)[thing] < 0.1
 
 
 @pytest.mark.parametrize("heard_as", ["fire", "sea"])
-def test_a_plate_and_a_tile_have_no_texture_without_l_sg(towers, heard_as):
-    editor = SoundEditor.from_pretrained("paper-small")
+def test_a_plate_and_a_tile_have_no_texture_without_l_sg(editor, heard_as):
     frames = np.full((1, 128, 128, 3), 110, np.uint8)
     mask = np.zeros((128, 128))
     mask[16:] = 1
@@ -193,28 +210,30 @@ def test_a_plate_and_a_tile_have_no_texture_without_l_sg(towers, heard_as):
         region__size=64, sampling__steps=12, sound__envelope="off", sound__heard_as=heard_as
     )
 
-    def detail(weight):
-        recipe = small.replace(guidance__lambda_sound=weight)
+    def detail(**settings):
+        recipe = small.replace(**settings)
         edited = editor(frames, surf(1.0), mask=mask, recipe=recipe).frames[0, 64:116, 32:96]
         return np.abs(np.diff(edited.mean(2), 2)).mean()
 
-    assert detail(0) < 0.5 * detail(1)
+    assert detail(**WITHOUT_L_SG) < 0.5 * detail()
 
 
-def test_embers_are_suppressed_only_in_water_and_weather(towers):
-    looks = SoundEditor.from_pretrained("paper-small").pack.looks
+def test_embers_are_suppressed_only_in_water_and_weather(editor):
+    looks = editor.pack.looks
     words = ("ocean waves", "a flood", "a field of red poppies", "autumn leaves", "lava")
     palette = Palette.of(looks, torch.stack([looks.embed_words(each) for each in words]))
     assert palette.is_cold.tolist() == [True, True, False, False, False]
 
 
 @torch.no_grad()
-def test_lpips_equals_the_authors_package(vgg_file):
+def test_lpips_equals_the_authors_package(vgg_file, monkeypatch):
     package = pytest.importorskip("lpips")
     import_checkpoint(vgg_file)
     import_checkpoint(Path(package.__file__).parent / "weights" / "v0.1" / "vgg.pth")
     distance = load_perceptual("lpips", models_folder() / "lpips")
 
+    # LPIPS has no use for the classifier, which takes seconds to fill.
+    monkeypatch.setattr("torchvision.models.vgg.VGG", lambda features, **_: Mock(features=features))
     with warnings.catch_warnings(), torch.random.fork_rng(devices=[]):
         warnings.simplefilter("ignore")
         theirs = package.LPIPS(net="vgg", pnet_rand=True, verbose=False)

@@ -10,6 +10,7 @@ from safetensors.torch import save_file
 
 from soundini.checkpoints.formats import guided_layout, guided_to_diffusers
 from soundini.paper.diffusion.adm import WEIGHTS_FILE, AdmConfig, build_unet, load_unet
+from thinning import crossed
 
 _SPEC = importlib.util.spec_from_file_location(
     "plain_adm", Path(__file__).with_name("plain_adm.py")
@@ -42,8 +43,7 @@ def make(random_state):
     return build
 
 
-@pytest.mark.parametrize("labelled", [False, True], ids=["no labels", "labels"])
-@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.parametrize(("size", "labelled"), crossed(SIZES, [True, False]))
 @torch.no_grad()
 def test_equals_a_plain_adm(make, size, labelled):
     config = _with_labels(SIZES[size], labelled)

@@ -16,6 +16,7 @@ from soundini.sampling.keyframes.planner import FLAME_NOISE
 from soundini.sampling.windows.plan import DETAIL_NOISE
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
+from thinning import crossed
 
 pytestmark = pytest.mark.usefixtures("clip_home")
 RATE = 12
@@ -180,14 +181,14 @@ def test_one_kind_fades_into_the_next_and_a_cut_starts_anew(pack, asked):
 
 
 @pytest.mark.long
-def test_keyframes_from_noise_are_sampled_together_on_a_tile(pack):
+def test_keyframes_from_noise_are_sampled_together_on_a_tile(tiny_pack):
     settings = {
         "window__warm": False,
         "sampling__steps": 2,
         "region__size": 32,
         "window__stride": 1,
     }
-    frames = edit(pack, noise(0), "sea", GROUND, room(4), **settings)
+    frames = edit(tiny_pack, noise(0), "sea", GROUND, room(4), **settings)
     assert np.abs(frames - 1.0 * room(4))[:, 50:].mean((1, 2, 3)).min() > 5
 
 
@@ -200,8 +201,10 @@ def test_a_tile_repeats_without_a_seam_or_a_mirror():
         assert np.abs(lines - lines[::-1]).mean() > 0.05
 
 
-@pytest.mark.parametrize("heard_as", ["sea", "fire", "explosion", "thunderstorm"])
-@pytest.mark.parametrize("size", [(9, 17), (120, 31)])
+@pytest.mark.parametrize(
+    ("heard_as", "size"),
+    crossed(["sea", "fire", "explosion", "thunderstorm"], [(9, 17), (120, 31)]),
+)
 def test_frames_of_any_shape_are_edited(pack, asked, heard_as, size):
     frames = np.stack([cv2.resize(make.texture(96, 128, 0) // 4, size[::-1])] * 3)
     mask = np.ones(size, np.float32)

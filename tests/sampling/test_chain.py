@@ -229,12 +229,12 @@ def test_a_whole_frame_keeps_some_of_its_shapes(pack, fire, asked):
 
 
 @pytest.mark.long
-def test_l_dsg_pairs_a_keyframe_with_the_inherited_one(pack, fire):
+def test_l_dsg_pairs_a_keyframe_with_the_inherited_one(tiny_pack, fire):
     def stream(weight):
         recipe = RECIPE.replace(sound__envelope="0s:1,0.4s:0.8", sampling__steps=3)
         recipe = recipe.replace(guidance__lambda_directional=weight)
         return list(
-            SoundEditor(pack).stream(still(5), fire, mask=MASK, recipe=recipe, frame_rate=10)
+            SoundEditor(tiny_pack).stream(still(5), fire, mask=MASK, recipe=recipe, frame_rate=10)
         )
 
     paired, unpaired = stream(1), stream(0)
@@ -321,14 +321,14 @@ def test_stages_share_the_steps_and_guide_more_pixels_less(size, steps):
 
 @pytest.mark.long
 @pytest.mark.parametrize("fill", [False, True, "auto"])
-def test_an_edit_resumes_within_and_between_stages(pack, media, tmp_path, fill):
+def test_an_edit_resumes_within_and_between_stages(tiny_pack, media, tmp_path, fill):
     recipe = RECIPE.replace(region__fill=fill, sound__heard_as="sea" if fill is True else "")
     recipe = recipe.replace(window__stride=2) if fill is True else recipe
     place = {"mask": MaskRequest(box="24,8,48,48"), "models": "paper-small", "recipe": recipe}
 
     def run(name, store=None):
         request = EditRequest(video=media[0], sound=str(media[1]), output=tmp_path / name, **place)
-        return files.run_edit(files.prepare_edit(request, pack), store)
+        return files.run_edit(files.prepare_edit(request, tiny_pack), store)
 
     whole = list(run("whole.mp4"))
     last = [event for event in whole if isinstance(event, StepDone)][-1]
@@ -377,8 +377,10 @@ def test_a_batch_samples_each_row(media, tmp_path, asked):
     assert not torch.allclose(asked[0].sound_embeds[0], asked[-1].sound_embeds[0])
 
 
-def test_coarse_steps_count_for_less_of_the_time(pack, fire):
-    events = SoundEditor(pack).stream(make.texture(64, 96)[None], fire, mask=MASK, recipe=RECIPE)
+def test_coarse_steps_count_for_less_of_the_time(tiny_pack, fire):
+    events = SoundEditor(tiny_pack).stream(
+        make.texture(64, 96)[None], fire, mask=MASK, recipe=RECIPE
+    )
     done = [event.done for event in events if isinstance(event, StepDone)]
     first, *_, last = np.diff([0, *done])
     assert 0 < 1.2 * first < last
@@ -395,8 +397,8 @@ def test_only_the_target_of_a_sky_leaves_the_land(pack):
 
 
 @pytest.mark.long
-def test_a_grey_weight_counts_once(fire):
-    editor, frames = SoundEditor.from_pretrained("paper-small"), make.texture(64, 96, 0)[None]
+def test_a_grey_weight_counts_once(tiny_pack, fire):
+    editor, frames = SoundEditor(tiny_pack), make.texture(64, 96, 0)[None]
     full, half = (
         editor(frames, fire, mask=weight * MASK, recipe=RECIPE).frames - frames.astype(int)
         for weight in (1, 0.5)

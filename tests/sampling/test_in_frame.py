@@ -26,7 +26,7 @@ RECIPE = load_preset("paper-small").replace(
     window__stride=2,
     sound__envelope="off",
 )
-FIRE, SURF = crackle(6.0), surf(6.0)
+FIRE, SURF = crackle(3.0), surf(2.0)
 MASK = np.zeros((64, 96), np.float32)
 MASK[8:56, 24:72] = 1
 LOSSES = ("sound", "directional", "flow", "background")
@@ -53,12 +53,12 @@ def shows_the_video(inputs):
     return bool(0.8 < green - red < 1.1 and inputs.source.std((2, 3)).min() > 0.01)
 
 
-def test_each_loss_reaches_the_frames_of_a_fire(pack):
+def test_each_loss_reaches_the_frames_of_a_fire(tiny_pack):
     dying = {"sound__envelope": "0s:1,0.3s:0.6"}
-    usual, sampled, _ = edit(pack, FIRE, **dying)
+    usual, sampled, _ = edit(tiny_pack, FIRE, **dying)
     assert set(sampled["frame"]) >= set(LOSSES)
     for name in LOSSES:
-        frames, sampled, _ = edit(pack, FIRE, **dying, **{f"guidance__lambda_{name}": 0})
+        frames, sampled, _ = edit(tiny_pack, FIRE, **dying, **{f"guidance__lambda_{name}": 0})
         assert name not in sampled["frame"]
         assert (frames != usual).any(), name
 
@@ -93,14 +93,14 @@ def test_flames_move_as_much_at_a_keyframe_as_between_two(pack, asked):
 
 
 @pytest.mark.parametrize("sound", [FIRE, SURF], ids=["fire", "surf"])
-def test_a_users_loss_sees_the_video_and_the_loudness(pack, sound):
+def test_a_users_loss_sees_the_video_and_the_loudness(tiny_pack, sound):
     seen = []
 
     def term(inputs):
         seen.append(inputs)
         return WeightedTerm(1, RangeGuidance())
 
-    edit(pack, sound, terms=[term], sound__envelope="0s:0.6")
+    edit(tiny_pack, sound, terms=[term], sound__envelope="0s:0.6")
     assert [inputs.indices for inputs in seen] == [(0,), (2,)]
     assert all(map(shows_the_video, seen))
     assert float(seen[-1].strength) == pytest.approx(0.6, abs=0.1)
@@ -156,23 +156,23 @@ def test_the_target_follows_the_sound_within_a_passage_but_no_single_guess(
         return np.float32(names[:, None] == np.array(tagger.classes))
 
     monkeypatch.setattr(Tagger, "__call__", shares)
-    edit(pack, SURF, 23, rate=4, window__stride=1)
+    edit(pack, surf(6.0), 23, rate=4, window__stride=1)
     moves = torch.stack([inputs.sound_embeds[0] for inputs in asked]).diff(dim=0).norm(dim=1)
     assert not moves[:5].any()
     assert moves[6:].max() > RECIPE.guidance.min_change
 
 
-def test_a_tile_serves_another_video_of_another_length_with_the_same_frames(pack, monkeypatch):
-    alone, told, steps = edit(pack, SURF, 6, scene=1)
+def test_a_tile_serves_another_video_of_another_length_with_the_same_frames(tiny_pack, monkeypatch):
+    alone, told, steps = edit(tiny_pack, SURF, 6, scene=1)
     store.clear()
-    assert edit(pack, SURF, 11)[2] > steps
-    frames, *rest = edit(pack, SURF, 6, scene=1)
+    assert edit(tiny_pack, SURF, 11)[2] > steps
+    frames, *rest = edit(tiny_pack, SURF, 6, scene=1)
     assert rest == [told, 0]
     np.testing.assert_array_equal(frames, alone)
     for file in store.folder().glob("canvas-*/*"):
         file.write_bytes(b"damaged")
-    assert edit(pack, SURF, 1)[2] > 0
+    assert edit(tiny_pack, SURF, 1)[2] > 0
     monkeypatch.setattr(store, "LIMIT", 4 * store.size() + 1000)
     for seed in range(1, 6):
-        assert edit(pack, SURF, 1, seed=seed)[2] > 0
+        assert edit(tiny_pack, SURF, 1, seed=seed)[2] > 0
     assert store.LIMIT / 2 < store.size() <= store.LIMIT

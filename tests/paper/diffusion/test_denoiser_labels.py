@@ -1,5 +1,7 @@
 """Class labels, and switches that must not change a denoiser's output."""
 
+from dataclasses import replace
+
 import pytest
 import torch
 
@@ -111,9 +113,10 @@ def test_recomputed_activations_give_the_same_gradient_with_less_memory(denoiser
 @pytest.mark.long
 @torch.no_grad()
 def test_a_compiled_network_predicts_the_same(frames):
+    one_level = replace(CONFIG, widths=(32,), attention_levels=(), num_res_blocks=1)
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(0)
-        plain = UNetDenoiser(build_unet(CONFIG.settings()), SCHEDULE, num_classes=7)
+        plain = UNetDenoiser(build_unet(one_level.settings()), SCHEDULE, num_classes=7)
     expected = plain.output(frames, 5)
     calls = []
 

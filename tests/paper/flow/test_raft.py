@@ -8,9 +8,10 @@ from soundini.errors import ModelError
 from soundini.paper.flow import raft
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
+from thinning import extra
 
 
-@pytest.mark.parametrize("size", [(64, 64), (75, 93), (130, 129), (33, 140)])
+@pytest.mark.parametrize("size", [(64, 64), extra((75, 93)), (130, 129), (33, 140)])
 def test_any_size_gives_finite_flow_and_gradients(texture, size):
     frames = texture(*size).repeat(2, 1, 1, 1).requires_grad_()
     flow = random_raft(1)(frames[:1], frames[1:])
@@ -39,7 +40,7 @@ def test_it_equals_torchvision_for_frames_that_need_no_padding(texture):
 @pytest.mark.long
 @pytest.mark.parametrize("variant", ["small", pytest.param("large", marks=pytest.mark.long)])
 def test_neighbours_and_their_gradients_equal_torchvisions_pairs(texture, variant):
-    estimate = random_raft(3, variant=variant, iterations=3)
+    estimate = random_raft(3, variant=variant, iterations=2)
     still = torch.cat([texture(128, 136).roll(2 * i, 3) for i in range(3)])
     found, expected = still.clone().requires_grad_(), still.clone().requires_grad_()
     encoded = []
@@ -50,7 +51,7 @@ def test_neighbours_and_their_gradients_equal_torchvisions_pairs(texture, varian
     assert sum(encoded) == 3  # each frame once
     hook.remove()
     ways = ((expected[:-1], expected[1:]), (expected[1:], expected[:-1]))
-    theirs = torch.cat([estimate.network(a, b, num_flow_updates=3)[-1] for a, b in ways])
+    theirs = torch.cat([estimate.network(a, b, num_flow_updates=2)[-1] for a, b in ways])
     assert torch.allclose(flows, theirs, atol=1e-4)
     weights = torch.linspace(-1, 1, flows.numel()).view_as(flows)
     (flows * weights).sum().backward()

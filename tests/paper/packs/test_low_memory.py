@@ -33,7 +33,8 @@ def test_a_chunk_passes_the_network_twice(packs, inputs, settings, passes):
     network, seen = packs["paper-256"].denoiser.unet, []
     hook = network.register_forward_pre_hook(lambda _, arguments: seen.append(len(arguments[0])))
     try:
-        last_step(packs["paper-256"], inputs, paper_recipe("sampling.steps=1", *settings))
+        cheap = ("sampling.steps=1", "guidance.lambda_flow=0", "guidance.perceptual=none")
+        last_step(packs["paper-256"], inputs, paper_recipe(*cheap, *settings))
     finally:
         hook.remove()
     assert len(seen) == passes

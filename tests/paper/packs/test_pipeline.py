@@ -14,6 +14,8 @@ import media_factory as make
 from paper_factory import last_step, paper_recipe
 from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline, WeightedTerm
 from soundini.media.synthetic.sounds import crackle, surf
+from soundini.paper.diffusion.adm import AdmConfig, build_unet
+from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.loop.footprint import Footprint
@@ -27,6 +29,7 @@ AUDIO = np.concatenate([crackle(4.0).samples[0], surf(4.0).samples[0]])
 MASK = np.zeros((32, 32), np.float32)
 MASK[4:28, 8:28] = 1
 TIMING = {"sample_rate": 44_100, "fps": 0.4}
+FOOTPRINT = Footprint(500, 240, 0, 10, 0)
 LOSSES = ("sound", "directional", "flow", "background")
 
 
@@ -37,29 +40,66 @@ def quick(pack, **settings):
     return pipe
 
 
+@pytest.fixture(scope="module", autouse=True)
+def spectrograms_are_encoded_once(packs):
+    """The sound encoder has its full size, and most calls give it the same sound."""
+    encoder, known = packs["paper-256"].joint.sound_encoder, {}
+    forward = encoder.forward
+
+    def remembered(x):
+        key = x.shape, x.numpy().tobytes()
+        if key not in known:
+            known[key] = forward(x)
+        return known[key].clone()
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(encoder, "forward", remembered)
+        yield
+
+
+@pytest.fixture(scope="module")
+def light_pack(packs):
+    """Without RAFT, and with a still smaller U-Net."""
+    pack = packs["paper-256"]
+    config = AdmConfig((32, 32), (), 32, num_res_blocks=1, num_head_channels=32, sample_size=32)
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(0)
+        prior = UNetDenoiser(build_unet(config.settings()), pack.denoiser.schedule, stride=2)
+    return replace(pack, denoiser=prior, flow=DISFlow())
+
+
 @pytest.fixture
-def pipe(packs):
-    return quick(replace(packs["paper-256"], flow=DISFlow()), perceptual="none")
+def pipe(light_pack):
+    return quick(light_pack, perceptual="none")
 
 
 def edit(pipe, **changes):
     return pipe(**{"video": VIDEO, "audio": AUDIO, "mask": MASK, **TIMING, **changes})
 
 
-@pytest.mark.parametrize("strength", [pytest.param(1, marks=pytest.mark.long), 0.1])
-def test_it_gives_the_frames_of_sample_window_with_the_papers_settings(packs, strength):
+@pytest.mark.parametrize(
+    ("strength", "steps", "changed"),
+    [pytest.param(1, 3, {}, marks=pytest.mark.long), (0.1, 2, {"perceptual": "none"})],
+)
+def test_it_gives_the_frames_of_sample_window_with_the_papers_settings(
+    packs, monkeypatch, strength, steps, changed
+):
+    monkeypatch.setattr(memory, "footprint", lambda *_, **__: FOOTPRINT)
     pack = packs["paper-256"]
-    pipe = quick(pack, hold_region=False)
-    result = edit(pipe, num_inference_steps=3, strength=strength)
+    pipe = quick(pack, hold_region=False, **changed)
+    result = edit(pipe, num_inference_steps=steps, strength=strength)
     source = torch.from_numpy(VIDEO).permute(0, 3, 1, 2).contiguous() / 255 * 2 - 1
     mask, embeds = torch.from_numpy(MASK).repeat(3, 1, 1, 1), pipe.encode_audio(AUDIO, 3, **TIMING)
     pairs = estimate_pairs(source, DISFlow())
     inputs = WindowInputs((0, 1, 2), source, mask, embeds, torch.ones(3), pairs)
-    last = last_step(pack, inputs, paper_recipe("sampling.steps=3", f"sampling.start={strength}"))
+    recipe = paper_recipe(f"sampling.steps={steps}", f"sampling.start={strength}")
+    last = last_step(
+        pack, inputs, recipe.replace(**{f"guidance__{k}": v for k, v in changed.items()})
+    )
     theirs = 127.5 * (last.x.clamp(-1, 1) + 1).permute(0, 2, 3, 1)
     np.testing.assert_allclose(result.frames, theirs, atol=1)
     for name in LOSSES:
-        assert len(result.losses[name]) == 3
+        assert len(result.losses[name]) == steps
         assert result.losses[name][-1] == pytest.approx(float(last.diagnostics[name]), rel=1e-3)
 
 
@@ -106,7 +146,7 @@ def test_bad_input_gets_one_line(pipe, wrong, said):
 
 
 def test_with_little_memory_the_prior_recomputes_and_gives_the_same_frames(pipe, monkeypatch):
-    monkeypatch.setattr(memory, "footprint", lambda *_, **__: Footprint(500, 240, 0, 10, 0))
+    monkeypatch.setattr(memory, "footprint", lambda *_, **__: FOOTPRINT)
     usual, checkpoints = edit(pipe, lambda_directional=0).frames, []
     note = lambda *_: checkpoints.append(pipe.unet.is_gradient_checkpointing)  # noqa: E731
     for free in (700, 400):

@@ -1,5 +1,6 @@
 import warnings
 from pathlib import Path
+from unittest.mock import Mock, patch
 
 import pytest
 import torch
@@ -17,7 +18,10 @@ def package():
 @pytest.fixture(scope="module")
 def reference(package, trunk, lins):
     """The authors' own LPIPS with our random weights, without downloads."""
-    with warnings.catch_warnings(), torch.random.fork_rng(devices=[]):
+    no_classifier = patch(
+        "torchvision.models.vgg.VGG", lambda features, **_: Mock(features=features)
+    )
+    with no_classifier, warnings.catch_warnings(), torch.random.fork_rng(devices=[]):
         warnings.simplefilter("ignore")
         network = package.LPIPS(net="vgg", pretrained=False, pnet_rand=True, verbose=False)
     state = dict(lins)

@@ -7,12 +7,12 @@ import pytest
 import torch
 
 import media_factory as make
-import paper_factory
 from soundini import MediaError, Prior, Sound, SoundiniPipeline, WeightedTerm
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.pipeline import timeline
+from soundini.paper.loop.footprint import Footprint
+from soundini.paper.pipeline import memory, timeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.motion import add_own_motion, find_cuts
@@ -36,11 +36,9 @@ class Blur(Prior):
 
 
 @pytest.fixture(scope="module")
-def pack(tmp_path_factory):
+def pack(installed):
     with pytest.MonkeyPatch.context() as patch:
-        home = tmp_path_factory.mktemp("home")
-        patch.setenv("SOUNDINI_HOME", str(home))
-        paper_factory.import_tiny_clip(home)
+        patch.setenv("SOUNDINI_HOME", str(installed))
         return replace(load_pack("paper-small"), denoiser=Blur())
 
 
@@ -57,7 +55,8 @@ def hear(monkeypatch):
 
 
 @pytest.fixture
-def pipe(pack, hear):
+def pipe(pack, hear, monkeypatch):
+    monkeypatch.setattr(memory, "footprint", lambda *_, **__: Footprint(1, 1, 0, 1, 0))
     pipe = SoundiniPipeline(pack)
     pipe.config = pipe.config.replace(
         size=32, num_inference_steps=6, views__views=2, lambda_sound=300
@@ -108,6 +107,7 @@ def test_the_encoder_sees_a_third_of_the_frames_and_guides_all(pipe, monkeypatch
 
 def test_all_four_losses_act(pipe):
     pipe.encode_audio = lambda *_, fps: Z[:6]
+    pipe.config = pipe.config.replace(num_inference_steps=3)
     usual = film(pipe)
     assert (film(pipe) == usual).all()
     for name in ("sound", "directional", "flow", "background"):
@@ -132,7 +132,7 @@ def test_the_stages_share_the_steps_and_a_users_code_sees_every_frame(pipe):
         terms=[lambda window: WeightedTerm(500, DarkSecondFrame(window))],
         callback_on_step_end=lambda _, i, t, x: seen.append((i, *x["latents"].shape[::3])),
     )
-    assert seen == [(i, 6, 32 if i < 4 else 56) for i in range(6)]
+    assert seen == [(i, 6, 32 if i < 3 else 56) for i in range(6)]
     change = (dark - film(pipe, lambda_flow=0, lambda_sound=0)).mean((1, 2, 3))
     assert change[1] < -2
     assert np.abs(np.delete(change, 1)).max() < 0.2

@@ -22,7 +22,7 @@ def place(installed, tmp_path, monkeypatch):
     return tmp_path
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="session")
 def published(tmp_path_factory):
     return hub_factory.publish(tmp_path_factory.mktemp("published"))
 

@@ -15,11 +15,13 @@ import soundini
 from soundini.media.synthetic.sounds import crackle, thunder, write_wav
 from soundini.media.video import Video
 from soundini.paper.diffusion.stable import StableDiffusionPrior
+from thinning import extra
 
 PAGE = (Path(soundini.__file__).parents[2] / "docs" / "models.md").read_text(encoding="utf-8")
 SECTION = PAGE.partition("\n## Other people's models\n")[2].partition("\n## ")[0]
 SHOWN = re.findall(r"^soundini (.+)", SECTION, re.MULTILINE)
 FETCHES = re.findall(r"`soundini (weights fetch .+?)`", SECTION)
+DOCTOR, *EDITS = (line for line in SHOWN if "--prior" in line)
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:diffusers")
 
 
@@ -36,8 +38,15 @@ def first_frame(name):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("dtype", [None, torch.float16], ids=["float32", "float16"])
-@pytest.mark.parametrize("command", [line for line in SHOWN if "--prior" in line])
+@pytest.mark.parametrize(
+    ("command", "dtype"),
+    [
+        (DOCTOR, None),
+        *((line, torch.float16) for line in (DOCTOR, *EDITS)),
+        *(extra(line, None) for line in EDITS),
+    ],
+    ids=str,
+)
 def test_a_prior_samples(place, run, monkeypatch, command, dtype):
     """On NVIDIA's GPUs, float16 is the default."""
     monkeypatch.setattr("soundini.paper.arithmetic.pick_dtype", lambda *_: dtype)

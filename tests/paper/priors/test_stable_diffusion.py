@@ -9,15 +9,18 @@ import pytest
 import torch
 
 import hub_factory as hub
+from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ModelError
 from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.loop.window import WindowInputs, count_steps, sample_window
 from soundini.paper.packs.networks import load_denoiser, load_encoders
-from soundini.request.edit import preset_for
+from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.sampling import trial
+from soundini.sampling.keyframes.planner import LATENT_OVERLAY
 from soundini.sampling.packs import with_own_prior
+from soundini.sampling.windows import sampler
 from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
 
 CPU = torch.device("cpu")
@@ -172,6 +175,27 @@ def test_the_doctor_is_guided_but_not_towards_its_verdict(place, published, monk
     monkeypatch.setattr(trial, "OTHERS", (wanted, *trial.OTHERS[1:]))
     next(trial.try_prior(pack, preset_for("paper-small", "fast", folder)))
     torch.testing.assert_close(*(call.args[1].sound_embeds for call in spy.call_args_list))
+
+
+def test_a_whole_frame_is_sampled_with_the_settings_of_its_plan(place, published, monkeypatch):
+    folder = str(published[hub.TURBO]["main"])
+    pack = with_own_prior(load_encoders("paper-small"), folder, CPU, None)
+    recipe = preset_for("paper-small", "fast", folder)
+    request = EditRequest(
+        video=place / "street.mp4",
+        sound="fire.wav",
+        output=place / "out.mp4",
+        mask=MaskRequest(whole_frame=True),
+        models="paper-small",
+        recipe=recipe.replace(sampling__start=1.0, sound__envelope="off", **NO_LOSSES),
+    )
+    monkeypatch.setattr(sampler, "edit_window", spy := Mock(wraps=sampler.edit_window))
+    edit = prepare_edit(request, pack)
+    chain = edit.passes[0].sampler
+    planned = [chain.recipe.replace(**each.settings) for each in chain.plan]
+    list(run_edit(edit))
+    assert [call.args[2] for call in spy.call_args_list] == planned
+    assert [each.sampling.start for each in planned] == [LATENT_OVERLAY, 1]
 
 
 def test_too_little_memory_is_said_before_loading(load, monkeypatch):

@@ -154,12 +154,14 @@ def install_torch(folder, index):
     return printed, {path.stem for path in packages.glob("*.dist-info")}
 
 
+@pytest.mark.long
 def test_the_pinned_torch_comes_from_the_index(tmp_path, index):
     for name, version in (("torch", "2.0+cpu"), ("torch", "3.0+cpu"), ("torchvision", "1.0+cpu")):
         publish(tmp_path, name, version)
     assert install_torch(tmp_path, index) == ("", {"torch-2.0+cpu", "torchvision-1.0+cpu"})
 
 
+@pytest.mark.long
 def test_torch_is_not_taken_from_an_index_without_its_torchvision(tmp_path, index):
     publish(tmp_path, "torch", "2.0+cpu")
     printed, installed = install_torch(tmp_path, index)

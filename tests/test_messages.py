@@ -89,6 +89,7 @@ def test_an_option_is_worded_by_whoever_shows_it(option, python, typed):
     assert shown(message) == f"give {typed}"
 
 
+@pytest.mark.long
 def test_no_option_of_the_command_line_is_named_outside_the_front_ends():
     """In messages and in docstrings alike."""
     found = [
@@ -103,6 +104,7 @@ def test_no_option_of_the_command_line_is_named_outside_the_front_ends():
     assert found == []
 
 
+@pytest.mark.long
 def test_every_message_is_a_constant_sentence_with_its_values():
     calls = list(raised())
     assert len(calls) > 300

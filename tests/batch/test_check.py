@@ -16,6 +16,7 @@ def tree(folder):
     return sorted(p.relative_to(folder) for p in folder.rglob("*"))
 
 
+@pytest.mark.long
 def test_each_bad_row_is_reported_and_nothing_is_left(batch, problems, folder, tmp_path, home):
     (folder / "empty.mp4").touch()
     make.write_sound(folder / "silent.wav", make.tone(0.2, level=0))
@@ -82,6 +83,7 @@ def test_outputs_lie_in_their_folder(batch, problems, name):
     assert "leads out of" in found
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("how", "key"),
     crossed(["dots", "absolute", "link"], ["video", "sound", "mask", "recipe", "models"]),

@@ -14,6 +14,8 @@ from soundini.media.writer import VideoWriter
 
 from .conftest import BOX, assert_refused
 
+pytestmark = pytest.mark.long
+
 
 def float_wav(path, samples, rate=16000):
     data = np.asarray(samples, "<f4").tobytes()
@@ -194,7 +196,6 @@ def test_an_option_of_which_only_the_last_would_count(edit, more, remedy):
     assert_refused(edit(*more), "is given twice", remedy)
 
 
-@pytest.mark.long
 def test_arguments_that_mean_nothing(run):
     for arguments in (["edit", "--frobnicate"], ["frobnicate"], ["mask"], []):
         code, _, err = run(*arguments)

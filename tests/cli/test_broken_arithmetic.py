@@ -30,6 +30,7 @@ def test_nan_is_refused_and_nothing_is_written(sample, out, home, monkeypatch, m
     assert list(out.parent.iterdir()) == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("broken", "code"), [(1, 0), (10**6, 2)])
 def test_gradients_may_overflow_in_some_steps_but_not_in_all(sample, monkeypatch, broken, code):
     def output(*given, plain=UNetDenoiser.output, **named):

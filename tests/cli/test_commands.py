@@ -18,6 +18,7 @@ def test_help_begins_with_the_commands_of_a_new_user(run):
     assert "--version" in told
 
 
+@pytest.mark.long
 def test_version():
     process = start("--version")
     told, _ = process.communicate(timeout=60)
@@ -71,6 +72,7 @@ def test_settings_of_sampling_and_of_baselines_are_listed_apart(run):
         assert [name for name in names if f"\n{name} = " not in group] == []
 
 
+@pytest.mark.long
 def test_settings_may_be_read_by_head():
     with start("settings") as process:
         assert process.stdout is not None

@@ -7,6 +7,8 @@ from soundini.media.video import Video
 
 from .conftest import assert_refused
 
+pytestmark = pytest.mark.long
+
 
 def test_demo_without_its_clip_says_what_to_install(run, tmp_path, monkeypatch):
     monkeypatch.setattr(demo, "PACKAGE", "soundini-has-no-such-clip")

@@ -14,6 +14,8 @@ from soundini.paper.loop.footprint import Footprint
 
 from .conftest import QUICK, RAIN, assert_refused
 
+pytestmark = pytest.mark.long
+
 
 def frames_of(path):
     with Video(path) as reader:
@@ -127,7 +129,6 @@ def test_memory_chooses_windows_and_the_recipe_says_which(edit, run, out, tmp_pa
     assert "the same bytes as recorded" in told
 
 
-@pytest.mark.long
 def test_memory_is_counted(edit):
     assert_refused(edit("--memory", "1MB"), "MiB at the least, more than 1MB")
     code, told, _ = edit("--memory", "100GB", "--dry-run")
@@ -315,7 +316,6 @@ def test_mask_preview_refuses_what_an_edit_refuses(run, video, tmp_path):
     assert not picture.exists()
 
 
-@pytest.mark.long
 def test_blended_diffusion_edits_every_frame_by_itself(edit, out, tmp_path):
     """The window that a frame lies in makes no difference, where it does to the paper's method."""
     more = ("--envelope", "off", "--audio", "none", "--set", "output.crf=0")
@@ -332,7 +332,6 @@ def test_blended_diffusion_edits_every_frame_by_itself(edit, out, tmp_path):
     assert changes["soundini"] > 5
 
 
-@pytest.mark.long
 def test_blended_diffusion_samples_as_many_candidates_as_it_is_told(edit, out):
     code, told, _ = edit("--method", "blended-diffusion", "--set", "blended.candidates=2")
     assert code == 0

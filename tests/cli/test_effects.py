@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from soundini.effects.registry import all_effects
 from soundini.request.record import Record
 
@@ -28,6 +30,7 @@ def test_an_effect_needs_no_sound_and_is_made_again_from_its_recipe(run, video, 
     assert again.read_bytes() == out.read_bytes()
 
 
+@pytest.mark.long
 def test_an_unknown_effect_or_setting_is_refused(run, video, out):
     assert_refused(run("edit", video, "--effect", "fier", "-o", out), "fier", "fire")
     unknown = ("--set", "effect.settings.colour=blue")

@@ -21,6 +21,8 @@ from weights_mirror import running
 
 from .conftest import assert_refused
 
+pytestmark = pytest.mark.long
+
 FEW = ("sampling.steps=1", "guidance.augment.views=2", "region.size=32")
 SMALL = ("--end", "2", *(word for setting in FEW for word in ("--set", setting)))
 
@@ -72,7 +74,6 @@ def mirror(published, dead, monkeypatch):
         yield server
 
 
-@pytest.mark.long
 def test_from_nothing_to_an_edit(run, edit, mirror, dead, home, out, monkeypatch):
     assert_refused(edit("--models", "paper-256"), "soundini weights fetch paper-256")
     unet = mirror.files["/256x256_diffusion_uncond.pt"]
@@ -116,7 +117,6 @@ def test_from_nothing_to_an_edit(run, edit, mirror, dead, home, out, monkeypatch
     assert "vipant_audio" in run("doctor", "--models", "paper-256")[1]
 
 
-@pytest.mark.long
 def test_a_sound_encoder_is_chosen(run, edit, mirror, home, out):
     code, said, _ = run(
         "weights", "fetch", "paper-512-uncond", "--yes", "--sound-encoder", "resnet18_audio"
@@ -144,7 +144,6 @@ def test_other_models_have_no_sound_encoder_to_choose(edit):
     assert_refused(edit(*setting), "have their own sound encoder", "joint.sound_encoder=auto")
 
 
-@pytest.mark.long
 def test_nothing_is_fetched_without_agreement(run, mirror, home, monkeypatch):
     monkeypatch.setattr(sys.stdin, "isatty", lambda: True, raising=False)
     monkeypatch.setattr("builtins.input", lambda _: "n")

@@ -8,6 +8,8 @@ from soundini.models.pack import sound_classes
 
 from .conftest import BOX, QUICK
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def fire(tmp_path):
@@ -16,7 +18,6 @@ def fire(tmp_path):
     return path
 
 
-@pytest.mark.long
 def test_it_prints_what_is_heard_and_draws_it(run, fire, tmp_path):
     pytest.importorskip("matplotlib")
     picture = tmp_path / "heard.png"

@@ -9,6 +9,8 @@ from soundini.base.files import file_hash
 
 from .conftest import BOX, assert_refused
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def mattes(run, video, tmp_path):

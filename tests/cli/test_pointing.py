@@ -32,6 +32,7 @@ def test_each_sound_has_its_own_and_a_photograph_is_previewed(run, sound, out, t
         assert strip.width >= 80
 
 
+@pytest.mark.long
 def test_a_preview_shows_a_hit_before_it_has_faded(run, tmp_path):
     seconds = np.arange(32000) / 16000
     swelling = np.interp(seconds, (0.5, 0.51, 0.8, 0.9), (0, 0.15, 0.3, 0))

@@ -49,6 +49,7 @@ def test_gold_needs_no_pack_and_its_recipe_gives_the_same_bytes(run, video, out,
     assert edited.mean() > source.mean() + 10
 
 
+@pytest.mark.long
 def test_a_sound_without_an_effect_turns_an_object_into_its_material(run, patter, out, tmp_path):
     frame = make.texture(64, 96) // 3
     frame[16:48, 24:72] = 30, 90, 240
@@ -59,6 +60,7 @@ def test_a_sound_without_an_effect_turns_an_object_into_its_material(run, patter
     assert 'the ready material "honey"' in printed
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("words", "said"),
     [
@@ -74,6 +76,7 @@ def test_anything_else_would_be_sampled(run, video, out, words, said):
     assert_refused(run("edit", video, *words.split(), "--box", BOX, "-o", out), said)
 
 
+@pytest.mark.long
 def test_a_row_that_an_earlier_release_began_to_sample_goes_on_so(
     run, video, tmp_path, monkeypatch
 ):

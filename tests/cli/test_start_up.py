@@ -35,6 +35,7 @@ def imported(*arguments, before=""):
     return set(done.stdout.splitlines()[-1].split()[1:])
 
 
+@pytest.mark.long
 def test_what_only_prints_imports_nothing_slow():
     assert imported(*["edit", "--help", "then", "settings", "then", "--help"]) == set()
 

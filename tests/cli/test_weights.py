@@ -140,6 +140,7 @@ class _Touches:
         return os.mkdir, (str(self.mark),)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("make", "says"),
     [
@@ -196,6 +197,7 @@ def test_the_pack_edits_and_leaves_a_record(edit, full_home, out):
     assert (recipe["compute"]["chunk"], recipe["compute"]["checkpoint"]) == (0, False)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("part", ["guided_256_uncond", "clip_vit_b32"])
 def test_an_edit_without_a_required_part_says_how_to_get_it(
     edit, imported, home, out, monkeypatch, part
@@ -240,6 +242,7 @@ def test_doctor_knows_the_pack(run, full_home, monkeypatch):
     assert "GiB free: chunk=" in out
 
 
+@pytest.mark.long
 def test_a_part_that_is_missing_is_named(edit, full_home, tmp_path, monkeypatch, out):
     copy = tmp_path / "copy"
     shutil.copytree(full_home, copy)

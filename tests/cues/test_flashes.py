@@ -79,6 +79,7 @@ def test_fast_drums_make_no_effect_flash_too_often_at_its_highest_settings(name)
     assert flashes(name, drums(), sound__envelope=envelope, effect__settings=settings) <= 3
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("style", ["lights", "neon", "pulse", "glitch"])
 def test_music_is_safe_in_every_style(style):
     assert flashes("music", drums(), effect__settings={"style": style}) <= 3
@@ -121,6 +122,7 @@ def test_an_own_clock_is_limited_too_and_only_where_it_flashes(monkeypatch):
     assert all(np.array_equal(each[:, 40:], frames[1][:, 40:]) for each in frames)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("distance", "roll", "fade"),
     [extra(13, 0.9, None), (39, 2.7, None), (30, 0, 0.3), extra(18, 0, 0.5)],

@@ -17,6 +17,8 @@ from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
 from thinning import extra
 
+pytestmark = pytest.mark.long
+
 BEAT = 60 / TEMPO
 DROP = 16 * BEAT
 SAMPLES = 16_000

@@ -65,6 +65,7 @@ def pages(site):
     return found
 
 
+@pytest.mark.long
 def test_nothing_is_fetched_from_elsewhere(site):
     for path in pages(site):
         for address in Page(path).loads:
@@ -90,6 +91,7 @@ def regenerated():
     return runpy.run_path(str(ROOT / "docs" / "generate.py"))["regenerated"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["api", "cli", "effects", "measured", "settings"])
 def test_generated_parts_are_current(regenerated, name):
     page = (ROOT / "docs" / f"{name}.md").read_text()

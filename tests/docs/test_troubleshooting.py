@@ -16,6 +16,8 @@ from soundini.paper.diffusion.denoiser import UNetDenoiser
 
 from .pages import ROOT
 
+pytestmark = pytest.mark.long
+
 PAGE = ROOT / "docs" / "troubleshooting.md"
 BOX = ("--box", "24,12,40,40")
 QUICK = ("--models", "debug", "--set", "sampling.steps=2", "--set", "region.size=32")

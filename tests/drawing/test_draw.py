@@ -14,6 +14,8 @@ from soundini.media.sound import Sound
 from soundini.sampling.packs import load_pack
 from thinning import crossed
 
+pytestmark = pytest.mark.long
+
 RATE = 24.0
 
 
@@ -95,7 +97,6 @@ def test_a_large_region_has_finer_drops(pack):
     assert sharpness(fine) > 1.3 * sharpness(coarse)
 
 
-@pytest.mark.long
 def test_frames_between_keyframes_have_drops_of_their_own(pack):
     """Sampling every third frame, all frames still show their own drops where they are then."""
     frames = np.stack([street(96)] * 4)
@@ -107,7 +108,6 @@ def test_frames_between_keyframes_have_drops_of_their_own(pack):
         assert np.corrcoef(own.ravel(), between.ravel())[0, 1] > 0.8
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("size", "kind"), crossed([(2, 1000), (200, 2)], ["fire", "river", "underwater"])
 )

@@ -27,6 +27,7 @@ def test_only_stored_recipes_without_a_look_get_the_first(tmp_path):
     assert look(whole) == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["fire", "explosion", "thunderstorm", "sea", "river"])
 def test_the_recipe_chooses_the_look(name):
     picture = make.texture(72, 128, 1)

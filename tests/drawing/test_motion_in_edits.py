@@ -10,6 +10,8 @@ from soundini.config.presets import override
 from soundini.media.sound import Sound
 from soundini_lab.metrics import detail_kept
 
+pytestmark = pytest.mark.long
+
 RATE, COUNT = 24.0, 6
 SIDE = 160
 

@@ -23,6 +23,8 @@ from soundini.scene.parts import PARTS
 from strange_masks import masks_of
 from thinning import crossed
 
+pytestmark = pytest.mark.long
+
 SIZE = (96, 160)
 RAIN = load_preset("fast").replace(effect__name="rain")
 COLOURS = {"person": (230, 40, 40), "animal": (40, 40, 230)}

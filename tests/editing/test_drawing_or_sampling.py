@@ -66,6 +66,7 @@ def test_no_diffusion_model_is_loaded_or_run(tmp_path):
     assert request.output.stat().st_size > 0
 
 
+@pytest.mark.long
 def test_half_the_amount_is_about_half_the_change(editor):
     source, full = edited(editor, "rain")
     _, half = edited(editor, "rain", effect__amount=0.5)
@@ -118,6 +119,7 @@ def test_other_models_sample_with_fast():
     assert is_sampled(load_preset("fast"), "debug")
 
 
+@pytest.mark.long
 def test_own_terms_are_sampled(clip, hiss):
     class Dark:
         name = "dark"
@@ -129,6 +131,7 @@ def test_own_terms_are_sampled(clip, hiss):
     assert "dark" in editor(clip[:2], hiss, heard_as="rain").losses
 
 
+@pytest.mark.long
 def test_the_warp_error_of_a_drawn_edit_is_there_when_it_is_read(editor, clip):
     result = editor(clip, effect="rain")
     assert "source" not in vars(result.temporal)
@@ -173,6 +176,7 @@ def test_drawing_needs_no_torch_and_sampling_says_what_to_install(video):
     assert run.stderr.splitlines()[-1].endswith('pip install ".[paper]"')
 
 
+@pytest.mark.long
 def test_a_named_effect_needs_no_network_and_no_sound(video, monkeypatch):
     monkeypatch.setattr("soundini.models.pack.embedded_tagger", None)
     assert main(["edit", "in.mp4", "--effect", "Downpour", "-o", "out.mp4"]) == 0
@@ -210,6 +214,7 @@ def dusk():
     registry.all_effects.cache_clear()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("method", ["auto", "soundini"])
 def test_a_sound_can_be_said_to_be_an_effect_that_no_network_knows(
     editor, dusk, clip, hiss, method
@@ -221,6 +226,7 @@ def test_a_sound_can_be_said_to_be_an_effect_that_no_network_knows(
     assert events[-2].rgb.mean() < 0.8 * clip[-1].mean()
 
 
+@pytest.mark.long
 def test_a_recipe_names_its_plugins(video, dusk, capsys):
     assert main(["edit", "in.mp4", "--effect", "dusk", "-o", "out.mp4"]) == 0
     plugins = json.loads((video.parent / "out.recipe.json").read_text())["plugins"]

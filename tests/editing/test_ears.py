@@ -17,6 +17,8 @@ from soundini.models.store import WHISPER, converted_file
 from soundini.request.edit import EditRequest, preset_for
 from voices import RATE, talked_over
 
+pytestmark = pytest.mark.long
+
 
 class HearsFire(Tagger):
     def tag_waveform(self, waveform):
@@ -84,7 +86,6 @@ def test_an_earlier_record_is_heard_as_it_was_and_counts_as_the_same_edit(ask):
     assert ask().is_same(old)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("models", "setting"),
     [

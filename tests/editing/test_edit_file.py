@@ -50,6 +50,7 @@ def test_a_missing_argument_is_said_in_one_line(files):
         edit_file(sound=files[1])
 
 
+@pytest.mark.long
 def test_numbers_are_frames_and_seconds(files):
     record = edit_file(
         *files,

@@ -35,6 +35,7 @@ def test_outside_the_feather_nothing_changes_and_inside_something_does(editor, c
     assert (result.frames[:, mask > 0] != clip[:, mask > 0]).mean() > 0.5
 
 
+@pytest.mark.long
 def test_same_seed_same_bytes_other_seed_other_bytes(editor, clip, hiss, mask):
     first = editor(clip, hiss, mask=mask, recipe=QUICK, seed=5).frames
     again = editor(clip, hiss, mask=mask, recipe=QUICK, seed=5).frames
@@ -49,6 +50,7 @@ def test_global_random_state_is_left_alone(editor, clip, hiss, mask):
     assert torch.equal(before, torch.get_rng_state())
 
 
+@pytest.mark.long
 def test_events_tell_the_whole_story(editor, clip, hiss, mask):
     events = list(editor.stream(clip, hiss, mask=mask, recipe=QUICK))
     plan, end = events[0], events[-1]
@@ -78,6 +80,7 @@ def test_one_frame_is_enough(editor, clip, hiss, mask):
     assert result.temporal is None
 
 
+@pytest.mark.long
 def test_only_frames_with_a_mask_are_edited(editor, clip, hiss, mask):
     masks = np.stack([mask * (i >= 4) for i in range(8)])
     result = editor(clip, hiss, mask=masks, recipe=QUICK)
@@ -145,6 +148,7 @@ class Bright:
         return -context.pred_xstart.mean((1, 2, 3))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("made", [False, True])
 def test_a_term_of_ones_own_joins_the_loss(editor, clip, hiss, mask, made):
     windows = []
@@ -161,6 +165,7 @@ def test_a_term_of_ones_own_joins_the_loss(editor, clip, hiss, mask, made):
     assert len(windows) == (2 if made else 0), "one for each window"
 
 
+@pytest.mark.long
 def test_masks_mean_the_same_in_any_range(editor, clip, hiss, mask):
     expected = editor(clip[:1], hiss, mask=mask, recipe=QUICK).frames
     for same in (

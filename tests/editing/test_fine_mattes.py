@@ -15,6 +15,8 @@ from soundini.request.record import Record
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.parts import PARTS
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(autouse=True)
 def video(tmp_path, monkeypatch):
@@ -45,7 +47,6 @@ def mattes_of(options):
     return json.loads(Path("out.recipe.json").read_text())["request"]["recipe"]["mattes"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("options", "wanted"),
     [
@@ -121,7 +122,6 @@ def test_mask_export_takes_them_for_a_region(parsed):
     assert parsed
 
 
-@pytest.mark.long
 def test_without_the_download_one_line_says_what_would_be_better(capsys):
     assert mattes_of("in.mp4 --effect rain") == "quick"
     assert "weights fetch" not in "".join(capsys.readouterr())

@@ -14,6 +14,8 @@ from soundini.scene import store
 from soundini.scene.footage import footage_reader
 from soundini.web.objects import Objects
 
+pytestmark = pytest.mark.long
+
 FRAMES = np.full((3, 64, 96, 3), 90, np.uint8)
 FRAMES[:, make.disc_mask() > 0] = 220, 20, 20
 

@@ -26,6 +26,8 @@ from soundini.scene.footage import seen_along
 from soundini.scene.picture import WHOLE, monochrome_tones, within
 from thinning import extra
 
+pytestmark = pytest.mark.long
+
 HEIGHT, WIDTH = SIZE = 72, 128
 SCENE = make.texture(*SIZE, 1) // 2 + 60
 RECIPE = load_preset("fast").replace(method="drawn")

@@ -39,6 +39,7 @@ def asking(**mask):
     return EditRequest(video="in.mp4", output="out.mp4", mask=mask)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("models", "how"),
     [
@@ -105,6 +106,7 @@ def test_points_parts_and_masks_are_told_apart(given, texts, kinds):
     assert [key for each in mask.corrections for key in each.model_fields_set] == kinds
 
 
+@pytest.mark.long
 def test_a_recipe_keeps_its_masks_when_it_moves_and_takes_more():
     Path("masks").mkdir()
     for frame in range(len(FRAMES)):

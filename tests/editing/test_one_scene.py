@@ -16,6 +16,8 @@ from soundini.scene.parser import WEIGHTS_FILE, SceneParser
 from soundini.scene.parts import PARTS
 from soundini.scene.stock import Stock
 
+pytestmark = pytest.mark.long
+
 FAST = load_preset("fast")
 
 
@@ -93,7 +95,6 @@ def own_pack(tmp_path):
     return shutil.copytree(embedded_folder() / "scene", tmp_path / "mine" / "scene").parent
 
 
-@pytest.mark.long
 def test_the_parser_of_a_pack_is_used(video, own_pack):
     file = own_pack / "scene" / WEIGHTS_FILE
     weights = {name: values.copy() for name, values in load_file(file).items()}

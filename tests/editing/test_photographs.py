@@ -37,6 +37,7 @@ def shown(path):
     return next(Photograph(path).frames()).rgb
 
 
+@pytest.mark.long
 def test_the_film_lasts_as_long_as_the_sound_and_plays_it(asked, tmp_path):
     layer = tmp_path / "layer"
     edit_file(asked.video, asked.sound, asked.output, effect="fire", region="ground", layer=layer)

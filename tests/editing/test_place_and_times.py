@@ -87,6 +87,7 @@ def test_a_bad_value_gets_one_line(settings, words):
     assert "\n" not in str(error.value)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", PLACED)
 def test_an_effect_is_drawn_at_its_point_and_its_handle_is_there(prepare, name):
     def at(x):
@@ -102,6 +103,7 @@ def test_an_effect_is_drawn_at_its_point_and_its_handle_is_there(prepare, name):
     assert near.sum() > far.sum()
 
 
+@pytest.mark.long
 def test_a_point_stays_with_the_scene_of_its_shot(prepare):
     own = handle_of(prepare("fire"), 30)
     edit = prepare("fire", effect__place="0.5,0.8@0.5s")
@@ -155,6 +157,7 @@ def test_what_changes_nothing_says_so(prepare):
         handle_of(rain, 48)
 
 
+@pytest.mark.long
 def test_times_replace_the_hits_and_show_in_silence(prepare):
     heard = prepare("explosion", heard=True)
     detected = markers_of(heard).detected
@@ -193,6 +196,7 @@ def test_times_replace_the_beats(prepare):
     assert strength.max() > 0.5
 
 
+@pytest.mark.long
 def test_python_and_batches_take_them_for_each_sound(tmp_path):
     video = make.write_video(tmp_path / "in.mp4", 2)
     second = {"effect": "explosion", "place": "0.1,0.2", "size": 2, "times": []}

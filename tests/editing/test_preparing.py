@@ -36,6 +36,7 @@ def open_files():
     return len(list(folder.iterdir())) if folder.exists() else 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("part", "frames"),
     [({}, 12), ({"start": "5"}, 7), ({"start": "2", "end": "6"}, 4), ({"end": "99"}, 12)],

@@ -113,6 +113,7 @@ def shower(tmp_path_factory):
     return str(path)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("settings", "name"),
     crossed(
@@ -133,6 +134,7 @@ def test_a_pause_is_still_bridged_but_a_beat_is_seen(wav):
     assert strength([1.9, 2.9]).max() < 0.6 < strength([1.05, 2.05]).min()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["explosion", "impact", "shatter", "thunderstorm", "fireworks"])
 def test_a_synthetic_sound_hits_where_the_effect_does(name):
     _, heard, _ = planned(effect__name=name, sound__times=[1.2, 3.6], output__audio="synthetic")
@@ -170,6 +172,7 @@ def likeness(heard, sound):
     return np.corrcoef(heard.samples[0, :count], sound.samples[0, :count])[0, 1]
 
 
+@pytest.mark.long
 def test_a_song_that_drives_an_effect_is_heard_and_sets_the_length(wav):
     song = music(3.0)
     fire = wav("fire.wav", sounds.crackle(1.0))
@@ -180,6 +183,7 @@ def test_a_song_that_drives_an_effect_is_heard_and_sets_the_length(wav):
     assert len(edit.frames) == 75
 
 
+@pytest.mark.long
 def test_a_track_of_the_sound_that_drives_it_is_not_heard_twice(wav):
     drums = hits.impact(2.0)
     song = Sound(0.5 * music(2.0).samples + 0.4 * np.roll(drums.samples, 500), drums.sample_rate)
@@ -189,6 +193,7 @@ def test_a_track_of_the_sound_that_drives_it_is_not_heard_twice(wav):
     assert likeness(heard, drums) > 0.99
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("is_later", "quiet"),
     crossed([False, True], [{"sound__volume": 0}, {"sound__volume": 0.01}, {"sound__gain": 0.01}]),
@@ -219,6 +224,7 @@ def test_a_loop_keeps_its_length():
     assert seventh == pytest.approx(12, abs=0.005)
 
 
+@pytest.mark.long
 def test_a_recipe_keeps_the_time_in_the_film(tmp_path):
     edit_file("yard.png", output="out.mp4", effect="rain", during=(0.2, 0.8))
     assert main(["edit", "--recipe", "out.recipe.json", "--curve", "c.csv", "-o", "b.mp4"]) == 0

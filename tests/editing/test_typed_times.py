@@ -12,6 +12,8 @@ from soundini.config.pointing import doubtful_comma, parse_during, parse_times
 from soundini.editing.files import prepare_edit
 from soundini.request.edit import EditRequest, MaskRequest
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def warned(tmp_path):

@@ -114,6 +114,7 @@ EVERYWHERE = [
 ]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("keys", "expected"), EVERYWHERE, ids=[options(k) for k, _ in EVERYWHERE])
 def test_flags_batches_and_python_choose_alike(keys, expected, media, monkeypatch):
     request = by_flags(options(keys))
@@ -143,6 +144,7 @@ def record(flags):
     return Record(request=by_flags(flags)).write().name
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("first", "then", "as_if"),
     [
@@ -220,6 +222,7 @@ def test_an_editor_names_the_models_that_it_lacks(clip):
         SoundEditor.from_pretrained()(clip, effect="lava")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("flags", "advice", "followed", "expected"),
     [

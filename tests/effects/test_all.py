@@ -18,6 +18,7 @@ def test_the_contract_is_kept(name):
     check_effect(builtin_effects()[name])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", builtin_effects())
 def test_another_seed_gives_another_picture(name):
     effect = builtin_effects()[name]
@@ -41,6 +42,7 @@ def meadow(size=(108, 192)):
     return picture, Layers(shares, picture)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("effect", builtin_effects())
 def test_half_the_amount_is_about_half_the_effect(effect):
     picture, layers = meadow()

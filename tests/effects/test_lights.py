@@ -87,6 +87,7 @@ def test_an_effect_lingers_and_then_fades():
     np.testing.assert_array_equal(lingering(strength, times, np.zeros(7)), strength)
 
 
+@pytest.mark.long
 def test_the_fastest_siren_takes_turns_and_flashes_less_than_three_times_a_second():
     times = np.arange(16) / 16 / MOST_TURNS
     walls = np.array(

@@ -62,6 +62,7 @@ def test_a_thing_is_taken_and_not_its_neighbour(name):
     assert (added[60:190, 140:200] > 50).mean() < 0.01
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", builtin_effects())
 @pytest.mark.parametrize("box", [CUP, np.s_[:1, :1], np.s_[:, :]], ids=["cup", "speck", "all"])
 def test_every_effect_draws_on_things_of_any_size(name, box):

@@ -78,6 +78,7 @@ def test_the_shore_comes_closer_with_the_amount():
     assert np.percentile(near, 90) - np.percentile(near, 10) < 12
 
 
+@pytest.mark.long
 def test_waves_roll_in_from_the_horizon():
     """The white crests of a moment later fit best to rows that are a little closer."""
     film = [seen(sea, moment=Moment(t))[1][..., 0] for t in np.arange(0, 3.4, 0.25)]
@@ -89,6 +90,7 @@ def test_waves_roll_in_from_the_horizon():
     assert 0 < max(range(-8, 9), key=likeness) < 8
 
 
+@pytest.mark.long
 def test_a_breaker_lasts():
     film = [seen(sea, moment=Moment(t))[1][70:, :, 0] for t in np.arange(0, 2, 0.1)]
     white_by_quarter = (np.array(film) > 0.6).reshape(20, -1, 4, WIDTH // 4).mean((1, 3))

@@ -107,6 +107,7 @@ def test_a_bolt_is_gone_within_a_second():
     assert (soon - later)[bolt].mean() < 0.1
 
 
+@pytest.mark.long
 def test_a_strike_flashes_once():
     """Strikes come up to three times a second, and more flashes than that are not safe."""
     light = [

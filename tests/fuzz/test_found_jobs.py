@@ -72,6 +72,7 @@ def job(video, tmp_path):
     return tmp_path / "jobs" / "job"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "value"),
     [

@@ -11,6 +11,8 @@ from soundini.errors import MediaError
 
 from .conftest import BOX, edit
 
+pytestmark = pytest.mark.long
+
 QUICK = ("--no-job", "--set", "sampling.steps=1", "--set", "region.size=32")
 
 

@@ -89,6 +89,7 @@ def test_digits_that_are_no_numbers_are_names(tmp_path):
     assert len(Masks(tmp_path, (32, 48)).files) == 2
 
 
+@pytest.mark.long
 def test_names_that_the_system_cannot_ask_for_are_refused(refused, video, tmp_path):
     assert "null" in refused(*edit("a\0b", "-o", tmp_path / "out.mp4"))
     assert "null" in refused(*edit(video, "-o", f"{tmp_path}/a\0b.mp4"))

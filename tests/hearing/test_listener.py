@@ -29,6 +29,7 @@ def test_any_sound_has_probabilities_at_any_time(samples):
     assert listener(hiss(samples), np.empty(0)).shape == (0, len(listener.classes))
 
 
+@pytest.mark.long
 def test_a_change_of_class_is_heard_within_half_a_second():
     listener = embedded_tagger()
     sounds = [resample(make(5.0), listener.sample_rate).samples[0] for make in (crackle, bubbles)]
@@ -49,6 +50,7 @@ def samples_of(sound):
     return resample(sound, Tagger.sample_rate).samples[0]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("effect", SYNTHETIC)
 def test_the_synthetic_sound_of_an_effect_is_heard_as_that(effect):
     heard = likeliest_effects(samples_of(SYNTHETIC[effect](4.0)), np.array([2.0]))
@@ -99,6 +101,7 @@ def test_a_missing_or_truncated_file_is_named_in_one_line(tmp_path, kept_bytes):
     assert "\n" not in str(caught.value)
 
 
+@pytest.mark.long
 def test_hearing_and_parsing_load_without_torch_and_print_nothing():
     code = """
 import sys

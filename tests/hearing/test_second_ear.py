@@ -102,6 +102,7 @@ def test_the_head_overrules_the_tagger_and_a_table_still_applies(hearing_only):
     )
 
 
+@pytest.mark.long
 def test_the_head_cannot_outvote_a_clap_of_thunder(hearing_only):
     ear, rain = hearing_only("rain"), shower(8.0).samples[0] / 4
     storm = rain + np.pad(SYNTHETIC["thunderstorm"](3.0).samples[0], (3 * RATE, 2 * RATE))

@@ -20,6 +20,8 @@ from soundini.placement import survey
 from soundini.request.edit import EditRequest, preset_for
 from thinning import extra
 
+pytestmark = pytest.mark.long
+
 CUES = f"{WINDOWS}/cues-0.safetensors"
 
 
@@ -79,7 +81,6 @@ def halve_strengths(monkeypatch):
     monkeypatch.setattr("soundini.editing.passes.write_cues", halved)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("begun", "update"),
     [

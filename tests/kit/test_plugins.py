@@ -180,6 +180,7 @@ def test_a_script_registers_its_effect(site):
         register(replace(geyser, name="rain"))
 
 
+@pytest.mark.long
 def test_effects_need_no_torch():
     code = "import sys, soundini.effects.registry as r; r.all_effects(); sys.exit('torch' in sys.modules)"
     subprocess.run([sys.executable, "-c", code], check=True)

@@ -13,6 +13,7 @@ from strange_masks import DISC, SIZE, made, mask_video, write_numbered
 from thinning import crossed
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("base", "name"), crossed([0, 1], ["{:05d}.png", "frame_{}.png", "clip2_{:03d}_mask.png"])
 )
@@ -25,6 +26,7 @@ def test_numbers_are_frames_from_0_or_1(tmp_path, clip, base, name):
     assert np.array_equal(part[0], np.roll(DISC, 2 * (4 + base), 1))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("numbers", "missing"),
     [

@@ -22,6 +22,8 @@ from soundini.scene.parts import PARTS
 from soundini.scene.stage import Stage
 from strange_masks import masks_of
 
+pytestmark = pytest.mark.long
+
 SIZE = (96, 160)
 MEADOW = make.texture(*SIZE) // 8 + np.uint8([(110, 160, 220)] * 48 + [(60, 110, 40)] * 48)[:, None]
 
@@ -66,7 +68,6 @@ def test_what_is_exported_is_what_a_material_paints():
     assert np.array_equal(exported, np.rint(255 * painted))
 
 
-@pytest.mark.long
 def test_a_region_and_its_effect_compute_each_flow_once(monkeypatch):
     pairs, flows = [], mattes._flows
     monkeypatch.setattr(mattes, "_flows", lambda x, y: pairs.append(len(x) - 1) or flows(x, y))

@@ -18,6 +18,8 @@ from soundini.models.ready import ready_materials
 from soundini.placement.plane import CEILING, FLOOR
 from soundini.request.edit import preset_for
 
+pytestmark = pytest.mark.long
+
 RECIPE = preset_for("materials", "fast").replace(sampling__drift__speed=0, region__feather=0)
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 16_000)
 MASK = np.zeros((64, 96), np.float32)
@@ -61,7 +63,6 @@ def difference(a, b):
     return np.abs(a.astype(float) - b)
 
 
-@pytest.mark.long
 def test_without_torch_a_thing_turns_into_gold_and_the_web_app_paints(tmp_path):
     frame = make.texture(64, 96) // 3
     frame[16:48, 24:72] = 30, 90, 240
@@ -180,7 +181,6 @@ def test_a_material_finishes_spreading_although_the_sound_wavers():
     assert [turn.share for turn in turns] == pytest.approx([1, 0, 0.25, 0.5, 0.75, 1, 1])
 
 
-@pytest.mark.long
 def test_gold_takes_a_thing_on_a_plain_backdrop_and_stays_gold_on_the_backdrop():
     frames = np.full((1, 96, 128, 3), 255, np.uint8)
     frames[:, 30:70, 50:80] = 30, 60, 200

@@ -49,6 +49,7 @@ def painted(body, finish, share=1.0, **how):
     return coated(body, [(shaded(body, finish, **how), share)])[0] / 255
 
 
+@pytest.mark.long
 def test_the_texture_sticks_to_a_limb_that_moves_and_swings():
     follower = Follower()
     places = []
@@ -61,6 +62,7 @@ def test_the_texture_sticks_to_a_limb_that_moves_and_swings():
     assert np.abs(places[-1] - places[0]).max() < 2
 
 
+@pytest.mark.long
 def test_grain_is_averaged_out_but_a_real_change_is_not():
     frame, mask, _ = scene()
     frame = frame // 2 + 60

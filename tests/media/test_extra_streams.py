@@ -54,12 +54,14 @@ def hertz(sound):
     return float(spectrum.argmax())
 
 
+@pytest.mark.long
 def test_every_sound_track_is_kept(tmp_path, recording):
     assert copied(recording, tmp_path / "b.mp4", audio="source") == ()
     heard = [hertz(load_sound(tmp_path / "b.mp4", track=track)) for track in (1, 2)]
     assert heard == pytest.approx([300, 3000], abs=2)
 
 
+@pytest.mark.long
 def test_a_mix_keeps_the_other_track(tmp_path, recording):
     guide = Sound(make.tone(2.0, 1000, level=0.9), make.RATE)
     (warning,) = copied(recording, tmp_path / "b.mp4", audio="mix", sound=guide, track=2)

@@ -29,6 +29,7 @@ def strength(sound, times, kind="loudness"):
     return envelope(sound, times, kind=kind, reference=full_level(sound).reference)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("kind", "seconds", "hits"), crossed(["loudness", "onset"], [8, 40, 200], [(5.0,), (5.0, 6.5)])
 )

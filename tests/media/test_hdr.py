@@ -105,6 +105,7 @@ def middles(picture):
     return picture[12:20, 12::32].mean(0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("codec", "transfer"), crossed(["libx265", "libx264"], [HLG, PQ]))
 def test_light_comes_out_as_the_standards_say(tmp_path, transfer, codec):
     path = write_hdr(tmp_path / "a.mp4", transfer, codec)
@@ -154,6 +155,7 @@ def test_a_note_reports_the_conversion(tmp_path):
     assert left_out(make.write_video(tmp_path / "b.mp4", 2)) is None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("color", [(1, 2, 2, PQ), (1, 2, 2, HLG), (1, 9, 9, 14), (1, 2, 9, 2)])
 def test_incomplete_tags_and_wide_colours_are_read(tmp_path, color):
     path = make.write_video(tmp_path / "a.mp4", 2, color=color)

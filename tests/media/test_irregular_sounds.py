@@ -69,6 +69,7 @@ def test_channels_and_rate_may_change_midway(tmp_path, suffix, first, second):
         assert int(spectrum.argmax()) * 2 == pytest.approx(hertz, abs=4)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mode", ["source", "mix"])
 def test_a_source_whose_sound_changes_midway_is_written(tmp_path, mode):
     """MP4 holds one form of sound for all: packets of two are not copied."""
@@ -130,6 +131,7 @@ def test_a_wav_from_a_pipe_is_read_to_its_end(tmp_path, riff, data):
     assert np.array_equal(load_sound(piped).samples, load_sound(whole).samples)
 
 
+@pytest.mark.long
 def test_a_wav_of_many_channels(tmp_path):
     samples = np.zeros((48000, 60), "<i2")
     samples[:, 37] = np.round(20000 * np.sin(np.arange(48000) / 9))
@@ -196,6 +198,7 @@ def test_channels_that_cancel_for_a_while_are_heard_then_and_mixed_the_rest_of_t
     assert np.allclose(mono[110000:], (left[110000:] + right[110000:]) / 2, atol=1e-6)
 
 
+@pytest.mark.long
 def test_the_default_track_is_heard_else_the_first_audible_one(tmp_path):
     silence, low, high = np.zeros((1, 96000), np.float32), make.tone(2.0), make.tone(2.0, 2000)
     cases = {
@@ -216,6 +219,7 @@ def test_the_default_track_is_heard_else_the_first_audible_one(tmp_path):
         load_sound(path, track=3)
 
 
+@pytest.mark.long
 def test_the_chosen_track_is_written(tmp_path):
     path = strange.with_tracks(tmp_path / "a.mp4", [make.tone(2.0), make.tone(2.0, 2000)], 1)
     for track, hertz in ((0, 2000), (1, 440)):

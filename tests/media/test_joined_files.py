@@ -60,6 +60,7 @@ def pitch(sound, begin):
     return int(spectrum.argmax()) * 4
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("suffix", "forms"), crossed([".wav", ".flac", ".oga", ".opus"], FORMS))
 def test_sounds_go_on_at_any_rate_and_with_any_channels(tmp_path, suffix, forms):
     parts = [
@@ -101,6 +102,7 @@ def clicks(path):
     return [float(t) for t, begin in zip(loud, begins, strict=True) if begin]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("suffix", "codec", "sound"),
     [
@@ -222,6 +224,7 @@ def test_of_joined_nut_the_first_is_read(tmp_path):
     assert left_out(parts[0]) is None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("codecs", "before"),
     crossed(
@@ -255,6 +258,7 @@ def test_other_sounds_go_on(tmp_path, kind):
     assert heard == pytest.approx([400, 1000], abs=10)  # VOC rounds the rate
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("suffix", [".ts", ".flv"])
 def test_a_sound_that_comes_with_the_second_part(tmp_path, suffix):
     """Its times tell nothing: they begin as those of the first part do."""

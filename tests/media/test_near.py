@@ -8,6 +8,8 @@ import pytest
 
 from soundini.media.video import Video
 
+pytestmark = pytest.mark.long
+
 RATE, KEYS, LEVELS = 6, 15, 4
 
 

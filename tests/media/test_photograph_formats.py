@@ -114,6 +114,7 @@ def test_linear_light_is_shown_as_on_a_screen(tmp_path):
     assert shown(tmp_path / "render.exr").mean() == pytest.approx(124, abs=2)
 
 
+@pytest.mark.long
 def test_200_megapixels_are_read(tmp_path):
     Image.new("L", (16384, 12288), 90).save(tmp_path / "large.jpg")
     picture = shown(tmp_path / "large.jpg")

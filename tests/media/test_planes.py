@@ -216,6 +216,7 @@ def test_ten_bits_are_read_and_written(tmp_path, codec):
         assert all(np.array_equal(one, other) for one, other in zip(before, after, strict=True))
 
 
+@pytest.mark.long
 def test_a_change_needs_no_copy_of_the_picture_in_floats():
     before = make.texture(1080, 1920)
     after = 255 - before

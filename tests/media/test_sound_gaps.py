@@ -14,6 +14,8 @@ from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
 from thinning import extra
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
 def test_missing_packets_are_silence(tmp_path, suffix):

@@ -126,6 +126,7 @@ def test_two_iterators_run_side_by_side(tmp_path):
     assert [(a.index, b.index) for a, b in pairs] == [(0, 2), (1, 3), (2, 4), (3, 5)]
 
 
+@pytest.mark.long
 def test_memory_does_not_grow_with_length(tmp_path):
     def peak(count: int) -> int:
         path = make.write_video(

@@ -41,6 +41,7 @@ def guide(seconds=1.0, times=(0.5,), channels=1):
     return Sound(make.clicks(seconds, times, channels=channels), make.RATE)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "color",
     [(1, 1, 1, 1), (1, 6, 6, 6), extra((1, 5, 5, 6)), (2, 1, 1, 1), (0, 2, 2, 2), (1, 1, 12, 13)],
@@ -111,6 +112,7 @@ def test_rotated_and_anamorphic_sources_come_out_upright(tmp_path):
     assert make.psnr(frames_of(source)[1].rgb, frames_of(tmp_path / "b.mp4")[1].rgb) > 33
 
 
+@pytest.mark.long
 def test_the_same_frames_give_the_same_bytes(tmp_path):
     frames = make.moving_frames(30, (128, 160))
     like = PictureFormat(160, 128, Fraction(24), Fraction(1, 24))
@@ -217,6 +219,7 @@ def test_source_sound_stays_in_step(tmp_path, suffix, codec, video):
         assert frames_of(tmp_path / "b.mp4")[0].time == 0
 
 
+@pytest.mark.long
 def test_copied_sound_is_bit_identical(tmp_path):
     source = make.write_video(tmp_path / "a.mp4", 48, audio=make.tone(2.0, channels=2))
     copy_video(source, tmp_path / "b.mp4", audio="source", audio_source=source)
@@ -229,6 +232,7 @@ def test_copied_sound_is_bit_identical(tmp_path):
     assert np.array_equal(load_sound(tmp_path / "b.mp4").samples, load_sound(source).samples)
 
 
+@pytest.mark.long
 def test_sound_that_starts_late_stays_late(tmp_path):
     source = make.write_video(
         tmp_path / "a.mkv", 48, audio=make.clicks(1.0, (0.2,)), audio_start=make.RATE // 2
@@ -241,6 +245,7 @@ def test_sound_that_starts_late_stays_late(tmp_path):
         assert make.onset(heard.samples, heard.sample_rate) == pytest.approx(0.7, abs=0.01)
 
 
+@pytest.mark.long
 def test_a_mix_holds_both_and_does_not_clip(tmp_path):
     source = make.write_video(tmp_path / "a.mp4", 48, audio=make.tone(2.0, 440, level=0.9))
     sound = Sound(make.tone(2.0, 2000, level=0.9), make.RATE)

@@ -60,6 +60,7 @@ def test_the_ground_is_followed_past_a_figure_that_moves_otherwise():
         assert np.abs(off).max() < 0.25 * tiles_in_a_pixel(before, point[1])
 
 
+@pytest.mark.long
 def test_an_endless_zoom_does_not_blow_the_material_up():
     zoom = match_of(0.01 * (POINTS - (80, 45)), Motion(0j, 0.01 + 0j))
     first, *_, last = track_plane([rows(0, 90)] * 301, [zoom] * 300, UPRIGHT)  # twenty times

@@ -19,6 +19,8 @@ from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parser import SceneParser
 from thinning import crossed
 
+pytestmark = pytest.mark.long
+
 RATE = 8
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 16_000)
 SAMPLED = load_preset("paper-small").replace(
@@ -129,7 +131,6 @@ def test_each_shot_chooses_its_canvas(editor):
     assert "plate" in end.sampled
 
 
-@pytest.mark.long
 @BOTH
 def test_each_shot_decides_whether_its_region_is_a_place(editor, is_drawn):
     frames = [view()] * 8 + [view(0, 50, 5, 60)[::-1]] * 8
@@ -156,7 +157,6 @@ def test_other_mattes_get_another_survey():
     )
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("width", "options"), [(44, {}), (WIDTH, {"place": (0.22, 0.92)})])
 def test_a_sampled_fire_leaves_the_person_behind_it_in_view(editor, width, options):
     frame = with_person(view(column=100), 14, 20, np.s_[26:52])[:, :width]

@@ -202,6 +202,7 @@ def test_the_places_of_earlier_releases_are_read(packed):
     assert_same(found, unpack_layouts(arrays, facts))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("value", [None, "x", [1, 2, 3]])
 def test_anything_else_is_refused(packed, value):
     _, arrays, facts = packed

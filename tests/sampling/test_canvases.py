@@ -18,7 +18,7 @@ from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
 from thinning import crossed
 
-pytestmark = pytest.mark.usefixtures("clip_home")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 RATE = 12
 RECIPE = load_preset("paper-small").replace(region__size=64, region__feather=0, window__stride=4)
 GROUND, BOX = np.zeros((2, 96, 128), np.float32)
@@ -56,7 +56,6 @@ def burning(frames):
     return frames[..., 0] > 1.0 * frames[..., 2] + 110
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("heard_as", "mask", "amount", "most"),
     [
@@ -121,7 +120,6 @@ def test_a_figure_wades_and_is_mirrored(pack, asked, monkeypatch, figure, is_cut
     assert redness[155:175].mean() > (edited[..., 0] - edited[..., 1])[155:175, :80].mean() + 20
 
 
-@pytest.mark.long
 def test_a_pan_takes_no_more_steps_and_the_surface_stays_on_the_ground(pack, asked):
     wide = make.texture(96, 200, 0) // 4 + 100
     frames = np.stack([wide[:, 4 * i : 4 * i + 128] for i in range(12)])
@@ -167,7 +165,6 @@ def test_without_a_region_a_fire_takes_the_place_of_the_drawn_one_and_lights_it(
     assert (sampled - 1.0 * frames[-1])[near].mean(0) @ (1, 0, -1) > 10
 
 
-@pytest.mark.long
 def test_one_kind_fades_into_the_next_and_a_cut_starts_anew(pack, asked):
     frames = edit(pack, noise(0, 0, 0), "0s:fire,0.8s:sea", BOX, sound__envelope="off")
     assert [inputs.renewal for inputs in asked].count(FULL_NOISE) == 2
@@ -180,7 +177,6 @@ def test_one_kind_fades_into_the_next_and_a_cut_starts_anew(pack, asked):
     assert [inputs.renewal for inputs in asked] == [FULL_NOISE, DETAIL_NOISE] * 2
 
 
-@pytest.mark.long
 def test_keyframes_from_noise_are_sampled_together_on_a_tile(tiny_pack):
     settings = {
         "window__warm": False,

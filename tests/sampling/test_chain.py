@@ -41,7 +41,7 @@ RECIPE = PRESET.replace(
     region__fill=False,
     window__stride=4,
 )
-pytestmark = pytest.mark.usefixtures("clip_home")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 IN_FRAME = {"region__fill": "auto", "effect__look": 2}
 """As the jobs of release 0.10 fill a region."""
 COLD = {"window__warm": False}
@@ -228,7 +228,6 @@ def test_a_whole_frame_keeps_some_of_its_shapes(pack, fire, asked):
     assert "structure" in {own(asked[0]).term.name for own in asked[0].own_terms}
 
 
-@pytest.mark.long
 def test_l_dsg_pairs_a_keyframe_with_the_inherited_one(tiny_pack, fire):
     def stream(weight):
         recipe = RECIPE.replace(sound__envelope="0s:1,0.4s:0.8", sampling__steps=3)
@@ -319,7 +318,6 @@ def test_stages_share_the_steps_and_guide_more_pixels_less(size, steps):
     assert (np.diff([stage.recipe.guidance.strength for stage in stages]) < 0).all()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("fill", [False, True, "auto"])
 def test_an_edit_resumes_within_and_between_stages(tiny_pack, media, tmp_path, fill):
     recipe = RECIPE.replace(region__fill=fill, sound__heard_as="sea" if fill is True else "")
@@ -348,7 +346,6 @@ def test_an_edit_resumes_within_and_between_stages(tiny_pack, media, tmp_path, f
     np.testing.assert_array_equal(*frames)
 
 
-@pytest.mark.long
 def test_the_commands_choose_a_region_and_record_the_prior(media, tmp_path, capsys):
     asked = [str(media[0]), "--sound", str(media[1]), "--models", "paper-small"]
     asked += ["--set", "sampling.steps=2", "--set", "region.size=32"]
@@ -366,7 +363,6 @@ def test_the_commands_choose_a_region_and_record_the_prior(media, tmp_path, caps
     assert "the region that suits it" in capsys.readouterr().out
 
 
-@pytest.mark.long
 def test_a_batch_samples_each_row(media, tmp_path, asked):
     rows = [{"name": "heard"}, {"name": "told", "text": "moss"}]
     batch = {"video": "in.mp4", "sound": "take.wav", "box": "24,8,48,48", "rows": rows}
@@ -396,7 +392,6 @@ def test_only_the_target_of_a_sky_leaves_the_land(pack):
     assert leads[0] < leads[1]
 
 
-@pytest.mark.long
 def test_a_grey_weight_counts_once(tiny_pack, fire):
     editor, frames = SoundEditor(tiny_pack), make.texture(64, 96, 0)[None]
     full, half = (

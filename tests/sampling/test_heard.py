@@ -12,6 +12,8 @@ from soundini.editing.way import choose_ways
 from soundini.hearing.tagger import Tagger
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def planned(installed, tmp_path, monkeypatch):

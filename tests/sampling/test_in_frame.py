@@ -53,6 +53,7 @@ def shows_the_video(inputs):
     return bool(0.8 < green - red < 1.1 and inputs.source.std((2, 3)).min() > 0.01)
 
 
+@pytest.mark.long
 def test_each_loss_reaches_the_frames_of_a_fire(tiny_pack):
     dying = {"sound__envelope": "0s:1,0.3s:0.6"}
     usual, sampled, _ = edit(tiny_pack, FIRE, **dying)
@@ -78,6 +79,7 @@ def test_one_plate_is_the_draft_of_keyframes_in_the_frame(pack, asked, heard_as)
     assert frames[..., 0].max() > 200
 
 
+@pytest.mark.long
 def test_the_plate_of_an_explosion_is_a_fireball_after_a_cut_too(pack, asked):
     shot = np.stack([make.texture(64, 96, 0) // 4] * 9)
     frames = np.concatenate([shot, 255 - shot[:, ::-1]])
@@ -86,12 +88,14 @@ def test_the_plate_of_an_explosion_is_a_fireball_after_a_cut_too(pack, asked):
     torch.testing.assert_close(*(inputs.sound_embeds for inputs in asked if inputs.renewal == 1))
 
 
+@pytest.mark.long
 def test_flames_move_as_much_at_a_keyframe_as_between_two(pack, asked):
     frames, *_ = edit(pack, FIRE, 19, rate=25, window__stride=6, region__size=64)
     changes = np.abs(np.diff(frames / 1, axis=0)).mean((1, 2, 3))
     assert 0.5 * changes.mean() < changes.min() < changes.max() < 1.5 * changes.mean()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("sound", [FIRE, SURF], ids=["fire", "surf"])
 def test_a_users_loss_sees_the_video_and_the_loudness(tiny_pack, sound):
     seen = []
@@ -106,6 +110,7 @@ def test_a_users_loss_sees_the_video_and_the_loudness(tiny_pack, sound):
     assert float(seen[-1].strength) == pytest.approx(0.6, abs=0.1)
 
 
+@pytest.mark.long
 def test_only_a_prior_that_needs_a_tile_gets_one_unasked(pack, asked):
     prior = copy(pack.denoiser)
     prior.needs = frozenset()
@@ -125,6 +130,7 @@ class _Clock:
         return F.normalize(torch.stack([0 * times, 1 + 0 * times, times], 1)).float()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("heard_as", ["fire", "explosion", "sea", "thunderstorm"])
 def test_another_encoder_changes_only_the_targets(pack, asked, heard_as):
     plans = []
@@ -136,6 +142,7 @@ def test_another_encoder_changes_only_the_targets(pack, asked, heard_as):
     assert not torch.cat([inputs.sound_embeds for inputs in asked])[:, 0].any()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["Thunderstorm", "Explosion", "Ocean"])
 def test_a_users_phrases_reach_every_target(pack, asked, name):
     targets = []
@@ -147,6 +154,7 @@ def test_a_users_phrases_reach_every_target(pack, asked, name):
     assert (targets[0] - targets[1]).norm(dim=1).min() > 0.02
 
 
+@pytest.mark.long
 def test_the_target_follows_the_sound_within_a_passage_but_no_single_guess(
     pack, asked, monkeypatch
 ):
@@ -162,6 +170,7 @@ def test_the_target_follows_the_sound_within_a_passage_but_no_single_guess(
     assert moves[6:].max() > RECIPE.guidance.min_change
 
 
+@pytest.mark.long
 def test_a_tile_serves_another_video_of_another_length_with_the_same_frames(tiny_pack, monkeypatch):
     alone, told, steps = edit(tiny_pack, SURF, 6, scene=1)
     store.clear()

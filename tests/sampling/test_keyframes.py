@@ -21,6 +21,8 @@ from soundini.placement.region import Region
 from soundini.sampling.windows.plan import Window
 from soundini.soundtrack.align import PlacedSound
 
+pytestmark = pytest.mark.long
+
 SIZE = (64, 96)
 QUICK = ("sampling.steps=3", "region.size=64", "window.frames=4", "window.overlap=1")
 RATE = 24_000

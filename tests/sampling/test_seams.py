@@ -105,6 +105,7 @@ def jumps(monkeypatch, hiss, fade, overlap=1):
     return np.abs(np.diff(result.frames[:, 16:32, 24:40].mean((1, 2, 3))))
 
 
+@pytest.mark.long
 def test_windows_that_disagree_give_way_to_each_other_evenly(monkeypatch, hiss):
     bare, faded = (jumps(monkeypatch, hiss, fade) for fade in (0, 4))
     assert bare[7:].max() < 1

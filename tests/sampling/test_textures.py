@@ -43,7 +43,7 @@ NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.flo
 MASK = np.zeros((64, 96), np.float32)
 MASK[12:52, 20:76] = 1
 INSIDE = MASK > 0
-pytestmark = pytest.mark.usefixtures("clip_home")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 
 
 @pytest.fixture(scope="module")
@@ -146,7 +146,6 @@ def frames_of(path):
         return np.stack([frame.rgb for frame in reader.frames()])
 
 
-@pytest.mark.long
 def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch):
     from soundini.jobs.window_files import WindowFiles
 
@@ -170,7 +169,6 @@ def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch):
         np.testing.assert_array_equal(*(frames_of(tmp_path / n) for n in ("whole.mp4", name)))
 
 
-@pytest.mark.long
 def test_without_a_region_one_is_chosen_and_the_request_stays_as_it_was(media, tmp_path, capsys):
     asked = ["edit", str(media[0]), "--sound", str(media[1]), "--models", "paper-cpu"]
     asked += [
@@ -233,7 +231,6 @@ def planned(pack, monkeypatch, sound, count=32, **settings):
     return passes[0]
 
 
-@pytest.mark.long
 def test_a_thing_turns_with_the_sound_and_back_without_sampling_again(pack, monkeypatch):
     looks = {name: replace(LOOKS["soil"], thing=name) for name in ("gold", "water")}
     shown = ShownLooks(looks, np.eye(2)[[0] * 3 + [1] * 8 + [0] * 9])

@@ -201,6 +201,7 @@ def test_a_ticker_may_end_a_bar_and_a_white_sky_is_none():
     assert path_of([lit_below(SCENE)[::-1].copy()]).shots[0].edges == WHOLE
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("veil", "overlay"), crossed([0, 255], [with_logo, with_ticker]))
 def test_an_overlay_hides_no_fade(overlay, veil):
     shown = [0, 0, 0.25, 0.5, 0.75, *[1] * 8, 0.7, 0.4, 0.1, *[0] * 7, 0.2, 0.6, *[1] * 7]

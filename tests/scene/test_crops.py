@@ -11,6 +11,8 @@ from soundini.scene.parser import Parser, input_size
 from soundini.scene.parts import PARTS
 from soundini.scene.store import StoredClip
 
+pytestmark = pytest.mark.long
+
 ANIMAL, GROUND = PARTS.index("animal"), PARTS.index("ground")
 
 

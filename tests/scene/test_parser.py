@@ -54,6 +54,7 @@ def test_weights_of_another_network_are_refused(tmp_path, change):
     assert "\n" not in str(caught.value)
 
 
+@pytest.mark.long
 def test_threads_share_a_parser():
     rng = np.random.default_rng(0)
     pictures = [rng.integers(0, 256, (40 + 20 * n, 90, 3), np.uint8) for n in range(4)]
@@ -97,6 +98,7 @@ def parsed_by(parse):
     return ParsedMattes(parser)
 
 
+@pytest.mark.long
 def test_parts_move_with_the_picture():
     """Frames between keyframes are not parsed, but the meadow begins where it does in the picture."""
     horizons = range(104, 140, 4)
@@ -150,6 +152,7 @@ def test_parts_change_at_a_cut():
     assert np.abs(shares[3] - load_parser()(after)).mean() < 0.02
 
 
+@pytest.mark.long
 def test_a_frame_that_resembles_neither_keyframe_is_parsed_itself():
     other = 255 - meadow(120)
     _, between, _ = parse_along([meadow(100), other, meadow(140)])
@@ -223,6 +226,7 @@ def test_an_outline_has_details_that_are_finer_than_the_parser_sees():
     assert np.abs(Layers(shares, picture).front - person).max() < 0.1
 
 
+@pytest.mark.long
 def test_a_parser_without_the_stage_for_outlines_is_read(tmp_path):
     shipped = resources.files("soundini.models") / "embedded" / "scene" / WEIGHTS_FILE
     weights = {name: v for name, v in load_file(shipped).items() if "outline" not in name}

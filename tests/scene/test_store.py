@@ -58,6 +58,7 @@ def clip_of(path, content=None):
     return store.StoredClip(path, "parser")
 
 
+@pytest.mark.long
 def test_a_second_edit_only_decodes_and_gives_the_same_bytes(video, tmp_path, work_of):
     first, second = tmp_path / "first.mp4", tmp_path / "second.mp4"
     assert work_of(edit_file, video, output=first, effect="sea")["parse_resized"]
@@ -66,6 +67,7 @@ def test_a_second_edit_only_decodes_and_gives_the_same_bytes(video, tmp_path, wo
     assert first.read_bytes() == second.read_bytes()
 
 
+@pytest.mark.long
 def test_stored_footage_is_exact(tmp_path):
     grey = np.stack(make.moving_frames(8, seed=1))[..., [0, 0, 0]].copy()
     grey[:, :10] = grey[:, -10:] = 0
@@ -80,6 +82,7 @@ def test_stored_footage_is_exact(tmp_path):
     assert one == other
 
 
+@pytest.mark.long
 def test_another_part_size_parser_or_release_is_read_again(video, tmp_path, work_of, monkeypatch):
     pack = shutil.copytree(weights_file().parent, tmp_path / "pack" / FOLDER).parent
     assert work_of(read, video) == ALL

@@ -74,6 +74,7 @@ def test_between_keyframes_the_nearer_one_weighs_more():
     assert masks[-1][second] == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("keys", [extra((0,)), (0, 23), (12,)])
 def test_a_moving_disc_is_followed(keys):
     frames, truth = make.moving_disc(24, (96, 160), step=STEP)

@@ -73,6 +73,7 @@ def test_the_guess_changes_only_when_the_sound_does(first, then, is_same_sound):
     assert found.tolist() == ([then] * 40 if is_same_sound else guesses)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("models", ["embedded", "materials"])
 def test_a_short_clip_is_decided_by_the_recording_beyond_its_end(tmp_path, monkeypatch, models):
     def tag(_, power):

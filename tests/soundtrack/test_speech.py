@@ -13,6 +13,8 @@ from soundini.media.synthetic.sounds import crackle, shower
 from soundini.soundtrack.align import PlacedSound
 from voices import RATE, talked_over, voice
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def rain():

@@ -83,6 +83,7 @@ def test_batch_goes_on(stored, home):
     assert used == began
 
 
+@pytest.mark.long
 def test_row_of_the_fast_that_sampled_goes_on_sampling_at_its_places(tmp_path, monkeypatch):
     """Release 0.4.0 began it, and stored the layouts of its frames but no cue sheet."""
     shutil.copytree(DATA / "places/batch", tmp_path / "batch")
@@ -125,6 +126,7 @@ def test_a_sampled_fire_goes_on_within_its_last_keyframe(tmp_path, installed, mo
             assert (red - blue).max() > 80
 
 
+@pytest.mark.long
 def test_server_goes_on(stored):
     """An edit of the page that was killed keeps its windows."""
     root, number = stored

@@ -51,6 +51,7 @@ def events(client, job_id, **options):
                 yield number, json.loads(line[6:])
 
 
+@pytest.mark.long
 def test_from_upload_to_result(live, visitor, form, media, tmp_path):
     client = visitor(live)
     asked = form(client, layer="mov", end="6")
@@ -101,6 +102,7 @@ def test_from_upload_to_result(live, visitor, form, media, tmp_path):
     assert client.get(f"/api/v1/files/{asked['video']}").status_code == 404
 
 
+@pytest.mark.long
 def test_cancel_and_resume(live, visitor, form):
     client = visitor(live)
     job_id = client.post("/api/v1/jobs", json=form(client, settings=SLOW)).json()["id"]
@@ -240,6 +242,7 @@ def test_bodies_that_are_no_forms(live, visitor, body):
     assert "Traceback" not in answer.text
 
 
+@pytest.mark.long
 def test_only_so_many_streams(service_in, visitor, form):
     service = service_in(watchers=2)
     with serving(service) as address:

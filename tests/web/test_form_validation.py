@@ -15,6 +15,7 @@ from soundini.web.limits import MissingError, field_of
 from .conftest import ME, YOU, frames_of, painted, wait
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("fields", "words"),
     [
@@ -46,6 +47,7 @@ def test_forms_that_are_refused_at_once(service, form_for, fields, words):
     assert service.queue.jobs(ME) == []
 
 
+@pytest.mark.long
 def test_what_a_visitor_says_the_sound_is_reaches_the_edit(service, short_form):
     assert service.sound_classes == ("one", "two")
     form = short_form(service, heard_as="0s:two,0.5s:one")
@@ -56,6 +58,7 @@ def test_what_a_visitor_says_the_sound_is_reaches_the_edit(service, short_form):
     assert recipe["sound"]["heard_as"] == "0s:two,0.5s:one"
 
 
+@pytest.mark.long
 def test_a_videos_own_sound_stays_with_its_pictures(service, form_for, tmp_path, monkeypatch):
     """In what is heard along a part, and in a preview of one frame of it."""
     monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 0)
@@ -90,6 +93,7 @@ def test_two_masks_on_one_frame():
         EditForm(masks=tuple(masks))
 
 
+@pytest.mark.long
 def test_the_overlay_shows_the_mask_where_the_edit_will_be(service, form_for, media, tmp_path):
     moved = make.write_image(tmp_path / "moved.png", np.roll(make.disc_mask(), 20, 1))
     masks = (painted(service, media / "disc.png", 0), painted(service, moved, 23))
@@ -126,6 +130,7 @@ def test_what_is_heard_follows_the_sound(service, form_for):
     assert max(own.peaks) == pytest.approx(1, abs=0.05)
 
 
+@pytest.mark.long
 def test_recipes_and_videos_made_here_give_their_form_back(service, form_for, media):
     masks = (painted(service, media / "disc.png", 3),)
     form = form_for(service, box=None, masks=masks, seed=7, strength=1.5, preset="quality", end="4")
@@ -191,6 +196,7 @@ def test_an_error_says_which_field_it_is_about(service, form_for, change, field)
     assert field_of(refused.value) == field
 
 
+@pytest.mark.long
 def test_a_job_that_fails_says_which_field_it_is_about(service, form_for, media, tmp_path):
     outside = make.write_image(tmp_path / "m.png", np.roll(make.disc_mask(radius=3), 30, 0))
     drawn = painted(service, outside, 0)

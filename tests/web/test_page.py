@@ -83,6 +83,7 @@ def test_no_script_makes_markup_or_runs_text():
         assert not found, path.name
 
 
+@pytest.mark.long
 def test_the_page_is_served_in_each_language_with_all_that_it_names(page):
     for language in LANGUAGES:
         html = page.get(f"/{language}/").raise_for_status()

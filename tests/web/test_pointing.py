@@ -24,6 +24,8 @@ from soundini.web.service import EditService
 
 from .conftest import ME, YOU, frames_of, wait
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def service(tmp_path_factory):
@@ -71,7 +73,6 @@ def test_an_effect_is_where_and_when_the_form_says(service, form):
     assert (restored.also[0].place, restored.also[0].times) == ("", storm["times"])
 
 
-@pytest.mark.long
 def test_a_photograph_lasts_as_long_as_the_sound(service, form, tmp_path):
     """Its sides are odd, so its film and the masks that are painted on it have another size."""
     Image.fromarray(make.field()[:63, :95]).save(tmp_path / "photo.png")

@@ -11,6 +11,8 @@ from soundini.web.limits import MissingError
 
 from .conftest import ME, QUICK, SLOW, YOU, running, wait
 
+pytestmark = pytest.mark.long
+
 DAY = 86400.0
 
 

@@ -69,6 +69,7 @@ def test_a_price_follows_the_speed_of_playing():
     assert 1.5 * idle < costly < 2 * idle
 
 
+@pytest.mark.long
 def test_a_price_is_told_once_something_was_measured(service, form_for):
     form = form_for(service, start="0.5s")
     wait(service, ME, service.submit(ME, form_for(service, end="5")))
@@ -150,6 +151,7 @@ def test_a_job_is_renamed_and_its_files_are_named_after_it(live, visitor, media)
     assert visitor(live).patch(f"/api/v1/jobs/{job_id}", json={"label": "x"}).status_code == 404
 
 
+@pytest.mark.long
 def test_a_running_job_tells_where_its_preview_lies(service, form_for):
     steps = ("sampling.steps=200", "region.size=32", "window.frames=4", "window.overlap=1")
     job_id = service.submit(ME, form_for(service, settings=steps))

@@ -142,6 +142,7 @@ def test_room_and_number_are_limited_by_visitor(service_in, media):
         add(full, media / "clip.mp4", "video")
 
 
+@pytest.mark.long
 def test_room_is_made_of_what_nothing_needs_and_nobody_used_for_long(service_in, short_form, media):
     service = service_in(files=5, waiting=1)
     needed = short_form(service)

@@ -55,6 +55,7 @@ def test_the_same_seed_gives_the_same_water_at_the_same_level(make):
     assert make(0.6).peak == pytest.approx(0.9, abs=1e-4)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("make", "name"), [(shower, "rain"), (bubbles, "underwater")])
 def test_the_joint_space_recognises_water(make, name):
     from soundini.paper.packs.networks import load_encoders

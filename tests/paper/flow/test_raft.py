@@ -10,6 +10,8 @@ from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
 from thinning import extra
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("size", [(64, 64), extra((75, 93)), (130, 129), (33, 140)])
 def test_any_size_gives_finite_flow_and_gradients(texture, size):
@@ -37,8 +39,7 @@ def test_it_equals_torchvision_for_frames_that_need_no_padding(texture):
     assert torch.allclose(estimate(frames, frames.flip(3)), expected, atol=1e-5)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("variant", ["small", pytest.param("large", marks=pytest.mark.long)])
+@pytest.mark.parametrize("variant", ["small", "large"])
 def test_neighbours_and_their_gradients_equal_torchvisions_pairs(texture, variant):
     estimate = random_raft(3, variant=variant, iterations=2)
     still = torch.cat([texture(128, 136).roll(2 * i, 3) for i in range(3)])

@@ -128,6 +128,7 @@ def test_building_leaves_the_global_random_state_alone(clip_state):
     assert torch.equal(torch.get_rng_state(), before)
 
 
+@pytest.mark.long
 @torch.no_grad()
 def test_the_published_archive_is_read_without_running_it(
     clip_config, clip_state, tmp_path, monkeypatch

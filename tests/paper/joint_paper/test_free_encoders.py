@@ -146,6 +146,7 @@ def _plain_resnet(state, x):
     return x
 
 
+@pytest.mark.long
 @torch.no_grad()
 def test_wav2clip_equals_one_from_its_description(waveform):
     state = dict(random_tensors(WAV2CLIP.layout(), 8)) | {"image_encoder.other": torch.ones(1)}

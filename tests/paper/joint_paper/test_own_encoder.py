@@ -9,6 +9,8 @@ from soundini.media.sound import resample
 from soundini.media.synthetic.sounds import bubbles, crackle, shower
 from soundini.paper.packs.networks import load_encoders
 
+pytestmark = pytest.mark.long
+
 SECONDS = 4.0
 
 

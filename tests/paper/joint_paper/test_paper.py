@@ -13,6 +13,8 @@ from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
 from soundini.paper.joint.protocol import JointSpace
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, PAPER_MEL, decibel_image, mel_power
 
+pytestmark = pytest.mark.long
+
 
 class _Ear(nn.Module):
     """Hears loudness in bands: enough to see what the front end hands over."""

@@ -118,6 +118,7 @@ def test_swin_equals_one_from_the_paper(small_swin):
     assert (encoder(windows) - expected).abs().max() < 1e-5
 
 
+@pytest.mark.long
 @torch.no_grad()
 def test_swin_of_the_true_size_runs():
     with torch.device("meta"):
@@ -181,6 +182,7 @@ def _plain_resnet(state, x):
     return F.linear(x.mean((2, 3)), state[f"{f}.fc.weight"], state[f"{f}.fc.bias"])
 
 
+@pytest.mark.long
 @torch.no_grad()
 def test_resnet_equals_one_from_the_paper():
     state = dict(random_tensors(find_format("resnet18_audio").layout(), 4))

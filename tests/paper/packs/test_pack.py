@@ -10,6 +10,8 @@ from soundini.models.config import embedded_folder
 from soundini.paper.diffusion.adm import unet_class
 from soundini.sampling.packs import load_pack
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def diffusers_folder(tmp_path):

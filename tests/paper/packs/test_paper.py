@@ -18,7 +18,7 @@ from soundini.paper.packs.networks import load_denoiser
 from soundini.paper.perceptual.distances import LPIPS, ImageNetDistance, load_perceptual
 from soundini.sampling.packs import load_pack
 
-pytestmark = pytest.mark.usefixtures("paper_home")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
 
 def test_the_parts_of_a_pack(packs):
@@ -68,7 +68,6 @@ def test_load_pack_knows_the_names(packs):
 
 
 @torch.no_grad()
-@pytest.mark.long
 def test_weights_in_half_precision_compute_what_autocast_does(home):
     """What packs of the paper do on a GPU, here on the CPU."""
     folder = models_folder() / "guided_256_uncond"

@@ -103,6 +103,7 @@ def test_it_gives_the_frames_of_sample_window_with_the_papers_settings(
         assert result.losses[name][-1] == pytest.approx(float(last.diagnostics[name]), rel=1e-3)
 
 
+@pytest.mark.long
 def test_each_loss_and_the_generator_reach_the_frames(pipe):
     usual = edit(pipe).frames
     np.testing.assert_array_equal(edit(pipe).frames, usual)
@@ -111,6 +112,7 @@ def test_each_loss_and_the_generator_reach_the_frames(pipe):
     assert (edit(pipe, generator=torch.Generator().manual_seed(1)).frames != usual).any()
 
 
+@pytest.mark.long
 def test_tensors_of_any_size_come_back_as_such_and_change_only_in_their_masks(pipe):
     video = torch.from_numpy(np.stack([make.texture(45, 71, 0)] * 2))
     masks = torch.zeros(2, 45, 71, dtype=torch.bool)
@@ -122,6 +124,7 @@ def test_tensors_of_any_size_come_back_as_such_and_change_only_in_their_masks(pi
     assert (frames != video)[masks].float().mean() > 0.5
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("wrong", "said"),
     [
@@ -145,6 +148,7 @@ def test_bad_input_gets_one_line(pipe, wrong, said):
     assert "\n" not in str(caught.value)
 
 
+@pytest.mark.long
 def test_with_little_memory_the_prior_recomputes_and_gives_the_same_frames(pipe, monkeypatch):
     monkeypatch.setattr(memory, "footprint", lambda *_, **__: FOOTPRINT)
     usual, checkpoints = edit(pipe, lambda_directional=0).frames, []
@@ -160,6 +164,7 @@ def test_with_little_memory_the_prior_recomputes_and_gives_the_same_frames(pipe,
         edit(pipe)
 
 
+@pytest.mark.long
 def test_a_call_keeps_no_activation_and_leaves_a_users_checkpointing_on(pipe, monkeypatch):
     embed, saved = pipe.pack.joint.embed_images, []
 
@@ -197,6 +202,7 @@ def test_on_cuda_half_precision_casts_the_weights(monkeypatch):
     assert next(pipe.to(torch.float16).unet.parameters()).dtype == pipe.dtype == torch.float16
 
 
+@pytest.mark.long
 def test_a_pack_brings_its_defaults(pipe, tmp_path):
     small = SoundiniPipeline.from_pretrained("paper-small")
     assert small.config.lambda_sound > pipe.config.lambda_sound
@@ -215,12 +221,14 @@ def test_a_pack_brings_its_defaults(pipe, tmp_path):
         SoundiniPipeline.from_pretrained("materials")
 
 
+@pytest.mark.long
 def test_a_grey_weight_counts_once(pipe):
     full, half = (edit(pipe, mask=weight * MASK).frames - VIDEO.astype(int) for weight in (1, 0.5))
     assert np.abs(full).max() > 20
     np.testing.assert_allclose(half, full / 2, atol=1)
 
 
+@pytest.mark.long
 def test_frames_share_only_their_first_noise(pipe):
     steps, weights = [], {f"lambda_{name}": 0 for name in LOSSES}
     edit(pipe, video=VIDEO[[0, 0]], callback_on_step_end=lambda *x: steps.append(x[3]), **weights)
@@ -247,6 +255,7 @@ def test_it_has_the_habits_of_diffusers(capsys):
     assert not capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_a_loss_of_ones_own_guides(pipe):
     class Dark:
         name = "dark"
@@ -261,6 +270,7 @@ def test_a_loss_of_ones_own_guides(pipe):
         edit(pipe, terms=[WeightedTerm(np.nan, Dark())])
 
 
+@pytest.mark.long
 def test_a_mask_of_one_pixel_is_warned_of(pipe):
     with pytest.warns(UserWarning, match="too small"):
         edit(pipe, video=VIDEO[:1], mask=np.pad([[1]], (15, 16)))

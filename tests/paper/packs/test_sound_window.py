@@ -14,7 +14,7 @@ from soundini.sampling.sound.targets import embed_track
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import listen
 
-pytestmark = pytest.mark.usefixtures("paper_home")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
 
 @pytest.mark.parametrize("name", ["paper-256", "embedded", "debug"])

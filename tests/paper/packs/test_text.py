@@ -10,7 +10,7 @@ from soundini.config.presets import override
 from soundini.errors import ModelError
 from soundini.paper.loop.window import guidance_terms
 
-pytestmark = pytest.mark.usefixtures("paper_home")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
 
 def test_text_guides_alone_or_beside_the_sound(packs, inputs):

@@ -12,6 +12,7 @@ def _pairs(image, side=64):
     return a, torch.cat((image(side, side, 3), image(side, side, 2)))
 
 
+@pytest.mark.long
 def test_it_is_a_distance(distance, image):
     assert isinstance(distance, PerceptualDistance)
     a, b = _pairs(image)
@@ -28,6 +29,7 @@ def test_a_blurred_copy_is_nearer_than_another_image(distance, image):
     assert distance(blurred, a) < 0.5 * distance(image(96, 96, 2), a)
 
 
+@pytest.mark.long
 def test_a_prepared_target_gives_the_same_distance(distance, image):
     a, b = _pairs(image)
     weight = torch.rand(2, 1, 64, 64, generator=torch.Generator().manual_seed(0))
@@ -74,12 +76,14 @@ def test_gradient_predicts_the_change(distance, image):
     assert drop.item() == pytest.approx(0.01 * gradient.norm().item(), rel=0.1)
 
 
+@pytest.mark.long
 def test_weight_of_ones_changes_nothing_and_of_zeros_gives_zero(distance, image):
     a, b = _pairs(image)
     assert torch.allclose(distance(a, b, torch.ones(2, 1, 64, 64)), distance(a, b), rtol=1e-5)
     assert torch.equal(distance(a, b, torch.zeros(1, 1, 64, 64)), torch.zeros(2))
 
 
+@pytest.mark.long
 def test_weight_selects_the_side_that_changed(distance, image):
     b = image(128, 128, 1)
     a = b.clone()

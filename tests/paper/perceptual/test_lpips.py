@@ -9,6 +9,8 @@ from soundini.errors import ModelError
 from soundini.paper.perceptual.distances import LPIPS
 from soundini.paper.state_files import read_state
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def package():
@@ -35,7 +37,6 @@ def reference(package, trunk, lins):
 
 
 @pytest.mark.parametrize("size", [(64, 64), (75, 50)])
-@pytest.mark.long
 def test_it_equals_the_authors_package(lpips, reference, image, size):
     a = torch.cat([image(*size, seed) for seed in (1, 2, 3)])
     b = torch.cat([image(*size, seed) for seed in (4, 2, 1)])

@@ -20,6 +20,8 @@ from soundini.paper.pipeline.start import prepare_start
 from soundini.sampling.packs import load_pack
 from soundini.scene.parts import PARTS
 
+pytestmark = pytest.mark.long
+
 RATE = 16_000
 STILL = make.texture(64, 96, 0)
 BOX = np.pad(np.ones((48, 60)), ((10, 6), (18, 18)))

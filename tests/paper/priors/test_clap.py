@@ -11,6 +11,8 @@ from soundini.hearing.clap import PROMPT, ClapListener
 from soundini.media.synthetic.sounds import crackle
 from soundini.soundtrack.deciding import UNSURE
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
@@ -41,7 +43,6 @@ def test_a_clear_lead_counts_however_low_its_score(folder, monkeypatch, leading,
     assert shares[np.array(listener.effects) == effect].sum() > UNSURE
 
 
-@pytest.mark.long
 def test_what_it_hears_is_printed_and_drawn(place, folder, server, run, monkeypatch):
     """The published model has its safetensors in a pull request, and a pickle on its main branch."""
     (place / "main").mkdir()

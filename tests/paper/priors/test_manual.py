@@ -22,7 +22,7 @@ SECTION = PAGE.partition("\n## Other people's models\n")[2].partition("\n## ")[0
 SHOWN = re.findall(r"^soundini (.+)", SECTION, re.MULTILINE)
 FETCHES = re.findall(r"`soundini (weights fetch .+?)`", SECTION)
 DOCTOR, *EDITS = (line for line in SHOWN if "--prior" in line)
-pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:diffusers")
+pytestmark = [pytest.mark.long, pytest.mark.filterwarnings("ignore::DeprecationWarning:diffusers")]
 
 
 @pytest.fixture(autouse=True)
@@ -37,7 +37,6 @@ def first_frame(name):
         return next(iter(video.frames(0, 1))).rgb.astype(float)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("command", "dtype"),
     [

@@ -27,7 +27,7 @@ CPU = torch.device("cpu")
 SIDE = hub.SIDE
 LATENT = (4, SIDE // 2, SIDE // 2)
 NO_LOSSES = {"guidance__strength": 0, "sampling__noise": "shared"}
-pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:diffusers")
+pytestmark = [pytest.mark.long, pytest.mark.filterwarnings("ignore::DeprecationWarning:diffusers")]
 
 
 @pytest.fixture(scope="module")

@@ -35,6 +35,7 @@ def sought(monkeypatch):
     return calls
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("side", [0, 28], ids=["point", "box"])
 def test_one_of_two_balls_is_followed_both_ways(make_film, parse, side):
     film = make_film()
@@ -49,6 +50,7 @@ def test_one_of_two_balls_is_followed_both_ways(make_film, parse, side):
     assert done[-1] == film.count
 
 
+@pytest.mark.long
 def test_the_seeker_runs_only_as_often_as_the_motion_needs(make_film, parse, sought):
     film = make_film(count=21)
     prompts = [Prompt(0, *film.centre(0))]
@@ -59,6 +61,7 @@ def test_the_seeker_runs_only_as_often_as_the_motion_needs(make_film, parse, sou
     assert 3 < len(sought) < film.count - 1
 
 
+@pytest.mark.long
 def test_a_hidden_ball_is_lost_and_comes_back(make_film, parse):
     film = make_film(count=29, post=40)
     alone = [picture[:56] for picture in film()]
@@ -110,6 +113,7 @@ def test_a_mark_names_what_it_does_in_a_preview_of_its_frame(make_film, parse):
         assert np.abs(followed.logits(prompt.frame) - shown).max() < 0.1
 
 
+@pytest.mark.long
 def test_later_points_add_and_take_away(make_film, parse):
     film = make_film()
     prompts = [
@@ -253,6 +257,7 @@ def test_there_is_no_network_without_its_weights():
     assert load_network() is None
 
 
+@pytest.mark.long
 def test_following_and_listing_weights_need_no_torch():
     code = """
 import sys

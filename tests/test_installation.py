@@ -115,7 +115,8 @@ def test_soundini_installs_from_git_and_leaves_an_older_transformers_as_it_is(
     host = tmp_path / "soundini.git"
     clone = ["git", "clone", "--quiet", "--bare", "--shared", "-c", "uploadpack.allowFilter=true"]
     subprocess.run([*clone, ROOT, host], check=True)
-    environment.install(f"soundini[paper] @ git+{host.as_uri()}", "--constraint", "installed.txt")
+    address = host.as_uri().replace("//", "//localhost", 1)  # older pips need a host
+    environment.install(f"soundini[paper] @ git+{address}", "--constraint", "installed.txt")
     assert environment.run("python", "-c", show) == before
     assert "demo.mp4" in environment.run("soundini", "demo", "-o", "demo")
     assert (environment.folder / "demo" / "demo.mp4").stat().st_size > 10_000

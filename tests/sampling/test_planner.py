@@ -25,6 +25,7 @@ from soundini.placement.placement import Placement
 from soundini.placement.survey import Survey
 from soundini.request.edit import EditRequest
 from soundini.sampling.choice import PLANNER
+from soundini.sampling.keyframes.blending import BACKDROP_GUIDANCE
 from soundini.sampling.windows.plan import SHAPE_NOISE
 from soundini.scene.parser import SceneParser
 
@@ -153,6 +154,15 @@ def test_a_dry_run_describes_what_is_sampled(fire, asked, capsys):
     assert [int(width) * int(height) for width, height in sizes] == pytest.approx(areas, rel=0.2)
     assert "plate at 0 from noise level 0.82" in printed
     assert f"keyframes    {steps[-1].keyframes[1]}: 1 on a plate, and 2 of 4 frames" in printed
+
+
+def test_a_stored_plan_without_the_guidance_of_a_filled_frame_gets_it(fire):
+    with closing(fire(2, PRESET.replace(method="blended-diffusion", region__fill=True))) as edit:
+        sampler = edit.passes[0].sampler
+        older = [replace(each, settings={}) for each in sampler.plan]
+        for each in (sampler, replace(sampler, stored_plan=older)):
+            guidance = each.recipe_of(each.plan[0]).guidance
+            assert guidance.strength == BACKDROP_GUIDANCE * sampler.recipe.guidance.strength
 
 
 def test_a_job_without_a_plan_and_tracks_keeps_its_windows_and_its_height(

@@ -1,6 +1,7 @@
 """Plan an edit again with other sounds and settings, without reading its video or making its masks again."""
 
 import math
+from collections.abc import Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -35,6 +36,11 @@ class ReadEdit:
             passes.append(plan_pass(pack, alone.recipe, before.footage, before.region, *sounds))
         return replace(self._edit, request=request, pack=pack, passes=tuple(passes), spools=())
 
+    @staticmethod
+    def shrunk(passes: Sequence[Pass], size: tuple[int, int]) -> tuple[Pass, ...]:
+        """Return the same passes over frames of a smaller height and width."""
+        return tuple(_shrunk(one, size) for one in passes)
+
     def _load(self, number: int, request: EditRequest) -> _Sounds:
         """Load the sounds of a pass, unless they are those that it had last."""
         key = request.sound, request.driven_by, request.recipe.sound
@@ -46,8 +52,7 @@ class ReadEdit:
         return self._sounds[number][1]
 
 
-def shrink_pass(one: Pass, size: tuple[int, int]) -> Pass:
-    """Return the same pass over frames of a smaller height and width."""
+def _shrunk(one: Pass, size: tuple[int, int]) -> Pass:
     if size == one.region.frame_size:
         return one
     masks = _ShrunkMasks(one.region, size)

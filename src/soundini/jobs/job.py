@@ -193,11 +193,8 @@ class Job:
         """
         folder = _new_folder(edit.request.output.stem) if folder is None else _own_folder(folder)
         lock = _locked(folder)
-        try:
+        with on_failure(lock.release):
             _refuse_job(folder)  # another process may have created a job since the first check
-        except ConfigError:
-            lock.release()
-            raise
         try:
             record = JobRecord(
                 token=secrets.token_hex(4),

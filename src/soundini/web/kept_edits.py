@@ -13,7 +13,7 @@ from soundini.config.recipe import SoundConfig
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
-from soundini.editing.replanning import ReadEdit, shrink_pass
+from soundini.editing.replanning import ReadEdit
 from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects
 from soundini.masks.requested import edge_settings
@@ -75,8 +75,9 @@ class PlayedEdit(FileEdit):
     def within(self, side: int, *, is_rough: bool) -> PlayedEdit:
         """Return the same edit of frames with at most so many pixels a side."""
         size = size_within((self.info.height, self.info.width), side)
-        passes = tuple(shrink_pass(one, size) for one in self.passes)
-        return replace(self, passes=passes, side=side, is_rough=is_rough)
+        return replace(
+            self, passes=ReadEdit.shrunk(self.passes, size), side=side, is_rough=is_rough
+        )
 
 
 class KeptEdits:

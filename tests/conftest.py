@@ -57,7 +57,7 @@ def folder_of(name):
 
 
 def pytest_ignore_collect(collection_path, config):
-    """Spare the quick tests the imports of the long ones."""
+    """Skip the folders of long tests in a quick run, because importing them is slow."""
     is_long = collection_path.parent == Path(__file__).parent and collection_path.name in LONG
     return (is_long and config.option.markexpr == "not long") or None
 

@@ -148,9 +148,9 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     height, width = sampler.size
     print(f"windows      {len(plan)}, {len(busy)} of them edited, at {width}x{height}")
     if one.recipe.window.stride > 1:
-        count, drafts = sum(x.pictures for x in plan), sum(x.is_draft for x in plan)
-        counted = f"{count - drafts} of {len(frames)} frames"
-        counted = f"{count}: {drafts} on a plate, and {counted}" if drafts else counted
+        count, drafts = len({row for x in plan for row in x.rows}), sum(x.is_draft for x in plan)
+        counted = f"{count} of {len(frames)} frames"
+        counted = f"{count + drafts}: {drafts} on a plate, and {counted}" if drafts else counted
         print(f"keyframes    {counted}; the others are interpolated")
     for each in busy if boxes else ():
         window, box = each.window, each.window.box

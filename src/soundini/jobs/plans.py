@@ -14,7 +14,6 @@ from soundini.kit.layout import ShotLayout
 from soundini.legacy.jobs import as_planned_by
 from soundini.sampling.windows.plan import Keyframe
 
-_ENTRIES = TypeAdapter(list[Keyframe])
 _Sites = dict[str, list[ShotLayout]]
 
 
@@ -49,7 +48,8 @@ def with_stored_plan(one: Pass, folder: Path, number: int, release: str) -> Pass
 def _read(path: Path, frames: int) -> tuple[list[Keyframe], _Sites]:
     with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
         arrays, facts = read_sealed(path) or ({}, {})
-        plan, layouts = _ENTRIES.validate_python(facts["plan"]), unpack_layouts(arrays, facts)
+        plan = TypeAdapter(list[Keyframe]).validate_python(facts["plan"])
+        layouts = unpack_layouts(arrays, facts)
         if plan[-1].window.stop == frames:
             return plan, {name: layouts[slice(*facts["sites"][name])] for name in facts["sites"]}
     return [], {}
@@ -61,5 +61,5 @@ def _write(path: Path, plan: list[Keyframe], sites: _Sites) -> None:
         spans[name] = len(layouts), len(layouts) + len(own)
         layouts += own
     arrays, facts = pack_layouts(layouts)
-    facts |= {"sites": spans, "plan": _ENTRIES.dump_python(plan, mode="json")}
+    facts |= {"sites": spans, "plan": TypeAdapter(list[Keyframe]).dump_python(plan, mode="json")}
     write_sealed(path, arrays, facts)

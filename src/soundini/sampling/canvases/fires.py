@@ -205,7 +205,7 @@ class _SiteRenderer(Renderer):
 
 
 class FireRenderer(_SiteRenderer):
-    """Samples flames from copies of their plate, mixed with the keyframe before, which has risen since."""
+    """Samples flames from copies of their plate, mixed with the previous keyframe after moving it upwards."""
 
     def __init__(self, chain: ChainSampler, batch: WindowFrames) -> None:
         super().__init__(chain, batch, SampledFlames(), FLAME_RISE)

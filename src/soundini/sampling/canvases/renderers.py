@@ -230,9 +230,8 @@ def composite_layer(
         frames[i] = new = layer.render(backdrop_of(chain, frame, row), row, pictures[i])
         if batch.keyframe.fades_in:
             assert isinstance(batch.outgoing, SampledLayer)
-            old = batch.outgoing.render(
-                backdrop_of(chain, frame, row), row, batch.outgoing.last
-            ).edited
+            at = backdrop_of(chain, frame, row)
+            old = batch.outgoing.render(at, row, batch.outgoing.last).edited
             share = i / (len(frames) - 1)
             frames[i] = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
     return frames

@@ -139,9 +139,8 @@ def embed_looks(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor,
         config = track.aligned.config.model_copy(update={"window": ENCODER_WINDOW})
         track = replace(track, aligned=replace(track.aligned, config=config))
     embeds = embed_track(track, pack.joint, inside=True)
-    if (
-        track.table and not pack.samples_materials
-    ):  # keyframes morph, and show nothing of the sound before
+    # Keyframes morph, and show nothing of the sound before.
+    if track.table and not pack.samples_materials:
         return embeds, ShownLooks(track.table, track.chosen_classes.shares)
     embeds = F.normalize(torch.from_numpy(steadied(embeds.numpy(), track)), dim=-1)
     if not track.table:

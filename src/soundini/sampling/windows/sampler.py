@@ -196,7 +196,7 @@ class Sampler(ABC):
 
     @property
     def size(self) -> tuple[int, int]:
-        """That of the first entry that is shown."""
+        """The size at which the first entry that appears in the video is sampled."""
         return self.size_of(next((k for k in self.plan if k.rows and not k.is_draft), self.plan[0]))
 
     @property
@@ -223,9 +223,8 @@ class Sampler(ABC):
             return np.zeros(0)
         method, level = method_of(self.recipe), keyframe.noise_level
         # Planning stages is too slow to repeat for entries that differ only in their seeds.
-        if (
-            key := repr((keyframe.kind, level, {**keyframe.settings, "seed": 0}))
-        ) not in self._costs:
+        key = repr((keyframe.kind, level, {**keyframe.settings, "seed": 0}))
+        if key not in self._costs:
             recipe, pack = self.recipe_of(keyframe), self.pack
             steps = (
                 count_steps(recipe, pack, level) if level < 1 else method.evaluations(recipe, pack)

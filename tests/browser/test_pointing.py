@@ -126,7 +126,7 @@ def test_a_description_becomes_a_picture(visit, server, media, axe):
 
 
 @pytest.mark.parametrize("screen", ["desktop", extra("phone")])
-def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
+def test_keyframes_form_are_stopped_and_are_downloaded_as_they_played(
     visit, server, media, axe, tmp_path, screen
 ):
     field = make.write_video(tmp_path / "field.mp4", [make.field()] * 12, fps=12)
@@ -136,9 +136,11 @@ def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
         paper_factory.import_tiny_clip(server.folder)
     tiny = (*BRIEF, "region.size=32", "sampling.coarse=0", "window.stride=11")
     visitor.click("rain", within=".tiles")
-    visitor.click("The paper's method")
+    visitor.click("Diffusion")
     page.locator(".guesses [aria-pressed=true]").get_by_text("rain").wait_for()
     assert all(map(visitor.in_sight, (".guesses", ".describe-words", ".pill[data-kind=sound]")))
+    question, answer = (page.locator(".guesses").get_by_text(x).first for x in ("Heard as", "fire"))
+    assert abs(question.bounding_box()["y"] - answer.bounding_box()["y"]) < 8
     page.get_by_text("roughly as outlined").wait_for()
     visitor.until(SHADED)
     page.locator(".guesses [value=fire].chip").click()
@@ -147,7 +149,9 @@ def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
     visitor.paint(*STROKE).click("Done")
     visitor.until(SHADED)
     visitor.set("sampling.steps=3", *tiny)
-    page.get_by_text("Takes about").wait_for()
+    assert page.get_by_role("radio", name="Keyframes about").is_checked()
+    page.get_by_text("How it differs from the paper").click()
+    page.get_by_text("our small U-Net").wait_for()
     page.get_by_label("What should appear?").fill("lava")
     button = page.locator(".describe-words button")
     with server.holding():
@@ -170,9 +174,12 @@ def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
     page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
     page.get_by_text("Out of date").wait_for()
     assert page.locator(".stage .edited").is_visible()
-    with page.expect_download():
+    with page.expect_download() as download:
         visitor.save("film")
+    assert download.value.suggested_filename == "field-fire-lava-keyframes.mp4"
+    page.get_by_text("lava · Keyframes · field").first.wait_for()
     page.get_by_text("lacks your latest changes").wait_for()
+    page.evaluate("sessionStorage.clear()")  # as when the browser is closed
     page.reload()
     visitor.drawn()
     page.get_by_text("Out of date").wait_for()
@@ -185,6 +192,7 @@ def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
     strip = page.locator(".strip").get_attribute("src")
     visitor.click("Start over")
     page.locator("[data-state] .job-open").first.click()
+    assert "Losses that actedsound" in page.locator(".figures").text_content()
     visitor.click("Put its settings back")
     visitor.drawn()
     assert page.locator(".strip").get_attribute("src") == strip
@@ -202,7 +210,14 @@ def test_a_film_that_was_generated_without_painting_is_downloaded(visit, server,
     page = visitor.page
     if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
         paper_factory.import_tiny_clip(server.folder)
-    visitor.click("The paper's method")
+    page.locator(".spot").wait_for()
+    level = "Number(document.querySelector('.knob').ariaValueNow)"
+    drawn = page.evaluate(level)
+    page.route("**/marks?*", lambda route: None)
+    visitor.click("Diffusion")
+    assert not page.locator(".spot").is_visible()  # the generated fire may stand elsewhere
+    page.unroute_all(behavior="ignoreErrors")
+    visitor.until(f"{level} > {drawn} + 10")  # and it begins at once
     visitor.set(
         "sampling.steps=2", *BRIEF, "region.size=32", "sampling.coarse=0", "window.stride=11"
     )

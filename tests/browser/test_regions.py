@@ -99,7 +99,7 @@ def open_way(visitor, server, way, effect="sea"):
         if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
             paper_factory.import_tiny_clip(server.folder)
         visitor.take("sea")
-        visitor.click("The paper's method")
+        visitor.click("Diffusion")
         visitor.set(*TINY, "window.stride=5")
     visitor.go_to(3)
 

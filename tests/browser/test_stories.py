@@ -48,7 +48,7 @@ def downloaded(visitor, path):
 def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor = visit(has_examples=True, **screen)
     visitor.until("document.querySelector('.showcase img')?.naturalWidth > 100")
-    assert visitor.in_sight(".example:has-text('paper')")
+    assert visitor.in_sight(".example:has-text('Diffusion')")
     assert visitor.in_sight(".example:has-text('Materials')")
     visitor.until("document.querySelector('.showcase .of-edit')?.currentTime > 0")
     visitor.until("document.querySelector('.example img').naturalWidth > 100")
@@ -72,18 +72,19 @@ def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor.page.get_by_role("slider", name="Strength", exact=True).scroll_into_view_if_needed()
     assert visitor.in_sight(".stage")
     if not visitor.has_touch:
-        the_papers_example_is_finished_and_survives_muting_and_trimming(visitor, tmp_path)
+        the_generated_example_is_finished_and_survives_muting_and_trimming(visitor, tmp_path)
 
 
-def the_papers_example_is_finished_and_survives_muting_and_trimming(visitor, folder):
+def the_generated_example_is_finished_and_survives_muting_and_trimming(visitor, folder):
     """It needs no CLIP."""
     page = visitor.page
     visitor.click("Start over")
-    visitor.click("The paper's method", within=".examples")
+    visitor.click("Diffusion", within=".examples")
     visitor.until(PLAYS)
     visitor.state("done")
     visitor.drawn()
     visitor.click("Pause")
+    visitor.settled()
     whole = downloaded(visitor, folder / "whole.mp4")
     red, _, blue = whole[:, 60:200, 300:480].transpose(3, 0, 1, 2)
     assert (red > blue + 100).mean((1, 2)).min() > 0.2

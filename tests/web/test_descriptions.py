@@ -206,9 +206,10 @@ def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monk
 
 
 def test_a_fire_that_is_to_be_generated_has_a_handle_and_a_sea_a_region(service, form, home):
-    paper_factory.import_tiny_clip(home)
     asked = dict(form) | {"description": "", "generate": True, "place": "0.8,0.9"}
     fire, sea = (EditForm.model_validate(asked | {"heard_as": name}) for name in ("fire", "sea"))
+    assert service.marks(ME, fire).handle is None  # the example asks without CLIP
+    paper_factory.import_tiny_clip(home)
     handle = service.marks(ME, fire).handle
     assert (handle.x, handle.y) == pytest.approx((0.8, 0.9), abs=0.01)
     assert service.regions(ME, fire) == ()
@@ -258,7 +259,7 @@ def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(servic
             ME, EditForm.model_validate({**dict(form), "also": [{"description": "ice"}]})
         )
     *steps, job = follow(service, ME, service.submit(ME, form))
-    assert (job.state, job.label) == ("done", "field.mp4 + lava"), job.error
+    assert (job.state, job.label) == ("done", "field.mp4 + lava + rain + keyframes"), job.error
     assert {step.preview_frame for step in steps} == {None, 1, 3, 5, 7, 9}
     played = dict(service.play(ME, form, job=job.id))
     assert list(played) == [4, 5, 6, 7, 8, 9, 1, 2, 3]

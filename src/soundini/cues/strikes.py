@@ -21,6 +21,8 @@ EARLIER_STRIKES = 7
 """Number of onsets before the last one that an effect can still show."""
 LINGERING_FADE = 1.0
 """Seconds in which an effect fades once it has lingered."""
+FAINT = 0.05
+"""Strength up to which a sound has not begun."""
 FULL_AFTER = 0.15
 """Seconds after an onset at which the strength tells how loud it is."""
 GIVEN_HOLD = 0.6
@@ -94,6 +96,17 @@ def hit_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
     if driver.given_times is None and not driver.follows_beat:
         hits = hits[hits > FULL_AFTER]  # a sound that goes on when the part begins is no hit
     return starts - np.array([-NOT_YET, *hits])[np.searchsorted(hits, starts, "right")]
+
+
+def without_attack(strength: np.ndarray, times: np.ndarray, hits: Sequence[int] = ()) -> np.ndarray:
+    """Return a strength that takes no time to rise at the beginning and in the frames ``hits``, as sampling shows it."""
+    starts = times - times[0]
+    ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
+    level = strength.copy()
+    for hit in (0, *hits):
+        for row in hit + np.flatnonzero(strength[hit : ends[hit]] > FAINT):
+            level[row] = strength[row : ends[row]].max()
+    return level
 
 
 def find_hits(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:

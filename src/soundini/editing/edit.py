@@ -8,6 +8,7 @@ from fractions import Fraction
 
 import numpy as np
 
+from soundini.cues.strikes import without_attack
 from soundini.drawing.change import change_in, loudness_correlation
 from soundini.drawing.stream import Frame
 from soundini.editing.passes import Pass
@@ -70,13 +71,16 @@ def run_passes(
             index += 1
         else:
             yield item
+    level = first.cues.strength
+    if first.sampler and first.recipe.window.chained:
+        level = without_attack(level, first.cues.times)
     yield EditDone(
         index,
         progress.seconds,
         progress.warp.get(0, WarpSums()).figures(),
         progress.losses.get(0, {}),
         seams and seams.figures(),
-        loudness_correlation(first.cues.strength, changes),
+        loudness_correlation(level, changes),
         progress.sampled,
     )
 

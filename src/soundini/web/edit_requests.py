@@ -1,6 +1,6 @@
 """Turn a visitor's form into the request of an edit."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from fractions import Fraction
 from pathlib import Path
 
@@ -17,10 +17,11 @@ from soundini.masks.masks import read_mask_image
 from soundini.masks.objects import parse_marks
 from soundini.masks.pictures import mask_png, picture_size
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.request.edit import AddedSound, EditRequest, MaskRequest
+from soundini.request.edit import NO_SOUND, SELF, AddedSound, EditRequest, MaskRequest
 from soundini.web.form import EditForm, PaintedMask
 from soundini.web.jobs import OUTPUT
-from soundini.web.uploads import StoredFile
+from soundini.web.limits import about
+from soundini.web.uploads import StoredFile, clean_label
 from soundini.web.views import VideoFacts
 
 _EIGHT = 8
@@ -65,6 +66,24 @@ def edit_request(
         return request
     with open_source(request) as film:
         return request.model_copy(update={"end": str(min(len(film), facts.frames))})
+
+
+def job_label(form: EditForm, label_of: Callable[[str], str]) -> str:
+    """Name an edit by its files, and by what tells it from others of them: ``dog.mp4 + fire.wav + sea + keyframes``."""
+    with about("video"):
+        video = label_of(form.video)
+    sounds, chosen = [], []
+    for one in form.each:
+        with about("sound"):
+            sound = "" if one.sound in (SELF, NO_SOUND) else label_of(one.sound)
+        named = one.heard_as if one.heard_as.isidentifier() else ""
+        shown = clean_label(one.description or one.effect or named, "")
+        sounds.append(shown if one.description and not one.sound else sound)
+        if not all(word in sounds[-1].lower() for word in shown.lower().split("_")):
+            chosen.append(shown)
+    if form.is_generated:
+        chosen.append("paper" if form.is_pipeline else "keyframes")
+    return " + ".join(filter(None, (video, *sounds, *chosen)))
 
 
 def check_masks(form: EditForm, files: Mapping[str, StoredFile], facts: VideoFacts) -> None:

@@ -39,7 +39,7 @@ _SCENES = {
 """The clip of each scene, its first frame, and one past its last."""
 _SIDE = 640
 PAPER = "paper"
-"""The example of the paper's method."""
+"""The example of diffusion, which was sampled as keyframes."""
 GENERATED = "generated"
 """Name of its picture and its film in the server's folder."""
 _LAYER = Path(__file__).with_name("generated.webm")

@@ -23,7 +23,9 @@ Scope = Literal["frame", "eight", "all"]
 READY = "ready"
 """The ``material`` of a form whose description names a ready one."""
 EXAMPLE = "example"
-"""The ``film`` of a form that takes the shipped result of the paper's example."""
+"""The ``film`` of a form that takes the shipped result of the example of diffusion."""
+PIPELINE = "pipeline"
+"""The ``preset`` of a form that generates by the paper's method."""
 FIELD_SETTINGS = {
     "seed": "seed",
     "method": "method",
@@ -100,7 +102,8 @@ class FurtherSound(Section):
     """A finished preview with a ``description``. What it sampled is painted again, and nothing is sampled. Or ``ready``, if
     the ``description`` is a name from ``GET /api/v1/materials``: that needs no CLIP."""
     generate: bool = False
-    """Sample the frames themselves for the ``description``, by the paper's method with ``paper-small``, and no material."""
+    """Sample the frames themselves for the ``description``, with ``paper-small``, and no material: by the paper's method if the
+    ``preset`` is ``pipeline``, and otherwise as keyframes."""
     settings: _Settings = ()
     """Settings of the section ``sound``, and those of its effect."""
 
@@ -130,7 +133,7 @@ class EditForm(FurtherSound):
     """More settings, ``section.name=value`` each, as for ``soundini edit --set``; settings of ``compute`` are refused.
     A field for the same setting, such as ``seed``, wins unless it has its default."""
     film: FileId | Literal["", "example"] = ""
-    """A finished job of this video, or ``example`` for the paper's example. Its frames are taken, and only the part and the
+    """A finished job of this video, or ``example`` for the example of diffusion. Its frames are taken, and only the part and the
     sound are made anew."""
     start: Bound | None = None
     """First frame (``48``) or time (``2.0s``) of the part to edit."""
@@ -229,8 +232,19 @@ class EditForm(FurtherSound):
 
     @property
     def is_generated(self) -> bool:
-        """Whether any of its sounds asks for the paper's method."""
+        """Whether any of its sounds asks for diffusion."""
         return any(alone.generate for alone in (self, *self.also))
+
+    @property
+    def is_pipeline(self) -> bool:
+        """Whether it generates by the paper's method, and not keyframes."""
+        return self.is_generated and self.preset == PIPELINE
+
+    def undescribed(self, **changes: object) -> EditForm:
+        """Return the same form, in which the first sound is drawn."""
+        preset = "fast" if self.is_pipeline else self.preset
+        plain = {"description": None, "generate": False, "preset": preset}
+        return self.model_copy(update=plain | changes)
 
     def pack(self, usual: str) -> str:
         """Return the models that it needs on a server that usually has others."""
@@ -260,7 +274,10 @@ class EditForm(FurtherSound):
             )
             for more in self.also
         )
-        return (first, *others)
+        drawn = {"preset": "fast"} if self.is_pipeline else {}
+        return tuple(
+            one if one.generate else one.model_copy(update=drawn) for one in (first, *others)
+        )
 
 
 def refuse_gaps(form: EditForm) -> None:
@@ -276,19 +293,21 @@ def refuse_gaps(form: EditForm) -> None:
             raise ConfigError("give a description to generate; an empty one stands for the sound")
         if len({alone.generate for alone in form.each if alone.description is not None}) > 1:
             raise ConfigError(
-                "a material and the paper's method do not go into one edit; download one, and edit that video"
+                "a material and diffusion do not go into one edit; download one, and edit that video"
             )
 
 
 def recipe_of(form: EditForm, limits: Limits, models: str, prior: str = "") -> Recipe:
-    """Return the settings that a form asks for, on a server with these models and this prior for the paper's method."""
+    """Return the settings that a form asks for, on a server with these models and this prior for keyframes."""
     for assignment in form.settings:
         if assignment.partition("=")[0].split(".")[0].strip() == "compute":
             raise ConfigError(
                 "{text!r}: settings of compute are the server's to choose", text=assignment
             )
     is_described = form.description is not None
-    preset = preset_for(form.each[0].pack(models), form.preset, prior if form.generate else "")
+    first = form.each[0]
+    takes_prior = form.generate and not form.is_pipeline
+    preset = preset_for(first.pack(models), first.preset, prior if takes_prior else "")
     recipe = override(preset, form.settings)
     values = {setting: getattr(form, field) for field, setting in FIELD_SETTINGS.items()}
     values["region.track"] = form.tracks

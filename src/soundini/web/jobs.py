@@ -219,6 +219,7 @@ class LiveJob:
             losses=dict(end.losses),
             warnings=done.warnings,
             mattes=record and record.request.recipe.mattes,
+            acted=tuple(dict.fromkeys(name for names in end.sampled.values() for name in names)),
         )
 
 

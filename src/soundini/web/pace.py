@@ -53,7 +53,7 @@ class Pace:
         self._waiting = 1.0
         self._correction = 1.0
         self._described: float | None = None
-        self._generated = 1.0
+        self._generated = {False: 1.0, True: 1.0}  # by whether it is the pipeline
         self._played: tuple[float, float] | None = None
 
     def calibrate(self, pack: Pack) -> None:
@@ -132,10 +132,10 @@ class Pace:
         pixels = float(step_costs(recipe, (recipe.region.size, recipe.region.size)).sum())
         products = LOADING_PRODUCTS + PIXEL_PRODUCTS * keyframes * recipe.sampling.repeats * pixels
         threads = max(1, self._threads) ** THREADS_POWER
-        return self._generated * products * _product_seconds()[0] / threads
+        return self._generated[False] * products * _product_seconds()[0] / threads
 
-    def learn_generating(self, promised: float, seconds: float) -> None:
-        self._generated *= (seconds / promised) ** 0.5
+    def learn_generating(self, promised: float, seconds: float, *, is_pipeline: bool) -> None:
+        self._generated[is_pipeline] *= (seconds / promised) ** 0.5
 
 
 def _product_seconds() -> tuple[float, float]:

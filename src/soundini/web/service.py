@@ -31,12 +31,12 @@ from soundini.models.pack import Pack, sound_classes
 from soundini.models.ready import find_ready
 from soundini.models.store import LIGHT_PACK, OBJECTS, entries
 from soundini.request import mattes
-from soundini.request.edit import NO_SOUND, SELF, EditRequest, is_sampled, preset_for
+from soundini.request.edit import SELF, EditRequest, is_sampled, preset_for
 from soundini.request.part import FootageKey, key_of
 from soundini.soundtrack.deciding import meanings
 from soundini.soundtrack.names import labelled_shares, sayable
 from soundini.web.downloads import SharedModel, refuse_while_installing
-from soundini.web.edit_requests import check_masks, edit_request, part_times
+from soundini.web.edit_requests import check_masks, edit_request, job_label, part_times
 from soundini.web.examples import GENERATED, PAPER, bring_example, write_film, write_picture
 from soundini.web.file_pictures import PARSED_SIDE
 from soundini.web.footage import is_slow_to_read
@@ -58,10 +58,9 @@ from soundini.web.playing import (
 )
 from soundini.web.results import JobResults
 from soundini.web.sound_analysis import analyse_sound
-from soundini.web.uploads import ID, StoredFile, Uploads, clean_label, owner_folder
+from soundini.web.uploads import ID, StoredFile, Uploads, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, Price, VideoFacts
 
-_UNDESCRIBED = {"description": None, "generate": False}
 _NOWHERE = {"masks": (), "box": None, "ellipse": None}
 """Changes to a form after which its request writes no mask."""
 _EXAMPLES_OWNER = "examples"
@@ -76,7 +75,7 @@ class EditService(JobResults):
 
     Args:
         folder: for all files of the server. It is created if needed. By default ``web`` in soundini's home.
-        prior: for the paper's method, as in a request. Visitors cannot name one.
+        prior: for keyframes, as in a request. Visitors cannot name one.
         device: on which all edits sample and follow objects, as ``compute.device``.
     """
 
@@ -135,7 +134,8 @@ class EditService(JobResults):
     def edit_request(self, owner: str, form: EditForm, folder: Path) -> EditRequest:
         recipes = [self._read(owner, alone)[2] for alone in form.each]
         request = edit_request(form, recipes, self._files(owner, form), folder, self.models)
-        return request.model_copy(update={"prior": self.prior}) if form.is_generated else request
+        takes_prior = form.is_generated and not form.is_pipeline
+        return request.model_copy(update={"prior": self.prior}) if takes_prior else request
 
     def _with_end(self, owner: str, form: EditForm) -> EditForm:
         """Let the film of a photograph end with its sounds, unless the form says when."""
@@ -182,16 +182,14 @@ class EditService(JobResults):
 
     def hear(self, owner: str, form: EditForm, *, kinds: bool = True) -> Heard:
         """Analyse the sound along the part of the video, and recognise its ``kinds``. The form needs no mask."""
-        refuse_gaps(form.model_copy(update={"effect": "", **_UNDESCRIBED}))
+        refuse_gaps(form.undescribed(effect=""))
         facts, part, recipe = self._read(owner, self._with_end(owner, form))
         own = form.sound == SELF
         with about("sound"):
             sound = self.uploads.find(owner, form.video if own else form.sound)
             with self._listening, in_labels({sound.path: sound.label}):
                 listener = self._listener if kinds else None
-                return analyse_sound(
-                    listener, sound.path, part, recipe.sound, facts.frame_rate, own=own
-                )
+                return analyse_sound(listener, sound.path, part, recipe, facts.frame_rate, own=own)
 
     def regions(self, owner: str, form: EditForm) -> tuple[str, ...]:
         """Name the region that is chosen for the description of a form in each frame of its part. A fire has a site instead."""
@@ -208,9 +206,9 @@ class EditService(JobResults):
 
     def mask_overlay(self, owner: str, form: EditForm) -> Path:
         """Write an MP4 of the part with the edit's mask drawn on it. The form needs no sound."""
-        plain = {"sound": SELF, "scope": "all", "layer": None, **_UNDESCRIBED}
-        refuse_gaps(form.model_copy(update=plain))
-        form = self._with_end(owner, form).model_copy(update=plain)
+        plain = {"sound": SELF, "scope": "all", "layer": None}
+        refuse_gaps(form.undescribed(**plain))
+        form = self._with_end(owner, form).undescribed(**plain)
         frames = self.estimate(owner, form).frames
         region = self._read(owner, form)[2].region
         self._check_masks(owner, form)
@@ -367,11 +365,14 @@ class EditService(JobResults):
             raise ConfigError("this edit has no sound {number}; count them from 0", number=sound)
         is_generated = form.is_generated
         if (alone := form.each[sound]).generate:  # it will stand where the drawn effect does
+            if self.clip.view().state != "ready":  # the example plays without it
+                return Marks()
             with self._overview(owner, alone) as (overview, pack):
                 if not (name := overview.name_effect(pack)):
                     return Marks()
-            form, sound = alone.model_copy(update=_UNDESCRIBED | {"effect": name}), 0
+            form, sound = alone.undescribed(effect=name), 0
         with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
+            handle = handle and not (is_generated and played.is_draft)  # its site may yet change
             marks = self._player.marks(played, sound, with_handle=handle)
             if marks.handle and not played.is_draft:  # fine mattes can choose another site
                 is_needed = is_generated or self._player.wants_fine_mattes(played)
@@ -463,15 +464,9 @@ class EditService(JobResults):
     def submit(self, owner: str, form: EditForm) -> str:
         """Queue an edit and return the job's id."""
         refuse_gaps(form)
-        with about("video"):
-            label = self.uploads.find(owner, form.video).label
+        label = job_label(form, lambda file: self.uploads.find(owner, file).label)
         for alone in form.each:
             _, _, recipe = self._read(owner, alone)
-            with about("sound"):
-                if alone.sound not in (SELF, NO_SOUND):
-                    label += f" + {self.uploads.find(owner, alone.sound).label}"
-                elif alone.description and not alone.sound:
-                    label += f" + {clean_label(alone.description)}"
             if name := recipe.effect.name:
                 with about("effect"):
                     if find_ready(name):  # its request says where a material's name belongs
@@ -505,7 +500,7 @@ class EditService(JobResults):
             learn = self._pace.learn_describing
             if form.is_generated:
                 promised = self.estimate(job.owner, form).seconds if form.scope == "all" else 0.0
-                learn = self._pace.learn_generating
+                learn = partial(self._pace.learn_generating, is_pipeline=form.is_pipeline)
             asked = time.monotonic()
             self._pace.calibrate(self._open(request))
             # previews take most of their time to read the whole part

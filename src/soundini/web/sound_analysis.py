@@ -5,7 +5,8 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.recipe import Recipe
+from soundini.cues.strikes import without_attack
 from soundini.errors import UnheardError
 from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.table import SAMPLED
@@ -33,7 +34,7 @@ def analyse_sound(
     listener: Listener | None,
     sound_file: Path,
     part: tuple[float, float],
-    config: SoundConfig,
+    recipe: Recipe,
     frame_rate: float,
     *,
     own: bool,
@@ -46,6 +47,7 @@ def analyse_sound(
         part: seconds of the video at which it begins and ends.
         own: whether the sound is the video's own.
     """
+    config = recipe.sound
     sound = load_sound(sound_file, track=config.track, part=config.part)
     seconds = part[1] - part[0]
     loudest = full_level(sound).loudest
@@ -57,6 +59,8 @@ def analyse_sound(
     except UnheardError:  # the page then offers the loudest moment
         aligned = None
         strength = np.zeros(_TIMES)
+    if recipe.window.chained:
+        strength = without_attack(strength, times)
     every = max(1, round(_TIMES / max(1, min(_MAX_NAMED, seconds / _MIN_NAMED_DISTANCE))))
     moments = times[every // 2 :: every]
     classes: list[dict[str, float]] = []

@@ -249,7 +249,7 @@ class ExampleView(JsonRecord):
     """An example to try."""
 
     name: str
-    """The class of its synthetic sound, ``material`` for gold, or ``paper`` for a fire by the paper's method."""
+    """The class of its synthetic sound, ``material`` for gold, or ``paper`` for a fire by keyframes."""
 
 
 class Summary(JsonRecord, Generic[Words]):
@@ -275,13 +275,15 @@ class Summary(JsonRecord, Generic[Words]):
     """Differences from the request, one line each."""
     mattes: str | None = None
     """``quick`` or ``fine``; None if that is not known."""
+    acted: tuple[str, ...] = ()
+    """The losses that acted anywhere in the edit."""
 
 
 class JobView(JsonRecord, Generic[Words]):
     """A job as its owner sees it."""
 
     label: str
-    """Names of the video and the sound, or the name the visitor gave it; escape it before it is shown."""
+    """Names of the video, the sound and what was chosen for it, or the name the visitor gave it; escape it before it is shown."""
     form: EditForm
     """The form that was submitted."""
     created: str

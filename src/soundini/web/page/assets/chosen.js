@@ -1,4 +1,4 @@
-// Ask the server which region the paper's method takes if none is marked, so that it is seen before the wait.
+// Ask the server which region diffusion takes if none is marked, so that it is seen before the wait.
 import { orElse, post } from "./api.js";
 import { draft, formOf, frameAt, partStart } from "./draft.js";
 import { debounce, text } from "./dom.js";

@@ -1,12 +1,13 @@
 // Sample a picture for some words, or for the sound itself. That is a job. It makes a material, which is then played like an effect,
-// or it generates the film by the paper's method. The first time, the visitor is asked before the server downloads CLIP.
+// or it generates the film by diffusion. The first time, the visitor is asked before the server downloads CLIP.
 // The name of a ready material needs neither.
 import { orElse, post, url } from "./api.js";
 import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
 import * as region from "./choosing.js";
 import * as chosen from "./chosen.js";
-import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, watch } from "./draft.js";
+import * as diffusion from "./diffusion.js";
+import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, presetOf, watch } from "./draft.js";
 import { debounce, duration, make, sentence, text } from "./dom.js";
 import { isRecording, materials, NO_SOUND, READY } from "./effects.js";
 import { fingerprint, generatedFilm, generatedJob, isReady, jobOf, noteGenerated } from "./generated.js";
@@ -24,7 +25,7 @@ const SETTLE = 200; // milliseconds after a change, in which another may follow
 const SAMPLED = 8; // frames
 let isStarting = false;
 let needsWords = false;
-let price = null; // seconds
+let prices = []; // seconds of a material, or of each form of diffusion
 
 const words = make("input", {
   type: "text",
@@ -35,8 +36,6 @@ const words = make("input", {
 const begin = make("button", { type: "submit", class: "strong" });
 const hint = make("p", { class: "hint" });
 const clip = askingFor("clip", () => draft.description !== null && attempt(sample));
-const paper = make("a", { href: text("paper.address"), target: "_blank", rel: "noreferrer" }, text("paper.name"));
-const source = make("p", { class: "hint" }, paper);
 // Nothing above the button changes its height when it is pressed, so it stays under the pointer.
 export const beginRow = make("div", { class: "describe-words" }, words, begin);
 const problem = problemOf("description", ["description", "material", "sound"]);
@@ -44,12 +43,13 @@ export const element = make(
   "form",
   { class: "describe", hidden: true },
   guesses.element,
+  diffusion.element,
   beginRow,
   make("datalist", { id: "materials" }, ...materials.map((value) => make("option", { value }))),
   hint,
   clip.element,
   problem,
-  source,
+  diffusion.differences,
 );
 
 const busyJob = () => (BUSY.includes(jobOf(draft)?.state) ? jobOf(draft) : null);
@@ -59,11 +59,11 @@ const typedName = () => !draft.generate && materials.find((name) => name === wor
 const advice = () => {
   if (typedName() && !jobOf(draft)) return text("describe.ready");
   if (jobOf(draft)?.state === "done") return text(draft.generate ? "paper.made" : "describe.made");
+  const [price] = prices;
   if (!draft.generate) return price && !busyJob()?.eta_seconds ? text("describe.takes", { time: duration(price) }) : "";
-  const takes = text("paper.takes", { time: price ? duration(price) : text("paper.minutes") });
-  if (draft.object || draft.layers.length) return takes;
+  if (draft.object || draft.layers.length) return "";
   const parts = chosen.wordsAt(draft.frame);
-  return `${takes} ${text(parts ? "paper.chosen" : "paper.where", { parts })}`;
+  return text(parts ? "paper.chosen" : "paper.where", { parts });
 };
 const show = () => {
   element.hidden = draft.description === null;
@@ -73,7 +73,7 @@ const show = () => {
   const action = text(!draft.generate ? "describe.make" : isTried() ? "paper.again" : "paper.make");
   if (begin.textContent !== action) begin.textContent = action;
   begin.hidden = draft.material === READY && typedName() === draft.description;
-  source.hidden = !draft.generate;
+  diffusion.show(prices);
   element.classList.toggle("is-paper", draft.generate);
   words.setAttribute("list", draft.generate ? "" : "materials");
   words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
@@ -120,7 +120,7 @@ const formToSample = async () => {
   };
 };
 let awaited = ""; // the job that was begun here
-let generating = ""; // and the last one of the paper's method, which the next one stops
+let generating = ""; // and the last one of diffusion, which the next one stops
 const generate = async (description) => {
   if (!isWanted(draft)) return complain("description", text("need.bar"));
   const earlier = busyJob() ?? find(generating);
@@ -179,11 +179,13 @@ words.addEventListener("input", show);
 const prepare = debounce(async () => {
   if (draft.description === null || !draft.video) return;
   const form = draft.generate ? wholeForm("all", {}, isWanted) : formToSample();
-  price = (await form.then((asked) => post("/price", asked)).catch(orElse(null)))?.seconds ?? null;
+  const presets = draft.generate ? diffusion.FORMS.map((name) => presetOf([draft], name)) : [draft.preset];
+  const ask = async (preset) => (await post("/price", { ...(await form), preset })).seconds;
+  prices = await Promise.all(presets.map((preset) => ask(preset).catch(orElse(null))));
   show();
 }, SETTLE);
 // Choose a description in place of an effect. A ready material plays at once. A synthetic sound belongs to the effect
-// that it came with, and stays only to guide the paper's method, which also keeps what the sound is said to be.
+// that it came with, and stays only to guide diffusion, which also keeps what the sound is said to be.
 export const choose = (material = "", generate = false, joined = false) => {
   allowSounds();
   const isNew =
@@ -219,18 +221,18 @@ const showWords = (names = []) => {
 };
 watch(["description", "material"], showWords);
 watch(["description", "preset", "settings", "video", "start", "end", "span", "filmFrames", "object"], prepare);
-// A film whose region was repaired is made again at once. Its surfaces are not sampled again.
+// Keyframes whose region was repaired are made again at once. Their surfaces are not sampled again.
 let film = null;
 const remake = debounce(() => {
   if (region.choosing) return;
   if (film && draft.generate && !generatedJob() && fingerprint({ repairs: film.repairs }) === film.from) makePicture();
-  film = generatedFilm() && { from: fingerprint(), repairs: draft.repairs };
+  film = draft.diffusion === "keyframes" && generatedFilm() && { from: fingerprint(), repairs: draft.repairs };
 }, 0);
 watch(null, remake);
 watchJobs(remake);
 region.watchChoosing(remake);
-watch(["generate"], () => (price = null));
-watch(["frame"], show);
+watch(["generate"], () => (prices = []));
+watch(["frame", "diffusion"], show);
 chosen.watchChosen(show);
 watchReading(show);
 watchJobs(follow);

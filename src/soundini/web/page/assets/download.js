@@ -1,6 +1,6 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
 import { orElse, post, Problem, url } from "./api.js";
-import { draft, facts, fieldsOf, framesBefore, partOf, partSeconds, soundRows, watch } from "./draft.js";
+import { diffusionOf, draft, facts, fieldsOf, framesBefore, partOf, partSeconds, soundRows, watch } from "./draft.js";
 import { brief, debounce, duration, icon, ICONS, make, sentence, text } from "./dom.js";
 import { beginRow } from "./describe.js";
 import { bell } from "./done.js";
@@ -20,7 +20,7 @@ import {
   submit,
   watchJobs,
 } from "./jobs.js";
-import { generatedFilm, isGenerated, isReady, jobOf, outdatedFilm } from "./generated.js";
+import { generatedFilm, isReady, jobOf, outdatedFilm } from "./generated.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { offer } from "./toast.js";
 import { arrived } from "./media.js";
@@ -167,7 +167,7 @@ const show = () => {
   const job = busy ?? stopped;
   progress.hidden = !job;
   if (!job) return;
-  const isBelow = own || (draft.generate && isGenerated(job.form) && !awaited.has(job.id));
+  const isBelow = own || (draft.generate && diffusionOf(job.form) && !awaited.has(job.id));
   const before = isBelow ? beginRow : problem;
   if (before.nextSibling !== progress) before.after(progress);
   words.textContent = busy ? phase(job) : text(`job.${job.state}`);
@@ -183,7 +183,7 @@ const show = () => {
   stop.onclick = () => {
     if (busy) return cancel(job.id);
     // It may have been begun in another tab. What is generated is looked at first.
-    if (!awaited.has(job.id) && (job.form.layer || !isGenerated(job.form)))
+    if (!awaited.has(job.id) && (job.form.layer || !diffusionOf(job.form)))
       awaited.set(job.id, job.form.layer ?? "film");
     return resume(job.id);
   };

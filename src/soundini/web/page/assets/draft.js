@@ -30,7 +30,8 @@ const NOTHING = {
   times: null, // seconds of the video at which it hits; null for those that are heard
   description: null, // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
   material: "", // the job that samples it, or "ready"
-  generate: false, // whether the paper's method samples the frames for it, and no material
+  generate: false, // whether diffusion samples the frames for it, and no material
+  diffusion: "keyframes", // its form in all rows; "pipeline" is the paper's method
   words: "",
   settings: "",
   others: [], // the rows that are not open
@@ -108,16 +109,20 @@ const tell = (names) => {
 // Call `work` when one of these fields has changed, or any field if `names` is null.
 export const watch = (names, work) => listeners.push([names, work]);
 
+// Store a text for this tab, and for those that are opened later.
+export const remember = (key, value) => {
+  for (const store of [sessionStorage, localStorage]) {
+    try {
+      store.setItem(key, value);
+    } catch {
+      store.removeItem(key); // the storage is full
+    }
+  }
+};
 // Change fields without an entry in the history.
 export const put = (fields) => {
   Object.assign(draft, fields);
-  for (const store of [sessionStorage, localStorage]) {
-    try {
-      store.setItem(STORE, JSON.stringify(draft));
-    } catch {
-      store.removeItem(STORE); // the storage is full
-    }
-  }
+  remember(STORE, JSON.stringify(draft));
   tell(Object.keys(fields));
 };
 // Change fields with an entry in the history. `joined` adds them to the entry before.
@@ -159,7 +164,13 @@ export const replaceDraft = (fields = {}) => change({ ...NOTHING, ...fields });
 
 export const rows = () => [...draft.others.slice(0, draft.row), rowOf(draft), ...draft.others.slice(draft.row)];
 export const soundRows = () => rows().filter((row) => row.sound);
-const SHARED = ["preset", "feather", "dilate", "seed", "words", "settings", "filmFrames"];
+// Return the preset of an edit of some rows.
+export const presetOf = (some, diffusion = draft.diffusion) =>
+  diffusion === "pipeline" && some.some((row) => row.generate) ? diffusion : draft.preset;
+// Return the form of diffusion that the API's form asks for, if any.
+export const diffusionOf = (form) =>
+  [form, ...(form.also ?? [])].some((one) => one.generate) && (form.preset === "pipeline" ? form.preset : "keyframes");
+const SHARED = ["feather", "dilate", "seed", "words", "settings", "filmFrames"];
 // Return a row whose sound stays where it is in the video when the part is trimmed.
 export const pinned = (row) => (row.span || isOwn(row) ? row : { ...row, span: [0, null], offset: originOf(row) });
 // Return all that the pictures of some rows depend on, besides the part. Opening another row changes nothing.
@@ -170,7 +181,7 @@ export const madeFrom = (some) =>
       ...rowOf({ ...pinned(row), sound: row.sound.id, volume: undefined }),
       repairs: row.repairs.length ? row.repairs : undefined, // as in the drafts of earlier releases
     })),
-    SHARED.map((name) => draft[name]),
+    [presetOf(some), ...SHARED.map((name) => draft[name])],
   ]);
 export const isFull = () => rows().filter((row) => row.sound || row.object).length >= MOST_ROWS;
 const setRows = (all, row, joined = false) =>
@@ -300,7 +311,7 @@ export const formOf = (scope, where = {}, row = draft) => ({
   video: draft.video?.id ?? "",
   sound: row.sound?.id ?? "",
   ...where,
-  preset: draft.preset,
+  preset: presetOf([row]),
   strength: row.strength,
   ...effectFields(row),
   settings: [
@@ -425,7 +436,8 @@ export const fieldsOf = (form, video) => {
     others,
     row: 0,
     frame: form.scope === "all" ? (open.layers[0]?.frame ?? first) : form.at,
-    preset: form.preset,
+    preset: diffusionOf(form) === "pipeline" ? NOTHING.preset : form.preset,
+    diffusion: diffusionOf(form) || NOTHING.diffusion,
     audio: setIn(form.settings, "output.audio") ?? "auto",
     start,
     end,

@@ -1,5 +1,5 @@
-// The paper's method makes the whole film in one job. Remember which job was made from which draft, so that undoing finds it again.
-import { draft, madeFrom, partEnd, partOf, partStart, rows, soundRows, watch } from "./draft.js";
+// Diffusion makes the whole film in one job. Remember which job was made from which draft, so that undoing finds it again.
+import { draft, madeFrom, partEnd, partOf, partStart, remember, rows, soundRows, watch } from "./draft.js";
 import { READY } from "./effects.js";
 import { find, notify, watchJobs } from "./jobs.js";
 
@@ -30,7 +30,6 @@ export const noteGenerated = (id, from = fingerprint()) => {
   }
   notify();
 };
-export const isGenerated = (form) => [form, ...form.also].some(({ generate }) => generate);
 const holdsPart = ({ form }) => partOf(form)[0] <= partStart() + CLOSE && partOf(form)[1] >= partEnd() - CLOSE;
 // Return the job that generates the pictures of the draft as it is now, or null.
 export const generatedJob = () => {
@@ -41,14 +40,14 @@ export const generatedJob = () => {
 export const generatedFilm = () => (generatedJob()?.state === "done" ? generatedJob() : null);
 // Return the film that was shown last, if the draft has changed since. It stays in sight until another is generated.
 export const outdatedFilm = () => {
-  const last = find(sessionStorage.getItem(LAST));
+  const last = find(sessionStorage.getItem(LAST) ?? localStorage.getItem(LAST));
   const isWanted = last?.form.video === draft.video?.id && soundRows().some(({ generate }) => generate);
   return isWanted && !generatedFilm() ? last : null;
 };
 export const shownFilm = () => generatedFilm() ?? outdatedFilm();
 const noteShown = (names = []) => {
-  if (generatedFilm()) sessionStorage.setItem(LAST, generatedFilm().id);
-  else if (names.includes("video")) sessionStorage.removeItem(LAST);
+  const film = generatedFilm();
+  if (film || names.includes("video")) remember(LAST, film?.id ?? "");
 };
 watch(null, noteShown);
 watchJobs(noteShown);

@@ -16,8 +16,8 @@ export const element = make(
   "div",
   { class: "guesses", role: "group", "aria-label": text("heard.title"), hidden: true },
   question,
-  others,
   chips,
+  others,
 );
 
 const chip = (name, share) =>

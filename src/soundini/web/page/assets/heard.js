@@ -12,9 +12,18 @@ const listeners = [];
 export const watchHeard = (work) => listeners.push(work);
 export const likeliest = (heard) => Object.entries(heard?.mean ?? {})[0] ?? ["", 0];
 const requestOf = (row) => {
-  const { video, sound, preset, times, during, settings } = formOf("all", {}, row);
+  const { video, sound, preset, times, during, generate, settings } = formOf("all", {}, row);
   const plain = settings.filter((line) => !line.startsWith(POINTS) && !/^(effect|output)\./.test(line));
-  return JSON.stringify({ video, sound, preset, times, during, settings: plain, ...partBounds(...barOf(row)) });
+  return JSON.stringify({
+    video,
+    sound,
+    preset,
+    times,
+    during,
+    generate,
+    settings: plain,
+    ...partBounds(...barOf(row)),
+  });
 };
 // Return the server's answer for a row, or null. It leaves out the points of the curve, which the page bends itself.
 export const answerFor = (row) => (draft.video && row.sound && answers.get(requestOf(row))) || null;

@@ -1,5 +1,5 @@
 // The settings of the whole film. The most important ones are always visible.
-import { change, draft, watch } from "./draft.js";
+import { change, draft, presetOf, rows, watch } from "./draft.js";
 import { make, text } from "./dom.js";
 import { videoPill } from "./media.js";
 import { problemOf } from "./problems.js";
@@ -110,8 +110,11 @@ export const element = make(
   more,
 );
 for (const [name, show] of shows) watch([name], show);
-const appear = () => (element.hidden = !draft.video);
-watch(["video"], appear);
+const appear = () => {
+  element.hidden = !draft.video;
+  quality.hidden = presetOf(rows()) !== draft.preset; // the paper's method has only one
+};
+watch(null, appear);
 export const start = () => {
   appear();
   for (const [, show] of shows) show();

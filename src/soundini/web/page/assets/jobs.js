@@ -1,5 +1,6 @@
 // The visitor's edits, as the server lists them. A change in one tab refreshes all others.
 import { get, patch, post, Problem, remove, url } from "./api.js";
+import { diffusionOf } from "./draft.js";
 import { duration, text } from "./dom.js";
 import { soundName } from "./effects.js";
 
@@ -26,16 +27,18 @@ export const sheetKey = (job) => (job.scope === "frame" ? `${job.form.video} ${j
 export const sheetOf = (job) => jobs.filter((other) => sheetKey(other) === sheetKey(job));
 
 const stem = (name) => name.replace(/\.\w{2,5}$/, "");
-// Name a job by its sound, then its video, unless the visitor renamed it.
+// Name a job by its sound, its form of diffusion and its video, unless the visitor renamed it.
 export const titleOf = ({ label, form }) => {
   const [video, ...sounds] = label.split(" + ");
+  if (!sounds.length) return label;
   const called = [form, ...(form.also ?? [])]
-    .filter(({ sound, description }) => (sound || description) && sound !== "self")
-    .map(
-      ({ heard_as: name, description }, i) =>
-        description || (/^\w+$/.test(name) ? soundName(name) : stem(sounds[i] ?? "")),
-    );
-  return sounds.length ? `${called.filter(Boolean).join(" + ")} · ${stem(video)}` : label;
+    .filter(({ sound, description }) => sound || description)
+    .map(({ sound, heard_as: name, description }) => {
+      const file = sound !== "self" && stem(sounds.shift() ?? "");
+      return description || (/^\w+$/.test(name) ? soundName(name) : file);
+    });
+  const how = diffusionOf(form) && text(`diffusion.${diffusionOf(form)}`);
+  return [called.filter(Boolean).join(" + "), how, stem(video)].filter(Boolean).join(" · ");
 };
 // Return the name that the server also gives to downloads.
 export const fileNameOf = ({ label }) =>

@@ -9,6 +9,7 @@ import {
   formOf,
   isInPart,
   objectOf,
+  presetOf,
   repairsOf,
   rows,
   soundSettings,
@@ -215,7 +216,8 @@ const withoutSound = (row) => (isMute(row) ? { sound: "", effect: row.heardAs, h
 export const wholeForm = async (scope, changes = {}, counts = isPlayed) => {
   const all = rows().map((row, i) => (i === draft.row ? { ...row, ...changes } : row));
   const [first = draft, ...others] = all.filter(counts);
-  const form = { ...formOf(scope, {}, first), ...withoutSound(first) }; // the draft may be gone once its masks are uploaded
+  const preset = presetOf([first, ...others]);
+  const form = { ...formOf(scope, {}, first), ...withoutSound(first), preset }; // the draft may be gone once its masks are uploaded
   const also = [];
   for (const row of others) {
     also.push({

@@ -40,7 +40,14 @@ const refresh = () => {
   asking?.abort();
   asking = null;
   const hasEffect = facts() && (draft.generate ? isWanted(draft) : isPlayed(draft) && draft.description === null);
-  const about = String([draft.video?.id, draft.sound?.label, draft.heardAs, draft.row]);
+  const about = String([
+    draft.video?.id,
+    draft.sound?.label,
+    draft.heardAs,
+    draft.row,
+    draft.generate,
+    draft.description,
+  ]);
   if (!hasEffect || about !== shownOf) show(NONE);
   shownOf = about;
   element.ariaBusy = String(Boolean(hasEffect));

@@ -3,6 +3,7 @@ import { get, post, Problem, upload } from "./api.js";
 import {
   addRow,
   change,
+  diffusionOf,
   draft,
   facts,
   fieldsOf,
@@ -16,7 +17,7 @@ import {
 import { brief, icon, ICONS, make, text } from "./dom.js";
 import { isSynthetic, NO_SOUND } from "./effects.js";
 import { loadTimes } from "./frames.js";
-import { isGenerated, noteGenerated } from "./generated.js";
+import { noteGenerated } from "./generated.js";
 import { jobs, submit } from "./jobs.js";
 import { setBase } from "./layers.js";
 import { closing, problemOf } from "./problems.js";
@@ -374,7 +375,7 @@ export const restoreForm = async (form, signal = claim("video", "sound")) => {
   for (const { sound } of [fields, ...fields.others])
     if (sound) sound.label = labels[sound.id] ?? (await get(`/files/${sound.id}`, signal)).label;
   change({ ...fields, video: video ?? draft.video, sound: fields.sound ?? draft.sound });
-  const made = isGenerated(form) && jobFor(form);
+  const made = diffusionOf(form) && jobFor(form);
   if (made?.scope === "all") noteGenerated(made.id);
 };
 

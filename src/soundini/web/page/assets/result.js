@@ -2,7 +2,7 @@
 import { url } from "./api.js";
 import { showSheet } from "./compare.js";
 import { draft, watch } from "./draft.js";
-import { icon, ICONS, make, sentence, text } from "./dom.js";
+import { icon, ICONS, make, sentence, text, textOr } from "./dom.js";
 import { share } from "./done.js";
 import {
   BUSY,
@@ -128,11 +128,13 @@ const verdicts = (summary) => {
 };
 const details = (job) => {
   const { summary } = job;
+  const acted = summary.acted.map((name) => textOr(`loss.${name}`, name)).join(", ");
   const figures = [
     ...(typeof summary.flicker === "number" ? [row("flicker", summary.flicker.toFixed(1))] : []),
     ...(typeof summary.follows === "number" ? [row("follows", summary.follows.toFixed(2))] : []),
     ...(summary.losses.sound === undefined ? [] : [row("semantic", summary.losses.sound.toFixed(3))]),
     ...(summary.seams === null ? [] : [row("seams", summary.seams.toFixed(2))]),
+    ...(acted ? [row("acted", acted)] : []),
     row("cost", text("summary.cost_value", { seconds: summary.seconds.toFixed(1), frames: summary.frames })),
     row("seed", String(job.form.seed)),
   ];

@@ -27,7 +27,6 @@ from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
-from soundini.paper.pipeline.start import prepare_start
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.windows.coherence import warp_error
 from soundini.sampling.windows.dispatch import applied, edit_window
@@ -176,7 +175,7 @@ class Examiner:
         clip = MaskedVideo(video, masks, pipe.config, pack.denoiser.stride)
         z = pipe.encode_audio(sound, len(video), fps=fps)
         timeline = Timeline.of(sound, times, z, pack, pipe.config)
-        start = prepare_start(clip, clip.size, timeline, pack, pipe.config).resized(clip.size, None)
+        start = clip.make_start(clip.size, timeline, pack, pipe.config).resized(clip.size, None)
         inputs = WindowInputs(
             indices=tuple(range(len(video))),
             source=start.frames,
@@ -189,7 +188,7 @@ class Examiner:
         recipe = applied(_recipe(case, variant, pipe.config))
         (last,) = deque(edit_window(pack, inputs, recipe), maxlen=1)
         assert isinstance(last, SamplingStep)
-        return start.paste(last.x, clip)
+        return clip.paste(last.x, start)
 
     def _classify(self, audio: np.ndarray, fps: float, frames: int) -> tuple[str, ...]:
         """Return the kind of sound that the pipeline hears most at each frame."""

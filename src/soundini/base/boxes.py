@@ -40,6 +40,11 @@ class Box:
         y = min(self.y, other.y)
         return Box(x, y, max(self.right, other.right) - x, max(self.bottom, other.bottom) - y)
 
+    def inner_edges(self, frame_size: tuple[int, ...]) -> tuple[int, int, int, int]:
+        """Return whether the left, right, top and bottom edges lie inside a frame, as 1 or 0."""
+        height, width = frame_size
+        return int(self.x > 0), int(self.right < width), int(self.y > 0), int(self.bottom < height)
+
     def within(self, frame_size: tuple[int, ...]) -> tuple[slice, slice] | None:
         """Return the covered rows and columns of a frame, or None."""
         rows = slice(max(self.y, 0), min(self.bottom, frame_size[0]))

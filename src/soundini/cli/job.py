@@ -69,6 +69,8 @@ def _describe_way(recipe: Recipe, models: str) -> str:
         return "a material, sampled"
     if recipe.method not in OWN_METHODS:
         return f"the baseline {recipe.method}"
+    if recipe.window.chained and not recipe.window.is_pipeline:
+        return "keyframes"
     is_refined = models == EMBEDDED and recipe.sampling.draft
     return "an effect, drawn and then refined by sampling" if is_refined else "the paper's method"
 

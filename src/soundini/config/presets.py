@@ -18,6 +18,9 @@ from soundini.config.section import (
 )
 from soundini.errors import ConfigError
 
+PIPELINE = "pipeline"
+"""The preset that edits a video by the published loop."""
+
 
 @cache
 def preset_names() -> list[str]:

@@ -299,6 +299,13 @@ class WindowConfig(Section):
     warm: bool = False
     """With ``chained``: a keyframe starts from the one before, and takes more steps the more has changed. Otherwise each keyframe
     starts from noise and takes all steps, as in the paper."""
+    rate: float = Field(default=0, ge=0, le=240)
+    """With ``chained``: denoise about this many frames a second together, by the loop of ``SoundiniPipeline``, in place of
+    keyframes. They are at most ``stride`` frames apart. The preset ``pipeline`` has the settings for that."""
+
+    @property
+    def is_pipeline(self) -> bool:
+        return self.chained and self.rate > 0
 
     @model_validator(mode="after")
     def _overlap_fits(self) -> WindowConfig:

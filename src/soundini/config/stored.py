@@ -52,6 +52,7 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "region.explicit_feather", False),
     (3, "sound.second_ear", False),
     (3, "sound.speech", "followed"),
+    (3, "window.rate", 0),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

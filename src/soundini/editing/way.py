@@ -14,7 +14,7 @@ from soundini.hearing.table import read_table
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import CLIP
 from soundini.models.ready import READY_PACK, find_ready
-from soundini.models.store import LIGHT_PACK, PACKS, converted_file
+from soundini.models.store import LIGHT_PACK, converted_file
 from soundini.request.edit import (
     OWN_METHODS,
     PRESET_PACKS,
@@ -24,7 +24,13 @@ from soundini.request.edit import (
     is_sampled,
     way_of,
 )
-from soundini.request.starting import PLAIN_PRESETS, carried_over, is_tuning, nearest_preset
+from soundini.request.starting import (
+    PLAIN_PRESETS,
+    carried_over,
+    is_tuning,
+    named_models,
+    nearest_preset,
+)
 from soundini.soundtrack.hearing import is_drawn, listen, says_undrawn
 from soundini.soundtrack.passages import Passage, passages
 
@@ -146,8 +152,7 @@ def _pack_of_preset(request: EditRequest) -> str:
     """Return the pack whose preset a recipe was made from, if the request has not got its models yet."""
     if request.models != EMBEDDED or not is_sampled(request.recipe, EMBEDDED):
         return ""
-    name = nearest_preset(request.recipe, EMBEDDED)[0]
-    return name if name in PACKS else ""
+    return named_models(None, nearest_preset(request.recipe, EMBEDDED)[0]) or ""
 
 
 def _asked_way(one: EditRequest) -> Way | None:

@@ -16,6 +16,7 @@ from soundini.sampling.windows.store import FinishedWindow, Patch, RunningWindow
 
 WINDOWS = "windows"
 STATE = "state.safetensors"
+_SEAM = "seam "
 
 
 def make_windows_folder(folder: Path) -> Path:
@@ -66,11 +67,12 @@ class WindowFiles:
                     for i, (x, y) in enumerate(facts.get("corners", ()))
                 ],
                 track=facts.get("track"),
+                seam=_seam_in(arrays),
             )
         if (stored := self._read(self._folder / STATE, number)) is not None:
             arrays, facts = stored
             state = facts["index"], arrays["x"], arrays.get("history")
-            return RunningWindow(*state, facts["losses"], facts["seconds"])
+            return RunningWindow(*state, facts["losses"], facts["seconds"], _seam_in(arrays))
         return None
 
     def save(self, number: int, window: FinishedWindow | RunningWindow) -> None:
@@ -80,14 +82,15 @@ class WindowFiles:
         """
         facts = {"job": self._token, "window": number, "losses": dict(window.losses)}
         facts["seconds"] = window.seconds
+        arrays = {_SEAM + name: values for name, values in window.seam.items()}
         if isinstance(window, FinishedWindow):
             facts |= {"warp": asdict(window.warp), "track": window.track}
-            write_sealed(self._path(number), {"change": window.result}, facts)
+            write_sealed(self._path(number), {"change": window.result, **arrays}, facts)
             delete_own(self._folder / STATE, STATE)
         elif time.monotonic() - self._last_save < self._seconds_between_states:
             return
         else:
-            arrays = {"x": window.x}
+            arrays["x"] = window.x
             if window.history is not None:
                 arrays["history"] = window.history
             write_sealed(self._folder / STATE, arrays, {**facts, "index": window.index})
@@ -105,6 +108,10 @@ class WindowFiles:
             self._report(f"{path.name} is damaged and is computed again")
             return None
         return stored if stored[1].get("window") == number else None
+
+
+def _seam_in(arrays: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
+    return {name.removeprefix(_SEAM): x for name, x in arrays.items() if name.startswith(_SEAM)}
 
 
 def _decoded(data: np.ndarray) -> np.ndarray:

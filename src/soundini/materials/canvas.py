@@ -10,6 +10,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
+from soundini.base.boxes import Box
 from soundini.base.dnn import sigmoid
 from soundini.base.pixels import blend, lerp, patches, read, scale
 from soundini.hearing.looks import Flowing
@@ -53,7 +54,7 @@ class Tile:
         """Make the tables of a picture that repeats without a seam, ``[3, side, side]`` in [0, 1]."""
         blurred = doubled(doubled(averaged(colours, 4)))
         brightness = blurred.mean(0)
-        order = sigmoid(1.7 * (brightness - brightness.mean()) / (brightness.std() + 1e-4))
+        order = _order_of(brightness)
         fine = (colours.mean(0) + 0.1) / (brightness + 0.1) - 1
         light = np.cbrt((blurred**3).mean((1, 2)))
         return cls(np.dstack([*colours, order]), np.dstack([*blurred, order]), fine, light)
@@ -63,8 +64,35 @@ class Tile:
         return Tile(**{name: lerp(ours[name], theirs[name], share) for name in ours})
 
 
+@dataclass(frozen=True, eq=False)
+class Projection:
+    """A picture that was made for a box of one frame, and takes the place of tiles there. Its fields are a :class:`Tile`'s."""
+
+    sharp: np.ndarray
+    light: np.ndarray
+    box: Box
+
+    @classmethod
+    def of(cls, colours: np.ndarray, box: Box) -> Projection:
+        """Take a picture of any size, ``[h, w, 3]`` in [0, 1]."""
+        order = _order_of(cv2.blur(colours.mean(2), (5, 5)))
+        return cls(np.dstack([colours, order]), np.cbrt((colours**3).mean((0, 1))), box)
+
+    def in_frame(self, height: int, width: int) -> np.ndarray:
+        box = self.box
+        shown = cv2.resize(self.sharp, (box.width, box.height), interpolation=cv2.INTER_CUBIC)
+        shift = np.array([[1, 0, box.x], [0, 1, box.y]], np.float32)
+        return cv2.warpAffine(
+            shown, shift, (width, height), flags=cv2.INTER_NEAREST, borderMode=cv2.BORDER_REFLECT
+        ).clip(0, 1)
+
+
+def _order_of(brightness: np.ndarray) -> np.ndarray:
+    return sigmoid(1.7 * (brightness - brightness.mean()) / (brightness.std() + 1e-4))
+
+
 def lay_tiles(
-    tile: Tile, homography: np.ndarray, flowing: Flowing, mask: np.ndarray
+    tile: Tile | Projection, homography: np.ndarray, flowing: Flowing, mask: np.ndarray
 ) -> Iterator[tuple[tuple[slice, slice], np.ndarray, np.ndarray]]:
     """Yield boxes that cover a mask, each with the colours of the tiles there and the order in which they cover it.
 
@@ -72,6 +100,11 @@ def lay_tiles(
         homography: from fractions of the frame to tiles.
     """
     height, width = mask.shape
+    if isinstance(tile, Projection):
+        shown = tile.in_frame(height, width)
+        for box in patches(mask, 0):
+            yield box, cv2.cvtColor(shown[box], cv2.COLOR_RGBA2RGB), shown[box][..., 3]
+        return
     step, grid = coarse_grid(mask)
     down, across = _enlarging(grid[0], height), _enlarging(grid[1], width)
     fields = _fields(homography, (height, width), grid, step, flowing) @ across.T

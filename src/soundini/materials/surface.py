@@ -31,7 +31,7 @@ from soundini.hearing.table import Look
 from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
-from soundini.materials.canvas import Tile, coarse_grid, lay_tiles, reveal
+from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
 from soundini.placement.plane import CEILING, FLOOR, Facing, region_size
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.stock import exposure_of
@@ -76,7 +76,7 @@ class Tiling:
         calm: the light and shade of quiet water around a middle grey, if there is such a tile.
     """
 
-    tile: Tile
+    tile: Tile | Projection
     look: Look
     flowing: Flowing
     cover: float
@@ -191,7 +191,7 @@ def _lay_waves(
 
 
 def _lay(
-    at: Backdrop, tile: Tile, plane: np.ndarray, flowing: Flowing, reach: np.ndarray
+    at: Backdrop, tile: Tile | Projection, plane: np.ndarray, flowing: Flowing, reach: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return the colour of the tiles and the order in which they appear, in the lowest rows that ``reach`` covers."""
     size, rows = at.frame.mask.shape, np.s_[-len(reach) :]

@@ -5,6 +5,7 @@ from functools import cache
 from typing import Any
 
 from soundini.config.presets import (
+    PIPELINE,
     differing,
     load_preset,
     preset_names,
@@ -26,8 +27,10 @@ SUBJECTS = ("effect.name", "guidance.text", "sound.heard_as")
 
 
 def named_models(models: str | None, preset: str | None = None, prior: object = None) -> str | None:
-    """Return the pack that a user asks for: by its name, by a prior, or by the preset of its name."""
-    return models or (SMALL_PACK if prior else preset if preset in PACKS else None)
+    """Return the pack that a user asks for: by its name, by a prior, or by a preset that was made for it."""
+    return models or (
+        SMALL_PACK if prior or preset == PIPELINE else preset if preset in PACKS else None
+    )
 
 
 def starting_fields(

@@ -33,6 +33,7 @@ from soundini.sampling.keyframes.planner import (
     split_windows,
 )
 from soundini.sampling.keyframes.regions import RegionRenderer
+from soundini.sampling.pipeline.sampler import PipelineSampler, check_pipeline
 from soundini.sampling.sound.dynamics import Dynamics, name_categories
 from soundini.sampling.sound.phrases import phrases_of
 from soundini.sampling.sound.targets import (
@@ -87,6 +88,8 @@ def plan_sampling(
         "terms": terms,
     }
     check_settings(pack, recipe)
+    if recipe.window.is_pipeline:
+        check_pipeline(pack, recipe)
     words = recipe.guidance.words
     named = placements.first if pack.denoiser.is_latent else None
     common["phrases"] = phrases_of(track, cues.frames.tolist(), words, named)
@@ -157,7 +160,7 @@ def _chain(
         targets = by_intensity(pack.looks, steady, dynamics.intensity)
     by_frame = np.repeat(overlaid, [len(each.frames) for each in placements.shots])
     frames = zip(categories, dynamics.look, by_frame, strict=True)
-    return ChainSampler(
+    return (PipelineSampler if recipe.window.is_pipeline else ChainSampler)(
         planner=planner,
         kinds=[choose_kind(*each, needs, recipe, placements.region) for each in frames],
         overlaid=by_frame,

@@ -115,10 +115,10 @@ def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
         window = method_of(sampler.recipe).settings(recipe).window
         together = min(window.frames, len(sampler.cues))
         exact = recipe.guidance.gradient == "exact"
-        sampled = 1 if window.chained and window.warm else together
+        sampled = 1 if window.chained and window.warm else sampler.guided_of(together)
         step = taken.need(sampled, recipe.compute, exact=exact)
         after_last = 1 if window.overlap else window.stride
-        native = min((together - 1) * window.stride + after_last, len(sampler.cues))
+        native = min((together - 1) * sampler.stride + after_last, len(sampler.cues))
         return step, native
 
     return need

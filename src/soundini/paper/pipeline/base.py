@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import warnings
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any, Self
 
 import torch
-from torch import nn
+from torch import Tensor, nn
+from tqdm.auto import tqdm
 
 from soundini.errors import ConfigError, ModelError
 from soundini.models.compute import pick_device
@@ -15,6 +17,7 @@ from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK
 from soundini.paper.arithmetic import check_sampling
 from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.packs.networks import add_prior, load_encoders
 from soundini.paper.packs.pack import ModelPack
@@ -23,8 +26,7 @@ from soundini.paper.pipeline.config import PipelineConfig
 
 class BasePipeline:
     def __init__(self, pack: ModelPack) -> None:
-        if not pack.has_prior or pack.samples_materials or pack.denoiser.is_latent:
-            raise _no_pixel_model(pack.name)
+        check_pixel_model(pack)
         self.pack = pack
         self.config = PipelineConfig.of(pack)
         self._progress_bar_config: dict[str, Any] = {}
@@ -101,6 +103,29 @@ class BasePipeline:
     def set_progress_bar_config(self, **kwargs: Any) -> None:
         """Set the arguments of tqdm, such as ``disable=True``."""
         self._progress_bar_config = kwargs
+
+    def _take_steps(
+        self,
+        steps: Iterable[SamplingStep],
+        total: int,
+        callback: Callable[..., dict[str, Tensor] | None] | None,
+    ) -> tuple[Tensor, dict[str, list[float]]]:
+        """Show the progress and call back, and return the last frames with the curves of the losses."""
+        x, curves = torch.empty(0), {}
+        for step in tqdm(steps, total=total, **self._progress_bar_config):
+            x = step.x
+            for name, loss in step.diagnostics.items():
+                curves.setdefault(name, []).append(float(loss))
+            if callback is not None:
+                tensors = {"latents": x.clone(), "pred_xstart": step.pred_xstart}
+                tensors = tensors | (callback(self, step.index, step.t, tensors) or {})
+                x.copy_(tensors["latents"])  # the loop goes on from this tensor
+        return x, curves
+
+
+def check_pixel_model(pack: ModelPack) -> None:
+    if not pack.has_prior or pack.samples_materials or pack.denoiser.is_latent:
+        raise _no_pixel_model(pack.name)
 
 
 def _checked_device(name: torch.device | str | int) -> torch.device:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from pydantic import Field
 
-from soundini.config.presets import load_preset
+from soundini.config.presets import PIPELINE, load_preset
+from soundini.config.recipe import Recipe
 from soundini.config.section import Section, settings_from
 from soundini.models.config import read_config
 from soundini.models.store import SMALL_PACK, UNETS
@@ -12,6 +13,8 @@ from soundini.paper.guidance.views import AugmentConfig
 from soundini.paper.packs.pack import ModelPack
 
 _PAPER = load_preset("paper")
+_WIDE = (16 / 9) ** 0.5
+"""Longer side of a wide frame, in sides of the square by which a recipe gives its area."""
 
 
 class PipelineConfig(Section):
@@ -61,34 +64,43 @@ class PipelineConfig(Section):
             return settings_from(read_config(pack.folder).get("pipeline", {}), cls)
         if pack.name in UNETS:
             return cls(size=load_preset(pack.name).region.size, hold_region=True)
-        return _SMALL if pack.name == SMALL_PACK else cls()
+        return cls.from_recipe(load_preset(PIPELINE)) if pack.name == SMALL_PACK else cls()
+
+    @classmethod
+    def from_recipe(cls, recipe: Recipe) -> PipelineConfig:
+        """Read a recipe that was made from the preset ``pipeline``. The aids for which it has no setting are on."""
+        sampling, guidance = recipe.sampling, recipe.guidance
+        return cls(
+            num_inference_steps=sampling.steps,
+            strength=max(sampling.start, 1e-3),
+            lambda_sound=guidance.lambda_text if guidance.words else guidance.lambda_sound,
+            lambda_directional=guidance.lambda_directional,
+            lambda_flow=guidance.lambda_flow,
+            lambda_background=guidance.lambda_background,
+            lambda_range=guidance.lambda_range,
+            min_change=guidance.min_change,
+            perceptual=guidance.perceptual,
+            views=AugmentConfig(**guidance.augment.model_dump(), shared=True),
+            size=round(_WIDE * (sampling.coarse or recipe.region.size)),
+            segment_seconds=1,
+            colour_start=True,
+            follow_loudness=recipe.sound.envelope != "off",
+            round_boxes=True,
+            padding_mask_crop=32,
+            warped_noise=sampling.noise == "warped",
+            share_gradient=guidance.smooth > 0,
+            flow_on_xstart=guidance.flow_on == "source",
+            second_stage=sampling.coarse > 0,
+            natural_motion=sampling.drift.speed > 0,
+            key_flames=True,
+        )
+
+    @property
+    def follows_flow(self) -> bool:
+        """Whether any aid needs the flow of the source."""
+        return any(
+            (self.warped_noise, self.share_gradient, self.flow_on_xstart, self.natural_motion)
+        )
 
     def with_given(self, **values: float | None) -> PipelineConfig:
         return self.replace(**{name: value for name, value in values.items() if value is not None})
-
-
-_SMALL = PipelineConfig(
-    num_inference_steps=14,
-    strength=0.76,
-    lambda_sound=4800,
-    lambda_directional=1000,
-    lambda_flow=7000,
-    lambda_background=1000,
-    min_change=0.05,
-    perceptual="none",
-    views=AugmentConfig(
-        views=8, min_scale=0.4, max_scale=1.0, size=96, noise=0.05, local=True, shared=True
-    ),
-    size=160,
-    segment_seconds=1,
-    colour_start=True,
-    follow_loudness=True,
-    round_boxes=True,
-    padding_mask_crop=32,
-    warped_noise=True,
-    share_gradient=True,
-    flow_on_xstart=True,
-    second_stage=True,
-    natural_motion=True,
-    key_flames=True,
-)

@@ -53,7 +53,12 @@ def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> T
             part = labels == label
             across, up, aspect = _coordinates(part)
             flames = _flames(
-                noise, across, up, aspect, timeline.levels[i], moves * i * timeline.interval
+                noise,
+                across,
+                up,
+                aspect,
+                timeline.levels[i],
+                moves * timeline.frames[i] * timeline.interval,
             )
             cloud = _cloud(noise, across, up, sizes[i], moves * timeline.ages[i])
             distance = cv2.distanceTransform(part.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5)
@@ -110,10 +115,8 @@ def kindle(heat: Tensor, timeline: Timeline) -> Tensor:
     return torch.lerp(flames, cloud, per_frame(timeline.shares["explosion"], heat))
 
 
-def key_fire(
-    sampled: Tensor, source: Tensor, heat: Tensor, timeline: Timeline
-) -> tuple[Tensor, Tensor]:
-    """Composite what burns over the source, and return that with its alpha.
+def key_layer(sampled: Tensor, heat: Tensor, timeline: Timeline) -> tuple[Tensor, Tensor, Tensor]:
+    """Return the colours of what burns in [0, 1], its alpha, and the alpha of its flames alone.
 
     The further out a flame is, the brighter it must be to stay. So the outline is the sampled one, and no mask cuts it off.
     """
@@ -136,10 +139,18 @@ def key_fire(
     # A camera that is exposed for the scene overexposes the hottest parts.
     bright = colours + ramp(green, 0.3, 1) * flame * heat.new_tensor(_OVEREXPOSURE).view(1, 3, 1, 1)
     bright[:, 1:2] += _YELLOWER * red * (red - green)
+    return bright.clamp(max=1), alpha, flame
+
+
+def key_fire(
+    sampled: Tensor, source: Tensor, heat: Tensor, timeline: Timeline
+) -> tuple[Tensor, Tensor]:
+    """Composite what burns over the source, and return that with its alpha."""
+    colours, alpha, flame = key_layer(sampled, heat, timeline)
+    unit = 0.01 * heat[0].numel() ** 0.5
+    explodes = per_frame(timeline.shares["explosion"], heat)
     light = blurred(flame, 9 * unit) * ramp(heat, 0, 0.5) * heat.new_tensor(_LIGHT).view(1, 3, 1, 1)
-    burning = torch.lerp((source + 1) * (1 + light) - 1, 2 * bright.clamp(max=1) - 1, alpha).clamp(
-        -1, 1
-    )
+    burning = torch.lerp((source + 1) * (1 + light) - 1, 2 * colours - 1, alpha).clamp(-1, 1)
     # An explosion does not shrink as its sound dies away, but thins.
     faded = explodes * ramp(per_frame(timeline.levels / timeline.peaks.clip(1e-3), heat), 0.6, 0)
     return torch.lerp(burning, source, faded), alpha * (1 - faded)

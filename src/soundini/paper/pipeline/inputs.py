@@ -32,10 +32,15 @@ from soundini.paper.loop.paste import paste_change
 from soundini.paper.loop.window import OwnTerm, WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.timeline import Timeline
+from soundini.scene.parser import load_parser
+from soundini.scene.parts import IS_FIGURE
 
 _MIN_AREA = 16
 """Pixels that a mask has to cover, at the size of sampling, to show anything."""
+_FAINTEST = 0.02
+"""Level below which an edit cannot be seen."""
 
 
 class MaskedVideo:
@@ -77,11 +82,26 @@ class MaskedVideo:
         size = edit_size(Box(0, 0, width, height), min(side, max(height, width)), self._stride)
         return _largest_size(self._box, math.prod(size), self._stride) if self._is_cropped else size
 
-    @property
-    def inner_edges(self) -> tuple[int, int, int, int]:
-        """Return whether the crop's left, right, top and bottom edges lie inside the frame, as 1 or 0."""
-        box, (height, width) = self._box, self.frames.shape[1:3]
-        return int(box.x > 0), int(box.right < width), int(box.y > 0), int(box.bottom < height)
+    def make_start(
+        self,
+        size: tuple[int, int],
+        timeline: Timeline,
+        pack: ModelPack,
+        config: PipelineConfig,
+        seed: int = 0,
+    ) -> Start:
+        """Crop the frames, and prepare them for sampling.
+
+        Raises:
+            MediaError: the sound is too quiet to edit any frame.
+        """
+        if timeline.levels[self._masks.any((1, 2))].max() < _FAINTEST:
+            raise MediaError(
+                "the audio is almost silent during the masked frames, so nothing would change; cut off its quiet opening"
+            )
+        source, mask = self.tensors(pack.device, size)
+        edges = self._box.inner_edges(self.frames.shape[1:3])
+        return prepare_start(source, mask, timeline, pack, config, seed, edges=edges)
 
     def tensors(
         self, device: torch.device, size: tuple[int, int] | None = None
@@ -91,13 +111,16 @@ class MaskedVideo:
         frames = to_model(map(np.copy, self.frames), self._box, size, device=device)
         return frames, mask_to_model(map(np.copy, self._masks), self._box, size, device=device)
 
-    def paste(self, edited: Tensor, source: Tensor, detail: Tensor) -> Any:
-        """Add what sampling has changed to the frames as they were given, weighted by their masks.
-
-        Args:
-            detail: the share of the video's fine detail that shows through the edit, ``[N, 1, h, w]``.
-        """
-        each = zip(self.frames, edited, source, self._masks, detail, strict=True)
+    def paste(self, sampled: Tensor, start: Start) -> Any:
+        """Add what sampling has changed to the frames as they were given, weighted by their masks."""
+        sampled, figures = sampled.clamp(-1, 1), None
+        if sampled.shape[-2:] != self.size:
+            sampled = start.sharpen(sampled)
+        if start.is_overlay:
+            parsed = np.stack([load_parser()(frame)[IS_FIGURE].sum(0) for frame in self.frames])
+            figures = torch.from_numpy(parsed)[:, None]
+        edited, detail = start.composite(sampled, figures)
+        each = zip(self.frames, edited, start.source, self._masks, detail, strict=True)
         frames = [paste_change(rgb, new, old, m, self._box, g) for rgb, new, old, m, g in each]
         return self._given.restore(np.stack(frames), self._output_type)
 
@@ -142,7 +165,7 @@ def make_terms(
     """Call the functions among a user's terms with all frames as one window, as file edits do."""
     made = list(terms)
     if any(map(callable, terms)):
-        indices, levels = tuple(range(len(m))), torch.from_numpy(timeline.levels).to(m)
+        indices, levels = tuple(timeline.frames.tolist()), torch.from_numpy(timeline.levels).to(m)
         pairs = estimate_pairs(source, pack.flow)
         window = WindowInputs(indices, source, m, timeline.targets, levels, pairs)
         made = [own(window) if callable(own) and not hasattr(own, "name") else own for own in terms]

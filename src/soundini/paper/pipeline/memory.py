@@ -2,7 +2,7 @@
 
 import math
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import torch
 from torch import Tensor
@@ -19,6 +19,8 @@ from soundini.paper.pipeline.config import PipelineConfig
 
 _CPU_BATCH = 50_000
 """Pixels in a batch on a CPU. Larger batches are slower there."""
+_KEPT_FRAMES = 3
+"""Most frames whose activations a second stage keeps, so that it needs no more memory than the first."""
 
 
 @dataclass(frozen=True)
@@ -34,8 +36,14 @@ class BatchedPrior:
     kept: int
     recomputes: bool = False
 
-    def __call__(self, x: Tensor, t: int, seed: int, tracked: list[int] | None) -> Tensor:
-        """Compute ε_θ(x_t, t), with a gradient for the tracked frames, or for all if that is None."""
+    def __call__(
+        self, x: Tensor, t: int, seed: int, tracked: list[int] | None, skipped: int = 0
+    ) -> Tensor:
+        """Compute ε_θ(x_t, t), with a gradient for the tracked frames, or for all if that is None.
+
+        Args:
+            skipped: number of first frames whose output is not needed, and is 0.
+        """
 
         def run(frames: Tensor) -> Tensor:
             return self.prior.output(frames, t, self.prior.class_labels(len(frames), t, seed=seed))
@@ -44,14 +52,18 @@ class BatchedPrior:
             size = min(self.kept, _CPU_BATCH // x[0, 0].numel()) if x.is_cpu else self.kept
             return [run(batch) for batch in frames.split(max(1, size)) if len(batch)]
 
-        tracked = tracked or list(range(len(x)))
-        others = sorted(set(range(len(x))) - set(tracked))
+        tracked = tracked or list(range(skipped, len(x)))
+        others = sorted(set(range(skipped, len(x))) - set(tracked))
         outputs = in_batches(x.detach()[others])
         outputs += [checkpoint(run, x[[i]], use_reentrant=False) for i in tracked[self.kept :]]
         # These come last, so that the backward pass frees them before it recomputes the others.
         outputs += in_batches(x[tracked[: self.kept]])
         order = [*others, *tracked[self.kept :], *tracked[: self.kept]]
-        return torch.cat(outputs)[torch.tensor(order).argsort().tolist()]
+        output = torch.cat(outputs)[torch.tensor(order).argsort().tolist()]
+        return torch.cat([torch.zeros_like(output[:skipped]), output]) if skipped else output
+
+    def for_second_stage(self) -> "BatchedPrior":
+        return replace(self, kept=min(self.kept, _KEPT_FRAMES))
 
     def checkpointing(self) -> AbstractContextManager[None]:
         if self.recomputes and isinstance(self.prior, UNetDenoiser):

@@ -14,7 +14,7 @@ from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline, per_frame
 from soundini.scene.camera import CameraPath
 
-_SPEED = 1.5
+SPEED = 1.5
 """Side of a look's tile, in which its velocity is given, as a multiple of the region's side."""
 _PERSPECTIVE = 0.35
 """Change in the speed of water for each standard deviation of its rows. Near water moves faster."""
@@ -24,14 +24,13 @@ def find_motion(
     clip: MaskedVideo, start: Start, pack: ModelPack, config: PipelineConfig
 ) -> FlowPairs | None:
     """Return the flow that the edit follows, or None if no aid needs it. At a cut, all pixels count as occluded."""
-    aids = config.warped_noise, config.share_gradient, config.flow_on_xstart, config.natural_motion
-    if not any(aids) or len(start.source) < 2:
+    if not config.follows_flow or len(start.source) < 2:
         return None
     pairs = region_motion(estimate_pairs(start.source, pack.flow), start.source, start.matte)
     if config.natural_motion and pack.has_looks:
         timeline = start.timeline
         flowing = pack.looks.shown(timeline.targets.cpu()).flowing(
-            timeline.interval * np.arange(len(start.source)), _SPEED
+            timeline.interval * np.arange(len(start.source)), SPEED
         )
         travel = torch.tensor([each.travel for each in flowing]).diff(dim=0)
         pairs = add_own_motion(pairs, start.matte, timeline, travel)

@@ -7,21 +7,20 @@ of images and sounds, and d_cos is 1 minus the cosine. ``paper/README.md`` says 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from typing import Any, SupportsFloat
 
 import torch
 from torch import Tensor
-from tqdm.auto import tqdm
 
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
 from soundini.errors import NotFiniteError
 from soundini.media.sound import resample
 from soundini.paper.diffusion.noise import stable_seed
-from soundini.paper.diffusion.sampling import ddpm_step
-from soundini.paper.flow.pairs import estimate_pairs
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, ddpm_step
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.geometry import binary
 from soundini.paper.guidance.compose import total_loss as weighted_sum
 from soundini.paper.guidance.context import GuidanceContext
@@ -41,9 +40,11 @@ from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.base import BasePipeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, make_terms, read_audio
+from soundini.paper.pipeline.memory import BatchedPrior, fit_network
 from soundini.paper.pipeline.motion import find_motion
-from soundini.paper.pipeline.stages import PipelineStage, plan_stages
-from soundini.paper.pipeline.start import Start, prepare_start
+from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages
+from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids
 from soundini.paper.pipeline.timeline import Timeline
 
@@ -128,96 +129,22 @@ class SoundiniPipeline(BasePipeline):
 
         # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
         clip = MaskedVideo(video, mask, config, self.pack.denoiser.stride, output_type)
-        stages = plan_stages(self.pack, config, clip)
+        fine = clip.size_for(round(GROWTH * config.size))
+        stages = plan_stages(self.pack.denoiser, config, clip.size, fine)
+        network = fit_network(self.pack, config, stages[-1].size, len(clip.frames))
         sound, times = read_audio(audio, sample_rate, fps, len(clip.frames))
         z = self.encode_audio(sound, len(times), fps=fps)
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
         timeline = Timeline.of(sound, times, z, self.pack, config)
-        start = prepare_start(clip, stages[-1].size, timeline, self.pack, config, seed)
+        start = clip.make_start(stages[-1].size, timeline, self.pack, config, seed)
         motion = find_motion(clip, start, self.pack, config)
 
         # 2. Denoise the frames together.
-        x = None
-        curves: dict[str, list[float]] = {}
-        with tqdm(total=sum(len(s.steps) for s in stages), **self._progress_bar_config) as bar:
-
-            def end_step(i: int, t: int, tensors: Tensors, losses: Tensors) -> Tensor:
-                for name, loss in losses.items():
-                    curves.setdefault(name, []).append(float(loss.mean()))
-                bar.update()
-                x = tensors["latents"]
-                if callback_on_step_end is None:
-                    return x
-                return (callback_on_step_end(self, i, t, tensors) or tensors).get("latents", x)
-
-            for stage in stages:
-                aids = TemporalAids(stage, timeline, motion, seed, self.device)
-                with stage.network.checkpointing():
-                    x = self._denoise(stage, start.resized(stage.size, x), aids, terms, end_step)
+        steps = denoise(self, network, stages, start, motion, seed, terms, Seam())
+        x, losses = self._take_steps(steps, stages[-1].stop, callback_on_step_end)
 
         # 3. Paste the region into the video. The grey weights of a mask count here, and nowhere else.
-        assert x is not None
-        return SoundiniPipelineOutput(start.paste(x, clip), curves)
-
-    def _denoise(
-        self,
-        stage: PipelineStage,
-        start: Start,
-        aids: TemporalAids,
-        terms: Sequence[OwnTerm],
-        end_step: Callable[[int, int, Tensors, Tensors], Tensor],
-    ) -> Tensor:
-        """Run the paper's loop at one size. An aid that is off returns what it is given."""
-        prior, schedule = self.pack.denoiser, self.pack.denoiser.schedule
-        T = schedule.num_timesteps
-        source, m, z = start.source, binary(start.matte), aids.timeline.targets
-        total_loss = self.prepare_loss(source, m, z, stage.config)
-        own_terms = make_terms(terms, source, m, aids.timeline, self.pack)
-
-        # x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε
-        eps = aids.noise(2 * stage.first)
-        x = schedule.q_sample(start.frames, eps, stage.steps[0].t)
-        for i, step in enumerate(stage.steps, stage.first):
-            t, abar = step.t, schedule.abar(step.t)
-            guided = aids.choose_guided(i, m)  # in the paper, all frames
-            gain = stage.gains[i - stage.first]  # in the paper, 1
-            with torch.set_grad_enabled(gain > 0):
-                x = x.detach().contiguous().requires_grad_()
-                # x̂ = (x_t − √(1 − ᾱ_t) ε_θ(x_t, t)) / √ᾱ_t
-                output = stage.network(x, t, aids.seed, tracked=None if own_terms else guided)
-                prediction = prior.interpret(x, t, output)
-                x_hat = prediction.pred_xstart
-                # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t
-                sigma = math.sqrt(1 - abar)
-                x_in = sigma * x_hat + (1 - sigma) * x
-                views = torch.Generator().manual_seed(stable_seed(aids.seed, i + 1))
-                context = GuidanceContext(
-                    x, x_hat, x_in, t, T, views, guided=guided, pairs=aids.pairs
-                )
-                loss, losses = total_loss(context)
-                # ∇L with respect to x_t, through the U-Net
-                gradient = _gradient(loss, x, retain_graph=bool(own_terms))
-                gradient = aids.share_gradient(gradient, guided, m)
-                if own_terms:  # they act on each frame by itself
-                    loss, own_losses = weighted_sum(own_terms, context)
-                    gradient = gradient + _gradient(loss, x)
-                    losses |= own_losses
-            x_hat = aids.descend_flow(x_hat.detach(), m, (T - t) / T)
-            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ)
-            prediction = replace(
-                prediction, pred_xstart=aids.add_ripples(x_hat, i), score_shift=-gain * gradient
-            )
-            noise = partial(aids.noise, 2 * i + 1)
-            x = ddpm_step(x, prediction, abar, schedule.abar(step.t_next), noise)
-            # x_{t−1} ← m · x_{t−1} + (1 − m) · the source at that noise level
-            x = m * x + (1 - m) * schedule.q_sample(source, eps, step.t_next)
-            if not x.isfinite().all():
-                raise NotFiniteError(
-                    "sampling gave values that are not numbers; use torch.float32, or smaller weights"
-                )
-            x = end_step(i, t, {"latents": x, "pred_xstart": x_hat}, losses)
-            del context, loss, losses  # or a retained graph would outlive its step
-        return x
+        return SoundiniPipelineOutput(clip.paste(x, start), losses)
 
     def prepare_loss(
         self, source: Tensor, m: Tensor, z: Tensor, config: PipelineConfig
@@ -281,6 +208,79 @@ class SoundiniPipeline(BasePipeline):
         if isinstance(joint, PhraseSpace):  # it embeds words, which alone would lead to paintings
             z = self.pack.looks.targets(z)
         return z.to(self.pack.device)
+
+
+@torch.no_grad()
+def denoise(
+    pipe: SoundiniPipeline,
+    network: BatchedPrior,
+    stages: Sequence[PipelineStage],
+    whole: Start,
+    motion: FlowPairs | None,
+    seed: int,
+    terms: Sequence[OwnTerm],
+    seam: Seam,
+    state: SamplingState | None = None,
+) -> Iterator[SamplingStep]:
+    """Run the paper's loop at each size, from the beginning or from a state. An aid that is off returns what it is given."""
+    prior, schedule = pipe.pack.denoiser, pipe.pack.denoiser.schedule
+    T = schedule.num_timesteps
+    done, x = (state.index, state.x) if state else (0, None)
+    for stage in (each for each in stages if each.stop > done):
+        network = network.for_second_stage() if stage.first else network
+        start = whole.resized(stage.size, x)
+        aids = TemporalAids(stage, start.timeline, motion, seed, pipe.device, seam)
+        source, m, z = start.source, binary(start.matte), start.timeline.targets
+        total_loss = pipe.prepare_loss(source, m, z, stage.config)
+        own_terms = make_terms(terms, source, m, start.timeline, pipe.pack)
+
+        # x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε
+        eps = aids.noise(2 * stage.first)
+        if x is None or done <= stage.first:
+            x = schedule.q_sample(start.frames, eps, stage.steps[0].t)
+        for i in range(max(done, stage.first), stage.stop):
+            step = stage.steps[i - stage.first]
+            t, abar = step.t, schedule.abar(step.t)
+            guided = aids.choose_guided(i, m)  # in the paper, all frames
+            gain = stage.gains[i - stage.first]  # in the paper, 1
+            with torch.set_grad_enabled(gain > 0), network.checkpointing():
+                x = x.detach().contiguous().requires_grad_()
+                # x̂ = (x_t − √(1 − ᾱ_t) ε_θ(x_t, t)) / √ᾱ_t
+                output = network(x, t, seed, None if own_terms else guided, seam.shared)
+                prediction = prior.interpret(x, t, output)
+                x_hat = aids.join_windows(prediction.pred_xstart, i)
+                # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t
+                sigma = math.sqrt(1 - abar)
+                x_in = sigma * x_hat + (1 - sigma) * x
+                views = torch.Generator().manual_seed(stable_seed(seed, i + 1))
+                context = GuidanceContext(
+                    x, x_hat, x_in, t, T, views, guided=guided, pairs=aids.pairs
+                )
+                loss, losses = total_loss(context)
+                # ∇L with respect to x_t, through the U-Net
+                gradient = _gradient(loss, x, retain_graph=bool(own_terms))
+                gradient = aids.share_gradient(gradient, guided, m, i)
+                if own_terms:  # they act on each frame by itself
+                    loss, own_losses = weighted_sum(own_terms, context)
+                    gradient = gradient + _gradient(loss, x)
+                    losses |= own_losses
+            x_hat = aids.descend_flow(x_hat.detach(), m, (T - t) / T)
+            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ)
+            prediction = replace(
+                prediction, pred_xstart=aids.add_ripples(x_hat, i), score_shift=-gain * gradient
+            )
+            noise = partial(aids.noise, 2 * i + 1)
+            x = ddpm_step(x, prediction, abar, schedule.abar(step.t_next), noise)
+            # x_{t−1} ← m · x_{t−1} + (1 − m) · the source at that noise level
+            x = m * x + (1 - m) * schedule.q_sample(source, eps, step.t_next)
+            if not x.isfinite().all():
+                raise NotFiniteError(
+                    "sampling gave values that are not numbers; use torch.float32, or smaller weights"
+                )
+            losses = {name: each.detach().mean() for name, each in losses.items()}
+            del context, loss  # or a retained graph would outlive its step
+            x = x.contiguous()
+            yield SamplingStep(i, stages[-1].stop, t, step.t_next, x, x_hat, losses)
 
 
 def _gradient(loss: Tensor, x: Tensor, *, retain_graph: bool = False) -> Tensor:

@@ -1,24 +1,20 @@
 """Give the pipeline's stages their sizes and guidance. The first composes the picture, and the second adds detail."""
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
+from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.schedule import Transition, plan_transitions
 from soundini.paper.loop.stages import Cascade
 from soundini.paper.loop.window import timesteps_between
-from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.inputs import MaskedVideo
-from soundini.paper.pipeline.memory import BatchedPrior, fit_network
 
-_GROWTH = 1.8
+GROWTH = 1.8
 """Factor on the sides in the second stage."""
 _GUIDED_UNTIL = 0.32
 """Share of its first timestep below which a single stage is not guided. The small variance there hides the gradient."""
 _ZOOM = 0.7
 """Factor on the side of the second stage's local views."""
-_KEPT_FRAMES = 3
-"""Most frames whose activations the second stage keeps, so that it needs no more memory than the first."""
 
 
 @dataclass(frozen=True)
@@ -33,34 +29,35 @@ class PipelineStage:
     config: PipelineConfig
     size: tuple[int, int]
     steps: list[Transition]
-    network: BatchedPrior
     gains: list[float]
     first: int = 0
 
+    @property
+    def stop(self) -> int:
+        return self.first + len(self.steps)
 
-def plan_stages(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> list[PipelineStage]:
-    """Plan one stage, or two if the settings ask for it and there are enough steps and pixels."""
-    prior, count = pack.denoiser, config.num_inference_steps
-    size = clip.size_for(round(_GROWTH * config.size))
+
+def plan_stages(
+    prior: Prior, config: PipelineConfig, coarse: tuple[int, int], size: tuple[int, int]
+) -> list[PipelineStage]:
+    """Plan one stage at the coarse size, and a second if the settings ask for it and there are enough steps and pixels."""
+    count = config.num_inference_steps
     # Its frames are already steady, so the second stage starts from less noise than that of a keyframe.
     cascade = Cascade(0.56 * config.strength, last_levels=(0.25, 0.14), step_decay=0.43)
-    spans = cascade.split(count, config.strength, _GROWTH)
-    if not config.second_stage or len(spans) == 1 or size == clip.size:
-        network = fit_network(pack, config, clip.size, len(clip.frames))
+    spans = cascade.split(count, config.strength, GROWTH)
+    if not config.second_stage or len(spans) == 1 or size == coarse:
         steps = plan_transitions(timesteps_between(prior, count, config.strength, 0))
         skips = config.share_gradient and len(steps) > 3
         gains = [float(step.t > _GUIDED_UNTIL * steps[0].t or not skips) for step in steps]
-        return [PipelineStage(config, clip.size, steps, network, gains)]
+        return [PipelineStage(config, coarse, steps, gains)]
     fine = _look_closer(config) if config.views.local else config
-    network = fit_network(pack, fine, size, len(clip.frames))
-    lean = replace(network, kept=min(network.kept, _KEPT_FRAMES))
     first, second = (plan_transitions(timesteps_between(prior, *span)) for span in spans)
     # The losses are means, so a pixel of a larger frame gets less of their gradient.
     # The last step of a stage is not guided, because no step would remove the specks that this leaves.
-    gains = [math.prod(size) / math.prod(clip.size)] * (len(second) - 1) + [0.0]
+    gains = [math.prod(size) / math.prod(coarse)] * (len(second) - 1) + [0.0]
     return [
-        PipelineStage(config, clip.size, first, network, [1.0] * (len(first) - 1) + [0.0]),
-        PipelineStage(fine, size, second, lean, gains, len(first)),
+        PipelineStage(config, coarse, first, [1.0] * (len(first) - 1) + [0.0]),
+        PipelineStage(fine, size, second, gains, len(first)),
     ]
 
 

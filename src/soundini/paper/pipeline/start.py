@@ -3,25 +3,20 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Any
 
 import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.errors import MediaError
 from soundini.paper.geometry import binary, blurred, ramp, resized, soften
 from soundini.paper.joint.palette import Palette
 from soundini.paper.loop.paste import detail_gain, enlarged, sharpened
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.flames import heat_of, key_fire, kindle
-from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.mattes import bleed, uncover
 from soundini.paper.pipeline.timeline import Timeline, per_frame
-from soundini.scene.parser import load_parser
-from soundini.scene.parts import IS_FIGURE
 
 _CONTRAST = 0.3
 """Share of the source's contrast that a region starts with."""
@@ -34,8 +29,6 @@ _AMBIENT = 0.6
 _BLACK = -0.88
 _STORM = (-0.4, -0.37, -0.3)
 """The darkest value in water and clouds, and the colour from which a storm starts."""
-_FAINTEST = 0.02
-"""Level below which an edit cannot be seen."""
 _STREAK, _STREAK_WIDTH = 1.1, 0.006
 """Brightness of the streak from which a bolt is sampled, and its width as a share of the crop's side."""
 
@@ -71,15 +64,25 @@ class Start:
             source, frames, matte = (resized(x, size) for x in (source, frames, matte))
         return replace(self, source=source, frames=frames, matte=matte)
 
-    def paste(self, sampled: Tensor, clip: MaskedVideo) -> Any:
-        """Composite sampled frames into their video."""
+    def select(self, rows: list[int]) -> Start:
+        pictures = {name: x[rows] for name, x in vars(self).items() if isinstance(x, Tensor)}
+        return replace(self, timeline=self.timeline.select(rows), **pictures)
+
+    def sharpen(self, sampled: Tensor) -> Tensor:
+        """Make up for the few steps of a second stage, which leave its frames soft."""
+        return torch.stack(list(map(sharpened, sampled, self.source))).clamp(-1, 1)
+
+    def composite(self, sampled: Tensor, figures: Tensor | None) -> tuple[Tensor, Tensor]:
+        """Return the edited crops, and the share of the video's fine detail that shows through them.
+
+        Args:
+            figures: what an overlay spares, ``[N, 1, ...]`` at any size.
+        """
         timeline, source = self.timeline, self.source
-        sampled = sampled.clamp(-1, 1)
-        if sampled.shape[-2:] != clip.size:  # the second stage's few steps leave it soft
-            sampled = torch.stack(list(map(sharpened, sampled, source))).clamp(-1, 1)
-        edited = self._grade(sampled)
+        edited = self.grade(sampled)
         if self.is_overlay:
-            edited = _overlay(edited - self.frames, self.frames, source, clip.frames)
+            spared = 0 * self.matte if figures is None else figures
+            edited = _overlay(edited - self.frames, self.frames, source, spared)
         edited = torch.lerp(source, edited, self.matte)
         detail = detail_gain(edited, source)
         if self.heat is not None:
@@ -87,9 +90,9 @@ class Start:
             burning, alpha = key_fire(sampled, source, self.heat, timeline)
             edited = torch.lerp(edited, burning, burns)
             detail = torch.lerp(detail, 1 - alpha, burns)
-        return clip.paste(edited, source, detail)
+        return edited, detail
 
-    def _grade(self, sampled: Tensor) -> Tensor:
+    def grade(self, sampled: Tensor) -> Tensor:
         """Desaturate water and clouds, and lift the black ridges that guidance leaves in them."""
         timeline = self.timeline
         lifted = _BLACK + F.softplus(sampled - _BLACK, beta=8)
@@ -102,28 +105,25 @@ class Start:
 
 
 def prepare_start(
-    clip: MaskedVideo,
-    size: tuple[int, int],
+    source: Tensor,
+    mask: Tensor,
     timeline: Timeline,
     pack: ModelPack,
     config: PipelineConfig,
-    seed: int = 0,
+    seed: int,
+    *,
+    edges: tuple[int, int, int, int] = (0, 0, 0, 0),
+    is_overlay: bool | None = None,
 ) -> Start:
     """Apply the aids that ``config`` asks for.
 
-    Raises:
-        MediaError: the sound is too quiet to edit any frame.
+    Args:
+        edges: the crop's inner edges. Unlike those of the frame, they are edges of the region.
+        is_overlay: whether the shapes of the source stay. By default they do in a whole frame.
     """
-    source, mask = clip.tensors(pack.device, size)
-    # An edge of the crop is an edge of the region, unlike an edge of the frame.
-    left, _, top, _ = clip.inner_edges
-    regions = F.pad(binary(mask).cpu(), clip.inner_edges)
-    crop = ..., slice(top, top + size[0]), slice(left, left + size[1])
-    levels = timeline.levels[regions.flatten(1).any(1).numpy()]
-    if len(levels) and levels.max() < _FAINTEST:
-        raise MediaError(
-            "the audio is almost silent during the masked frames, so nothing would change; cut off its quiet opening"
-        )
+    left, _, top, _ = edges
+    regions = F.pad(binary(mask).cpu(), edges)
+    crop = ..., slice(top, top + mask.shape[-2]), slice(left, left + mask.shape[-1])
     # Clouds do not shrink between claps, but become lighter.
     storm = timeline.shares["storm"]
     sizes, opacities = timeline.levels ** (1 - storm), timeline.levels ** (0.4 * storm)
@@ -133,7 +133,8 @@ def prepare_start(
     start = Start(source, source, matte[crop].to(source), timeline)
     if config.colour_start and pack.has_looks:
         wider = bleed(matte, regions)[crop].to(source)
-        start = replace(start, matte=wider, is_overlay=bool(regions.all()))
+        is_overlay = bool(regions.all()) if is_overlay is None else is_overlay
+        start = replace(start, matte=wider, is_overlay=is_overlay)
         start = _tint(start, Palette.of(pack.looks, timeline.targets.cpu()))
     if config.key_flames and timeline.burns.any():
         heat = heat_of(regions, timeline, seed, moves=config.natural_motion)[crop].to(source)
@@ -147,10 +148,9 @@ def prepare_start(
     return start
 
 
-def _overlay(change: Tensor, tinted: Tensor, source: Tensor, video: np.ndarray) -> Tensor:
+def _overlay(change: Tensor, tinted: Tensor, source: Tensor, figures: Tensor) -> Tensor:
     """Lay what was sampled over a tinted scene. Figures take little but its light, because its shapes would dissolve them."""
-    parsed = torch.from_numpy(np.stack([load_parser()(frame)[IS_FIGURE].sum(0) for frame in video]))
-    figures = resized(parsed[:, None], (source.shape[-2], source.shape[-1])).to(source)
+    figures = resized(figures, (source.shape[-2], source.shape[-1])).to(source)
     figures = ramp(soften(figures, 0.015), 0.05, 0.6)
     ambient, scene = soften(change, 0.1), source - source.mean((2, 3), keepdim=True)
     shapes = (change - ambient).lerp((change - ambient).mean(1, keepdim=True), 0.6)
@@ -179,7 +179,10 @@ def _streaks(matte: Tensor, timeline: Timeline, seed: int) -> Tensor:
     side, columns = (height * width) ** 0.5, torch.arange(width)
     claps = np.maximum.accumulate(np.arange(len(matte)) * timeline.is_onset)
     for i in np.flatnonzero(timeline.flashes).tolist():
-        rng = np.random.default_rng([seed, int(claps[i])])
+        clap = timeline.frames[claps[i]]
+        if not timeline.is_onset[claps[i]]:  # it lies in the window before
+            clap = max(0, clap - int(timeline.ages[0] / timeline.interval + 1e-3))
+        rng = np.random.default_rng([seed, int(clap)])
         place, path = (
             rng.uniform(0.2, 0.8),
             torch.from_numpy(rng.normal(size=(height, 1)).cumsum(0)),

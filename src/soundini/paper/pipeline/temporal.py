@@ -8,6 +8,7 @@ from torch import Tensor
 from soundini.paper.diffusion.noise import FrameNoise
 from soundini.paper.flow.pairs import FlowPairs, average_along, carry_noise
 from soundini.paper.geometry import blurred
+from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.stages import PipelineStage
 from soundini.paper.pipeline.timeline import Timeline, per_frame
 
@@ -22,6 +23,11 @@ _FLOW_RATE = 5e-5
 _PATCH, _PEAK, _CHROMA = 0.05, 3.0, 0.4
 """For :func:`_even_out`: the size of a patch as a share of the side, the limit in deviations, and the colour that stays."""
 _RIPPLE_BLUR = 0.6
+
+
+def guided_stride(interval: float) -> int:
+    """Return one in how many frames gets a gradient of its own, given the seconds between them."""
+    return 1 + round(_SKIPPED / interval)
 
 
 class TemporalAids:
@@ -41,14 +47,15 @@ class TemporalAids:
         motion: FlowPairs | None,
         seed: int,
         device: torch.device,
+        seam: Seam,
     ) -> None:
-        self.timeline, self.seed = timeline, seed
+        self.timeline, self.seam = timeline, seam
         self._stage, self._config = stage, stage.config
         kind = "independent" if stage.config.warped_noise else "shared_start"
-        frames = tuple(range(len(timeline.levels)))
+        frames = tuple(timeline.frames.tolist())
         self._noise = FrameNoise(seed, frames, stage.size, kind, device=device)
         self._motion = self.pairs = None
-        self._stride = 1 + round(_SKIPPED / timeline.interval)
+        self._stride = guided_stride(timeline.interval)
         self._shots = np.zeros(len(frames))
         self._is_break = timeline.is_onset[1:] | np.diff(timeline.flashes > 0)
         if motion:
@@ -63,7 +70,14 @@ class TemporalAids:
         if not (self._motion and self._config.warped_noise):
             return fresh
         correlations = np.exp(-self.timeline.interval / self.timeline.mix("lifetime")[1:])
-        return carry_noise(fresh, fresh, self._motion, correlations.tolist())
+        first = self.seam.replay(name := f"noise {stream}", fresh)
+        return self.seam.record(
+            name, carry_noise(first, fresh, self._motion, correlations.tolist())
+        )
+
+    def join_windows(self, x_hat: Tensor, step: int) -> Tensor:
+        """Give a frame that the window before has sampled the x̂ that it had there."""
+        return self.seam.record(name := f"x_hat {step}", self.seam.replay(name, x_hat))
 
     def choose_guided(self, step: int, m: Tensor) -> list[int] | None:
         """Choose the frames whose gradient a step computes, or None for all. They take turns between any two breaks."""
@@ -73,6 +87,10 @@ class TemporalAids:
         breaks = np.flatnonzero(self._is_break | np.diff(is_edited)) + 1
         z, guided = self.timeline.targets.cpu(), []
         for run in np.split(np.arange(len(m)), breaks):
+            if run[0] < self.seam.shared:  # it brings a gradient, which also serves its neighbour
+                run = run[2:] if len(run) > 2 else run[1:]
+            if not len(run):
+                continue
             # L_DSG needs two frames.
             changes = bool((z[run[-1]] - z[run[0]]).norm() > self._config.min_change)
             longest = max(1, len(run) // (1 + changes))
@@ -80,15 +98,21 @@ class TemporalAids:
             # At a high frame rate, the next frame would see almost the same.
             turn = step * max(1, round(stride / 3)) % stride
             guided += [i for i in run[turn::stride].tolist() if is_edited[i]]
-        return guided
+        return guided or None
 
-    def share_gradient(self, gradient: Tensor, guided: list[int] | None, m: Tensor) -> Tensor:
+    def share_gradient(
+        self, gradient: Tensor, guided: list[int] | None, m: Tensor, step: int
+    ) -> Tensor:
         """Give each frame the gradients of the guided frames around it. The second stage also evens them out."""
         if self._config.share_gradient:
             gradient = gradient * (m.mean((2, 3), keepdim=True) / _SMALL_REGION).clamp(max=1)
         if self._motion and guided:
-            weights = self._weights(self.timeline.mix("reach"), guided)
-            gradient = average_along(gradient, self._motion, weights, m, norm=2)
+            givers = [*range(self.seam.shared), *guided]
+            weights = self._weights(self.timeline.mix("reach"), givers)
+            gradient = self.seam.replay(name := f"gradient {step}", gradient)
+            gradient = self.seam.record(
+                name, average_along(gradient, self._motion, weights, m, norm=2)
+            )
         if self._stage.first:
             gradient = _even_out(gradient, m) * per_frame(self.timeline.mix("detail"), gradient)
         return gradient
@@ -107,7 +131,7 @@ class TemporalAids:
     def add_ripples(self, x_hat: Tensor, step: int) -> Tensor:
         """Give water and flames back some of the variance that the second stage's few steps lose, since x̂ is a mean."""
         stage, amounts = self._stage, self.timeline.mix("ripples")
-        left = stage.first + len(stage.steps) - 1 - step
+        left = stage.stop - 1 - step
         if not (stage.first and left and amounts.any()):
             return x_hat
         grey = blurred(self.noise(-1 - step)[:, :1], _RIPPLE_BLUR)

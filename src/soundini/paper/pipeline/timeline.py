@@ -100,8 +100,10 @@ class Timeline:
 
     Args:
         interval: seconds from one frame to the next.
+        frames: their numbers in the video, on which the noise depends.
         targets: the embeddings that guide the frames, ``[N, D]``.
         levels: the loudness that the edit follows, from 0 to 1.
+        peaks: the highest level since the last onset.
         shares: of each of :data:`KINDS`, which add up to 1.
         ages: seconds since the last onset, or since the beginning.
         is_onset: whether a frame is the first after a sudden sound.
@@ -109,8 +111,10 @@ class Timeline:
     """
 
     interval: float
+    frames: np.ndarray
     targets: Tensor
     levels: np.ndarray
+    peaks: np.ndarray
     shares: dict[str, np.ndarray]
     ages: np.ndarray
     is_onset: np.ndarray
@@ -137,19 +141,23 @@ class Timeline:
         passed = np.searchsorted(onsets, times, "right")
         if shares["storm"].any():
             levels = levels + shares["storm"] * (levels_of(sound, times, _CLEARING) - levels)
+        levels = levels if config.follow_loudness else np.ones(len(z))
+        is_onset = np.diff(passed, prepend=0) > 0
         timeline = cls(
             interval=2 * float(times[0]),
+            frames=np.arange(len(z)),
             targets=z,
-            levels=levels if config.follow_loudness else np.ones(len(z)),
+            levels=levels,
+            peaks=_peaks_of(levels, is_onset),
             shares=shares,
             ages=times - np.append(0, onsets)[passed],
-            is_onset=np.diff(passed, prepend=0) > 0,
+            is_onset=is_onset,
             flashes=np.zeros(len(z)),
         )
         if not (knows_kinds and config.natural_motion):
             return timeline
         is_due = np.append(onsets, np.inf)[passed] - times < _FORESIGHT
-        return timeline._wait_for_bangs(is_due)._with_lightning(pack.looks)
+        return timeline._wait_for_bangs(is_due).with_lightning(pack.looks)
 
     def mix(self, setting: str) -> np.ndarray:
         """Return a field of :class:`PictureKind` for each frame."""
@@ -159,11 +167,12 @@ class Timeline:
     def burns(self) -> np.ndarray:
         return self.shares["fire"] + self.shares["explosion"]
 
-    @property
-    def peaks(self) -> np.ndarray:
-        """The highest level since the last onset."""
-        runs = np.split(self.levels, np.flatnonzero(self.is_onset))
-        return np.concatenate([np.maximum.accumulate(run) for run in runs])
+    def select(self, rows: list[int]) -> Timeline:
+        """Return some frames, which are about evenly spaced and include the onsets."""
+        each = {n: x[rows] for n, x in vars(self).items() if isinstance(x, np.ndarray | Tensor)}
+        shares = {name: share[rows] for name, share in self.shares.items()}
+        gap = float(np.diff(rows).mean()) if len(rows) > 1 else 1
+        return replace(self, interval=gap * self.interval, shares=shares, **each)
 
     def _wait_for_bangs(self, is_due: np.ndarray) -> Timeline:
         """Let frames that hear an explosion too early go on with the sound before it, or show nothing."""
@@ -174,9 +183,10 @@ class Timeline:
                 rows[i] = rows[max(i - 1, 0)]
                 levels[i] *= self.shares["explosion"][rows[i]] < 0.5
         shares = {name: share[rows] for name, share in self.shares.items()}
-        return replace(self, targets=self.targets[rows], levels=levels, shares=shares)
+        peaks = _peaks_of(levels, self.is_onset)
+        return replace(self, targets=self.targets[rows], levels=levels, peaks=peaks, shares=shares)
 
-    def _with_lightning(self, looks: Looks) -> Timeline:
+    def with_lightning(self, looks: Looks) -> Timeline:
         """Move a storm's targets to a bolt just after each clap, and to plain clouds otherwise."""
         storm = self.shares["storm"]
         if not storm.any():
@@ -192,6 +202,11 @@ class Timeline:
         shift = torch.from_numpy(storm).float()[:, None] * (wanted - usual)
         targets = F.normalize(self.targets + shift.to(self.targets))
         return replace(self, targets=targets, flashes=flashes)
+
+
+def _peaks_of(levels: np.ndarray, is_onset: np.ndarray) -> np.ndarray:
+    runs = np.split(levels, np.flatnonzero(is_onset))
+    return np.concatenate([np.maximum.accumulate(run) for run in runs])
 
 
 def recognise(looks: Looks, z: Tensor) -> dict[str, np.ndarray]:

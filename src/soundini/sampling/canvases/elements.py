@@ -128,7 +128,11 @@ def key_black(plate: np.ndarray) -> np.ndarray:
 
 
 def lay_over(
-    layer: np.ndarray, plate: np.ndarray, spot: Spot, eddies: Eddies, hides: float = 1.0
+    layer: np.ndarray,
+    plate: np.ndarray,
+    spot: Spot,
+    eddies: Eddies | None = None,
+    hides: float = 1.0,
 ) -> None:
     """Lay a plate over a layer in place, with the middle of its foot at a spot. A negative width mirrors it.
 
@@ -147,7 +151,9 @@ def lay_over(
         1 + (rows - float(row)) / float(height),
         0.5 + (columns - float(column)) / float(width),
     )
-    rows, columns = rows + 1.3 * eddies.at(rows, columns, 0), columns + eddies.at(rows, columns, 1)
+    if eddies is not None:
+        down, aside = 1.3 * eddies.at(rows, columns, 0), eddies.at(rows, columns, 1)
+        rows, columns = rows + down, columns + aside
     plate = blur(plate, 0.4 * (len(plate) / height - 1))
     seen = cv2.remap(plate, plate.shape[1] * columns, len(plate) * rows, cv2.INTER_CUBIC).clip(
         0, None

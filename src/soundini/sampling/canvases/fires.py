@@ -18,12 +18,14 @@ from torch import Tensor
 from soundini.base.boxes import Box, area_size
 from soundini.drawing.stream import Frame
 from soundini.kit.compose import FULL_MASK
+from soundini.kit.layout import Spot
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import blurred, ramp, resized, to_model
 from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.loop.paste import sharpened
 from soundini.paper.loop.window import OwnTerm, WindowInputs
+from soundini.paper.packs.pack import ModelPack
 from soundini.placement.sites import Site
 from soundini.sampling.canvases.clouds import SampledCloud
 from soundini.sampling.canvases.elements import PlateFrame
@@ -52,7 +54,7 @@ CLOUD_RISE = 0.1
 """Upward speed of the texture within flames, and within a cloud, in crop heights a second."""
 MOST_RISE = 0.25
 """Farthest that it moves between two keyframes, in crop heights."""
-_STAND_IN = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
+STAND_IN = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
 """Is sampled if a keyframe has no site, because the frames after it may have one."""
 
 
@@ -122,19 +124,11 @@ class _SiteRenderer(Renderer):
 
     def _crop(self, at: PlateFrame, element: Element, plate: np.ndarray) -> tuple[Tensor, Tensor]:
         """Return the frame around the main sprite at the model's size, and its draft."""
-        chain, picture = self._chain, at.stage.inside(at.frame.source)
-        sprite = self._cutouts.compositor.main_sprite(at) or _STAND_IN
+        sprite = self._cutouts.compositor.main_sprite(at) or STAND_IN
         sprite = Sprite(sprite.site, max(sprite.age, YOUNGEST), max(sprite.size, SMALLEST))
-        extent = element.extent(at, sprite)
-        height, width = (max(1, round(len(picture) * x)) for x in (extent.height, extent.width))
-        foot, middle = (round(len(picture) * x) for x in (extent.row, extent.column))
-        box = Box(middle - width // 2, foot - height, width, height)
-        planned = chain.recipe_of(self._batch.keyframe).region.size
-        size = area_size(box, planned, chain.pack.denoiser.stride)
-        # Beyond its border the frame is mirrored, because the prior would continue streaks.
-        shift = np.array([[1, 0, -box.x], [0, 1, -box.y]], np.float32)
-        crop = cv2.warpAffine(picture, shift, (width, height), borderMode=cv2.BORDER_REFLECT)
-        source = to_model([crop], Box(0, 0, width, height), size, device=chain.pack.device)
+        planned = self._chain.recipe_of(self._batch.keyframe).region.size
+        source = crop_around(at, element.extent(at, sprite), planned, self._chain.pack)
+        size = _size_of(source)
         draft = torch.from_numpy(element.draft(at, sprite, plate, size[0])).permute(2, 0, 1)[None]
         return source, resized(draft, size).clamp(0, 1).to(source)
 
@@ -233,6 +227,21 @@ class ExplosionRenderer(_SiteRenderer):
 
     def key(self, picture: Tensor, changed: Tensor) -> Tensor:
         return key_cloud(picture, changed, self.draft)
+
+
+def crop_around(
+    at: PlateFrame, extent: Spot, size: int | tuple[int, int], pack: ModelPack
+) -> Tensor:
+    """Cut an extent out of a frame, at a size or with the area of a square: ``[1, 3, h, w]``."""
+    picture = at.stage.inside(at.frame.source)
+    height, width = (max(1, round(len(picture) * x)) for x in (extent.height, extent.width))
+    foot, middle = (round(len(picture) * x) for x in (extent.row, extent.column))
+    # Beyond its border the frame is mirrored, because the prior would continue streaks.
+    shift = np.array([[1, 0, width // 2 - middle], [0, 1, height - foot]], np.float32)
+    crop = cv2.warpAffine(picture, shift, (width, height), borderMode=cv2.BORDER_REFLECT)
+    box = Box(0, 0, width, height)
+    size = area_size(box, size, pack.denoiser.stride) if isinstance(size, int) else size
+    return to_model([crop], box, size, device=pack.device)
 
 
 def _at_level(term: OwnTerm, level: Tensor, inputs: WindowInputs) -> WeightedTerm:

@@ -44,6 +44,8 @@ _BOLT = (0.5, 0.7, 0.02)
 _AROUND_BOLT = (0.5, 0.8, 0.4)
 """Ellipses on a plate: the row of the middle and the half axes, down and across. Flames stand on the lower edge."""
 _BLACK = -0.96
+_FADING = 4
+"""Most sampled frames over which one sound takes the place of another."""
 _GRID = 2048
 """Targets are rounded to multiples of 1 / _GRID, so that floating-point noise does not change their key in the store."""
 
@@ -130,12 +132,16 @@ class _Tiles(SampledLayer):
     def _tiling(self, at: PlateFrame, row: int, picture: np.ndarray) -> Tiling:
         """Follow the loudness: quiet water is calm and a quiet sky light, while other surfaces cover less."""
         look, flowing = self._look, self._chain.dynamics.flowing[row]
-        is_fluid = is_water(look) or is_sky(look)
-        cover = at.held / FULL_FROM if is_fluid else (0.6 * at.held + 0.4 * at.level) / COVERED
         if self._calm is None:
             flowing = replace(flowing, ripple=flowing.ripple * (0.4 + 0.9 * at.level))
         tile = make_tile(picture, is_surf=self._calm is not None)
-        return Tiling(tile, look, flowing, min(cover, 1), at.level, calm=self._calm)
+        return Tiling(tile, look, flowing, cover_of(at, look), at.level, calm=self._calm)
+
+
+def cover_of(at: PlateFrame, look: Look) -> float:
+    """Return the share of its region that a surface covers. Water and skies cover all of it unless their sound ends."""
+    is_fluid = is_water(look) or is_sky(look)
+    return min(at.held / FULL_FROM if is_fluid else (0.6 * at.held + 0.4 * at.level) / COVERED, 1)
 
 
 @dataclass(frozen=True)
@@ -222,17 +228,17 @@ def composite_layer(
     chain: ChainSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
 ) -> list[Frame]:
     """Render each new frame of a window with its picture, and fade out the last picture of the sound before."""
-    frames = list(batch.frames)
+    frames, fade = list(batch.frames), batch.window.sampled[:_FADING][-1]
     for i in range(batch.shared, len(frames)):
         frame, row = frames[i], batch.window.start + i
         if not chain.dynamics.held[row]:
             continue
         frames[i] = new = layer.render(backdrop_of(chain, frame, row), row, pictures[i])
-        if batch.keyframe.fades_in:
+        if batch.keyframe.fades_in and i <= fade:
             assert isinstance(batch.outgoing, SampledLayer)
             at = backdrop_of(chain, frame, row)
             old = batch.outgoing.render(at, row, batch.outgoing.last).edited
-            share = i / (len(frames) - 1)
+            share = i / fade
             frames[i] = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
     return frames
 

@@ -74,7 +74,7 @@ def choose_needs(pack: ModelPack, recipe: Recipe, has_terms: bool) -> frozenset[
     needs = pack.denoiser.needs - ({"tile", "tint"} if has_terms else set())
     if recipe.region.fill is False or recipe.method not in ("auto", "soundini"):
         return needs - {"tile", "plate"}
-    if not recipe.window.warm:
+    if not (recipe.window.warm or recipe.window.is_pipeline):
         needs -= {"plate"}
     return needs | {"tile"} if recipe.region.fill is True else needs
 

@@ -59,7 +59,7 @@ class _LastKeyframe(Handover):
     blend: Blend
 
 
-def _figures_of(frame: Frame) -> np.ndarray:
+def figures_of(frame: Frame) -> np.ndarray:
     """Return the coarse share of people, animals and vehicles at the size of a frame, or zeros if it was not parsed."""
     if frame.seen.mattes is None:
         return np.zeros_like(frame.mask)
@@ -80,7 +80,7 @@ def core_of(mask: np.ndarray) -> np.ndarray:
 def choose_blend(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
     """Choose how a look joins the scene, by one frame of it."""
     is_whole = frame.mask.min() > 0
-    is_figure = (_figures_of(frame) * frame.mask).sum() > 0.5 * frame.mask.sum()
+    is_figure = (figures_of(frame) * frame.mask).sum() > 0.5 * frame.mask.sum()
     if is_whole or is_figure or chain.placements.region.is_object:
         tints = "tint" in chain.needs and not stands(look)
         return Overlay(tints=tints, spares_figures=bool(is_whole))
@@ -190,7 +190,7 @@ class RegionRenderer(Renderer):
     def _crops(self) -> Crops:
         figures = torch.zeros_like(self._mask)
         if isinstance(self._blend, Overlay):
-            figures = self._cropped(map(_figures_of, self._frames))
+            figures = self._cropped(map(figures_of, self._frames))
         brightness = [brightness_of(frame.seen.picture[::8, ::8] / 255) for frame in self._frames]
         light = torch.tensor(brightness).to(figures).view(-1, 1, 1, 1)
         return Crops(self._source, self._mask, figures, light)

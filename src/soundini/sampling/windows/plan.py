@@ -16,7 +16,7 @@ MISSED = 0.3
 
 Span = tuple[int, int, list[int]]
 """The start, the stop and the keyframes of a window."""
-Kind = Literal["copy", "frame", "texture", "tile", "plate", "fire", "explosion"]
+Kind = Literal["copy", "frame", "surface", "texture", "tile", "plate", "fire", "explosion"]
 Target = Literal["sound", "steady", "clouds", "fireball", "cooling"]
 DETAIL_NOISE = 0.28
 SHAPE_NOISE = 0.46
@@ -190,14 +190,20 @@ def within_shots(borders: Sequence[int], config: WindowConfig) -> Iterator[Span]
             yield places[i], places[i + gaps] + 1, sorted(set(places[i : i + gaps + 1]))
 
 
+def spread_keyframes(first: int, stop: int, hits: Sequence[int], stride: int) -> list[int]:
+    """Return both ends of some frames, their hits, and frames evenly between that are at most ``stride`` apart."""
+    places = [first]
+    for a, b in pairwise(sorted({first, stop - 1, *(i for i in hits if first < i < stop)})):
+        count = -(-(b - a) // stride)
+        places += [a + round(i * (b - a) / count) for i in range(1, count + 1)]
+    return places
+
+
 def at_hits(borders: Sequence[int], hits: Sequence[int], config: WindowConfig) -> Iterator[Span]:
     """Yield windows like :func:`within_shots`, with a keyframe at each hit and as few as possible between."""
     gaps = max(1, config.frames - 1)
     for first, stop in pairwise(borders):
-        places = [first]
-        for a, b in pairwise(sorted({first, stop - 1, *(i for i in hits if first < i < stop)})):
-            count = -(-(b - a) // config.stride)
-            places += [a + round(i * (b - a) / count) for i in range(1, count + 1)]
+        places = spread_keyframes(first, stop, hits, config.stride)
         for i in range(0, max(1, len(places) - 1), gaps):
             keyframes = places[i : i + gaps + 1]
             yield keyframes[0], keyframes[-1] + 1, keyframes

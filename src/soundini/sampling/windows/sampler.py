@@ -79,6 +79,11 @@ class Renderer(ABC):
     def prepare(self) -> WindowInputs:
         """Return the inputs of the denoising loop."""
 
+    @property
+    def seam(self) -> Mapping[str, np.ndarray]:
+        """What the loop has recorded for the next entry so far."""
+        return {}
+
     def finish(self, x: Tensor) -> FinishedWindow:
         """Turn the result of that loop into what a job stores. It is empty if the entry holds its predecessor."""
         return FinishedWindow(x.clamp(-1, 1).cpu().numpy())
@@ -136,6 +141,20 @@ class Sampler(ABC):
     @property
     def shows_hits(self) -> bool:
         return False
+
+    @cached_property
+    def stride(self) -> int:
+        """Most frames from one that is sampled to the next."""
+        return self.recipe.window.stride
+
+    @property
+    def counts_keyframes(self) -> bool:
+        """Whether progress is told in keyframes."""
+        return self.stride > 1
+
+    def guided_of(self, frames: int) -> int:
+        """Return how many sampled frames of a window need their gradient in one step."""
+        return frames
 
     @abstractmethod
     def split(self) -> list[Window]:
@@ -318,7 +337,7 @@ class _Steps:
             if finished := cache.load_window():
                 return finished
         began = time.perf_counter() - (running.seconds if running else 0.0)
-        x, losses = yield from self._denoise(index, inputs, recipe, running, began)
+        x, losses = yield from self._denoise(index, inputs, recipe, running, began, renderer.seam)
         finished = replace(renderer.finish(x), losses=losses, seconds=time.perf_counter() - began)
         if cache:
             cache.save_window(finished)
@@ -331,6 +350,7 @@ class _Steps:
         recipe: Recipe,
         running: RunningWindow | None,
         began: float,
+        seam: Mapping[str, np.ndarray],
     ) -> Generator[EditEvent, None, tuple[Tensor, Mapping[str, float]]]:
         """Take the steps from the beginning or from a stored state, and return the result and the losses."""
         progress = self.progress
@@ -356,7 +376,9 @@ class _Steps:
             done += 1
             losses = _read_back(step.diagnostics) or losses
             if resumes and progress.store is not None:
-                progress.store.save(number, _running(step.state, losses, began))
+                progress.store.save(
+                    number, replace(_running(step.state, losses, began), seam={**seam})
+                )
             progress.lags[self.first_window] = self._lags[before + done - progress.steps]
             share = (done - sum(progress.lags.values())) / max(1, progress.total)
             preview = _preview(step.pred_xstart)
@@ -366,9 +388,7 @@ class _Steps:
     def _before(self, index: int) -> tuple[int, tuple[int, int] | None]:
         """Return the steps of the entries before one, and its :attr:`~soundini.events.StepDone.keyframes`."""
         steps, pictures = self._totals
-        counts = (
-            self.sampler.recipe.window.stride > 1 and self.sampler.plan[index].kind != "texture"
-        )
+        counts = self.sampler.counts_keyframes and self.sampler.plan[index].kind != "texture"
         return steps[index], (max(1, pictures[index + 1]), pictures[-1]) if counts else None
 
     @cached_property

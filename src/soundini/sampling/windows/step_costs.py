@@ -11,6 +11,8 @@ from soundini.sampling.windows.plan import SHAPE_NOISE
 _PRIOR_COST = 3.8
 _STEP_COST = 25_000
 """Time that the embedded prior takes for a pixel, and that reading CLIP's weights takes at each step, in pixels of CLIP."""
+_SHARED_PRIOR_COST = 5.4
+"""The first of these when CLIP gets the views of several frames at once, and is more efficient."""
 
 
 def step_costs(
@@ -30,6 +32,18 @@ def step_costs(
         costs.append(_STEP_COST + prior + augment.views * (augment.size or view) ** 2)
     steps = [stage.recipe.sampling.steps for stage in stages]
     return np.repeat(costs, steps)
+
+
+def shared_step_cost(
+    pixels: int, seen: int, frames: int, guided: int, *, has_gradient: bool
+) -> float:
+    """Return the time of a step in which only some frames are guided, in the same unit.
+
+    Args:
+        seen: pixels of a frame's views. A pass forwards takes about as long as one backwards.
+    """
+    prior = _SHARED_PRIOR_COST * pixels
+    return (_STEP_COST + frames * prior + guided * (seen + has_gradient * (prior + seen))) / 2
 
 
 def chain_cost(recipe: Recipe, keyframes: int) -> float:

@@ -56,6 +56,7 @@ class FinishedWindow:
         seconds: wall time of its sampling.
         patches: the edited frames themselves, in jobs that an earlier release began; then ``result`` is empty.
         track: where a fire or an explosion stands in each frame, as JSON values; None if the job has no tracks.
+        seam: what the pipeline's next window replays, see :class:`~soundini.paper.pipeline.seam.Seam`.
     """
 
     result: np.ndarray
@@ -64,17 +65,19 @@ class FinishedWindow:
     seconds: float = 0.0
     patches: Sequence[Patch] = ()
     track: Sequence[Mapping[str, object]] | None = ()
+    seam: Mapping[str, np.ndarray] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, eq=False)
 class RunningWindow:
-    """A window in the middle of its sampling: the fields of its ``SamplingState``, and its losses and wall time so far."""
+    """A window in the middle of its sampling: the fields of its ``SamplingState``, and its losses, wall time and seam so far."""
 
     index: int
     x: np.ndarray
     history: np.ndarray | None
     losses: Mapping[str, float]
     seconds: float
+    seam: Mapping[str, np.ndarray] = field(default_factory=dict)
 
 
 class WindowStore(Protocol):

@@ -1,0 +1,1 @@
+"""Edit a video of any length by the loop of the pipeline."""

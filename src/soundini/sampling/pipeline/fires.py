@@ -1,0 +1,99 @@
+"""Render windows of a fire or an explosion. Their crop follows its site, and what burns is put back where it was sampled."""
+
+from dataclasses import dataclass
+from functools import partial
+from itertools import count
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.drawing.stream import Frame
+from soundini.kit.layout import Spot
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.pipeline.flames import key_layer
+from soundini.paper.pipeline.start import Start, prepare_start
+from soundini.sampling.canvases.clouds import SampledCloud
+from soundini.sampling.canvases.elements import PlateFrame, lay_over
+from soundini.sampling.canvases.fires import STAND_IN, crop_around
+from soundini.sampling.canvases.flames import SampledFlames, char_ground
+from soundini.sampling.canvases.renderers import backdrop_of, to_array
+from soundini.sampling.canvases.sprites import Element, Sprite, SpriteCompositor
+from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
+
+
+class _Flames(SampledFlames):
+    """Flames that were sampled at their size and with their motion, so the compositor adds neither."""
+
+    def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
+        spot = sprite.spot_at(at)
+        height = 1.3 * spot.height
+        width = max(spot.width + 0.2 * height, 0.6 * height)
+        return Spot(spot.row + 0.1 * height, spot.column, height, width)
+
+    def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+        layer = np.zeros((*at.scene.size, 4), np.float32)
+        layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size)
+        lay_over(layer, picture, self.extent(at, sprite))
+        return sprite.opacity * layer
+
+
+class _Cloud(SampledCloud):
+    """An explosion, likewise."""
+
+    def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
+        spot = sprite.spot_at(at)
+        height = min(spot.height, 1.1 * spot.width, spot.row + 0.25)
+        return Spot(spot.row + 0.1 * height, spot.column, height, 1.1 * height)
+
+    def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+        layer = np.zeros((*at.scene.size, 4), np.float32)
+        lay_over(layer, picture, self.extent(at, sprite))
+        return sprite.opacity * layer
+
+
+@dataclass
+class _Fire(TakeLayer):
+    """The sites of a take, and the last crop around them. All crops get the size of the first."""
+
+    element: Element
+    compositor: SpriteCompositor
+    crop: Tensor | None = None
+
+    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
+        return self.compositor.render(at, to_array(picture))
+
+
+class FireWindow(PipelineWindow):
+    def make_layer(self) -> TakeLayer:
+        element = _Flames() if self.batch.keyframe.kind == "fire" else _Cloud()
+        return _Fire(element, SpriteCompositor(element))
+
+    def make_start(self) -> tuple[Start, FlowPairs]:
+        chain, source = self.chain, self._track()
+        mask = torch.ones_like(source[:, :1])
+        config = self.config.replace(colour_start=False, round_boxes=False)
+        aids = self.timeline, chain.pack, config, chain.recipe.seed
+        return prepare_start(source, mask, *aids, edges=(1, 1, 1, 1)), FlowPairs.still(mask[1:])
+
+    def pictures(self, sampled: Tensor) -> Tensor:
+        """Key each frame after interpolating it, so that its flames have sharp outlines."""
+        start = self.start
+        assert start.heat is not None
+        frames = self.interpolate((sampled + 1) * start.matte[self.rows]) - 1
+        colours, alpha, _ = key_layer(frames.clamp(-1, 1), start.heat, self.timeline)
+        return 2 * torch.cat([alpha * colours, alpha], 1) - 1
+
+    def _track(self) -> Tensor:
+        """Follow the site through the window, and return the crop around it in each frame."""
+        chain, batch, fire = self.chain, self.batch, self.layer
+        assert isinstance(fire, _Fire)
+        crops = [] if fire.crop is None else [fire.crop]
+        rows = count(batch.window.start + batch.shared)
+        for at in map(partial(backdrop_of, chain), batch.frames[batch.shared :], rows):
+            fire.compositor.track([at])
+            extent = fire.element.extent(at, fire.compositor.main_sprite(at) or STAND_IN)
+            size = (crops[0].shape[-2], crops[0].shape[-1]) if crops else chain.recipe.region.size
+            crops.append(crop_around(at, extent, size, chain.pack))
+        fire.crop = crops[-1]
+        return torch.cat(crops)

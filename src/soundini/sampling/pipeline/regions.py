@@ -1,0 +1,123 @@
+"""Render windows that are sampled in a fixed crop around their region."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.boxes import Box
+from soundini.drawing.stream import Frame
+from soundini.hearing.looks import Flowing, is_sky, is_water
+from soundini.hearing.table import Look
+from soundini.materials.canvas import Projection
+from soundini.materials.surface import CALM, Tiling, render_surface
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.paper.flow.smoothing import region_motion
+from soundini.paper.geometry import binary, mask_to_model, ramp, soften, to_model
+from soundini.paper.loop.paste import paste_change
+from soundini.paper.pipeline.start import Start, prepare_start
+from soundini.paper.pipeline.timeline import per_frame
+from soundini.sampling.canvases.elements import PlateFrame
+from soundini.sampling.canvases.renderers import cover_of, to_array
+from soundini.sampling.keyframes.blending import extrapolate
+from soundini.sampling.keyframes.regions import figures_of
+from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
+
+_MARGIN = 0.03
+"""About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
+_CALM_WAVES, _CALM_RIPPLES = 0.35, 0.7
+"""Shares of their contrast that waves and ripples keep in quiet water."""
+
+
+@dataclass
+class _Region(TakeLayer):
+    box: Box
+
+    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
+        """Paste a premultiplied layer, whose last channel is the share of the source that shows through it."""
+        frame, (colours, gain) = at.frame, picture[0].split(3)
+        size = gain.shape[1], gain.shape[2]
+        source = to_model([frame.source], self.box, size, device=gain.device)[0]
+        edited = colours + gain * source
+        return replace(
+            frame, edited=paste_change(frame.source, edited, source, frame.mask, self.box, gain)
+        )
+
+
+class RegionWindow(PipelineWindow):
+    """Edits smoke, a figure or a whole frame, and composites it as the pipeline does."""
+
+    @property
+    def box(self) -> Box:
+        assert self.batch.window.box is not None
+        return self.batch.window.box
+
+    def make_layer(self) -> TakeLayer:
+        return _Region(self.box)
+
+    def make_start(self) -> tuple[Start, FlowPairs]:
+        pack, frames = self.chain.pack, self.batch.frames
+        sources = (frame.source for frame in frames)
+        source = to_model(sources, self.box, self.batch.window.size, device=pack.device)
+        mask = self._cropped(frame.mask for frame in frames)
+        motion = region_motion(estimate_pairs(source, pack.flow), source, binary(mask))
+        return self.start_from(source, mask), motion
+
+    def start_from(self, source: Tensor, mask: Tensor) -> Start:
+        chain, edges = self.chain, self.box.inner_edges(self.chain.frame_size)
+        is_overlay = bool(chain.is_overlay(self.batch.keyframe))
+        aids = self.timeline, chain.pack, self.config, chain.recipe.seed
+        return prepare_start(source, mask, *aids, edges=edges, is_overlay=is_overlay)
+
+    def pictures(self, sampled: Tensor) -> Tensor:
+        """Interpolate only what sampling has changed, so that no other moment of the scene shows as a ghost."""
+        start, figures = self.start, None
+        if start.is_overlay and not self.chain.placements.has_edge:
+            figures = self._cropped(map(figures_of, self.batch.frames))
+        frames = start.frames + self.interpolate(sampled - start.frames[self.rows])
+        edited, gain = start.composite(frames.clamp(-1, 1), figures)
+        return torch.cat([edited - gain * start.source, gain], 1)
+
+    def _cropped(self, masks: Iterable[np.ndarray]) -> Tensor:
+        return mask_to_model(masks, self.box, self.batch.window.size, device=self.chain.pack.device)
+
+
+@dataclass
+class _Surface(TakeLayer):
+    box: Box
+    look: Look
+
+    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
+        # Clouds stay dark between claps.
+        level = at.held if is_sky(self.look) else at.level
+        shown, cover = Projection.of(to_array(picture), self.box), cover_of(at, self.look)
+        return render_surface(at, Tiling(shown, self.look, Flowing(), cover, level))
+
+
+class SurfaceWindow(RegionWindow):
+    """Edits water, a sky or the ground. The compositor of surfaces gives it the scene's light, and lets figures wade."""
+
+    def make_layer(self) -> TakeLayer:
+        return _Surface(self.box, self.chain.dynamics.look[self.batch.window.start])
+
+    def start_from(self, source: Tensor, mask: Tensor) -> Start:
+        """Start all of the surface, however quiet the sound, and without what stands on it."""
+        chain = self.chain
+        mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
+        cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
+        bare = source.lerp(extrapolate(source, mask), cover)
+        loud = replace(self.timeline, levels=np.ones(len(mask)))
+        aids = loud, chain.pack, self.config.replace(round_boxes=False), chain.recipe.seed
+        return prepare_start(bare, cover, *aids, is_overlay=False)
+
+    def pictures(self, sampled: Tensor) -> Tensor:
+        start = self.start
+        frames = start.grade(self.interpolate(extrapolate(sampled, binary(start.matte[self.rows]))))
+        if not is_water(self.chain.dynamics.look[self.batch.window.start]):
+            return frames
+        deep = frames[..., ::4, ::4].flatten(2).quantile(0.4, 2)[..., None, None]
+        waves = soften(frames, 0.01)
+        calm = deep.lerp(waves, _CALM_WAVES) + _CALM_RIPPLES * (frames - waves)
+        return calm.lerp(frames, ramp(per_frame(self.timeline.levels, frames), *CALM))

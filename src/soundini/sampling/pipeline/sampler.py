@@ -1,0 +1,210 @@
+"""Plan the windows that the pipeline's loop denoises, and run it on them."""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from functools import cached_property, reduce
+from itertools import groupby
+
+import numpy as np
+
+from soundini.base.boxes import Box, area_size, roi_box
+from soundini.config.recipe import Recipe
+from soundini.errors import ConfigError, Option
+from soundini.hearing.looks import blazes, is_sky, is_water
+from soundini.hearing.table import Look
+from soundini.models.store import SMALL_PACK
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
+from soundini.paper.loop.setup import set_up_models
+from soundini.paper.loop.window import WindowInputs
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.base import check_pixel_model
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.memory import BatchedPrior
+from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
+from soundini.paper.pipeline.stages import PipelineStage, plan_stages
+from soundini.paper.pipeline.temporal import guided_stride
+from soundini.paper.pipeline.timeline import KINDS, Timeline
+from soundini.sampling.keyframes.chain import ChainSampler
+from soundini.sampling.pipeline.fires import FireWindow
+from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
+from soundini.sampling.pipeline.window import PipelineInputs
+from soundini.sampling.windows.plan import Keyframe, Window, split_frames, spread_keyframes
+from soundini.sampling.windows.sampler import Renderer, WindowFrames
+from soundini.sampling.windows.step_costs import shared_step_cost
+from soundini.sampling.windows.store import FinishedWindow, RunningWindow
+
+_ASPECT = 3.0
+"""Largest ratio of the sides of a crop."""
+_WINDOWS = {
+    "frame": RegionWindow,
+    "surface": SurfaceWindow,
+    "fire": FireWindow,
+    "explosion": FireWindow,
+}
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class PipelineSampler(ChainSampler):
+    """The sampling of a pass with ``window.rate``. It hears and places a sound as keyframes do, but samples only frames."""
+
+    @cached_property
+    def stride(self) -> int:
+        window = self.recipe.window
+        return min(max(1, round(1 / (self._interval * window.rate))), window.stride)
+
+    @property
+    def counts_keyframes(self) -> bool:
+        return False
+
+    def split(self) -> list[Window]:
+        """Cut each take into windows that share one sampled frame. All of them have the same crop."""
+        region, stride = self.recipe.region, self.pack.denoiser.stride
+        config = self.recipe.window.replace(frames=max(2, self.recipe.window.frames), overlap=1)
+        hits = np.flatnonzero(self._timeline.is_onset).tolist()
+        windows: list[Window] = []
+        for take in self._takes():
+            box = None
+            if self._is_shown(take.start):
+                covered = reduce(Box.union, filter(None, self.bounds[take.start : take.stop]))
+                box = roi_box(covered, self.frame_size, pad=region.pad, aspect=_ASPECT)
+            size = area_size(box or Box(0, 0, 1, 1), region.size, stride)
+            rows = spread_keyframes(take.start, take.stop, hits, self.stride)
+            for first, stop in split_frames(len(rows), config):
+                start, end = rows[first], rows[stop - 1] + 1
+                sampled = tuple(row - start for row in rows[first:stop])
+                windows.append(Window(len(windows), start, end, box, size, sampled))
+        return windows
+
+    def make_plan(self) -> list[Keyframe]:
+        plan: list[Keyframe] = []
+        cuts = set(self.cues.shot_borders)
+        for window in self.windows:
+            start = window.start
+            if window.box is None or not self._is_shown(start):
+                plan.append(Keyframe(window))
+                continue
+            kind = "surface" if self.kinds[start] == "tile" else self.kinds[start]
+            shared = bool(plan) and plan[-1].window.stop > start
+            rows = window.sampled_rows[shared:]
+            entry = Keyframe(window, kind, rows, len(rows), len(plan) - 1 if shared else None)
+            follows = bool(plan and plan[-1].rows) and not shared and start not in cuts
+            plan.append(replace(entry, fades_in=follows and len(window) > 1))
+        return plan
+
+    def renderer(self, batch: WindowFrames) -> Renderer:
+        window = batch.window
+        timeline = self._timeline.select(list(range(window.start, window.stop)))
+        return _WINDOWS[batch.keyframe.kind](self, batch, timeline, self._config)
+
+    def fits(self, keyframe: Keyframe, stored: FinishedWindow | RunningWindow) -> bool:
+        return True
+
+    def denoise(
+        self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
+    ) -> Iterator[SamplingStep]:
+        assert isinstance(inputs, PipelineInputs)
+        set_up_models(self.pack, recipe)
+        count, _, height, width = inputs.source.shape
+        return denoise(
+            SoundiniPipeline(self.pack),
+            BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or count),
+            self._stages((height, width)),
+            inputs.start,
+            inputs.pairs if self._config.follows_flow else None,
+            recipe.seed,
+            self.terms,
+            inputs.seam,
+            state,
+        )
+
+    def step_costs(self, keyframe: Keyframe) -> np.ndarray:
+        if not keyframe.rows:
+            return np.zeros(0)
+        size, frames = self.size_of(keyframe), keyframe.pictures
+        if (key := repr((size, frames))) not in self._costs:
+            views = self._config.views
+            seen = views.views * (views.size or self.pack.joint.image_size) ** 2
+            guided = self.guided_of(frames)
+            costs = [
+                shared_step_cost(math.prod(stage.size), seen, frames, guided, has_gradient=gain > 0)
+                for stage in self._stages(size)
+                for gain in stage.gains
+            ]
+            self._costs[key] = np.array(costs)
+        return self._costs[key]
+
+    def guided_of(self, frames: int) -> int:
+        if self.terms or not self._config.share_gradient:
+            return frames
+        return max(1, round(frames / guided_stride(self.stride * self._interval)))
+
+    def _stages(self, size: tuple[int, int]) -> list[PipelineStage]:
+        prior, side = self.pack.denoiser, self.recipe.sampling.coarse
+        coarse = size
+        if 0 < side < self.recipe.region.size:
+            coarse = area_size(Box(0, 0, size[1], size[0]), side, prior.stride)
+        return plan_stages(prior, self._config, coarse, size)
+
+    def _takes(self) -> Iterator[range]:
+        """Yield the runs of frames that show one moving picture, or none. A cut, a silence or another kind of sound ends one."""
+        shots = np.searchsorted(self.cues.shot_borders, range(len(self.cues)), "right")
+
+        def shown(row: int) -> object:
+            what = shots[row], self.kinds[row], self._pictures[row], is_sky(self.dynamics.look[row])
+            return self._is_shown(row) and what
+
+        for _, group in groupby(range(len(self.cues)), shown):
+            rows = list(group)
+            yield range(rows[0], rows[-1] + 1)
+
+    def _is_shown(self, row: int) -> bool:
+        return bool(self.bounds[row] and self.dynamics.held[row])
+
+    @cached_property
+    def _config(self) -> PipelineConfig:
+        return PipelineConfig.from_recipe(self.recipe)
+
+    @cached_property
+    def _interval(self) -> float:
+        return float(np.median(self.cues.durations))
+
+    @cached_property
+    def _pictures(self) -> np.ndarray:
+        return np.array(list(map(_picture_of, self.dynamics.category, self.dynamics.look)))
+
+    @cached_property
+    def _timeline(self) -> Timeline:
+        """The sound at every frame, from the cue sheet, so that all settings of the sound count."""
+        dynamics, pictures = self.dynamics, self._pictures
+        is_hit = dynamics.is_hit.copy()
+        is_hit[0] |= dynamics.age[0] < self._interval
+        timeline = Timeline(
+            interval=self._interval,
+            frames=self.cues.frames,
+            targets=self.steady.to(self.pack.device),
+            levels=(dynamics.level + dynamics.held) / 2,
+            peaks=dynamics.peak,
+            shares={name: 1.0 * (pictures == name) for name in KINDS},
+            ages=dynamics.age,
+            is_onset=is_hit & np.isin(pictures, ("explosion", "storm")),
+            flashes=np.zeros(len(pictures)),
+        )
+        return timeline.with_lightning(self.pack.looks) if self.pack.has_looks else timeline
+
+
+def check_pipeline(pack: ModelPack, recipe: Recipe) -> None:
+    check_pixel_model(pack)
+    if recipe.method not in ("auto", "soundini"):
+        raise ConfigError(
+            "the preset pipeline runs only the paper's method; for {method}, use {option}",
+            method=recipe.method,
+            option=Option("preset", SMALL_PACK),
+        )
+
+
+def _picture_of(category: str, look: Look) -> str:
+    """Name the one of the pipeline's kinds that shows a sound."""
+    if blazes(look):
+        return "explosion" if category == "explosion" else "fire"
+    return "storm" if category == "thunderstorm" else "water" if is_water(look) else "other"

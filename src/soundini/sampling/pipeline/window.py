@@ -1,0 +1,128 @@
+"""Prepare one window for the pipeline's loop, and interpolate what it has sampled."""
+
+from abc import abstractmethod
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.drawing.stream import Frame
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.geometry import binary, resized
+from soundini.paper.loop.window import WindowInputs
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.motion import SPEED, add_own_motion
+from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.start import Start
+from soundini.paper.pipeline.timeline import Timeline
+from soundini.sampling.canvases.renderers import SampledLayer, composite_layer
+from soundini.sampling.keyframes.chain import ChainSampler
+from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
+from soundini.sampling.windows.sampler import Renderer, WindowFrames
+from soundini.sampling.windows.store import FinishedWindow
+
+
+@dataclass(frozen=True, kw_only=True)
+class PipelineInputs(WindowInputs):
+    start: Start
+    seam: Seam
+
+
+@dataclass
+class TakeLayer(SampledLayer):
+    """Shows the pictures of a take, and keeps the frame that its next window shares.
+
+    Attributes:
+        sample: that frame as it was sampled, and ``seam`` its steps.
+    """
+
+    sample: Tensor = field(init=False)
+    seam: Mapping[str, np.ndarray] = field(default_factory=dict, init=False)
+
+
+class PipelineWindow(Renderer):
+    """The frames of one window. A subclass chooses their crop, and how its pictures join the scene.
+
+    Args:
+        timeline: of all its frames, sampled or not.
+    """
+
+    def __init__(
+        self, chain: ChainSampler, batch: WindowFrames, timeline: Timeline, config: PipelineConfig
+    ) -> None:
+        self.chain, self.batch, self.timeline, self.config = chain, batch, timeline, config
+        self.rows = list(batch.window.sampled)
+        self.layer = batch.inherit(TakeLayer) or self.make_layer()
+        self._recorded = dict(batch.stored.seam if batch.stored else {})
+
+    @abstractmethod
+    def make_layer(self) -> TakeLayer: ...
+
+    @abstractmethod
+    def make_start(self) -> tuple[Start, FlowPairs]:
+        """Return the start of all frames, and the motion of the scene in their crops."""
+
+    @abstractmethod
+    def pictures(self, sampled: Tensor) -> Tensor:
+        """Turn the sampled frames into what the layer shows in every frame."""
+
+    @property
+    def seam(self) -> Mapping[str, np.ndarray]:
+        return self._recorded
+
+    @property
+    def start(self) -> Start:
+        return self._prepared[0]
+
+    def prepare(self) -> PipelineInputs:
+        start = self.start.select(self.rows)
+        timeline = start.timeline
+        return PipelineInputs(
+            indices=tuple(timeline.frames.tolist()),
+            source=start.source,
+            mask=start.matte,
+            sound_embeds=timeline.targets,
+            strength=torch.from_numpy(timeline.levels),
+            pairs=keyframe_pairs(self._prepared[1], self.rows),
+            start=start,
+            seam=Seam(self.layer.seam, self._recorded),
+        )
+
+    def finish(self, x: Tensor) -> FinishedWindow:
+        new = x[self.batch.shared :].clamp(-1, 1).half().contiguous()
+        return FinishedWindow(new.cpu().numpy(), seam=self.seam)
+
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], TakeLayer]:
+        layer, source = self.layer, self.start.source
+        sampled = torch.from_numpy(finished.result).to(source)
+        if self.batch.shared:
+            sampled = torch.cat([layer.sample, sampled])
+        layer.sample, layer.seam = sampled[-1:], finished.seam
+        sampled = resized(sampled, (source.shape[-2], source.shape[-1]))
+        pictures = self.pictures(self.start.select(self.rows).sharpen(sampled)).split(1)
+        layer.last = pictures[-1]
+        return composite_layer(self.chain, self.batch, layer, pictures), layer
+
+    def interpolate(self, sampled: Tensor) -> Tensor:
+        """Morph pictures of the sampled frames along the flow, ``[K, 3, h, w]`` -> ``[T, 3, h, w]``."""
+        start, motion = self._prepared
+        cover = binary(start.matte[self.rows])
+        keys, onsets = torch.cat([sampled, cover, cover], 1), np.flatnonzero(self.timeline.is_onset)
+        frames = torch.empty_like(start.source)
+        frames[self.rows] = sampled
+        for i, layer in morph_layers(keys, self.rows, onsets, motion, self.chain.pack.flow):
+            frames[i] = layer[0, :3]
+        return frames
+
+    @cached_property
+    def _prepared(self) -> tuple[Start, FlowPairs]:
+        start, motion = self.make_start()
+        if self.config.natural_motion and len(motion):
+            window = self.batch.window
+            travel = torch.from_numpy(self.chain.dynamics.travel[window.start : window.stop])
+            steps = SPEED * travel.diff(dim=0).float()
+            motion = add_own_motion(motion, start.matte, self.timeline, steps)
+        return replace(start, timeline=self.timeline), motion

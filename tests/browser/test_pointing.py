@@ -205,7 +205,7 @@ def test_keyframes_form_are_stopped_and_are_downloaded_as_they_played(
     assert visitor.trouble == []
 
 
-def test_a_film_that_was_generated_without_painting_is_downloaded(visit, server, media):
+def test_the_papers_method_needs_no_painting_and_is_downloaded(visit, server, media):
     visitor = visit().bring(media)
     page = visitor.page
     if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
@@ -218,9 +218,12 @@ def test_a_film_that_was_generated_without_painting_is_downloaded(visit, server,
     assert not page.locator(".spot").is_visible()  # the generated fire may stand elsewhere
     page.unroute_all(behavior="ignoreErrors")
     visitor.until(f"{level} > {drawn} + 10")  # and it begins at once
-    visitor.set(
-        "sampling.steps=2", *BRIEF, "region.size=32", "sampling.coarse=0", "window.stride=11"
-    )
+    published = page.get_by_role("radio", name="The paper's method about")
+    published.check()
+    page.get_by_text("The published loop").wait_for()
+    page.locator(".bar-name").get_by_text("fire · The paper's method").wait_for()
+    assert not page.get_by_role("radio", name="Fine").count()
+    visitor.set("sampling.steps=2", *BRIEF, "region.size=32", "sampling.coarse=0", "window.rate=2")
     page.get_by_label("What should appear?").fill("lava")
     visitor.click("Generate")
     visitor.until(PLAYS)
@@ -229,13 +232,20 @@ def test_a_film_that_was_generated_without_painting_is_downloaded(visit, server,
     def downloaded():
         with page.expect_download(timeout=30_000) as download:
             visitor.save("film")
+        assert download.value.suggested_filename.endswith("-fire-lava-paper.mp4")
         with Video(download.value.path()) as film:
             return np.stack([frame.rgb for frame in film.frames()])
 
     whole = downloaded()
     with Video(media[0]) as source:
-        assert 10 < make.psnr(whole, np.stack([frame.rgb for frame in source.frames()])) < 35
+        assert 5 < make.psnr(whole, np.stack([frame.rgb for frame in source.frames()])) < 35
     assert page.locator(".job").count() == 1
+    page.get_by_role("radio", name="Keyframes").check()
+    page.get_by_text("Out of date").wait_for()
+    page.locator(".job-open").get_by_text("lava · The paper's method").click()
+    visitor.click("Put its settings back")
+    visitor.drawn()
+    assert published.is_checked()
     visitor.part("To").fill("0.5")
     visitor.part("To").blur()
     assert make.psnr(downloaded(), whole[:6]) > 30

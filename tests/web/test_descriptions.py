@@ -273,6 +273,44 @@ def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(servic
     assert (restored.generate, restored.description, restored.preset) == (True, "lava", "fast")
 
 
+def test_the_papers_method_follows_a_drawn_effect_and_takes_no_prior(service, form, home):
+    paper_factory.import_tiny_clip(home)
+    service.prior = "for/keyframes"
+    fire = {"sound": form.sound, "heard_as": "fire", "description": "", "generate": True}
+    tiny = (*BRIEF, "region.size=32", "window.rate=2")
+    both = EditForm(video=form.video, effect="rain", also=[fire], preset="pipeline", settings=tiny)
+    request = service.edit_request(ME, both, service.folder)
+    assert [recipe.window.is_pipeline for recipe in request.recipes] == [False, True]
+    assert service.marks(ME, both, 1).handle
+    job = wait(service, ME, service.submit(ME, both))
+    assert (job.state, job.label) == ("done", "field.mp4 + fire.wav + rain + paper"), job.error
+
+
+def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, home, tmp_path):
+    """It burns at once, where a drawn one takes some frames to rise. Its recipe comes back in the same form."""
+    paper_factory.import_tiny_clip(home)
+    service.prior = "for/keyframes"
+    noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 48_000)).astype(np.float32)
+    noise[:, :4000] *= 0.1
+    files = {
+        "video": make.write_video(tmp_path / "field.mp4", [make.field()] * 12, fps=24),
+        "sound": make.write_sound(tmp_path / "noise.wav", noise),
+    }
+    ids = {
+        kind: service.uploads.keep(ME, kind, p.read_bytes(), p.name) for kind, p in files.items()
+    }
+    drawn = EditForm(**ids, heard_as="fire", settings=(*BRIEF, "region.size=32", "window.rate=2"))
+    form = drawn.model_copy(update={"description": "", "generate": True, "preset": "pipeline"})
+    slow, quick = (service.hear(ME, each, kinds=False).envelope for each in (drawn, form))
+    assert slow[0] < 0.5 < 0.9 < min(quick)
+    job = wait(service, ME, service.submit(ME, form))
+    assert job.summary.follows is None
+    recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
+    restored = service.restored(YOU, recipe)
+    assert restored.form.is_pipeline
+    assert "models" not in restored.left_out
+
+
 def test_a_surface_is_shown_in_its_scene_and_another_region_samples_nothing(service, form, home):
     paper_factory.import_tiny_clip(home)
     tiny = (*BRIEF, "region.size=32", "region.fill=true", "sampling.coarse=0", "window.stride=2")

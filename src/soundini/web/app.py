@@ -164,6 +164,7 @@ def _minify(source: bytes) -> bytes:
     """Remove indentation, line comments, and spaces that no string of the page holds. Lines keep their numbers."""
     source = re.sub(rb"(?m)^ *(// .*)?|(?<=[;,{]) // .*", b"", source)
     source = re.sub(rb"(?m)^([\w-]+:) ", rb"\1", source)
+    source = re.sub(rb"(?m)^(const \w+) = ", rb"\1=", source)
     return re.sub(rb" (=>|[=!]==|&&|\|\||\?\?) ", rb"\1", source)
 
 

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field, model_validator
 
-from soundini.config.presets import override
+from soundini.config.presets import PIPELINE, override
 from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
 from soundini.errors import ConfigError, Message
@@ -24,8 +24,6 @@ READY = "ready"
 """The ``material`` of a form whose description names a ready one."""
 EXAMPLE = "example"
 """The ``film`` of a form that takes the shipped result of the example of diffusion."""
-PIPELINE = "pipeline"
-"""The ``preset`` of a form that generates by the paper's method."""
 FIELD_SETTINGS = {
     "seed": "seed",
     "method": "method",

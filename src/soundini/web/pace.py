@@ -10,7 +10,7 @@ from soundini.config.recipe import Recipe
 from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
 from soundini.request.edit import is_sampled
-from soundini.sampling.windows.plan import at_hits
+from soundini.sampling.windows.plan import spread_keyframes
 from soundini.sampling.windows.step_costs import chain_cost, step_costs
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 from soundini.web.form import EditForm, steps_of
@@ -33,6 +33,8 @@ LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
 PIXEL_PRODUCTS = 0.0028
 """Time of a unit of :func:`~soundini.sampling.windows.step_costs.step_costs`."""
+PIPELINE_SHARE = 0.28
+"""Share of those units that a frame of the pipeline takes, since only some frames and steps are guided."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
 _TIMED_PRODUCTS = 16
@@ -123,19 +125,28 @@ class Pace:
         self._described = (self._described or 1.0) * (seconds / promised) ** 0.5
 
     def generating(self, recipe: Recipe, part: tuple[float, float], frame_rate: float) -> float:
-        """Estimate the seconds in which ``paper-small`` samples the keyframes of a sound. Hits and cuts add some."""
+        """Estimate the seconds in which ``paper-small`` samples a sound. Hits and cuts add some."""
         spans = parse_during(recipe.sound.during) or (part,)
         lengths = (round((min(b, part[1]) - max(a, part[0])) * frame_rate) for a, b in spans)
-        plans = (at_hits((0, length), (), recipe.window) for length in lengths if length > 0)
-        counts = (len({row for *_, rows in plan for row in rows}) for plan in plans)
-        keyframes = sum(chain_cost(recipe, count) for count in counts)
+        keyframes = sum(_shot_cost(recipe, length, frame_rate) for length in lengths if length > 0)
         pixels = float(step_costs(recipe, (recipe.region.size, recipe.region.size)).sum())
         products = LOADING_PRODUCTS + PIXEL_PRODUCTS * keyframes * recipe.sampling.repeats * pixels
         threads = max(1, self._threads) ** THREADS_POWER
-        return self._generated[False] * products * _product_seconds()[0] / threads
+        return (
+            self._generated[recipe.window.is_pipeline] * products * _product_seconds()[0] / threads
+        )
 
     def learn_generating(self, promised: float, seconds: float, *, is_pipeline: bool) -> None:
         self._generated[is_pipeline] *= (seconds / promised) ** 0.5
+
+
+def _shot_cost(recipe: Recipe, frames: int, frame_rate: float) -> float:
+    """Return the time of sampling a shot, in that of one keyframe."""
+    window = recipe.window
+    if not window.is_pipeline:
+        return chain_cost(recipe, len(spread_keyframes(0, frames, (), window.stride)))
+    stride = min(max(1, round(frame_rate / window.rate)), window.stride)
+    return PIPELINE_SHARE * len(spread_keyframes(0, frames, (), stride))
 
 
 def _product_seconds() -> tuple[float, float]:

@@ -84,7 +84,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     used = settings.get("models", models)
     is_described = used in DESCRIBED_PACKS and used != models and recipe.method != "drawn"
     models = used if is_described else models
-    prior = prior if is_described and used == SMALL_PACK else ""
+    prior = prior if is_described and used == SMALL_PACK and not recipe.window.is_pipeline else ""
     has_other_prior = settings.get("prior", "") != prior
     if has_other_prior:
         recipe = carried_over(recipe, used, SMALL_PACK, prior=prior, with_sampling=False)

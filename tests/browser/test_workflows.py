@@ -91,7 +91,7 @@ def compare(visitor):
 def keep(visitor, media, folder):
     """The edit and its recipe, downloaded: the painted place has changed, the rest has not."""
     name = visitor.download("Download", folder / "out.mp4")
-    assert name == "img-src-x-onerror-alert-1-fire.mp4"
+    assert name == "img-src-x-onerror-alert-1-fire-rain.mp4"
     recipe = folder / "out.recipe.json"
     assert visitor.download("Recipe", recipe) == name.replace(".mp4", ".recipe.json")
     assert json.loads(recipe.read_text())["output"]["frames"] == 6

@@ -49,7 +49,7 @@ def test_an_edit_by_two_sounds(service, halves, scope):
     form = halves.model_copy(update={"scope": scope, "at": 9})
     job = wait(service, ME, service.submit(ME, form))
     assert (job.state, str(job.error)) == ("done", "")
-    assert job.label == "clip.mp4 + fire.wav + fire.wav"
+    assert job.label == "clip.mp4 + fire.wav + fire.wav + two"
 
 
 def test_a_recipe_brings_all_sounds_back(service, halves, media, tmp_path):

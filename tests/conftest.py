@@ -4,12 +4,15 @@ import tempfile
 from importlib import import_module
 from pathlib import Path
 
+import av
 import numpy as np
 import pytest
 import torch
+from tyro._parsers import ParserSpecification
 
 from parse_cache import remember_parses
 from soundini.base.files import file_hash
+from soundini.cli.main import DESCRIPTION
 from soundini.media.file_cache import once_per_file
 from soundini.media.sound import Sound
 from soundini.sampling.packs import load_pack
@@ -30,6 +33,9 @@ FIRST = (
     "checkpoints",
     "paper",
     "sampling",
+    "jobs",
+    "effects",
+    "scene",
 )
 """Folders that take longest; what takes long must not begin last."""
 
@@ -114,6 +120,39 @@ def weights_are_hashed_once():
     """Remember the hash of a weight file until the file changes. Every edit records those of its pack."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("soundini.models.pack.file_hash", once_per_file()(file_hash))
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def commands_are_inspected_once():
+    """Keep what tyro finds out about the commands' options. Each command line is still parsed."""
+    inspect, found = ParserSpecification.from_callable_or_type, []
+
+    def remembered(*arguments, **options):
+        if options.get("description") != DESCRIPTION:
+            return inspect(*arguments, **options)
+        if not found:
+            found.append(inspect(*arguments, **options))
+        return found[0]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(ParserSpecification, "from_callable_or_type", staticmethod(remembered))
+        yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def wavs_are_probed_briefly(request):
+    """FFmpeg searches a WAV's samples for a hidden codec, such as DTS. Only the tests of reading files wait for all of that."""
+    open_file = av.open
+
+    def opened(file, *arguments, **named):
+        if str(file).startswith("file:") and str(file).endswith(".wav") and arguments == ("r",):
+            named["options"] = {**named.get("options", {}), "max_probe_packets": "1"}
+        return open_file(file, *arguments, **named)
+
+    with pytest.MonkeyPatch.context() as patch:
+        if folder_of(request.node.nodeid) not in ("media", "fuzz"):
+            patch.setattr(av, "open", opened)
         yield
 
 

@@ -11,6 +11,7 @@ which time alone would seldom meet.
 """
 
 import contextlib
+import gc
 import io
 import json
 import os
@@ -27,12 +28,15 @@ import torch
 
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.effects.registry import builtin_effects
+from soundini.hearing.tagger import embedded_tagger
 from soundini.jobs.job import RECORD, Job
 from soundini.jobs.window_files import STATE, WINDOWS
 from soundini.paper.loop.footprint import footprint
 from soundini.paper.packs.pack import ModelPack
 from soundini.request.edit import EditRequest
 from soundini.sampling.packs import load_pack
+from soundini.scene.parser import load_parser
 
 
 def work(folder: Path, request: EditRequest, pack: ModelPack, point: int = 0) -> None:
@@ -125,9 +129,12 @@ def main(asked: dict) -> dict:
     chance = random.Random(asked["seed"])
     requests = [EditRequest.model_validate(r) for r in asked["requests"]]
     root, pack = Path(asked["folder"]), load_pack("debug")
-    footprint(
-        pack, requests[0].recipe, (32, 32)
-    )  # it imports much of torch, which each child would
+    # Each child would spend most of its life importing and loading these.
+    footprint(pack, requests[0].recipe, (32, 32))
+    builtin_effects()
+    embedded_tagger()
+    load_parser()
+    gc.freeze()
     kills, found = 0, {"stages": Counter(), "jobs": [], "codes": []}
     length = {}
     for number, request in enumerate(requests):

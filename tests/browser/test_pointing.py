@@ -33,11 +33,13 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
 
     visitor.heard()
     visitor.settled()
+    width = page.locator(".spot").bounding_box()["width"]
     page.locator(".spot").press("ArrowUp")
     x, y = place()
     way = -0.2 if x > 0.5 else 0.2
     stage = page.locator(".stage").bounding_box()
     visitor.settled()
+    assert page.locator(".spot").bounding_box()["width"] == pytest.approx(width, rel=0.03)
     visitor.drag(".spot", way * stage["width"], 0)
     visitor.until(f"Math.abs(parseFloat({DRAFT}.place) - {x + way}) < 0.03")
     assert place()[1] == pytest.approx(y, abs=0.03)

@@ -64,6 +64,7 @@ SINGED = 0.5  # how black it gets
 RIM = 0.07  # width of its rim, relative to its size
 PLACED = (0.3, 0.65)  # height of a fire that the user puts at the horizon, and at the lowest row
 PLACED_WIDTH = 0.7  # relative to that height
+NUDGED = (0.1, 0.4)  # distances from its own site between which a moved fire takes that shape
 
 
 class FireSettings(Settings):
@@ -82,9 +83,15 @@ def _place(shot: Shot) -> list[dict[str, Any]]:
     if not shot.pointed:
         far = float(np.median([view.horizon - view.camera[1] for view in shot.views]))
         return [{**sites, "farthest": far} for sites in what_burns(shot)]
-    foot = min(shot.pointed, key=lambda point: abs(point[2] - 1))[0]  # as it was pointed at
+    frame = int(np.argmin([abs(scale - 1) for *_, scale in shot.pointed]))  # as it was pointed at
+    foot, column, _ = shot.pointed[frame]
     high = float(np.interp(foot, (min(shot.layout.horizon, 0.9), 1), PLACED))
-    sites = moved_site(shot.pointed, FireSite(foot, 0.0, PLACED_WIDTH * high, high))
+    wide = PLACED_WIDTH * high
+    for own in what_burns(shot)[frame]["ground"]:
+        away = np.hypot(own["row"] - foot, (own["left"] + own["right"]) / 2 - column)
+        wide = float(np.interp(away, NUDGED, (own["right"] - own["left"], wide)))
+        high = float(np.interp(away, NUDGED, (own["height"], high)))
+    sites = moved_site(shot.pointed, FireSite(foot, 0.0, wide, high))
     return [{"vehicle": None, "ground": [vars(site)]} for site in sites]
 
 

@@ -10,15 +10,13 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 from soundini.cues.sheet import Cues
-from soundini.cues.strikes import FULL_AFTER, NOT_YET, hit_ages
+from soundini.cues.strikes import FAINT, FULL_AFTER, NOT_YET, hit_ages, without_attack
 from soundini.hearing.looks import ShownLooks
 from soundini.hearing.table import MOTIONS, SAMPLED, Look, SoundClass
 from soundini.materials.course import held_strength
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.names import synonyms
 
-FAINT = 0.05
-"""Strength up to which a sound has not begun."""
 LEAST_RISE = 0.2
 RISE_TIME = 0.3
 """Of a sound that does not strike, an onset counts if the strength rises so much in so many seconds. Crackles do not."""
@@ -87,10 +85,8 @@ class Dynamics:
         strikes = np.isin(categories, striking)
         is_hit = np.where(strikes, np.diff(cues.ages, prepend=0) < 0, is_hit)
         waits = strikes & (cues.ages >= NOT_YET)
-        level = cues.strength * ~(waits & (categories == "explosion"))
-        for row in (0, *np.flatnonzero(is_hit)):
-            attack = slice(row, ends[row])
-            level[attack] = np.where(level[attack] > FAINT, peaks[attack], level[attack])
+        level = without_attack(cues.strength, cues.times, np.flatnonzero(is_hit).tolist())
+        level *= ~(waits & (categories == "explosion"))
         held = held_strength(level, cues.times, driver)
         flowing = np.fromiter(shown.flowing(starts, speed), object)
         travel = np.array([each.travel for each in flowing])

@@ -14,7 +14,8 @@ from .pages import ROOT, blocks_of
 @pytest.mark.long
 def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, monkeypatch):
     paper_factory.import_tiny_clip(home)
-    monkeypatch.setattr(config, "_SMALL", config._SMALL.replace(num_inference_steps=1, size=48))
+    brief = config.load_preset("pipeline").replace(sampling__steps=1, sampling__coarse=36)
+    monkeypatch.setattr(config, "load_preset", lambda _: brief)
     monkeypatch.chdir(tmp_path)
     shutil.copyfile(demo_clip(), "street.mp4")
     sounds.write_wav(tmp_path / "fire.wav", sounds.crackle(10.0))

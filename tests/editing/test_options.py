@@ -34,6 +34,9 @@ WAYS = {
     "sampled fire": ("paper-small", ["sound.heard_as=fire", *SAMPLED]),
     "sampled explosion": ("paper-small", ["sound.heard_as=explosion", *SAMPLED]),
     "sampled sea": ("paper-small", ["sound.heard_as=sea", *SAMPLED]),
+    "pipeline fire": ("paper-small", ["sound.heard_as=fire", "region.size=32"]),
+    "pipeline explosion": ("paper-small", ["sound.heard_as=explosion", "region.size=32"]),
+    "pipeline sea": ("paper-small", ["sound.heard_as=sea", "region.size=32"]),
 }
 SETTINGS = OF_MASK | OF_EDIT
 OF_OTHER_THINGS = {
@@ -139,10 +142,10 @@ IN_CI = {
     "box": list(WAYS),
     "ellipse": ["drawn sea"],
     "polygon": ["tiled material"],
-    "object": ["drawn fire", "drawn night", "shaded material", "sampled fire"],
+    "object": ["pipeline fire", "drawn fire", "drawn night", "shaded material", "sampled fire"],
     "region": ["drawn fire", "tiled material", "sampled explosion"],
     "whole_frame": ["drawn fire", "tiled material", "sampled fire"],
-    "keep": ["drawn fire", "tiled material", "sampled fire"],
+    "keep": ["pipeline sea", "drawn fire", "tiled material", "sampled fire"],
     "add": ["drawn fire", "drawn sea", "drawn night", "tiled material", "sampled fire"],
     "mask_label": ["drawn night"],
     "track": ["drawn fire", "tiled material", "sampled sea"],
@@ -152,8 +155,14 @@ IN_CI = {
     "spread": ["drawn fire", "drawn sea", "tiled material", "sampled fire"],
     "place": ["drawn fire", "drawn night", "tiled material", "sampled fire"],
     "size": ["drawn fire", "tiled material", "sampled fire"],
-    "during": ["drawn night", "tiled material", "sampled sea"],
-    "times": ["drawn explosion", "drawn night", "shaded material", "sampled explosion"],
+    "during": ["pipeline sea", "drawn night", "tiled material", "sampled sea"],
+    "times": [
+        "pipeline explosion",
+        "drawn explosion",
+        "drawn night",
+        "shaded material",
+        "sampled explosion",
+    ],
     "offset": ["drawn fire", "shaded material", "sampled fire"],
     "sound_at": ["drawn sea"],
     "loudest_at": ["drawn explosion"],
@@ -211,7 +220,8 @@ def edit(tmp_path_factory, installed):
         ]
         mask = {name: options.pop(name) for name in MaskRequest.model_fields.keys() & options}
         mask |= {"paths": [mask["paths"]]} if "paths" in mask else {}
-        recipe = override(preset_for(models, "fast"), [*settings, *own, "mattes=quick"])
+        preset = "pipeline" if way.startswith("pipeline") else "fast"
+        recipe = override(preset_for(models, preset), [*settings, *own, "mattes=quick"])
         fields = {"video": "in.mp4", "sound": "noise.wav", "output": "out.mp4"} | options
         request = EditRequest(**fields, mask=mask, models=models, recipe=recipe)
         with closing(prepare_edit(request, packs.open(request))) as prepared:

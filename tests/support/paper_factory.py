@@ -22,6 +22,7 @@ from soundini.checkpoints.importing import import_folder
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.paper.diffusion.adm import AdmConfig
+from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow, empty_raft
 from soundini.paper.joint.palette import Palette
@@ -111,6 +112,14 @@ def waves(side, seed):
     return np.float32(field / field.std())
 
 
+class Blur(Prior):
+    def __init__(self):
+        super().__init__({"beta_schedule": "linear"}, prediction_type="sample", stride=8)
+
+    def output(self, x, t, condition=None, seen=None):
+        return torch.nn.functional.avg_pool2d(x, 3, 1, 1)
+
+
 def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
     """Paint waves on a tile and without a draft, and elsewhere the draft. Return the list of the windows that are asked for."""
     windows = []
@@ -124,11 +133,16 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
                 picture.lerp_(painted[:height, :width], mask)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
+    def ripple(_sampler, inputs, _recipe, _state):
+        x = inputs.start.frames + 0.2 * torch.arange(inputs.source.shape[-1]).sin()
+        yield SamplingStep(0, 1, 0, -1, x, x, {})
+
     def orange(_looks, embeds):
         colours = torch.tensor([1, 0.1, -0.8]).expand(len(embeds), -1)
         return Palette(colours, torch.zeros(len(embeds), dtype=torch.bool))
 
     monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", paint)
+    monkeypatch.setattr("soundini.sampling.pipeline.sampler.PipelineSampler.denoise", ripple)
     monkeypatch.setattr(StoredCanvas, "save_window", lambda *_: None)
     monkeypatch.setattr(Palette, "of", orange)
     return windows

@@ -9,6 +9,7 @@ from tyro.conf import arg
 from soundini.base.files import make_folder_of
 from soundini.cli.files import check_picture
 from soundini.cli.options import Device, Force, check_device, option, print_warning, shown
+from soundini.config.presets import PIPELINE
 from soundini.errors import SoundiniError
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
@@ -29,11 +30,11 @@ class Demo:
     box: Annotated[str | None, option("X,Y,W,H")] = None
     """Where to edit, in pixels or in fractions of the frame; by default, with media of your own, where the effect belongs."""
     preset: Annotated[str, arg(metavar="NAME")] = "fast"
-    """fast, quality or paper."""
+    """fast, quality or paper. The edit of --sampled always has the preset pipeline."""
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack."""
     sampled: bool = False
-    """Then also edit it by the paper's guided diffusion. This downloads CLIP (605 MB) if it is missing."""
+    """Then also edit it by the paper's method. This downloads CLIP (605 MB) if it is missing."""
     force: Force = False
     """Replace files that soundini did not write."""
     device: Device = "auto"
@@ -72,7 +73,7 @@ class Demo:
         if self.sampled and _has_clip():
             changes = {
                 "output": self.output / "demo-sampled.mp4",
-                "recipe": preset_for(SMALL_PACK, self.preset).replace(compute__device=self.device),
+                "recipe": preset_for(SMALL_PACK, PIPELINE).replace(compute__device=self.device),
                 "models": SMALL_PACK,
             }
             if not own and self.box is None:

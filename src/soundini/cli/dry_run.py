@@ -1,8 +1,9 @@
 """``soundini edit --dry-run``: print the plan and the cost of an edit, and write no output."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
+from typing import TYPE_CHECKING
 
 import numpy as np
 from rich.console import Console
@@ -23,7 +24,11 @@ from soundini.errors import MaskError, Message, UnheardError
 from soundini.events import MaskMade
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest
+from soundini.sampling.windows.plan import Keyframe
 from soundini.scene.objects.following import FOLLOWING_SECONDS
+
+if TYPE_CHECKING:
+    from soundini.sampling.windows.sampler import Sampler
 
 
 class _FollowingTimer:
@@ -147,30 +152,34 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     busy = [each for each in plan if each.window.box is not None]
     height, width = sampler.size
     print(f"windows      {len(plan)}, {len(busy)} of them edited, at {width}x{height}")
-    if one.recipe.window.stride > 1:
+    if sampler.stride > 1:
         count, drafts = len({row for x in plan for row in x.rows}), sum(x.is_draft for x in plan)
         counted = f"{count} of {len(frames)} frames"
         counted = f"{count + drafts}: {drafts} on a plate, and {counted}" if drafts else counted
-        print(f"keyframes    {counted}; the others are interpolated")
+        name = "keyframes" if sampler.counts_keyframes else "sampled"
+        print(f"{name:13}{counted}; the others are interpolated")
     for each in busy if boxes else ():
-        window, box = each.window, each.window.box
-        assert box is not None
-        what = [] if each.is_layer else [f"{box.width}x{box.height} pixels at {box.x},{box.y}"]
-        if not each.rows:
-            what.append("nothing is sampled")
-        elif one.recipe.window.chained:
-            level = min(each.noise_level, sampler.recipe_of(each).sampling.start)
-            start = "noise" if level >= 1 else f"noise level {level}"
-            if each.predecessor is not None and each.noise_level < 1:
-                start = f"the {plan[each.predecessor].kind} before, at {start}"
-            at = ", ".join(map(str, frames[each.rows]))
-            what.append(f"{each.kind} at {at} from {start}, {sampler.steps_of(each)} steps")
-            shape = " in the shape of its site" * (each.kind in ("fire", "explosion"))
-            what.append("{1}x{0} pixels are sampled{2}".format(*sampler.size_of(each), shape))
-        print(f"  frames {frames[window.start]} to {frames[window.stop - 1]}: {'; '.join(what)}")
+        first, last = frames[each.window.start], frames[each.window.stop - 1]
+        print(f"  frames {first} to {last}: {'; '.join(_describe_entry(sampler, each))}")
     steps = sampler.window_steps
     passes = sampler.evaluations
     print(f"evaluations  {steps} steps from noise, {passes} passes of the network in all")
+
+
+def _describe_entry(sampler: "Sampler", entry: Keyframe) -> Iterator[str]:
+    if (box := entry.window.box) and not entry.is_layer:
+        yield f"{box.width}x{box.height} pixels at {box.x},{box.y}"
+    if not entry.rows:
+        yield "nothing is sampled"
+    elif sampler.recipe.window.chained:
+        level = min(entry.noise_level, sampler.recipe_of(entry).sampling.start)
+        start = "noise" if level >= 1 else f"noise level {level}"
+        if entry.predecessor is not None and entry.noise_level < 1:
+            start = f"the {sampler.plan[entry.predecessor].kind} before, at {start}"
+        at = ", ".join(map(str, sampler.cues.frames[entry.rows]))
+        yield f"{entry.kind} at {at} from {start}, {sampler.steps_of(entry)} steps"
+        shape = " in the shape of its site" * (entry.kind in ("fire", "explosion"))
+        yield "{1}x{0} pixels are sampled{2}".format(*sampler.size_of(entry), shape)
 
 
 def _print_end(

@@ -7,6 +7,8 @@ from itertools import islice
 import numpy as np
 
 from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_during, parse_place
+from soundini.config.presets import PIPELINE
+from soundini.config.recipe import Recipe
 from soundini.cues.hits import hits_along
 from soundini.drawing.film import keeps_tones
 from soundini.editing.passes import SHORTER_BY, Pass
@@ -30,6 +32,12 @@ ONE_HIT = 6.0
 """Seconds that a recording of one hit lasts at most."""
 ON_TIME = 0.25
 """Seconds by which a hit may be heard beside its time."""
+_NOT_OF_PIPELINE = {
+    *(f"sampling.{name}" for name in ("method", "eta", "repeats", "see", "condition", "draft")),
+    *(f"guidance.{name}" for name in ("strength", "rule", "gradient", "until", "clamp", "settle")),
+    *("guidance.flow_ramp", "guidance.blend_background", "sampling.class_label"),
+    *("window.overlap", "window.fade", "window.warm"),
+}
 
 
 def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]:
@@ -105,12 +113,22 @@ def overruled(request: EditRequest, number: int) -> Iterator[Message]:
             {"models": models, "option": Option("guidance.text", recipe.effect.name)},
         )
     if way != "effect" and models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.prior:
-        preset = nearest_preset(recipe, models)[0]
-        if preset in PACKS and preset != models:
-            yield Message(
-                "the preset {preset} is made for other models than {models}; use {option}",
-                {"preset": preset, "models": models, "option": Option("models", preset)},
-            )
+        yield from _unsuited_preset(recipe, models)
+
+
+def _unsuited_preset(recipe: Recipe, models: str) -> Iterator[Message]:
+    preset, changes = nearest_preset(recipe, models)
+    if preset in ("paper", *PACKS) and preset != models:
+        remedy = Option("models", preset) if preset in PACKS else Option("preset", PIPELINE)
+        yield Message(
+            "the preset {preset} is made for other models than {models}; use {option}",
+            {"preset": preset, "models": models, "option": remedy},
+        )
+    if recipe.window.is_pipeline and (unread := sorted(changes.keys() & _NOT_OF_PIPELINE)):
+        yield Message(
+            "the preset pipeline does not read {names}; leave that out",
+            {"names": ", ".join(unread)},
+        )
 
 
 def _undrawn(one: Pass, remedy: Option) -> Iterator[Message]:

@@ -7,7 +7,8 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini import MediaError, Prior, Sound, SoundiniPipeline, WeightedTerm
+from paper_factory import Blur
+from soundini import MediaError, Sound, SoundiniPipeline, WeightedTerm
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.paper.flow.pairs import FlowPairs
@@ -16,7 +17,6 @@ from soundini.paper.pipeline import memory, timeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.motion import add_own_motion, find_cuts
-from soundini.paper.pipeline.start import prepare_start
 from soundini.sampling.packs import load_pack
 from soundini.scene.parts import PARTS
 
@@ -27,14 +27,6 @@ STILL = make.texture(64, 96, 0)
 BOX = np.pad(np.ones((48, 60)), ((10, 6), (18, 18)))
 DISC = np.hypot(*np.mgrid[-32:32, -48:48]) < 28
 Z = torch.eye(512)
-
-
-class Blur(Prior):
-    def __init__(self):
-        super().__init__({"beta_schedule": "linear"}, prediction_type="sample", stride=8)
-
-    def output(self, x, t, condition=None, seen=None):
-        return torch.nn.functional.avg_pool2d(x, 3, 1, 1)
 
 
 @pytest.fixture(scope="module")
@@ -82,7 +74,7 @@ def start_of(pipe, sound, fps, frames, mask=BOX):
     heard = timeline.Timeline.of(
         *read_audio(sound, None, fps, frames), Z[:frames], pipe.pack, pipe.config
     )
-    return prepare_start(clip, clip.size, heard, pipe.pack, pipe.config), clip
+    return clip.make_start(clip.size, heard, pipe.pack, pipe.config), clip
 
 
 def test_warped_noise_and_the_flow_loss_each_steady_a_film(pipe):
@@ -205,9 +197,9 @@ def test_only_the_flames_of_a_fire_reach_the_video(pipe, hear, mask):
     hear("fire")
     start, clip = start_of(pipe, hiss(), 12, 1, mask)
     sampled = torch.full_like(start.source, -0.9)
-    assert (start.paste(sampled, clip) == STILL).all()
+    assert (clip.paste(sampled, start) == STILL).all()
     sampled[:, 0], sampled[:, 1] = 1, 0
-    burns = np.abs(start.paste(sampled, clip)[0] / 1 - STILL).max(2) > 20
+    burns = np.abs(clip.paste(sampled, start)[0] / 1 - STILL).max(2) > 20
     assert 0.4 < burns.sum() / mask.sum() < 0.95
     assert not (burns & (np.diff(1.0 * mask, axis=0, prepend=1) > 0)).any()
 
@@ -234,10 +226,10 @@ def test_holding_the_region_keeps_the_subject_from_pure_noise(pipe):
 def test_the_edit_of_a_whole_frame_spares_figures(pipe, monkeypatch):
     parts = np.zeros((len(PARTS), 8, 12), np.float32)
     parts[PARTS.index("person"), :, :6] = 1
-    monkeypatch.setattr("soundini.paper.pipeline.start.load_parser", lambda: lambda _: parts)
+    monkeypatch.setattr("soundini.paper.pipeline.inputs.load_parser", lambda: lambda _: parts)
     start, clip = start_of(pipe, hiss(), 12, 1, 1 + 0 * BOX)
     stripes = 0.3 * torch.arange(96).sin()
-    shown = np.abs(start.paste(start.frames + stripes, clip) / 1 - start.paste(start.frames, clip))
+    shown = np.abs(clip.paste(start.frames + stripes, start) / 1 - clip.paste(start.frames, start))
     assert shown[:, :, :40].mean() < 0.3 * shown[:, :, 56:].mean()
 
 

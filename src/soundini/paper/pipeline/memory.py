@@ -2,7 +2,7 @@
 
 import math
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import torch
 from torch import Tensor
@@ -19,8 +19,6 @@ from soundini.paper.pipeline.config import PipelineConfig
 
 _CPU_BATCH = 50_000
 """Pixels in a batch on a CPU. Larger batches are slower there."""
-_KEPT_FRAMES = 3
-"""Most frames whose activations a second stage keeps, so that it needs no more memory than the first."""
 
 
 @dataclass(frozen=True)
@@ -61,9 +59,6 @@ class BatchedPrior:
         order = [*others, *tracked[self.kept :], *tracked[: self.kept]]
         output = torch.cat(outputs)[torch.tensor(order).argsort().tolist()]
         return torch.cat([torch.zeros_like(output[:skipped]), output]) if skipped else output
-
-    def for_second_stage(self) -> "BatchedPrior":
-        return replace(self, kept=min(self.kept, _KEPT_FRAMES))
 
     def checkpointing(self) -> AbstractContextManager[None]:
         if self.recomputes and isinstance(self.prior, UNetDenoiser):

@@ -141,7 +141,8 @@ class SoundiniPipeline(BasePipeline):
 
         # 2. Denoise the frames together.
         steps = denoise(self, network, stages, start, motion, seed, terms, Seam())
-        x, losses = self._take_steps(steps, stages[-1].stop, callback_on_step_end)
+        with network.checkpointing():
+            x, losses = self._take_steps(steps, stages[-1].stop, callback_on_step_end)
 
         # 3. Paste the region into the video. The grey weights of a mask count here, and nowhere else.
         return SoundiniPipelineOutput(clip.paste(x, start), losses)
@@ -227,7 +228,6 @@ def denoise(
     T = schedule.num_timesteps
     done, x = (state.index, state.x) if state else (0, None)
     for stage in (each for each in stages if each.stop > done):
-        network = network.for_second_stage() if stage.first else network
         start = whole.resized(stage.size, x)
         aids = TemporalAids(stage, start.timeline, motion, seed, pipe.device, seam)
         source, m, z = start.source, binary(start.matte), start.timeline.targets
@@ -243,10 +243,11 @@ def denoise(
             t, abar = step.t, schedule.abar(step.t)
             guided = aids.choose_guided(i, m)  # in the paper, all frames
             gain = stage.gains[i - stage.first]  # in the paper, 1
-            with torch.set_grad_enabled(gain > 0), network.checkpointing():
+            with torch.set_grad_enabled(gain > 0):
                 x = x.detach().contiguous().requires_grad_()
                 # x̂ = (x_t − √(1 − ᾱ_t) ε_θ(x_t, t)) / √ᾱ_t
-                output = network(x, t, seed, None if own_terms else guided, seam.shared)
+                seen = x.detach() if stage.first else x  # a second stage takes ε_θ as constant
+                output = network(seen, t, seed, None if own_terms else guided, seam.shared)
                 prediction = prior.interpret(x, t, output)
                 x_hat = aids.join_windows(prediction.pred_xstart, i)
                 # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t

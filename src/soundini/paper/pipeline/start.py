@@ -114,12 +114,14 @@ def prepare_start(
     *,
     edges: tuple[int, int, int, int] = (0, 0, 0, 0),
     is_overlay: bool | None = None,
+    bolts: dict[int, float] | None = None,
 ) -> Start:
     """Apply the aids that ``config`` asks for.
 
     Args:
         edges: the crop's inner edges. Unlike those of the frame, they are edges of the region.
         is_overlay: whether the shapes of the source stay. By default they do in a whole frame.
+        bolts: where lightning strikes in some frames, as a share of the crop's width. By default that is random.
     """
     left, _, top, _ = edges
     regions = F.pad(binary(mask).cpu(), edges)
@@ -144,7 +146,9 @@ def prepare_start(
             start, frames=frames, matte=torch.lerp(start.matte, reach, burns), heat=heat
         )
     if timeline.flashes.any():
-        start = replace(start, streaks=_streaks(matte[crop], timeline, seed).to(source))
+        start = replace(
+            start, streaks=_streaks(matte[crop], timeline, seed, bolts or {}).to(source)
+        )
     return start
 
 
@@ -172,21 +176,19 @@ def _tint(start: Start, palette: Palette) -> Start:
     return replace(start, frames=torch.lerp(source, tinted, start.matte**2))
 
 
-def _streaks(matte: Tensor, timeline: Timeline, seed: int) -> Tensor:
+def _streaks(matte: Tensor, timeline: Timeline, seed: int, bolts: dict[int, float]) -> Tensor:
     """Return a wandering streak of light for each clap, where the sky is tall. Guidance adds glow and forks."""
     streaks = torch.zeros_like(matte)
     height, width = matte.shape[-2:]
     side, columns = (height * width) ** 0.5, torch.arange(width)
     claps = np.maximum.accumulate(np.arange(len(matte)) * timeline.is_onset)
     for i in np.flatnonzero(timeline.flashes).tolist():
-        clap = timeline.frames[claps[i]]
-        if not timeline.is_onset[claps[i]]:  # it lies in the window before
-            clap = max(0, clap - int(timeline.ages[0] / timeline.interval + 1e-3))
-        rng = np.random.default_rng([seed, int(clap)])
+        rng = np.random.default_rng([seed, int(timeline.frames[claps[i]])])
         place, path = (
             rng.uniform(0.2, 0.8),
             torch.from_numpy(rng.normal(size=(height, 1)).cumsum(0)),
         )
+        place = bolts.get(i, place)
         heights = blurred(matte[claps[i]], 0.05 * side)[0].sum(0)
         column = (heights * (1 - (columns / width - place).abs())).argmax()
         away = (columns - column - 0.8 * path).abs() / side

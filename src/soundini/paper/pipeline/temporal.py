@@ -20,6 +20,8 @@ _FLOW_REACH = 1 / 12
 """L_flow pulls a frame towards the neighbours within about this many seconds, and always towards the nearest."""
 _FLOW_RATE = 5e-5
 """Size of the step on L_flow, for each unit of λ_flow."""
+_SHARED_PULL = 3
+"""Factor on the pull of a frame that the window before has sampled, since it cannot meet its neighbour halfway."""
 _PATCH, _PEAK, _CHROMA = 0.05, 3.0, 0.4
 """For :func:`_even_out`: the size of a patch as a share of the side, the limit in deviations, and the colour that stays."""
 _RIPPLE_BLUR = 0.6
@@ -122,9 +124,9 @@ class TemporalAids:
         if not (self._motion and self._config.flow_on_xstart):
             return x_hat
         reach = np.full(len(m), max(_FLOW_REACH, self.timeline.interval))
-        neighbours = average_along(
-            x_hat, self._motion, self._weights(reach, list(range(len(m)))), m
-        )
+        weights = self._weights(reach, list(range(len(m))))
+        weights[:, : self.seam.shared] *= _SHARED_PULL
+        neighbours = average_along(x_hat, self._motion, weights, m)
         rate = _FLOW_RATE * ramp * self._config.lambda_flow * self.timeline.mix("steadiness")
         return torch.lerp(x_hat, neighbours, m * per_frame(-np.expm1(-rate), m))
 

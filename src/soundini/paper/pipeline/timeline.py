@@ -186,12 +186,12 @@ class Timeline:
         peaks = _peaks_of(levels, self.is_onset)
         return replace(self, targets=self.targets[rows], levels=levels, peaks=peaks, shares=shares)
 
-    def with_lightning(self, looks: Looks) -> Timeline:
-        """Move a storm's targets to a bolt just after each clap, and to plain clouds otherwise."""
+    def with_lightning(self, looks: Looks, seconds: float = _FLASH) -> Timeline:
+        """Move a storm's targets to a bolt at each clap and for some seconds after it, and to plain clouds otherwise."""
         storm = self.shares["storm"]
         if not storm.any():
             return self
-        lingers = (self.ages < _FLASH) & (self.is_onset.cumsum() > 0)
+        lingers = (self.ages < seconds) & (self.is_onset.cumsum() > 0)
         flashes = np.where(self.is_onset, 1, lingers * (1 - self.ages / _FLASH / 2))
         flashes = flashes * (storm > 0.5) * (self.interval <= _LONGEST_FRAME)
         phrases = (*KINDS["storm"].phrases, _CLOUDS, BOLT)

@@ -137,7 +137,8 @@ class ChainSampler(Sampler):
     @property
     def needs_mattes(self) -> bool:
         whole = Box(0, 0, *self.frame_size[::-1])
-        return self.is_outlined or any(k.is_layer or k.window.box == whole for k in self.plan)
+        are_read = (k.kind not in ("copy", "frame") or k.window.box == whole for k in self.plan)
+        return self.is_outlined or any(are_read)
 
     @property
     def imitated(self) -> list[Effect]:

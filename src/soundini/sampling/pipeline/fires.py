@@ -1,6 +1,6 @@
 """Render windows of a fire or an explosion. Their crop follows its site, and what burns is put back where it was sampled."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count
 
@@ -11,15 +11,20 @@ from torch import Tensor
 from soundini.drawing.stream import Frame
 from soundini.kit.layout import Spot
 from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.geometry import ramp
 from soundini.paper.pipeline.flames import key_layer
 from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.sampling.canvases.clouds import SampledCloud
 from soundini.sampling.canvases.elements import PlateFrame, lay_over
 from soundini.sampling.canvases.fires import STAND_IN, crop_around
 from soundini.sampling.canvases.flames import SampledFlames, char_ground
+from soundini.sampling.canvases.keying import GAMMA
 from soundini.sampling.canvases.renderers import backdrop_of, to_array
 from soundini.sampling.canvases.sprites import Element, Sprite, SpriteCompositor
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
+
+_FILLED = 0.87
+"""Share of its crop's sides that an explosion fills. A larger one would show the corners."""
 
 
 class _Flames(SampledFlames):
@@ -43,7 +48,7 @@ class _Cloud(SampledCloud):
 
     def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)
-        height = min(spot.height, 1.1 * spot.width, spot.row + 0.25)
+        height = min(spot.height, 1.1 * spot.width, spot.row + 0.25) / _FILLED
         return Spot(spot.row + 0.1 * height, spot.column, height, 1.1 * height)
 
     def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
@@ -73,7 +78,8 @@ class FireWindow(PipelineWindow):
         chain, source = self.chain, self._track()
         mask = torch.ones_like(source[:, :1])
         config = self.config.replace(colour_start=False, round_boxes=False)
-        aids = self.timeline, chain.pack, config, chain.recipe.seed
+        timeline = replace(self.timeline, peaks=_FILLED**2 * self.timeline.peaks)
+        aids = timeline, chain.pack, config, chain.recipe.seed
         return prepare_start(source, mask, *aids, edges=(1, 1, 1, 1)), FlowPairs.still(mask[1:])
 
     def pictures(self, sampled: Tensor) -> Tensor:
@@ -82,7 +88,8 @@ class FireWindow(PipelineWindow):
         assert start.heat is not None
         frames = self.interpolate((sampled + 1) * start.matte[self.rows]) - 1
         colours, alpha, _ = key_layer(frames.clamp(-1, 1), start.heat, self.timeline)
-        return 2 * torch.cat([alpha * colours, alpha], 1) - 1
+        alpha = alpha * ramp(start.heat, 0, 0.2)
+        return 2 * torch.cat([alpha * colours**GAMMA, alpha], 1) - 1
 
     def _track(self) -> Tensor:
         """Follow the site through the window, and return the crop around it in each frame."""

@@ -1,5 +1,6 @@
 """Render windows that are sampled in a fixed crop around their region."""
 
+import math
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
@@ -9,7 +10,8 @@ from torch import Tensor
 
 from soundini.base.boxes import Box
 from soundini.drawing.stream import Frame
-from soundini.hearing.looks import Flowing, is_sky, is_water
+from soundini.effects.thunderstorm import thunderstorm
+from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look
 from soundini.materials.canvas import Projection
 from soundini.materials.surface import CALM, Tiling, render_surface
@@ -19,16 +21,20 @@ from soundini.paper.geometry import binary, mask_to_model, ramp, soften, to_mode
 from soundini.paper.loop.paste import paste_change
 from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.timeline import per_frame
-from soundini.sampling.canvases.elements import PlateFrame
-from soundini.sampling.canvases.renderers import cover_of, to_array
+from soundini.sampling.canvases.elements import BOLT, PlateFrame
+from soundini.sampling.canvases.renderers import backdrop_of, cover_of, to_array
 from soundini.sampling.keyframes.blending import extrapolate
 from soundini.sampling.keyframes.regions import figures_of
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 
 _MARGIN = 0.03
 """About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
-_CALM_WAVES, _CALM_RIPPLES = 0.35, 0.7
-"""Shares of their contrast that waves and ripples keep in quiet water."""
+_WAVES, _RIPPLES = (0.35, 1.4), (0.7, 1.7)
+"""Factors on their contrast in quiet and in loud water. The compositor's reflections and haze take some of it."""
+_SATURATION = 0.75
+"""Share of its colour that water keeps."""
+_FLASH = 0.6
+"""By how much of its level a storm is lighter at a clap."""
 
 
 @dataclass
@@ -88,10 +94,12 @@ class RegionWindow(PipelineWindow):
 class _Surface(TakeLayer):
     box: Box
     look: Look
+    is_storm: bool
 
     def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
-        # Clouds stay dark between claps.
-        level = at.held if is_sky(self.look) else at.level
+        level = at.level
+        if self.is_storm:  # it is dark between claps, and a bolt lights it
+            level = at.held - _FLASH * at.peak * math.exp(-at.age / BOLT)
         shown, cover = Projection.of(to_array(picture), self.box), cover_of(at, self.look)
         return render_surface(at, Tiling(shown, self.look, Flowing(), cover, level))
 
@@ -100,7 +108,8 @@ class SurfaceWindow(RegionWindow):
     """Edits water, a sky or the ground. The compositor of surfaces gives it the scene's light, and lets figures wade."""
 
     def make_layer(self) -> TakeLayer:
-        return _Surface(self.box, self.chain.dynamics.look[self.batch.window.start])
+        look = self.chain.dynamics.look[self.batch.window.start]
+        return _Surface(self.box, look, bool(self.timeline.shares["storm"][0]))
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
         """Start all of the surface, however quiet the sound, and without what stands on it."""
@@ -110,14 +119,27 @@ class SurfaceWindow(RegionWindow):
         bare = source.lerp(extrapolate(source, mask), cover)
         loud = replace(self.timeline, levels=np.ones(len(mask)))
         aids = loud, chain.pack, self.config.replace(round_boxes=False), chain.recipe.seed
-        return prepare_start(bare, cover, *aids, is_overlay=False)
+        return prepare_start(bare, cover, *aids, is_overlay=False, bolts=self._aim_bolts())
 
     def pictures(self, sampled: Tensor) -> Tensor:
         start = self.start
         frames = start.grade(self.interpolate(extrapolate(sampled, binary(start.matte[self.rows]))))
-        if not is_water(self.chain.dynamics.look[self.batch.window.start]):
+        if not self.timeline.shares["water"][0]:
             return frames
-        deep = frames[..., ::4, ::4].flatten(2).quantile(0.4, 2)[..., None, None]
-        waves = soften(frames, 0.01)
-        calm = deep.lerp(waves, _CALM_WAVES) + _CALM_RIPPLES * (frames - waves)
-        return calm.lerp(frames, ramp(per_frame(self.timeline.levels, frames), *CALM))
+        frames = frames.mean(1, keepdim=True).lerp(frames, _SATURATION)
+        light = frames.mean(1, keepdim=True)
+        deep, waves = soften(light, 0.08), soften(light, 0.01)
+        rough = ramp(per_frame(self.timeline.levels, frames), *CALM)
+        for band, (calm, loud) in ((waves - deep, _WAVES), (light - waves, _RIPPLES)):
+            frames = frames + (calm + rough * (loud - calm) - 1) * band
+        return frames
+
+    def _aim_bolts(self) -> dict[int, float]:
+        """Return where the drawn storm would strike, unless the user's region is the place."""
+        bolts, box = {}, self.box
+        for i in np.flatnonzero(self.timeline.flashes).tolist():
+            at = backdrop_of(self.chain, self.batch.frames[i], self.batch.window.start + i)
+            if not at.placement.is_given:
+                site, *_ = at.find_sites(thunderstorm)
+                bolts[i] = (site.x * self.chain.frame_size[1] - box.x) / box.width
+        return bolts

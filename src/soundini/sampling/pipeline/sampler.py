@@ -1,6 +1,5 @@
 """Plan the windows that the pipeline's loop denoises, and run it on them."""
 
-import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
@@ -31,11 +30,13 @@ from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pipeline.window import PipelineInputs
 from soundini.sampling.windows.plan import Keyframe, Window, split_frames, spread_keyframes
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
-from soundini.sampling.windows.step_costs import shared_step_cost
+from soundini.sampling.windows.step_costs import pipeline_step_costs
 from soundini.sampling.windows.store import FinishedWindow, RunningWindow
 
 _ASPECT = 3.0
 """Largest ratio of the sides of a crop."""
+_GLANCES, _STRAY = 12, 0.01
+"""Masks by which a surface is cropped, and the share of them that may lie above its box, or below."""
 _WINDOWS = {
     "frame": RegionWindow,
     "surface": SurfaceWindow,
@@ -66,8 +67,9 @@ class PipelineSampler(ChainSampler):
         for take in self._takes():
             box = None
             if self._is_shown(take.start):
-                covered = reduce(Box.union, filter(None, self.bounds[take.start : take.stop]))
-                box = roi_box(covered, self.frame_size, pad=region.pad, aspect=_ASPECT)
+                box = roi_box(
+                    self._bounds_of(take), self.frame_size, pad=region.pad, aspect=_ASPECT
+                )
             size = area_size(box or Box(0, 0, 1, 1), region.size, stride)
             rows = spread_keyframes(take.start, take.stop, hits, self.stride)
             for first, stop in split_frames(len(rows), config):
@@ -123,15 +125,9 @@ class PipelineSampler(ChainSampler):
             return np.zeros(0)
         size, frames = self.size_of(keyframe), keyframe.pictures
         if (key := repr((size, frames))) not in self._costs:
-            views = self._config.views
-            seen = views.views * (views.size or self.pack.joint.image_size) ** 2
-            guided = self.guided_of(frames)
-            costs = [
-                shared_step_cost(math.prod(stage.size), seen, frames, guided, has_gradient=gain > 0)
-                for stage in self._stages(size)
-                for gain in stage.gains
-            ]
-            self._costs[key] = np.array(costs)
+            work = frames, self.guided_of(frames), self.pack.joint.image_size
+            costs = [pipeline_step_costs(stage, *work) for stage in self._stages(size)]
+            self._costs[key] = np.concatenate(costs)
         return self._costs[key]
 
     def guided_of(self, frames: int) -> int:
@@ -158,6 +154,18 @@ class PipelineSampler(ChainSampler):
             rows = list(group)
             yield range(rows[0], rows[-1] + 1)
 
+    def _bounds_of(self, take: range) -> Box:
+        """Return the box around a take's masks. A surface goes on beyond its crop, so stray specks of it do not count."""
+        whole = reduce(Box.union, filter(None, self.bounds[take.start : take.stop]))
+        if self.kinds[take.start] != "tile":
+            return whole
+        frames = self.cues.frames[take][:: 1 + len(take) // _GLANCES]
+        masks, first = self.placements.region.masks, self.placements.footage.frames.start
+        rows = np.mean([masks[frame - first].mean(1) for frame in set(frames.tolist())], 0).cumsum()
+        ends = rows.searchsorted([_STRAY * rows[-1], (1 - _STRAY) * rows[-1]])
+        top, bottom = (ends * self.frame_size[0] // len(rows)).tolist()
+        return replace(whole, y=top, height=bottom + 1 - top)
+
     def _is_shown(self, row: int) -> bool:
         return bool(self.bounds[row] and self.dynamics.held[row])
 
@@ -179,10 +187,13 @@ class PipelineSampler(ChainSampler):
         dynamics, pictures = self.dynamics, self._pictures
         is_hit = dynamics.is_hit.copy()
         is_hit[0] |= dynamics.age[0] < self._interval
+        targets = self.steady.clone()
+        if bursts := np.flatnonzero(pictures == "explosion").tolist():
+            targets[bursts] = self.embed("cooling", bursts)
         timeline = Timeline(
             interval=self._interval,
             frames=self.cues.frames,
-            targets=self.steady.to(self.pack.device),
+            targets=targets.to(self.pack.device),
             levels=(dynamics.level + dynamics.held) / 2,
             peaks=dynamics.peak,
             shares={name: 1.0 * (pictures == name) for name in KINDS},
@@ -190,7 +201,8 @@ class PipelineSampler(ChainSampler):
             is_onset=is_hit & np.isin(pictures, ("explosion", "storm")),
             flashes=np.zeros(len(pictures)),
         )
-        return timeline.with_lightning(self.pack.looks) if self.pack.has_looks else timeline
+        # A bolt fades until the next sampled frame. In a pan, a second one would show beside it.
+        return timeline.with_lightning(self.pack.looks, 0) if self.pack.has_looks else timeline
 
 
 def check_pipeline(pack: ModelPack, recipe: Recipe) -> None:

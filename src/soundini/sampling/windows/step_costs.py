@@ -1,12 +1,16 @@
 """Estimate the relative time of sampling steps. This needs no torch."""
 
 import math
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.paper.loop.stages import FULL_NOISE, stages_of
 from soundini.sampling.windows.plan import SHAPE_NOISE
+
+if TYPE_CHECKING:
+    from soundini.paper.pipeline.stages import PipelineStage
 
 _PRIOR_COST = 3.8
 _STEP_COST = 25_000
@@ -34,16 +38,15 @@ def step_costs(
     return np.repeat(costs, steps)
 
 
-def shared_step_cost(
-    pixels: int, seen: int, frames: int, guided: int, *, has_gradient: bool
-) -> float:
-    """Return the time of a step in which only some frames are guided, in the same unit.
-
-    Args:
-        seen: pixels of a frame's views. A pass forwards takes about as long as one backwards.
-    """
-    prior = _SHARED_PRIOR_COST * pixels
-    return (_STEP_COST + frames * prior + guided * (seen + has_gradient * (prior + seen))) / 2
+def pipeline_step_costs(stage: "PipelineStage", frames: int, guided: int, view: int) -> np.ndarray:
+    """Return the time of each step of a window, in the same unit. A pass backwards takes about as long as one forwards."""
+    views = stage.config.views
+    seen, prior = (
+        views.views * (views.size or view) ** 2,
+        _SHARED_PRIOR_COST * math.prod(stage.size),
+    )
+    backwards = np.sign(stage.gains) * (seen + prior * (not stage.first))
+    return (_STEP_COST + frames * prior + guided * (seen + backwards)) / 2
 
 
 def chain_cost(recipe: Recipe, keyframes: int) -> float:

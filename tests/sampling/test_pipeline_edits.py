@@ -1,0 +1,250 @@
+"""Edits of files by the preset pipeline, with a tiny random CLIP, and a prior that blurs."""
+
+import json
+from contextlib import closing
+from dataclasses import replace
+from itertools import pairwise
+
+import numpy as np
+import pytest
+import torch
+
+import media_factory as make
+from lawn import PERSON, parse_by_colour, view
+from paper_factory import Blur, paint_instead_of_sampling
+from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
+from soundini.cli import main
+from soundini.editing import files
+from soundini.editing.warnings import overruled
+from soundini.events import FrameDone, StepDone
+from soundini.jobs.window_files import WindowFiles
+from soundini.media.synthetic import demo_clip
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.seam import Seam
+from soundini.request.edit import EditRequest
+from soundini.sampling.pipeline.sampler import PipelineSampler
+from soundini.scene.parser import SceneParser
+
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
+
+RECIPE = load_preset("pipeline").replace(
+    sampling__steps=6,
+    sampling__coarse=24,
+    region__size=40,
+    guidance__augment__views=1,
+    guidance__lambda_sound=300,
+    window__frames=4,
+    sound__envelope="off",
+    mattes="quick",
+)
+STILL = make.texture(64, 64, 0)
+BOX = {"box": "8,8,48,48"}
+
+
+@pytest.fixture
+def sound(tmp_path):
+    noise = np.random.default_rng(0).normal(0, 0.1, (1, 48_000)).astype(np.float32)
+    return make.write_sound(tmp_path / "noise.wav", noise, 16_000)
+
+
+@pytest.fixture
+def prepare(pack, sound, tmp_path):
+    prior = Blur()
+    prior.needs = pack.denoiser.needs
+
+    def prepare(frames, heard_as="sea", mask=BOX, rate=8, part=(None, None), **settings):
+        video = demo_clip() if frames is None else tmp_path / "in.mp4"
+        if frames is not None:
+            make.write_video(video, frames, fps=rate)
+        request = EditRequest(
+            video=video,
+            sound=str(sound),
+            output=tmp_path / "out.mp4",
+            start=part[0],
+            end=part[1],
+            mask=mask,
+            models="paper-small",
+            recipe=RECIPE.replace(sound__heard_as=heard_as, **settings),
+        )
+        return closing(files.prepare_edit(request, replace(pack, denoiser=prior)))
+
+    return prepare
+
+
+@pytest.fixture
+def samples(monkeypatch):
+    """List the result of each window."""
+    found, denoise = [], PipelineSampler.denoise
+
+    def spy(*arguments):
+        for step in denoise(*arguments):
+            yield step
+        found.append(step.x)
+
+    monkeypatch.setattr(PipelineSampler, "denoise", spy)
+    return found
+
+
+def sources(edit):
+    return np.stack([frame.rgb for frame in edit.sources()])
+
+
+def frames_in(events):
+    return np.float32([event.rgb for event in events if isinstance(event, FrameDone)])
+
+
+def change_of(prepared):
+    with prepared as edit:
+        return frames_in(edit.run(sources(edit))) - sources(edit)
+
+
+def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, monkeypatch):
+    # A random CLIP cannot tell the pipeline what is heard, nor how that moves.
+    frames = [np.roll(STILL, 2 * i, 1) for i in range(4)]
+    with prepare(frames, mask={"whole_frame": True}, sampling__drift__speed=0) as edit:
+        video, sampler = sources(edit), edit.passes[0].sampler
+        list(edit.run(video))
+    shares = sampler._timeline.shares
+    monkeypatch.setattr("soundini.paper.pipeline.timeline.recognise", lambda *_: shares)
+    pipe, steps = SoundiniPipeline(sampler.pack), []
+    assert pipe.config == PipelineConfig.from_recipe(load_preset("pipeline"))
+    pipe.config = PipelineConfig.from_recipe(sampler.recipe).replace(size=24)
+    pipe.encode_audio = lambda *_, fps: sampler.steady
+    pipe(video, sound, np.ones((64, 64)), fps=8, callback_on_step_end=lambda *x: steps.append(x[3]))
+    (sampled,) = samples
+    assert torch.equal(sampled, steps[-1]["latents"])
+
+
+def test_a_seam_is_as_steady_as_the_other_steps_only_because_it_is_replayed(
+    prepare, samples, monkeypatch
+):
+    def jump():
+        change_of(prepare([STILL] * 7, sampling__drift__speed=0))
+        steps = torch.cat([samples[-2], samples[-1][1:]]).diff(dim=0).abs().mean((1, 2, 3))
+        return steps[3] / steps.median()
+
+    assert jump() < 1.3
+    monkeypatch.setattr("soundini.sampling.pipeline.window.Seam", lambda *_: Seam())
+    assert jump() > 2
+
+
+def test_windows_share_a_frame_within_a_shot_and_sample_eight_a_second(prepare):
+    with prepare(None, part=("10", "55")) as edit:
+        (one,) = edit.passes
+        plan, (_, cut, _) = one.sampler.plan, one.cues.shot_borders
+    assert [each.window.start for each in plan if each.predecessor is None] == [0, cut]
+    assert {a.window.stop - b.window.start for a, b in pairwise(plan) if b.window.start != cut} == {
+        1
+    }
+    gaps = np.diff([row for each in plan for row in each.rows])
+    assert gaps.max() == np.median(gaps) == 3
+    assert not any(each.fades_in for each in plan)
+
+
+@pytest.mark.parametrize("heard_as", ["sea", "fire"])
+def test_it_resumes_in_each_stage_and_at_a_seam_with_the_same_frames(prepare, tmp_path, heard_as):
+    frames = [np.roll(STILL, i, 1) for i in range(9)]
+    with prepare(frames, heard_as, rate=16) as edit:
+        video, store = sources(edit), WindowFiles(tmp_path, "job", 0, print)
+        whole = frames_in(edit.run(video))
+        for stop in (2, 3, 4, 6, 7, 11):
+            with closing(edit.run(video, store)) as events:
+                next(x for x in events if isinstance(x, StepDone) and x.step == stop)
+        rest = list(edit.run(video, store))
+    assert [event.step for event in rest if isinstance(event, StepDone)] == [12]
+    np.testing.assert_array_equal(frames_in(rest), whole)
+    assert (whole != video).any((1, 2, 3)).all()
+    np.testing.assert_array_equal(whole[:, :3], video[:, :3])
+
+
+@pytest.fixture
+def on_lawn(prepare, monkeypatch):
+    monkeypatch.setattr(SceneParser, "parse_resized", parse_by_colour)
+    paint_instead_of_sampling(monkeypatch)
+    return lambda heard_as, mask, **more: change_of(
+        prepare([view()] * 9, heard_as, mask, 16, **more)
+    )
+
+
+def test_a_figure_wades(on_lawn):
+    person = np.abs(on_lawn("sea", {})[3][PERSON])[:, 2:-2]
+    assert person[-1].mean() > 20
+    assert person[2 : len(person) // 2].mean() < 2
+
+
+def test_a_storm_dims_the_land_and_flashes_at_its_clap(on_lawn):
+    light = on_lawn("thunderstorm", {}, sound__times="0.1875")[:, -8:].mean((1, 2, 3))
+    assert light.max() < 0
+    assert light.argmax() == 3
+
+
+def test_another_kind_of_sound_fades_in(prepare, monkeypatch):
+    paint_instead_of_sampling(monkeypatch)
+    with prepare([STILL] * 9, "fire") as fire, prepare([STILL] * 9) as sea:
+        (one,), other = fire.passes, sea.passes[0].sampler
+        one.sampler.dynamics.look[4:] = other.dynamics.look[4:]
+        both = replace(one.sampler, kinds=["fire"] * 4 + other.kinds[4:])
+        one = replace(one, sampler=both).planned(one.recipe.replace(window__frames=5))
+        frames = frames_in(replace(fire, passes=(one,)).run(sources(fire)))
+    assert [(x.kind, x.fades_in) for x in one.sampler.plan] == [("fire", False), ("surface", True)]
+    assert (
+        np.abs(np.diff(frames[3:], axis=0)).mean((1, 2, 3)).max()
+        < 0.5 * np.abs(frames[8] - frames[3]).mean()
+    )
+
+
+def test_the_preset_brings_its_models_through_every_entrance(sound, tmp_path, capsys):
+    video = make.write_video(tmp_path / "in.mp4", 3, fps=16)
+    brief = ["sampling.steps=2", "region.size=32", "guidance.augment.views=1", "guidance.text=moss"]
+    asked = [str(video), "--sound", str(sound), "--preset", "pipeline"]
+    asked += [word for each in brief for word in ("--set", each)]
+    assert main(["edit", *asked, "-o", str(tmp_path / "dry.mp4"), "--dry-run"]) == 0
+    told = capsys.readouterr().out
+    assert "the paper's method; models: paper-small" in told
+    assert "sampled      2 of 3 frames" in told
+    assert "at 0, 2 from noise level 0.76, 2 steps" in told
+    assert main(["preview", *asked, "-o", str(tmp_path / "strip.png")]) == 0
+    row = {
+        "video": video.name,
+        "sound": sound.name,
+        "preset": "pipeline",
+        "set": brief,
+        "name": "row",
+    }
+    (tmp_path / "jobs.json").write_text(json.dumps(row))
+    assert main(["batch", str(tmp_path / "jobs.json")]) == 0
+    assert "the paper's method; models: paper-small" in capsys.readouterr().out
+
+    class Dark:
+        name = "dark"
+
+        def __call__(self, context):
+            return context.pred_xstart.mean((1, 2, 3))
+
+    recipe = RECIPE.replace(
+        sampling__steps=1, window__frames=2, window__stride=1, sound__heard_as="sea"
+    )
+    edit_file(video, sound, tmp_path / "own.mp4", recipe=recipe, terms=[WeightedTerm(9, Dark())])
+    assert "dark" in json.loads((tmp_path / "own.recipe.json").read_text())["sampled"]["frame"]
+
+
+def test_a_baseline_is_refused(prepare):
+    with pytest.raises(SoundiniError, match="only the paper's method"):
+        prepare([STILL], method="blended-diffusion")
+
+
+@pytest.mark.parametrize(
+    ("models", "recipe", "words"),
+    [
+        ("paper-small", load_preset("paper"), ["pipeline"]),
+        ("embedded", load_preset("paper"), ["pipeline"]),
+        ("paper-256", load_preset("paper"), []),
+        ("paper-small", RECIPE, []),
+        ("paper-small", RECIPE.replace(guidance__strength=1), ["guidance.strength"]),
+    ],
+)
+def test_settings_that_do_not_suit_get_a_warning(models, recipe, words):
+    request = EditRequest(
+        video="a.mp4", sound="a.wav", output="b.mp4", models=models, recipe=recipe
+    )
+    assert all(w in str(x) for w, x in zip(words, overruled(request, 0), strict=True))

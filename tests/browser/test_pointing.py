@@ -225,7 +225,14 @@ def test_the_papers_method_needs_no_painting_and_is_downloaded(visit, server, me
     page.get_by_text("The published loop").wait_for()
     page.locator(".bar-name").get_by_text("fire · The paper's method").wait_for()
     assert not page.get_by_role("radio", name="Fine").count()
-    visitor.set("sampling.steps=2", *BRIEF, "region.size=32", "sampling.coarse=0", "window.rate=2")
+    visitor.set(
+        "sampling.steps=2",
+        *BRIEF,
+        "region.size=32",
+        "sampling.coarse=0",
+        "window.rate=2",
+        "guidance.lambda_text=100",
+    )
     page.get_by_label("What should appear?").fill("lava")
     visitor.click("Generate")
     visitor.until(PLAYS)
@@ -240,7 +247,7 @@ def test_the_papers_method_needs_no_painting_and_is_downloaded(visit, server, me
 
     whole = downloaded()
     with Video(media[0]) as source:
-        assert 5 < make.psnr(whole, np.stack([frame.rgb for frame in source.frames()])) < 35
+        assert 10 < make.psnr(whole, np.stack([frame.rgb for frame in source.frames()])) < 35
     assert page.locator(".job").count() == 1
     page.get_by_role("radio", name="Keyframes").check()
     page.get_by_text("Out of date").wait_for()

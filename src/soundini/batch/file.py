@@ -96,7 +96,7 @@ class RowSettings(SoundSettings):
     """The model pack: embedded, materials, paper-small, paper-cpu, paper-256, paper-512, paper-512-uncond, debug, or a folder. If
     it is left out, the sound, the text and the recipe choose, as on the command line."""
     prior: str = ""
-    """Another diffusion model for the paper's method: a folder, or owner/model that is downloaded."""
+    """Another diffusion model for keyframes: a folder, or owner/model that is downloaded."""
     listener: str = ""
     """A CLAP that hears in place of the tagger, named likewise."""
     start: str | None = None

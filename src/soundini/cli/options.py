@@ -185,8 +185,8 @@ class RecipeOptions:
     driven_by: Annotated[str | None, option("SOUND")] = None
     """Another sound that sets the level of the effect, while --sound sets its kind; or "self"."""
     preset: Annotated[str | None, option("NAME")] = None
-    """fast or quality. The name of a pack chooses that pack and its settings; paper follows the research code of the authors'
-    lab, and noise samples without CLIP."""
+    """fast or quality; pipeline for the paper's method. The name of a pack chooses that pack and its settings; paper is for the
+    paper's large networks, and noise samples without CLIP."""
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """Any setting of the recipe; "soundini settings" lists them. May be repeated."""
     models: Annotated[str | None, option("PACK")] = None
@@ -194,7 +194,7 @@ class RecipeOptions:
     method, as do paper-256, paper-512, paper-512-uncond or a pack's folder; the three large packs have only run with random
     weights. debug is tiny and random. By default, the sound and the text choose embedded, materials or paper-cpu."""
     prior: OwnPrior = None
-    """Run the paper's method with another diffusion model: Stable Diffusion 1 or 2, such as stabilityai/sd-turbo, or a pixel
+    """Sample keyframes with another diffusion model: Stable Diffusion 1 or 2, such as stabilityai/sd-turbo, or a pixel
     model of diffusers. Stable Diffusion has only run with random weights."""
     listener: OwnListener = None
     """Classify the sound with a CLAP model, such as laion/clap-htsat-unfused. It has only run with random weights."""

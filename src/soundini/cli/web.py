@@ -39,7 +39,7 @@ class Web:
     models: Models = "embedded"
     """The model pack of all edits."""
     prior: OwnPrior = None
-    """The diffusion model of the edits that visitors generate by the paper's method, as for soundini edit."""
+    """The diffusion model of the keyframes that visitors generate, as for soundini edit."""
     keep_days: Annotated[float | None, option("DAYS")] = None
     """Days after which an upload that nobody used, and no job needs, is deleted; by default it is kept for ever."""
     keep_jobs_days: Annotated[float | None, option("DAYS")] = None

@@ -62,7 +62,7 @@ class SamplingConfig(Section):
     """Noise level at which sampling starts if no effect is drawn: 1 ignores the source, 0.3 keeps its structure."""
     draft: Share = 0.25
     """``embedded`` models: the effect is drawn first, and sampling starts from that picture at this noise level. 1 keeps almost
-    nothing of the picture, 0.25 most of it. With 0 nothing is drawn, and sampling starts at ``start``: the paper's method.
+    nothing of the picture, 0.25 most of it. With 0 nothing is drawn, and sampling starts at ``start``, as in the paper.
     At any value above 0, ``paper-cpu`` draws a fire, an explosion or a storm, and does not sample it."""
     coarse: int = Field(default=0, ge=0, le=2048)
     """Size at which frames are first sampled, like ``region.size``. They then grow to that in stages, which share the

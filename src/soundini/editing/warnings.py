@@ -86,7 +86,7 @@ def _shows_no_effect(one: Pass) -> bool:
 
 
 def _is_only_speech(one: Pass) -> bool:
-    """Return whether a material or the paper's method has nothing to show."""
+    """Return whether a material or sampling has nothing to show."""
     if not (_shows_no_effect(one) and one.track.table) or one.recipe.guidance.words:
         return False
     return all(each.effect == NO_EFFECT for each in passages(one.track))

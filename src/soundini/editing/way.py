@@ -1,4 +1,4 @@
-"""Decide the way of each sound: an effect, a material, or the paper's method. No picture is decoded for that."""
+"""Decide the way of each sound: an effect, a material, or diffusion. No picture is decoded for that."""
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress

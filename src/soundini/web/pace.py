@@ -10,7 +10,7 @@ from soundini.config.recipe import Recipe
 from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
 from soundini.request.edit import is_sampled
-from soundini.sampling.windows.plan import spread_keyframes
+from soundini.sampling.windows.plan import spread_keyframes, stride_at
 from soundini.sampling.windows.step_costs import chain_cost, step_costs
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 from soundini.web.form import EditForm, steps_of
@@ -142,11 +142,8 @@ class Pace:
 
 def _shot_cost(recipe: Recipe, frames: int, frame_rate: float) -> float:
     """Return the time of sampling a shot, in that of one keyframe."""
-    window = recipe.window
-    if not window.is_pipeline:
-        return chain_cost(recipe, len(spread_keyframes(0, frames, (), window.stride)))
-    stride = min(max(1, round(frame_rate / window.rate)), window.stride)
-    return PIPELINE_SHARE * len(spread_keyframes(0, frames, (), stride))
+    count = len(spread_keyframes(0, frames, (), stride_at(recipe.window, frame_rate)))
+    return PIPELINE_SHARE * count if recipe.window.is_pipeline else chain_cost(recipe, count)
 
 
 def _product_seconds() -> tuple[float, float]:

@@ -1,4 +1,4 @@
-"""Sample one window of frames by guided diffusion: the paper's method. Tensors in, events out."""
+"""Sample one window of frames by guided diffusion, with any sampler and prior. Tensors in, events out."""
 
 from __future__ import annotations
 

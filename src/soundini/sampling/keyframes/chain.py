@@ -67,7 +67,7 @@ class ChainSampler(Sampler):
     """The sampling of a pass with ``window.chained``.
 
     Args:
-        kinds: the kind of entry that shows each frame.
+        kinds: the kind of entry that shows each frame. The pipeline samples a ``surface`` in place of a ``tile``.
         overlaid: whether the region of each frame is all of it, or mostly figures.
         steady: the target of each frame, whatever its loudness, ``[T, D]``.
         main_class: the class of sound that is shown most; empty if words say what to show.

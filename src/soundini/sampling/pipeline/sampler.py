@@ -28,7 +28,13 @@ from soundini.sampling.keyframes.chain import ChainSampler
 from soundini.sampling.pipeline.fires import FireWindow
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pipeline.window import PipelineInputs
-from soundini.sampling.windows.plan import Keyframe, Window, split_frames, spread_keyframes
+from soundini.sampling.windows.plan import (
+    Keyframe,
+    Window,
+    split_frames,
+    spread_keyframes,
+    stride_at,
+)
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.step_costs import pipeline_step_costs
 from soundini.sampling.windows.store import FinishedWindow, RunningWindow
@@ -51,8 +57,7 @@ class PipelineSampler(ChainSampler):
 
     @cached_property
     def stride(self) -> int:
-        window = self.recipe.window
-        return min(max(1, round(1 / (self._interval * window.rate))), window.stride)
+        return stride_at(self.recipe.window, 1 / self._interval)
 
     @property
     def counts_keyframes(self) -> bool:

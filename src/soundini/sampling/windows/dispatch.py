@@ -1,4 +1,4 @@
-"""Ways to edit a window: the paper's method, or a baseline on the same models."""
+"""Ways to edit a window: guided diffusion, or a baseline on the same models."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -51,7 +51,7 @@ def edit_window(
 
 
 def method_of(recipe: Recipe) -> Method:
-    """Return how a recipe samples: by the paper's method, unless it names a baseline."""
+    """Return how a recipe samples: by guided diffusion, unless it names a baseline."""
     if recipe.method in ("auto", "drawn", "soundini"):
         return SOUNDINI
     from soundini.baselines.methods import BASELINES

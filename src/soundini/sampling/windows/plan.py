@@ -190,6 +190,13 @@ def within_shots(borders: Sequence[int], config: WindowConfig) -> Iterator[Span]
             yield places[i], places[i + gaps] + 1, sorted(set(places[i : i + gaps + 1]))
 
 
+def stride_at(config: WindowConfig, frame_rate: float) -> int:
+    """Return the most frames from one that is sampled to the next."""
+    if not config.is_pipeline:
+        return config.stride
+    return max(1, round(min(frame_rate / config.rate, config.stride)))
+
+
 def spread_keyframes(first: int, stop: int, hits: Sequence[int], stride: int) -> list[int]:
     """Return both ends of some frames, their hits, and frames evenly between that are at most ``stride`` apart."""
     places = [first]

@@ -15,6 +15,7 @@ from paper_factory import Blur, paint_instead_of_sampling
 from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
 from soundini.cli import main
 from soundini.editing import files
+from soundini.editing.overview import Overview
 from soundini.editing.warnings import overruled
 from soundini.events import FrameDone, StepDone
 from soundini.jobs.window_files import WindowFiles
@@ -178,19 +179,25 @@ def test_a_storm_dims_the_land_and_flashes_at_its_clap(on_lawn):
     assert light.argmax() == 3
 
 
-def test_another_kind_of_sound_fades_in(prepare, monkeypatch):
-    paint_instead_of_sampling(monkeypatch)
-    with prepare([STILL] * 9, "fire") as fire, prepare([STILL] * 9) as sea:
-        (one,), other = fire.passes, sea.passes[0].sampler
-        one.sampler.dynamics.look[4:] = other.dynamics.look[4:]
-        both = replace(one.sampler, kinds=["fire"] * 4 + other.kinds[4:])
-        one = replace(one, sampler=both).planned(one.recipe.replace(window__frames=5))
-        frames = frames_in(replace(fire, passes=(one,)).run(sources(fire)))
-    assert [(x.kind, x.fades_in) for x in one.sampler.plan] == [("fire", False), ("surface", True)]
-    assert (
-        np.abs(np.diff(frames[3:], axis=0)).mean((1, 2, 3)).max()
-        < 0.5 * np.abs(frames[8] - frames[3]).mean()
-    )
+def test_another_kind_of_sound_fades_in(on_lawn):
+    frames = on_lawn("0s:fire,0.15s:sea", {"region": "ground"})
+    steps = np.abs(np.diff(frames, axis=0)).mean((1, 2, 3))
+    assert steps.max() < 0.5 * np.abs(frames[-1] - frames[0]).mean()
+
+
+def test_the_sound_before_an_explosion_goes_on_unmixed_until_the_bang(prepare):
+    settings = {"sound__times": "2", "sound__envelope": "loudness"}
+    with prepare([STILL] * 20, "0s:sea,1.2s:explosion", **settings) as edit:
+        sampler = edit.passes[0].sampler
+    takes = [(x.kind, x.window.start, x.fades_in) for x in sampler.plan if x.predecessor is None]
+    assert takes == [("surface", 0, False), ("explosion", 16, False)]
+    assert torch.allclose(sampler.steady[:16], sampler.steady[0], atol=1e-4)
+
+
+def test_the_estimate_of_a_long_video_leaves_out_its_silence(prepare):
+    with prepare([STILL] * 20) as edit:
+        whole = Overview.of(edit.request).extended(edit.passes[0], np.float32(np.arange(20) < 5))
+    assert [row for each in whole.sampler.plan for row in each.rows] == [0, 1, 2, 3, 4]
 
 
 def test_the_preset_brings_its_models_through_every_entrance(sound, tmp_path, capsys):
@@ -240,6 +247,7 @@ def test_a_baseline_is_refused(prepare):
         ("embedded", load_preset("paper"), ["pipeline"]),
         ("paper-256", load_preset("paper"), []),
         ("paper-small", RECIPE, []),
+        ("materials", RECIPE, ["paper-small"]),
         ("paper-small", RECIPE.replace(guidance__strength=1), ["guidance.strength"]),
     ],
 )

@@ -190,9 +190,10 @@ class RecipeOptions:
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """Any setting of the recipe; "soundini settings" lists them. May be repeated."""
     models: Annotated[str | None, option("PACK")] = None
-    """embedded draws effects. materials paints ready materials, and paper-cpu samples new ones. paper-small runs the paper's
-    method, as do paper-256, paper-512, paper-512-uncond or a pack's folder; the three large packs have only run with random
-    weights. debug is tiny and random. By default, the sound and the text choose embedded, materials or paper-cpu."""
+    """embedded draws effects. materials paints ready materials, and paper-cpu samples new ones. paper-small samples keyframes,
+    or with --preset pipeline by the paper's method. paper-256, paper-512, paper-512-uncond or a pack's folder sample every frame;
+    the three large packs have only run with random weights.
+    debug is tiny and random. By default, the sound and the text choose embedded, materials or paper-cpu."""
     prior: OwnPrior = None
     """Sample keyframes with another diffusion model: Stable Diffusion 1 or 2, such as stabilityai/sd-turbo, or a pixel
     model of diffusers. Stable Diffusion has only run with random weights."""

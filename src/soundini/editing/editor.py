@@ -430,7 +430,7 @@ def edit_file(
         models: the name or the folder of a pack. By default, the embedded one draws effects, ``"materials"`` paints ready
             materials, and ``"paper-cpu"`` samples others.
         prior: another diffusion model: a folder, ``"owner/model"`` that was fetched from the Hub, or a :class:`~soundini.Prior`.
-            Like ``encoder`` and ``terms``, it implies keyframes by default. A recipe cannot store a Python object. Stable Diffusion
+            Like ``encoder`` and ``terms``, it implies keyframes. A recipe cannot store a Python object. Stable Diffusion
             has only run with random weights.
         listener: a CLAP model that replaces the tagger, as a folder or a name on the Hub. CLAP has only run with random weights.
         encoder: a :class:`~soundini.paper.joint.protocol.JointSpace` in place of CLIP and its phrases.

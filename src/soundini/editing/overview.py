@@ -144,4 +144,6 @@ class Overview:
         areas = [box.width * box.height if box else 0 for box in excerpt.region.bounds]
         held = excerpt.select([int(np.argmax(areas))] * len(self.frames))
         strength = scaled_strength(strength, excerpt.recipe)
+        if held.sampler is not None:
+            held = replace(held, sampler=held.sampler.at_strength(strength)).planned(held.recipe)
         return held.cued(replace(held.cues, frames=np.array(self.frames), strength=strength))

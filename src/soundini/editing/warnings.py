@@ -20,7 +20,7 @@ from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS
 from soundini.request.edit import PRESET_PACKS, EditRequest, MaskRequest, way_of
-from soundini.request.starting import nearest_preset
+from soundini.request.starting import named_models, nearest_preset
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import is_drawn
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts, timed
@@ -35,7 +35,7 @@ ON_TIME = 0.25
 _NOT_OF_PIPELINE = {
     *(f"sampling.{name}" for name in ("method", "eta", "repeats", "see", "condition", "draft")),
     *(f"guidance.{name}" for name in ("strength", "rule", "gradient", "until", "clamp", "settle")),
-    *("guidance.flow_ramp", "guidance.blend_background", "sampling.class_label"),
+    *("guidance.flow_ramp", "guidance.blend_background", "sampling.class_label", "sampling.clip"),
     *("window.overlap", "window.fade", "window.warm"),
 }
 
@@ -118,8 +118,10 @@ def overruled(request: EditRequest, number: int) -> Iterator[Message]:
 
 def _unsuited_preset(recipe: Recipe, models: str) -> Iterator[Message]:
     preset, changes = nearest_preset(recipe, models)
-    if preset in ("paper", *PACKS) and preset != models:
-        remedy = Option("models", preset) if preset in PACKS else Option("preset", PIPELINE)
+    remedy = Option("preset", PIPELINE) if preset == "paper" else None
+    if (pack := named_models(None, preset)) and pack != models:
+        remedy = Option("models", pack)
+    if remedy:
         yield Message(
             "the preset {preset} is made for other models than {models}; use {option}",
             {"preset": preset, "models": models, "option": remedy},

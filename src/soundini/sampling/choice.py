@@ -160,7 +160,7 @@ def _chain(
         targets = by_intensity(pack.looks, steady, dynamics.intensity)
     by_frame = np.repeat(overlaid, [len(each.frames) for each in placements.shots])
     frames = zip(categories, dynamics.look, by_frame, strict=True)
-    return (PipelineSampler if recipe.window.is_pipeline else ChainSampler)(
+    chain = (PipelineSampler if recipe.window.is_pipeline else ChainSampler)(
         planner=planner,
         kinds=[choose_kind(*each, needs, recipe, placements.region) for each in frames],
         overlaid=by_frame,
@@ -179,3 +179,4 @@ def _chain(
         placements=placements,
         **common,
     )
+    return chain.with_separate_sounds() if isinstance(chain, PipelineSampler) else chain

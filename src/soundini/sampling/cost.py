@@ -1,9 +1,11 @@
 """Estimate the time and memory of sampling, and choose settings that fit into the memory."""
 
+import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
+import numpy as np
 import torch
 
 from soundini.base.memory import FREE_FRACTION, free_bytes
@@ -31,6 +33,8 @@ _GUIDANCE = 1.35
 TIMED_SIDE = 96
 """Side of the timed pictures in pixels, before it is rounded up to the network's stride."""
 _TIMED_RUNS = 3
+_FRAME_BYTES, _FRAME_COST = 300, 1.2
+"""What the pipeline takes to prepare and composite any frame, for a pixel of its crop: bytes, and units of step costs."""
 
 
 def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfig, float]:
@@ -119,6 +123,8 @@ def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
         step = taken.need(sampled, recipe.compute, exact=exact)
         after_last = 1 if window.overlap else window.stride
         native = min((together - 1) * sampler.stride + after_last, len(sampler.cues))
+        if window.is_pipeline:
+            step = max(step, _FRAME_BYTES * native * math.prod(sampler.windows[0].size))
         return step, native
 
     return need
@@ -136,7 +142,9 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     fitted = method_of(sampler.recipe).fit_steps
     fit = fit_step * setting(sampler.recipe, fitted) if fitted else 0
     coding = time_coding(sampler.pack.denoiser, sampled[0].window.size)
-    return sum(
+    pixels = sum(len(k.window) * math.prod(k.window.size) for k in sampled)
+    around = unit * _FRAME_COST * pixels if sampler.recipe.window.is_pipeline else 0
+    return around + sum(
         unit * float(sampler.step_costs(k).sum()) + coding * k.pictures + fit for k in sampled
     )
 
@@ -154,7 +162,7 @@ def _time_steps(
     shorter = f"{fitted}={_TIMED_STEPS}" if fitted else f"sampling.steps={steps}"
     # With a seed of its own, the store has no result that would save the steps.
     quick = replace(
-        few.at_full_strength(),
+        few.at_strength(np.ones_like(few.cues.strength)),
         recipe=override(sampler.recipe, [shorter, f"seed={2**62}"]),
         windows=[Window(0, 0, len(timed), window.box, window.size, keyframes)],
     )

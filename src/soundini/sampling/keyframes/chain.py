@@ -167,10 +167,10 @@ class ChainSampler(Sampler):
             palette=self.palette[frames],
         )
 
-    def at_full_strength(self) -> Self:
-        loud = super().at_full_strength()
-        full = loud.cues.strength
-        return replace(loud, dynamics=replace(self.dynamics, level=full, held=full))
+    def at_strength(self, strength: np.ndarray) -> Self:
+        no_hits = np.zeros(len(strength), bool)
+        dynamics = replace(self.dynamics, level=strength, held=strength, is_hit=no_hits)
+        return replace(super().at_strength(strength), dynamics=dynamics)
 
     def embed(self, target: Target, rows: list[int]) -> Tensor:
         """Return the embeddings that some frames are guided towards, ``[len(rows), D]``."""

@@ -29,7 +29,7 @@ from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 
 _MARGIN = 0.03
 """About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
-_WAVES, _RIPPLES = (0.35, 1.4), (0.7, 1.7)
+_WAVES, _RIPPLES = (0.45, 1.1), (0.8, 1.15)
 """Factors on their contrast in quiet and in loud water. The compositor's reflections and haze take some of it."""
 _SATURATION = 0.75
 """Share of its colour that water keeps."""

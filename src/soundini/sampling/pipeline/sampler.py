@@ -4,11 +4,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 from itertools import groupby
+from typing import Self
 
 import numpy as np
 
 from soundini.base.boxes import Box, area_size, roi_box
 from soundini.config.recipe import Recipe
+from soundini.cues.strikes import NOT_YET
 from soundini.errors import ConfigError, Option
 from soundini.hearing.looks import blazes, is_sky, is_water
 from soundini.hearing.table import Look
@@ -41,8 +43,10 @@ from soundini.sampling.windows.store import FinishedWindow, RunningWindow
 
 _ASPECT = 3.0
 """Largest ratio of the sides of a crop."""
-_GLANCES, _STRAY = 12, 0.01
-"""Masks by which a surface is cropped, and the share of them that may lie above its box, or below."""
+_GLANCE, _STRAY = 12, 0.02
+"""Frames between the masks by which a surface is cropped, and the share of each that may lie above its box, or below."""
+_MIXED = 0.5
+"""Seconds on each side of a change of sound in which the targets are mixed."""
 _WINDOWS = {
     "frame": RegionWindow,
     "surface": SurfaceWindow,
@@ -62,6 +66,26 @@ class PipelineSampler(ChainSampler):
     @property
     def counts_keyframes(self) -> bool:
         return False
+
+    def with_separate_sounds(self) -> Self:
+        """Let the sound before an explosion go on until its bang, and mix no target with that of another take."""
+        dynamics, rows = self.dynamics, np.arange(len(self.cues))
+        waits = (self._pictures == "explosion") & (dynamics.age >= NOT_YET)
+        margin = round(_MIXED / self._interval)
+        for run in np.split(
+            rows.copy(), np.flatnonzero(self._pictures[1:] != self._pictures[:-1]) + 1
+        ):
+            first, last, most = run[0], run[-1], min(margin, (len(run) - 1) // 2)
+            rows[run] = run.clip(first + most * (first > 0), last - most * (last < len(rows) - 1))
+        shown = np.maximum.accumulate(np.arange(len(rows)) * ~waits)
+        return replace(
+            self,
+            kinds=[self.kinds[row] for row in shown],
+            steady=self.steady[rows[shown]],
+            dynamics=replace(
+                dynamics, look=dynamics.look[shown], category=dynamics.category[shown]
+            ),
+        )
 
     def split(self) -> list[Window]:
         """Cut each take into windows that share one sampled frame. All of them have the same crop."""
@@ -96,7 +120,8 @@ class PipelineSampler(ChainSampler):
             rows = window.sampled_rows[shared:]
             entry = Keyframe(window, kind, rows, len(rows), len(plan) - 1 if shared else None)
             follows = bool(plan and plan[-1].rows) and not shared and start not in cuts
-            plan.append(replace(entry, fades_in=follows and len(window) > 1))
+            is_sudden = len(window) == 1 or self._timeline.is_onset[window.sampled_rows[:2]].any()
+            plan.append(replace(entry, fades_in=follows and not is_sudden))
         return plan
 
     def renderer(self, batch: WindowFrames) -> Renderer:
@@ -164,11 +189,12 @@ class PipelineSampler(ChainSampler):
         whole = reduce(Box.union, filter(None, self.bounds[take.start : take.stop]))
         if self.kinds[take.start] != "tile":
             return whole
-        frames = self.cues.frames[take][:: 1 + len(take) // _GLANCES]
         masks, first = self.placements.region.masks, self.placements.footage.frames.start
-        rows = np.mean([masks[frame - first].mean(1) for frame in set(frames.tolist())], 0).cumsum()
-        ends = rows.searchsorted([_STRAY * rows[-1], (1 - _STRAY) * rows[-1]])
-        top, bottom = (ends * self.frame_size[0] // len(rows)).tolist()
+        ends = []
+        for frame in set(self.cues.frames[[*take[::_GLANCE], take[-1]]].tolist()):
+            rows = masks[frame - first].mean(1).cumsum()
+            ends += [*rows.searchsorted([_STRAY * rows[-1], (1 - _STRAY) * rows[-1]]) / len(rows)]
+        top, bottom = (round(end * self.frame_size[0]) for end in (min(ends), max(ends)))
         return replace(whole, y=top, height=bottom + 1 - top)
 
     def _is_shown(self, row: int) -> bool:
@@ -180,7 +206,7 @@ class PipelineSampler(ChainSampler):
 
     @cached_property
     def _interval(self) -> float:
-        return float(np.median(self.cues.durations))
+        return float(self.cues.durations.mean())
 
     @cached_property
     def _pictures(self) -> np.ndarray:

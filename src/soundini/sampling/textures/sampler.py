@@ -62,8 +62,8 @@ class TextureSampler(Sampler):
     def select(self, frames: list[int]) -> Self:
         return replace(super().select(frames), course=self.course[frames])
 
-    def at_full_strength(self) -> Self:
-        return replace(self, course=replace(self.course, strength=np.ones(len(self.cues))))
+    def at_strength(self, strength: np.ndarray) -> Self:
+        return replace(self, course=replace(self.course, strength=strength))
 
     def make_plan(self) -> list[Keyframe]:
         return [self._plan_window(window) for window in self.windows]

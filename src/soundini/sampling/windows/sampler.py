@@ -201,9 +201,9 @@ class Sampler(ABC):
             windows=[Window(i, i, i + 1, box, size) for i, box in enumerate(boxes)],
         )
 
-    def at_full_strength(self) -> Self:
-        """Return the sampling of the same frames by a sound that is always loud."""
-        return replace(self, cues=replace(self.cues, strength=np.ones_like(self.cues.strength)))
+    def at_strength(self, strength: np.ndarray) -> Self:
+        """Return the sampling of the same frames by a sound of another strength, and without hits, for an estimate."""
+        return replace(self, cues=replace(self.cues, strength=strength))
 
     def recipe_of(self, keyframe: Keyframe) -> Recipe:
         return self.recipe.replace(**keyframe.settings) if keyframe.settings else self.recipe

@@ -32,6 +32,10 @@ class _Flames(SampledFlames):
 
     def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)
+        if (
+            at.placement.is_given and not at.placement.spills
+        ):  # the mask would cut a larger fire off
+            return replace(spot, height=1.2 * spot.height, width=1.1 * spot.width)
         height = 1.3 * spot.height
         width = max(spot.width + 0.2 * height, 0.6 * height)
         return Spot(spot.row + 0.1 * height, spot.column, height, width)

@@ -34,7 +34,7 @@ class PictureKind:
     lifetime: float = 4.0
     reach: float = 0.25
     steadiness: float = 1.0
-    detail: float = 1.4
+    detail: float = 1.0
     ripples: float = 0.0
     greyer: float = 0.0
 
@@ -45,7 +45,7 @@ KINDS = {
         lifetime=0.65,
         reach=0.1,
         steadiness=0.5,
-        detail=2.4,
+        detail=1.7,
         ripples=0.1,
     ),
     "explosion": PictureKind(
@@ -66,7 +66,7 @@ KINDS = {
         lifetime=1.5,
         reach=0.2,
         steadiness=0.7,
-        detail=2.1,
+        detail=1.3,
         ripples=0.1,
         greyer=0.1,
     ),

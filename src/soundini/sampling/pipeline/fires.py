@@ -14,6 +14,7 @@ from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import ramp
 from soundini.paper.pipeline.flames import key_layer
 from soundini.paper.pipeline.start import Start, prepare_start
+from soundini.paper.pipeline.timeline import per_frame
 from soundini.sampling.canvases.clouds import SampledCloud
 from soundini.sampling.canvases.elements import PlateFrame, lay_over
 from soundini.sampling.canvases.fires import STAND_IN, crop_around
@@ -24,7 +25,9 @@ from soundini.sampling.canvases.sprites import Element, Sprite, SpriteCompositor
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 
 _FILLED = 0.87
-"""Share of its crop's sides that an explosion fills. A larger one would show the corners."""
+"""About the share of its crop's sides that a fire or an explosion fills. A larger one would show the edges."""
+_SMOKE_GAMMA, _THINNING = 0.62, 0.45
+"""Exponent that lightens smoke by day, and the heat by which its soft edge moves inwards in a second."""
 
 
 class _Flames(SampledFlames):
@@ -35,10 +38,10 @@ class _Flames(SampledFlames):
         if (
             at.placement.is_given and not at.placement.spills
         ):  # the mask would cut a larger fire off
-            return replace(spot, height=1.2 * spot.height, width=1.1 * spot.width)
-        height = 1.3 * spot.height
+            return replace(spot, height=1.35 * spot.height, width=1.15 * spot.width)
+        height = 1.45 * spot.height
         width = max(spot.width + 0.2 * height, 0.6 * height)
-        return Spot(spot.row + 0.1 * height, spot.column, height, width)
+        return Spot(spot.row + 0.07 * height, spot.column, height, width)
 
     def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
@@ -82,7 +85,8 @@ class FireWindow(PipelineWindow):
         chain, source = self.chain, self._track()
         mask = torch.ones_like(source[:, :1])
         config = self.config.replace(colour_start=False, round_boxes=False)
-        timeline = replace(self.timeline, peaks=_FILLED**2 * self.timeline.peaks)
+        levels, peaks = _FILLED**2 * self.timeline.levels, _FILLED**2 * self.timeline.peaks
+        timeline = replace(self.timeline, levels=levels, peaks=peaks)
         aids = timeline, chain.pack, config, chain.recipe.seed
         return prepare_start(source, mask, *aids, edges=(1, 1, 1, 1)), FlowPairs.still(mask[1:])
 
@@ -92,8 +96,12 @@ class FireWindow(PipelineWindow):
         assert start.heat is not None
         frames = self.interpolate((sampled + 1) * start.matte[self.rows]) - 1
         colours, alpha, _ = key_layer(frames.clamp(-1, 1), start.heat, self.timeline)
-        alpha = alpha * ramp(start.heat, 0, 0.2)
-        return 2 * torch.cat([alpha * colours**GAMMA, alpha], 1) - 1
+        ages = per_frame(self.timeline.shares["explosion"] * self.timeline.ages, alpha)
+        alpha = alpha * (start.heat / (0.2 + _THINNING * ages)).clamp(max=1)
+        daylight = ramp(start.source.mean((1, 2, 3), keepdim=True), -0.8, -0.2)
+        smoke = daylight * ramp(ages, 0, 1) * ramp(colours[:, :1] - colours[:, 2:], 0.4, 0.1)
+        colours = torch.lerp(colours**GAMMA, colours**_SMOKE_GAMMA, smoke)
+        return 2 * torch.cat([alpha * colours, alpha], 1) - 1
 
     def _track(self) -> Tensor:
         """Follow the site through the window, and return the crop around it in each frame."""

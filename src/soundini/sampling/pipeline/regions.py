@@ -31,8 +31,8 @@ _MARGIN = 0.03
 """About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
 _WAVES, _RIPPLES = (0.45, 1.1), (0.8, 1.15)
 """Factors on their contrast in quiet and in loud water. The compositor's reflections and haze take some of it."""
-_SATURATION = 0.75
-"""Share of its colour that water keeps."""
+_SATURATION, _HUE_RETURN = 0.8, 0.6
+"""Share of its colour that water keeps, and the share by which it returns to the colour of its start."""
 _FLASH = 0.6
 """By how much of its level a storm is lighter at a clap."""
 
@@ -126,6 +126,10 @@ class SurfaceWindow(RegionWindow):
         frames = start.grade(self.interpolate(extrapolate(sampled, binary(start.matte[self.rows]))))
         if not self.timeline.shares["water"][0]:
             return frames
+        # Its hue would wander between blue and green.
+        weights = start.matte / start.matte.sum((2, 3), keepdim=True).clamp_min(1)
+        drift = (weights * (frames - start.frames)).sum((2, 3), keepdim=True)
+        frames = frames - _HUE_RETURN * (drift - drift.mean(1, keepdim=True))
         frames = frames.mean(1, keepdim=True).lerp(frames, _SATURATION)
         light = frames.mean(1, keepdim=True)
         deep, waves = soften(light, 0.08), soften(light, 0.01)

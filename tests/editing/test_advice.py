@@ -31,6 +31,7 @@ HEARD = {
 """What the tagger is made to hear in the file of a name. It hears rain in the others."""
 RAIN, BANG = "--effect rain", "--effect explosion"
 CASES = [
+    ("--text lava --preset pipeline --set guidance.strength=1", "does not read", "--text lava --preset pipeline"),
     # the flags, words of the warning, and the flags that follow its advice; + adds them to the first
     ("-s unclear.wav", "such as --heard-as river", "+ --heard-as river"),
     ("-s unclear.wav --models materials", "such as --heard-as river", "+ --heard-as river"),

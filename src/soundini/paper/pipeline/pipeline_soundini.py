@@ -48,8 +48,6 @@ from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids
 from soundini.paper.pipeline.timeline import Timeline
 
-Tensors = dict[str, Tensor]
-
 
 @dataclass(frozen=True, eq=False)
 class SoundiniPipelineOutput:
@@ -162,7 +160,7 @@ class SoundiniPipeline(BasePipeline):
         lpips = load_perceptual(config.perceptual, pack.perceptual_folder)
         background = BackgroundGuidance(source, 0 * m if config.hold_region else m, lpips)
 
-        def total_loss(context: GuidanceContext) -> tuple[Tensor, Tensors]:
+        def total_loss(context: GuidanceContext) -> tuple[Tensor, dict[str, Tensor]]:
             T, t = context.num_timesteps, context.t
             i, guided = context.guided or slice(None), context.only_guided()
             # v_i = f_v(x̂_i · m_i), of several random views

@@ -28,7 +28,7 @@ _RIPPLE_BLUR = 0.6
 
 
 def guided_stride(interval: float) -> int:
-    """Return one in how many frames gets a gradient of its own, given the seconds between them."""
+    """Return the stride of the frames whose gradient a step computes, given the seconds from one frame to the next."""
     return 1 + round(_SKIPPED / interval)
 
 

@@ -168,7 +168,7 @@ class Timeline:
         return self.shares["fire"] + self.shares["explosion"]
 
     def select(self, rows: list[int]) -> Timeline:
-        """Return some frames, which are about evenly spaced and include the onsets."""
+        """Return the timeline of some rows. They must be about evenly spaced, and include every onset between them."""
         each = {n: x[rows] for n, x in vars(self).items() if isinstance(x, np.ndarray | Tensor)}
         shares = {name: share[rows] for name, share in self.shares.items()}
         gap = float(np.diff(rows).mean()) if len(rows) > 1 else 1

@@ -35,9 +35,8 @@ class _Flames(SampledFlames):
 
     def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)
-        if (
-            at.placement.is_given and not at.placement.spills
-        ):  # the mask would cut a larger fire off
+        # The mask would cut a larger fire off.
+        if at.placement.is_given and not at.placement.spills:
             return replace(spot, height=1.35 * spot.height, width=1.15 * spot.width)
         height = 1.45 * spot.height
         width = max(spot.width + 0.2 * height, 0.6 * height)
@@ -51,7 +50,7 @@ class _Flames(SampledFlames):
 
 
 class _Cloud(SampledCloud):
-    """An explosion, likewise."""
+    """An explosion whose growth was sampled, so the compositor does not scale it."""
 
     def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)

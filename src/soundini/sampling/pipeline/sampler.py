@@ -57,7 +57,7 @@ _WINDOWS = {
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class PipelineSampler(ChainSampler):
-    """The sampling of a pass with ``window.rate``. It hears and places a sound as keyframes do, but samples only frames."""
+    """Runs the pipeline's loop on overlapping windows, with the same targets and placement as keyframes."""
 
     @cached_property
     def stride(self) -> int:
@@ -247,7 +247,7 @@ def check_pipeline(pack: ModelPack, recipe: Recipe) -> None:
 
 
 def _picture_of(category: str, look: Look) -> str:
-    """Name the one of the pipeline's kinds that shows a sound."""
+    """Return the key of :data:`KINDS` for a sound."""
     if blazes(look):
         return "explosion" if category == "explosion" else "fire"
     return "storm" if category == "thunderstorm" else "water" if is_water(look) else "other"

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from soundini.scene.stock import Stock
+from soundini.scene.stock import Stock, defocus_of
 
 PATCH = np.s_[60:120, 100:200]
 
@@ -55,3 +55,11 @@ def test_what_is_drawn_is_blurred_along_the_way_of_a_panning_camera():
     drawn = with_patch(panned, 220)[..., 0]
     assert drawn[90, 102] < 205  # inside its left edge
     assert drawn[62, 150] == 220  # and its upper one
+
+
+def test_the_defocus_is_that_of_the_background_and_not_of_a_sharp_figure():
+    sharp, soft = (np.float32(film(blur=blur)[..., 0] / 255) for blur in (0, 5))
+    background = np.ones_like(soft)
+    soft[PATCH] = background[PATCH] = 0
+    assert defocus_of(sharp, background) == defocus_of(soft, 0 * background) == 0
+    assert defocus_of(soft, background) > 2

@@ -13,7 +13,9 @@ from soundini.config.recipe import Recipe
 from soundini.editing.passes import track_of
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
+from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED
+from soundini.legacy.versions import has_first_pipeline
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
 from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
@@ -100,6 +102,8 @@ def suited_regions(
         return SuitedRegions()
     track = _hear_coarsely(pack, recipe, sound, span)
     shots = reader.read(FLOW_SIDE).camera.shots
+    if _surrounds(track, recipe) and not any(shot.is_card for shot in shots):
+        return SuitedRegions()
     ranks, regions = [], []
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
@@ -121,6 +125,18 @@ def suited_regions(
         return SuitedRegions(tuple(region and SUBJECT for region in by_frame))
     figures = ",".join(FOREGROUND)
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
+
+
+def _surrounds(track: SoundTrack, recipe: Recipe) -> bool:
+    """Return whether all that is heard lies in front of the figures too, so that it takes the whole frame."""
+    if (
+        not recipe.window.is_pipeline
+        or has_first_pipeline(recipe.effect.look)
+        or recipe.guidance.words
+    ):
+        return False
+    shown = (name for name, share in track.chosen_classes.mean.items() if share)
+    return {track.table[name].effect for name in shown} - {NO_EFFECT} == {"underwater"}
 
 
 def _has_figure(region: str) -> bool:

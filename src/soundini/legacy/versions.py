@@ -1,5 +1,8 @@
 """Tell by its ``effect.look`` what a stored recipe expects. This imports nothing, so lower packages may ask it."""
 
+FIRST_PIPELINE = {"effect.look": 5, "effect.figures": "parsed", "guidance.min_change": 0.05}
+"""How the preset ``pipeline`` of release 0.18 differed from today's."""
+
 
 def has_first_effects(look: int) -> bool:
     """Return whether it is of release 0.4 or earlier, which had other effects, no objects and no chains."""
@@ -13,3 +16,8 @@ def lacks_tagger(look: int) -> bool:
 
 def has_earlier_plans(look: int) -> bool:
     return look < 5
+
+
+def has_first_pipeline(look: int) -> bool:
+    """Return whether its windows are those of release 0.18, which had other crops, no foam and no trained sound encoder."""
+    return look < 6

@@ -32,6 +32,7 @@ from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
+from soundini.materials.foam import add_foam
 from soundini.placement.plane import CEILING, FLOOR, Facing, region_size
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.stock import exposure_of
@@ -74,6 +75,7 @@ class Tiling:
         level: the loudness, by which water is rough and a sky dark.
         glow: how far the texture shines by itself, whatever the light of the scene.
         calm: the light and shade of quiet water around a middle grey, if there is such a tile.
+        foams: whether water is deep enough to hide feet at any distance, and breaks on what stands in it.
     """
 
     tile: Tile | Projection
@@ -83,6 +85,7 @@ class Tiling:
     level: float
     glow: float = 0.0
     calm: Tile | None = None
+    foams: bool = False
 
 
 def render_surface(at: Backdrop, tiling: Tiling) -> Frame:
@@ -163,12 +166,16 @@ def _render_water(
     near = _nearness(plane, at)
     basin = Basin(first, near[first:, 0])
     front = scene.layers.hiding(0, occluders)[first:]
-    depth = near[first:] * lerp(*WADING, rough) * (0.6 + 0.8 * order)
+    depth = (
+        (near**0.6 if tiling.foams else near)[first:] * lerp(*WADING, rough) * (0.6 + 0.8 * order)
+    )
     alpha = _wade(scene, basin, reveal(order, tiling.cover * reach), front, depth)
     sky = daylight(scene)
     water = _mirror(
         scene, basin, _light_water(scene, water, near, sunlight(sky)), alpha, sky, rough
     )
+    if tiling.foams:
+        water, alpha = add_foam(water, alpha, front, scene.size[0], rough)
     picture = scene.picture[first:].copy()
     pour(scene, picture, water, alpha)
     return at.with_scene(picture, reach)

@@ -21,6 +21,8 @@ KNEE = 0.6  # contrast that is left close to black and white
 UNSEEN = 5  # grey levels by which they may be passed
 SHARP = (0.33, 0.27)  # steepness of edges between which footage counts as soft
 SOFTEST = 1.0  # pixels by which the softest footage widens a point
+FOCUSED = (0.36, 0.15)  # steepness over a longer gap between which a background goes out of focus
+WIDEST_DEFOCUS = 2.8  # pixels at 480p
 SMEARED = (0.45, 0.3)  # steepness along an axis between which motion blur sets in
 ONE_SIDED = (0.8, 0.42)  # the same, relative to the other axis
 LONGEST_SMEAR = 12  # pixels
@@ -106,10 +108,20 @@ def exposure_of(picture: np.ndarray, mask: np.ndarray) -> float:
     return float(np.clip(max(highlights) / WELL_LIT, DIMMEST, 1))
 
 
+def defocus_of(light: np.ndarray, background: np.ndarray) -> float:
+    """Return the deviation in pixels by which a picture in [0, 1] is out of focus behind its figures."""
+    unit = max(1.0, min(light.shape) / 480)
+    size = round(light.shape[1] / unit), round(light.shape[0] / unit)
+    light = 255 * shrink(light, size)
+    light[cv2.erode(shrink(background, size), np.ones((15, 15))) < 0.9] = np.nan
+    return unit * WIDEST_DEFOCUS * float(smoothstep(_steepness(light[::4], 1, 8), *FOCUSED))
+
+
 def _steepness(light: np.ndarray, short: int, long: int) -> float:
     """Return how much of the strongest edges in some rows lies within a short gap of pixels, relative to a long one."""
     near, far = (
-        np.square(np.square(light[:, gap:] - light[:, :-gap])).sum() + 1 for gap in (short, long)
+        np.nansum(np.square(np.square(light[:, gap:] - light[:, :-gap]))) + 1
+        for gap in (short, long)
     )
     return float(near / far) ** 0.25
 

@@ -8,8 +8,10 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.base.pixels import blur, grey
 from soundini.drawing.stream import Frame
 from soundini.kit.layout import Spot
+from soundini.legacy.versions import has_first_pipeline
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import ramp
 from soundini.paper.pipeline.flames import key_layer
@@ -23,6 +25,7 @@ from soundini.sampling.canvases.keying import GAMMA
 from soundini.sampling.canvases.renderers import backdrop_of, to_array
 from soundini.sampling.canvases.sprites import Element, Sprite, SpriteCompositor
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
+from soundini.scene.stock import defocus_of
 
 _FILLED = 0.87
 """About the share of its crop's sides that a fire or an explosion fills. A larger one would show the edges."""
@@ -39,14 +42,18 @@ class _Flames(SampledFlames):
         if at.placement.is_given and not at.placement.spills:
             return replace(spot, height=1.35 * spot.height, width=1.15 * spot.width)
         height = 1.45 * spot.height
-        width = max(spot.width + 0.2 * height, 0.6 * height)
-        return Spot(spot.row + 0.07 * height, spot.column, height, width)
+        foot, effect = spot.row + 0.07 * height, at.placement.recipe.effect
+        if not (at.placement.is_given or effect.place or has_first_pipeline(effect.look)):
+            # Without ground to stand on, flames come from below the picture.
+            lower = at.scene.close_up * max(0, 1 + 0.2 * height - foot)
+            foot, height = foot + lower, height + lower
+        return Spot(foot, spot.column, height, max(spot.width + 0.2 * height, 0.6 * height))
 
     def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size)
         lay_over(layer, picture, self.extent(at, sprite))
-        return sprite.opacity * layer
+        return sprite.opacity * _defocused(layer, at)
 
 
 class _Cloud(SampledCloud):
@@ -60,7 +67,15 @@ class _Cloud(SampledCloud):
     def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         lay_over(layer, picture, self.extent(at, sprite))
-        return sprite.opacity * layer
+        return sprite.opacity * _defocused(layer, at)
+
+
+def _defocused(layer: np.ndarray, at: PlateFrame) -> np.ndarray:
+    """Blur a layer like the background, unless the user has put it somewhere else."""
+    if at.placement.is_given or has_first_pipeline(at.placement.recipe.effect.look):
+        return layer
+    sigma = defocus_of(grey(at.scene.picture), 1 - at.scene.layers.front)
+    return blur(layer, sigma) if sigma else layer
 
 
 @dataclass

@@ -13,6 +13,7 @@ from soundini.drawing.stream import Frame
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look
+from soundini.legacy.versions import has_first_pipeline
 from soundini.materials.canvas import Projection
 from soundini.materials.surface import CALM, Tiling, render_surface
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
@@ -31,6 +32,8 @@ _MARGIN = 0.03
 """About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
 _WAVES, _RIPPLES = (0.45, 1.1), (0.8, 1.15)
 """Factors on their contrast in quiet and in loud water. The compositor's reflections and haze take some of it."""
+_DISTANT, _CRISP = 0.35, 1.18
+"""Further factors on large waves at the far edge of water, where they would look like hills, and on all ripples."""
 _SATURATION, _HUE_RETURN = 0.8, 0.6
 """Share of its colour that water keeps, and the share by which it returns to the colour of its start."""
 _FLASH = 0.6
@@ -95,13 +98,16 @@ class _Surface(TakeLayer):
     box: Box
     look: Look
     is_storm: bool
+    foams: bool
 
     def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
         level = at.level
         if self.is_storm:  # it is dark between claps, and a bolt lights it
             level = at.held - _FLASH * at.peak * math.exp(-at.age / BOLT)
         shown, cover = Projection.of(to_array(picture), self.box), cover_of(at, self.look)
-        return render_surface(at, Tiling(shown, self.look, Flowing(), cover, level))
+        return render_surface(
+            at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams)
+        )
 
 
 class SurfaceWindow(RegionWindow):
@@ -109,7 +115,17 @@ class SurfaceWindow(RegionWindow):
 
     def make_layer(self) -> TakeLayer:
         look = self.chain.dynamics.look[self.batch.window.start]
-        return _Surface(self.box, look, bool(self.timeline.shares["storm"][0]))
+        shares = self.timeline.shares
+        return _Surface(
+            self.box,
+            look,
+            bool(shares["storm"][0]),
+            bool(shares["water"][0]) and not self._is_plain,
+        )
+
+    @property
+    def _is_plain(self) -> bool:
+        return has_first_pipeline(self.chain.recipe.effect.look)
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
         """Start all of the surface, however quiet the sound, and without what stands on it."""
@@ -134,8 +150,13 @@ class SurfaceWindow(RegionWindow):
         light = frames.mean(1, keepdim=True)
         deep, waves = soften(light, 0.08), soften(light, 0.01)
         rough = ramp(per_frame(self.timeline.levels, frames), *CALM)
-        for band, (calm, loud) in ((waves - deep, _WAVES), (light - waves, _RIPPLES)):
-            frames = frames + (calm + rough * (loud - calm) - 1) * band
+        distant, crisp = (1, 1) if self._is_plain else (_DISTANT, _CRISP)
+        near = torch.linspace(distant, 1, light.shape[2]).to(light)[:, None]
+        for band, gain, (calm, loud) in (
+            (waves - deep, near, _WAVES),
+            (light - waves, crisp, _RIPPLES),
+        ):
+            frames = frames + (gain * (calm + rough * (loud - calm)) - 1) * band
         return frames
 
     def _aim_bolts(self) -> dict[int, float]:

@@ -20,7 +20,6 @@ from pathlib import Path
 import numpy as np
 import torch
 from tagger.data import Clip, load_clips
-from tagger.field import as_by_phone, mixed, normalised
 from tagger.sources import FULL_SCALE, MEL, OWN, PATCH_SAMPLES, RATE, SOURCES, read_sources
 
 from soundini.config.recipe import SoundConfig
@@ -35,6 +34,7 @@ from soundini.media.sound import Sound
 from soundini.models.store import WHISPER, ready_weights
 from soundini.paper.joint.embedded import EmbeddedJointSpace
 from soundini.soundtrack.hearing import hear
+from soundini_lab.field import as_by_phone, mixed, normalised
 from soundini_lab.report import markdown_table
 
 TABLE = read_table()

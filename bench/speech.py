@@ -12,13 +12,13 @@ from pathlib import Path
 
 import numpy as np
 from tagger.data import Clip, load_clips
-from tagger.field import mixed, normalised
 from tagger.sources import RATE, read_sources
 
 from soundini.config.recipe import SoundConfig
 from soundini.hearing.table import read_table
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import PlacedSound
+from soundini_lab.field import mixed, normalised
 
 KINDS = ("fire", "rain", "thunderstorm", "sea", "river", "gust")
 RECORDINGS = 60

@@ -7,8 +7,8 @@ import numpy as np
 import soxr
 
 from soundini.hearing.second_ear import KINDS, MOMENT_SAMPLES, WINDOW_MOMENTS
+from soundini_lab.field import as_by_phone, mixed, normalised
 from tagger.data import Clip
-from tagger.field import as_by_phone, mixed, normalised
 from tagger.sources import PATCH_SAMPLES, RATE
 
 OTHER = "other"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, ClassVar, Literal, TypeVar
 
@@ -10,6 +11,8 @@ from pydantic import Field, model_validator
 from soundini.base.settings_files import read_yaml
 from soundini.config.section import Section, SettingsT, Share, settings_from
 from soundini.errors import ConfigError
+
+_SHIPPED = Path(__file__).with_name("recipes")
 
 
 class TrainRecipe(Section):
@@ -26,6 +29,14 @@ class TrainRecipe(Section):
     """Seed of the data order, noise and all other random choices."""
     save_every: int = Field(default=250, ge=1)
     """Steps between checkpoints."""
+
+    def check_batch(self, clips: int) -> None:
+        if clips < self.batch:
+            raise ConfigError(
+                "batch={batch} is more than the {clips} clips; lower it",
+                batch=self.batch,
+                clips=clips,
+            )
 
 
 class PictureRecipe(TrainRecipe):
@@ -240,12 +251,51 @@ class SoundEncoderRecipe(TrainRecipe):
     """Processes that read clips, for each training process. With 0 it reads them itself."""
 
 
+class SoundHeadRecipe(TrainRecipe):
+    """Settings of the head of our own sound encoder. The loss against captions has the weight 1."""
+
+    file: ClassVar[str] = "sound-head.yaml"
+
+    network: Literal["head"] = "head"
+    """Tells this recipe from that of the paper's encoder."""
+    batch: int = Field(default=192, ge=2)
+    """Recordings in a step, each in two views."""
+    steps: int = Field(default=600, ge=1)
+    """Optimiser steps."""
+    width: int = Field(default=768, ge=1)
+    """Units of the hidden layer."""
+    dropout: float = Field(default=0.35, ge=0, lt=1)
+    """Share of its inputs and outputs that are dropped."""
+    temperature: float = Field(default=0.025, gt=0)
+    """Temperature of the three InfoNCE losses."""
+    image_weight: float = Field(default=0.1, ge=0)
+    """Weight of the loss against photographs."""
+    self_weight: float = Field(default=0.1, ge=0)
+    """Weight of the loss between two views of a recording."""
+    look_weight: float = Field(default=12.0, ge=0)
+    """Weight of the cosine distance to the table's phrases, for a recording whose effect is given."""
+    guessed_look_weight: float = Field(default=1.0, ge=0)
+    """The same for all others."""
+
+
 RecipeT = TypeVar("RecipeT", bound=TrainRecipe)
 
 
 def load_train_recipe(model: type[RecipeT], path: Path | None = None) -> RecipeT:
     """Read a recipe from a YAML file, by default the shipped one."""
-    return read_settings(path or Path(__file__).with_name("recipes") / model.file, model)
+    return read_settings(_located(path) if path else _SHIPPED / model.file, model)
+
+
+def is_of_head(path: Path) -> bool:
+    """Return whether a file holds a :class:`SoundHeadRecipe`. One that cannot be read is refused when it is loaded."""
+    with suppress(OSError, ValueError):
+        settings = read_yaml(_located(path))
+        return isinstance(settings, dict) and "network" in settings
+    return False
+
+
+def _located(path: Path) -> Path:
+    return _SHIPPED / path if not path.exists() and (_SHIPPED / path).is_file() else path
 
 
 def read_settings(path: Path, model: type[SettingsT], key: str = "") -> SettingsT:

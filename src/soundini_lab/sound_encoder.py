@@ -18,10 +18,10 @@ from torch.utils.data import DataLoader, Dataset
 from torchvision.transforms.v2 import InterpolationMode
 from torchvision.transforms.v2.functional import center_crop, resize
 
-from soundini.errors import ConfigError, MediaError
+from soundini.errors import MediaError
 from soundini.events import PicturesSeen
+from soundini.media.photograph import open_pictures
 from soundini.media.sound import load_sound, require_audible, resample
-from soundini.media.video import Video
 from soundini.paper.joint.paper import ClipTowers, SwinSoundEncoder
 from soundini.paper.joint.spectrogram import PAPER_MEL, WINDOW_COLUMNS, decibel_image, mel_power
 from soundini_lab.loop import Trainer, TrainEvent, Workers, write_tensors
@@ -241,8 +241,8 @@ class ClipTargetCache:
 
 
 def middle_frame(path: Path) -> np.ndarray:
-    """Decode the middle frame of a video, ``uint8 [H, W, 3]``."""
-    with Video(path) as video:
+    """Decode the middle frame of a video, or a photograph, ``uint8 [H, W, 3]``."""
+    with open_pictures(path) as video:
         middle = len(video) // 2
         for frame in video.frames(middle, middle + 1):
             return frame.rgb
@@ -408,12 +408,7 @@ def train_sound_encoder(
         autocast: dtype of the encoder's arithmetic, or None for float32. Losses are always float32.
     """
     workers.check(recipe.batch)
-    if len(targets.clips) < recipe.batch:
-        raise ConfigError(
-            "batch={batch} is more than the {clips} clips; lower it",
-            batch=recipe.batch,
-            clips=len(targets.clips),
-        )
+    recipe.check_batch(len(targets.clips))
     total = recipe.epochs * (len(targets.clips) // recipe.batch)
     scales = [encoder.logit_scale_ai, encoder.logit_scale_at]
     device = scales[0].device

@@ -1,8 +1,9 @@
-"""The published CLIP and LPIPS themselves. The tests are skipped where their weights cannot be downloaded."""
+"""The published CLIP, Whisper and LPIPS. The tests are skipped where their weights cannot be downloaded."""
 
 import json
 import warnings
-from functools import cache
+from contextlib import closing
+from functools import cache, partial
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -13,27 +14,40 @@ import torch
 from safetensors.torch import load_file
 
 import media_factory as make
-from soundini import SoundEditor, edit_file, load_preset
+from soundini import SoundEditor, SoundiniPipeline, edit_file, load_preset
 from soundini.base.files import file_hash
 from soundini.checkpoints.importing import import_checkpoint
+from soundini.editing.files import prepare_edit
+from soundini.editing.models import weight_hashes
+from soundini.errors import ConfigError
 from soundini.hearing.table import read_table
 from soundini.media.synthetic import START, demo_clip
-from soundini.media.synthetic.sounds import crackle, surf
+from soundini.media.synthetic.sounds import crackle, shower, surf
 from soundini.media.video import Video
-from soundini.models.store import downloads_folder, find_entry, mismatch, models_folder
+from soundini.models.store import (
+    OWN_SOUND_ENCODER,
+    SOUND_HEAD,
+    WHISPER,
+    converted_file,
+    downloads_folder,
+    find_entry,
+    mismatch,
+    models_folder,
+)
 from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipTowers
 from soundini.paper.joint.phrases import embed_phrases
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.timeline import recognise
+from soundini.request.edit import EditRequest
 
 pytestmark = [
     pytest.mark.long,
     pytest.mark.filterwarnings("ignore::UserWarning:huggingface_hub.*"),
 ]
 
-FETCHED = downloads_folder()
+FETCHED, WHISPER_FILE = downloads_folder(), converted_file(WHISPER)
 """Published files that are already on this machine. The tests have a home of their own."""
 WITHOUT_L_SG = {"guidance__lambda_sound": 0, "guidance__gradient": "fast"}
 """The other losses still act, but without a backward pass through the prior."""
@@ -267,3 +281,79 @@ def test_the_pipeline_recognises_kinds_and_their_mixtures_but_no_look_alikes(tow
     mixed = recognise(looks, z[[0]] + z[[4]])
     assert min(mixed["fire"], mixed["water"]) > 0.15
     assert mixed["other"] == pytest.approx([0], abs=1e-6)
+
+
+@pytest.fixture
+def pipe(editor):
+    """The pipeline with our trained sound encoder."""
+    if not WHISPER_FILE.is_file():
+        pytest.skip("run: soundini weights fetch whisper_tiny")
+    (link := converted_file(WHISPER).parent).symlink_to(WHISPER_FILE.parent)
+    yield SoundiniPipeline(editor.pack)
+    link.unlink()
+
+
+def heard_by(pipe, *sounds, gain=1):
+    samples = gain * np.concatenate([each.samples[0] for each in sounds])
+    return pipe.encode_audio(samples, max(1, 4 * len(samples) // 44_100), sample_rate=44_100, fps=4)
+
+
+def test_the_trained_encoder_moves_at_a_change_and_only_there(pipe):
+    assert pipe.config.sound_encoder == SOUND_HEAD
+    z = heard_by(pipe, crackle(4.0), shower(4.0))
+    assert np.flatnonzero(z.diff(dim=0).norm(dim=1) > pipe.config.min_change).tolist() == [15]
+    assert pipe.pack.looks.likeness(z[15:17], ["flames", "rain", "a dog"]).argmax(1).tolist() == [
+        0,
+        1,
+    ]
+
+
+def test_the_trained_encoder_tells_two_fires_apart_but_not_two_gains(pipe):
+    fire = heard_by(pipe, crackle(3.0))
+    torch.testing.assert_close(heard_by(pipe, crackle(3.0), gain=0.05), fire, atol=1e-3, rtol=0)
+    assert 0.05 < (heard_by(pipe, crackle(3.0, seed=1)) - fire).norm(dim=1).mean() < 0.6
+    assert heard_by(pipe, crackle(0.25)).isfinite().all()
+
+
+def test_heard_as_corrects_the_pipeline(pipe):
+    pipe.config = pipe.config.replace(size=32, num_inference_steps=1, follow_loudness=False)
+    edit = partial(
+        pipe, np.full((2, 32, 32, 3), 99, np.uint8), crackle(2.0), np.ones((32, 32)), fps=1
+    )
+    for said, is_red in {"": [True, True], "0s:Waves,1s:fire": [False, True]}.items():
+        red, _, blue = edit(heard_as=said).frames.mean((1, 2)).T
+        assert (red > blue).tolist() == is_red
+    with pytest.raises(ConfigError, match="no sound 'fier'"):
+        edit(heard_as="fier")
+
+
+@pytest.mark.parametrize(
+    ("settings", "is_used"),
+    [
+        ({}, True),
+        ({"sound__heard_as": "fire"}, False),
+        ({"sound__table": "class,phrases\nFire,blue flames\nCrackle,blue flames"}, False),
+    ],
+)
+def test_a_file_is_edited_by_the_trained_encoder_unless_the_user_says_what_to_show(
+    pipe, tmp_path, settings, is_used
+):
+    video = make.write_video(tmp_path / "in.mp4", 3, fps=2)
+    sound = str(make.write_sound(tmp_path / "take.wav", crackle(2.0).samples, 44_100))
+    targets = {}
+    for name in ("auto", OWN_SOUND_ENCODER):
+        recipe = load_preset("pipeline").replace(joint__sound_encoder=name, **settings)
+        request = EditRequest(
+            video=video,
+            sound=sound,
+            output=tmp_path / "out.mp4",
+            models="paper-small",
+            mask={"whole_frame": True},
+            recipe=recipe,
+        )
+        with closing(prepare_edit(request, pipe.pack)) as edit:
+            assert edit.request.recipe.joint.sound_encoder in edit.pack.weight_files()
+            # A batch knows a finished row by these.
+            assert weight_hashes(pipe.pack, edit.request.recipe) == edit.pack.weight_hashes()
+            targets[edit.pack.sound_encoder] = edit.passes[0].sampler.steady
+    assert ((targets[SOUND_HEAD] - targets[OWN_SOUND_ENCODER]).norm() > 0.1) == is_used

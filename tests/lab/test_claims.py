@@ -65,7 +65,8 @@ def test_each_kind_of_edit_is_measured_once(home, tmp_path, monkeypatch):
         "load_preset",
         lambda name: few_steps if name == "paper-small" else load_preset(name),
     )
-    pipe = SoundiniPipeline.from_pretrained()
+    with pytest.warns(UserWarning, match="phrases stand in"):
+        pipe = SoundiniPipeline.from_pretrained()
     pipe.config = pipe.config.replace(num_inference_steps=2, size=32)
     examiner = Examiner(pipe, small_judge.small_judge(), tmp_path)
     names = "soundini", "without L_SG", "Blended Diffusion", "fire"

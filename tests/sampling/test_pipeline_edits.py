@@ -108,7 +108,9 @@ def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, m
     shares = sampler._timeline.shares
     monkeypatch.setattr("soundini.paper.pipeline.timeline.recognise", lambda *_: shares)
     pipe, steps = SoundiniPipeline(sampler.pack), []
-    assert pipe.config == PipelineConfig.from_recipe(load_preset("pipeline"))
+    assert pipe.config == PipelineConfig.from_recipe(load_preset("pipeline")).replace(
+        sound_encoder="soundini_audio", second_ear=False
+    )
     pipe.config = PipelineConfig.from_recipe(sampler.recipe).replace(size=24)
     pipe.encode_audio = lambda *_, fps: sampler.steady
     pipe(video, sound, np.ones((64, 64)), fps=8, callback_on_step_end=lambda *x: steps.append(x[3]))
@@ -171,6 +173,15 @@ def test_a_figure_wades(on_lawn):
     person = np.abs(on_lawn("sea", {})[3][PERSON])[:, 2:-2]
     assert person[-1].mean() > 20
     assert person[2 : len(person) // 2].mean() < 2
+
+
+@pytest.mark.parametrize(("look", "is_under_water"), [(6, True), (5, False)])
+def test_a_figure_is_under_water_too_except_in_an_old_job(
+    prepare, monkeypatch, look, is_under_water
+):
+    monkeypatch.setattr(SceneParser, "parse_resized", parse_by_colour)
+    with prepare([view()] * 2, "underwater", {}, effect__look=look) as edit:
+        assert (edit.passes[0].region.masks[0][PERSON].mean() > 0.5) == is_under_water
 
 
 def test_a_storm_dims_the_land_and_flashes_at_its_clap(on_lawn):

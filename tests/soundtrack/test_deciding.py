@@ -13,6 +13,7 @@ from soundini.cues.wind import with_wind
 from soundini.editing.files import prepare_edit
 from soundini.editing.passes import plan_pass
 from soundini.errors import ConfigError
+from soundini.hearing.said import short_name
 from soundini.hearing.tagger import Tagger, Tags, embedded_tagger
 from soundini.media.sound import Sound
 from soundini.models.pack import embedded_pack
@@ -22,7 +23,6 @@ from soundini.scene.parts import PARTS
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.deciding import said_shares
 from soundini.soundtrack.hearing import listen
-from soundini.soundtrack.names import short_name
 from soundini.soundtrack.passages import passages, sound_doubts, times_of
 
 TAGGER = embedded_tagger()

@@ -3,11 +3,12 @@ import pytest
 
 from soundini.config.recipe import SoundConfig
 from soundini.errors import ConfigError
+from soundini.hearing.said import CROSS_FADE
 from soundini.hearing.tagger import Tagger, embedded_tagger
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.models.pack import sound_classes
 from soundini.soundtrack.hearing import hear
-from soundini.soundtrack.names import CROSS_FADE, class_of, labelled_shares, named_classes, synonyms
+from soundini.soundtrack.names import class_of, labelled_shares, named_classes, synonyms
 from soundini.soundtrack.passages import passages
 
 CLASSES = sound_classes("embedded")

@@ -221,7 +221,9 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
         now = with_mattes(request, [])
         is_same = (request if request.recipe.mattes == "auto" else now).is_same(
             record.request
-        ) and (record.models["sha256"] == weight_hashes(models.open(request), *request.recipes))
+        ) and (
+            record.models["sha256"] == weight_hashes(models.open(request), *record.request.recipes)
+        )
         mattes = record.versions.get(MATTES)
         is_rougher = (record.request.recipe.mattes, now.recipe.mattes) == ("quick", "fine")
         if is_same and not is_rougher and (mattes is None or mattes == follower_versions()[MATTES]):

@@ -28,7 +28,7 @@ from soundini.models.downloading import (
     open_client,
 )
 from soundini.models.store import (
-    OWN_SOUND_ENCODER,
+    OWN_ENCODERS,
     PACKS,
     SOUND_ENCODERS,
     Entry,
@@ -207,14 +207,14 @@ def _install(path: Path, entry: Entry) -> Imported:
 
 def _candidates(names: Sequence[str], sound_encoder: str | None) -> list[tuple[Entry, ...]]:
     """Look up the checkpoints of registry entries and packs, with alternative sound encoders."""
-    if sound_encoder not in (None, OWN_SOUND_ENCODER, *SOUND_ENCODERS):
+    if sound_encoder not in (None, *OWN_ENCODERS, *SOUND_ENCODERS):
         raise ModelError(
             "there is no sound encoder {sound_encoder!r}; use one of {names}",
             sound_encoder=sound_encoder,
-            names=", ".join((*SOUND_ENCODERS, OWN_SOUND_ENCODER)),
+            names=", ".join((*SOUND_ENCODERS, *OWN_ENCODERS)),
         )
     candidates: dict[str, tuple[Entry, ...]] = {}
-    for name in names:
+    for name in (*names, store.WHISPER) if sound_encoder == store.SOUND_HEAD else names:
         if name not in PACKS:
             candidates |= {entry.name: (entry,) for entry in store.fetched_as(name)}
             continue

@@ -1,5 +1,6 @@
 """``soundini demo``."""
 
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
@@ -34,7 +35,7 @@ class Demo:
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack."""
     sampled: bool = False
-    """Then also edit it by the paper's method. This downloads CLIP (605 MB) if it is missing."""
+    """Then also edit it by the paper's method. This downloads CLIP and Whisper (756 MB) if they are missing."""
     force: Force = False
     """Replace files that soundini did not write."""
     device: Device = "auto"
@@ -73,7 +74,9 @@ class Demo:
         if self.sampled and _has_clip():
             changes = {
                 "output": self.output / "demo-sampled.mp4",
-                "recipe": preset_for(SMALL_PACK, PIPELINE).replace(compute__device=self.device),
+                "recipe": preset_for(SMALL_PACK, PIPELINE).replace(
+                    compute__device=self.device, effect__figures="followed" if own else "parsed"
+                ),
                 "models": SMALL_PACK,
             }
             if not own and self.box is None:
@@ -110,17 +113,20 @@ class Demo:
 
 
 def _has_clip() -> bool:
-    """Download CLIP if it is missing. Without a network, say so and return False."""
+    """Download CLIP and Whisper if they are missing. Without CLIP, say so and return False."""
     from soundini.cli.fetching import fetch
-    from soundini.models.store import SMALL_PACK
+    from soundini.models.store import CLIP, WHISPER, has_second_ear
     from soundini.paper.joint.paper import import_open_clip
 
     print("\nNow the paper's method: guided diffusion with CLIP, in a minute or two.")
-    print("If CLIP is missing, it is downloaded first. Ctrl-C stops.", flush=True)
+    print("Missing networks are downloaded first. Ctrl-C stops.", flush=True)
     try:
         import_open_clip()
-        fetch([SMALL_PACK], yes=True)
+        fetch([CLIP], yes=True)
     except SoundiniError as error:
         print_warning(f"the sampled edit is left out: {shown(error.message)}")
         return False
+    if not has_second_ear():
+        with suppress(SoundiniError):  # the edit then says that it uses the phrases
+            fetch([WHISPER], yes=True)
     return True

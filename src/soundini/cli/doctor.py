@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from soundini.cli.options import Device, Force, Models, Output, OwnPrior
 from soundini.errors import SoundiniError, message_of
+from soundini.models.store import SMALL_PACK, SOUND_HEAD, has_second_ear
 
 if TYPE_CHECKING:
     from soundini.paper.packs.pack import ModelPack
@@ -234,7 +235,10 @@ def _weights(pack: ModelPack) -> None:
         _print_row("none", "the models are random")
         return
     if pack.sound_encoder:
-        _print_row("sound encoder (auto)", pack.sound_encoder)
+        trained = f"; {SOUND_HEAD} for the pipeline" * (
+            pack.name == SMALL_PACK and has_second_ear()
+        )
+        _print_row("sound encoder (auto)", pack.sound_encoder + trained)
     _print_row("flow (auto)", _chosen(pack.flow, "RAFT is used where its weights are"))
     perceptual = load_perceptual("auto", pack.perceptual_folder)
     _print_row("perceptual (auto)", _chosen(perceptual, "LPIPS is used where its weights are"))

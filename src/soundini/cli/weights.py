@@ -45,8 +45,8 @@ class Fetch:
     offline: FlagCreatePairsOff[bool] = False
     """Do not download anything: import the files in the downloads folder."""
     sound_encoder: Annotated[str | None, arg(metavar="NAME", help_behavior_hint="")] = None
-    """The sound encoder of a pack: swin_audio, vipant_audio, resnet18_audio, wav2clip_audio or soundini_audio (in the package).
-    Default: the first available."""
+    """The sound encoder of a pack: swin_audio, vipant_audio, resnet18_audio, wav2clip_audio, or our soundini_head or
+    soundini_audio. Default: the first available."""
 
     def run(self) -> int:
         from soundini.cli.fetching import fetch

@@ -185,9 +185,11 @@ class JointConfig(Section):
         "resnet18_audio",
         "wav2clip_audio",
         "soundini_audio",
+        "soundini_head",
     ] = "auto"
-    """Models of the paper only: the sound encoder; ``auto`` takes the first of these that is installed. The last one ships with
-    soundini."""
+    """Models of the paper only: the sound encoder. ``soundini_head`` is our trained one, and ``soundini_audio`` the phrases of
+    a classifier. With ``auto``, the preset ``pipeline`` takes the former and keyframes the latter; large packs take the first
+    published one that is installed, or the phrases."""
 
 
 class EffectConfig(Section):
@@ -212,9 +214,10 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=5, ge=_FIRST_LOOK, le=5)
+    look: int = Field(default=5, ge=_FIRST_LOOK, le=6)
     """Rendering version, which lets stored recipes and jobs keep their appearance. Leave it unchanged for new edits. 1 draws
-    older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter only with ``window.chained``."""
+    older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter only with ``window.chained``.
+    6 differs from 5 only in the preset ``pipeline``."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 

@@ -122,7 +122,7 @@ class SoundEditor:
     def __init__(self, pack: Pack, *, terms: Sequence[OwnTerm] = ()) -> None:
         self._pack = pack
         self._load: Callable[[], ModelPack] | None = None
-        self._device = "auto"
+        self._device = self._sound_encoder = "auto"
         self.terms = tuple(terms)
 
     @classmethod
@@ -158,7 +158,7 @@ class SoundEditor:
         is_lazy = name == EMBEDDED and is_plain
         editor = cls(embedded_pack() if is_lazy else load(), terms=terms)
         editor._load = load if is_lazy else None
-        editor._device = device
+        editor._device, editor._sound_encoder = device, sound_encoder
         return editor
 
     @property
@@ -279,6 +279,8 @@ class SoundEditor:
         asked = settings_from({name: given[name] for name in _OF_MASK}, MaskRequest)
         if settings.compute.device == "auto":
             settings = settings.replace(compute__device=self._device)
+        if settings.joint.sound_encoder == "auto":
+            settings = settings.replace(joint__sound_encoder=self._sound_encoder)
         array = None if mask is None else as_mask(mask, rgb.shape[:3])
         request, span = array_request(settings, asked, models), (0, len(rgb) / frame_rate)
         notes: list[Message] = list(pack.substitutes())

@@ -34,7 +34,7 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
-from soundini.request.ears import with_ears
+from soundini.request.ears import with_ears, with_encoder
 from soundini.request.edit import EditRequest, way_of
 from soundini.request.mattes import with_mattes
 from soundini.request.part import FootageKey, key_of
@@ -101,7 +101,7 @@ def reading_edit(
     times = [Fraction(time) for time in footage.times]
     return FileEdit(
         request=request,
-        pack=load(),
+        pack=load().with_sound_encoder(request.recipe.joint.sound_encoder),
         info=reader.info,
         passes=tuple(passes),
         times=tuple(time - times[0] for time in times),
@@ -132,11 +132,17 @@ def planning(
     Returns:
         The request with the mattes and the ears that were chosen, and the passes.
     """
+
+    def pack() -> Pack:
+        return load().with_sound_encoder(request.recipe.joint.sound_encoder)
+
     covers_ground = False
     if with_mattes(request, [], covers_ground=True) != with_mattes(request, []):
         footage = yield from clip.reading()
         heard = zip(request.each, sounds, strict=True)
         covers_ground = any(_covers_ground(one, sound, footage, load) for one, (sound, _) in heard)
+    if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
+        request = with_encoder(request, load().sound_encoder, notes)
     request = with_ears(with_mattes(request, notes, covers_ground=covers_ground), notes)
     yield from _refining(request, clip)
     passes: list[Pass] = []
@@ -147,7 +153,7 @@ def planning(
         maker = MaskMaker(clip, recipe, notes, resolved)
         if array is None and not (mask.has_region or mask.whole_frame):
             kept = yield from maker.resolving(mask.keep, "keep")
-            suited = suited_regions(load(), recipe, sound, span, clip.reader, kept)
+            suited = suited_regions(pack(), recipe, sound, span, clip.reader, kept)
         if clip.whole is not None and recipe.region.track:
             excerpt = (None, *range(clip.first, clip.stop or 0))
             inside = tuple(text for text in mask.paths if keyed_path(text)[0] in excerpt)
@@ -156,7 +162,7 @@ def planning(
         region = yield from reading_region(maker, mask, suited, array, inherited)
         try:
             footage = clip.reader.read(FLOW_SIDE)
-            passes.append(plan_pass(load(), recipe, footage, region, sound, driver, terms=terms))
+            passes.append(plan_pass(pack(), recipe, footage, region, sound, driver, terms=terms))
         except SoundiniError as error:
             if alone.driven_by is not None:
                 error.add_note(f"the effect follows {alone.driven_by}")

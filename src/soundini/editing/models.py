@@ -103,6 +103,7 @@ def _samples(request: EditRequest) -> bool:
 def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
     others: dict[str, Path] = {}
     for recipe in recipes:
+        pack = pack.with_sound_encoder(recipe.joint.sound_encoder)
         if recipe.guidance.words and not pack.reads_texts:
             from soundini.paper.packs.pack import clip_file
 

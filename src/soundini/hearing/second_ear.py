@@ -13,6 +13,7 @@ import soxr
 
 from soundini.base.dnn import reading_weights, softmax
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.mel import mel_spectrogram
 from soundini.hearing.table import NONE_LOGIT
 from soundini.hearing.tagger import MOMENT_SECONDS, TAGGER_FILE, Tagger, Tags, embedded_tagger
 from soundini.hearing.whisper import LAYERS, MEL, WIDTH, WhisperEncoder
@@ -44,10 +45,32 @@ class SecondEar(Tagger):
         tags = embedded_tagger().cached_tags(waveform)
         of_whisper, of_tagger = np.split(self._weight.T, [FEATURES])
         windows = np.stack([each @ of_whisper for each in window_features(self._encoder, waveform)])
-        around = (np.arange(len(tags.logits)) - WINDOW_MOMENTS // 2).clip(0, len(windows) - 1)
-        scores = windows[around] + tagger_features(tags.logits) @ of_tagger + self._bias
+        scores = (
+            _centred(windows, len(tags.logits))
+            + tagger_features(tags.logits) @ of_tagger
+            + self._bias
+        )
         thunder = _kind_shares(tags.logits)[:, KINDS.index("thunderstorm")]
         return replace(tags, logits=_corrected(tags.logits, scores), thunder=thunder)
+
+    def features(self, waveform: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Return what the sound encoder reads of each moment, and the amplitude by which it counts in a mean.
+
+        These are Whisper's features, the tagger's, its logits, and the corrected probabilities. None depends on the gain.
+        """
+        waveform = waveform - waveform.mean()
+        waveform = (waveform / (np.abs(waveform).max() + 1e-6)).astype(np.float32)
+        windows = self.windows(mel_spectrogram(waveform, self.mel))
+        pooled, logits, power = map(np.array, zip(*windows, strict=True))
+        whisper = _centred(np.stack([*window_features(self._encoder, waveform)]), len(logits))
+        scores = np.hstack([whisper, tagger_features(logits)]) @ self._weight.T + self._bias
+        probabilities = (1 + np.tanh(_corrected(logits, scores) / 2)) / 2
+        return np.hstack([whisper, np.sqrt(pooled), logits, probabilities]), np.sqrt(power) + 1e-6
+
+
+def _centred(windows: np.ndarray, moments: int) -> np.ndarray:
+    """Give each moment the row of the window around it."""
+    return windows[(np.arange(moments) - WINDOW_MOMENTS // 2).clip(0, len(windows) - 1)]
 
 
 def tagger_features(logits: np.ndarray) -> np.ndarray:

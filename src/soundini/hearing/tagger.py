@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from dataclasses import dataclass
 from functools import cache
@@ -32,6 +32,7 @@ TAGGER_FILE = (
 TAG_LAYERS = ("wide", "hidden", "out")
 """The layers in that file that follow the features, which the embedded joint space uses too."""
 MOMENT_SECONDS = 0.5
+COLUMN_SECONDS = MelConfig.hop_length / MelConfig.sample_rate
 WINDOW_STEPS = 16
 """Features of the network from which one moment is classified: 3 s."""
 CONTEXT_SECONDS = 120.0
@@ -139,26 +140,32 @@ class Tagger:
         return self.tag(mel_spectrogram(waveform, self.mel))
 
     def tag(self, power: np.ndarray) -> Tags:
-        """Classify the moments of a clip by its mel power ``[n_mels, columns]``.
+        """Classify the moments of a clip by its mel power ``[n_mels, columns]``."""
+        starts = ((self._times(power) - MOMENT_SECONDS / 2) / COLUMN_SECONDS).clip(0).astype(int)
+        parts = np.split(power, starts[1:], 1)
+        spectra = log_mel(np.stack([part.sum(1) / max(1, part.shape[1]) for part in parts], 1))
+        logits, levels = zip(*(window[1:] for window in self.windows(power)), strict=True)
+        return Tags(np.stack(logits), np.array(levels), spectra)
+
+    def windows(self, power: np.ndarray) -> Iterator[tuple[np.ndarray, np.ndarray, float]]:
+        """Yield the pooled features, the logits and the mean power of the window around each moment.
 
         Windows are moved inside the clip at its ends, and a shorter clip is surrounded by silence.
         """
-        seconds_per_column = self.mel.hop_length / self.sample_rate
-        times = np.arange(0, max(1, power.shape[1]) * seconds_per_column, MOMENT_SECONDS)
-        starts = ((times - MOMENT_SECONDS / 2) / seconds_per_column).clip(0).astype(int)
-        parts = np.split(power, starts[1:], 1)
-        spectra = log_mel(np.stack([part.sum(1) / max(1, part.shape[1]) for part in parts], 1))
+        times = self._times(power)
         missing = max(0, WINDOW_STEPS * STRIDE - power.shape[1])
         power = np.pad(power, ((0, 0), (missing // 2, missing - missing // 2)))
         features = self._features(power)
-        firsts = np.round(times / seconds_per_column / STRIDE - WINDOW_STEPS / 2).astype(int)
-        logits, levels = [], []
+        firsts = np.round(times / COLUMN_SECONDS / STRIDE - WINDOW_STEPS / 2).astype(int)
         for first in firsts.clip(0, len(features) - WINDOW_STEPS):
             steps = features[first : first + WINDOW_STEPS]
             pooled = np.concatenate([steps.mean(0), steps.max(0)])
-            logits.append(self._dense("out", self._dense("hidden", pooled).clip(min=0)))
-            levels.append(power[:, first * STRIDE : (first + WINDOW_STEPS) * STRIDE].mean())
-        return Tags(np.stack(logits), np.array(levels), spectra)
+            logits = self._dense("out", self._dense("hidden", pooled).clip(min=0))
+            yield pooled, logits, power[:, first * STRIDE : (first + WINDOW_STEPS) * STRIDE].mean()
+
+    @staticmethod
+    def _times(power: np.ndarray) -> np.ndarray:
+        return np.arange(0, max(1, power.shape[1]) * COLUMN_SECONDS, MOMENT_SECONDS)
 
     def shares(self, tags: Tags, window_seconds: float | None = None) -> np.ndarray:
         """Compute the share of each class at each moment, ``[moments, classes]``.
@@ -171,7 +178,7 @@ class Tagger:
         shares = effects.of_classes(of_effects, tags.logits)
         weights = np.sqrt(tags.power, dtype=float) + 1e-6
         if window_seconds is not None:
-            sums = _smoothed(shares * weights[:, None], round(window_seconds / MOMENT_SECONDS / 2))
+            sums = hann_sums(shares * weights[:, None], round(window_seconds / MOMENT_SECONDS / 2))
             return sums / sums.sum(1, keepdims=True)
         kinds, columns = np.unique([row.kind for row in self.table.values()], return_inverse=True)
         borders = _borders(shares @ np.eye(len(kinds))[columns], kinds, weights, tags.levels)
@@ -239,7 +246,8 @@ def _with_storms(
     return shares
 
 
-def _smoothed(rows: np.ndarray, reach: int) -> np.ndarray:
+def hann_sums(rows: np.ndarray, reach: int) -> np.ndarray:
+    """Sum each row with some on either side, under a Hann window."""
     padded = np.pad(rows, ((reach, reach), (0, 0)))
     return sliding_window_view(padded, 2 * reach + 1, axis=0) @ np.hanning(2 * reach + 3)[1:-1]
 

@@ -107,6 +107,7 @@ class JobRecord(BaseModel):
     def is_of(self, request: EditRequest, pack: Pack) -> bool:
         """Return whether this job can be resumed for a request, also after an update of soundini."""
         old = self.state != "done" and self.versions.get("soundini") != __version__
+        pack = pack.with_sound_encoder(self.request.recipe.joint.sound_encoder)
         changed = differences(self.weights, weight_hashes(pack, *request.recipes))
         return (
             (request.is_same(self.request) or (old and self._was_asked_as(request)))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Self
 
 from safetensors import SafetensorError, safe_open
 
@@ -15,7 +15,7 @@ from soundini.hearing.listener import Listener
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import EMBEDDED, embedded_folder
 from soundini.models.ready import READY_PACK, TABLE
-from soundini.models.store import OWN_SOUND_ENCODER, PACKS, UNETS
+from soundini.models.store import OWN_SOUND_ENCODER, PACKS, SOUND_HEAD, UNETS
 
 if TYPE_CHECKING:
     import torch
@@ -73,6 +73,10 @@ class Pack:
         """Whether the pack has a space for texts of its own."""
         return False
 
+    def with_sound_encoder(self, name: str) -> Self:
+        """Return the pack with one of our two sound encoders, if it has the other. Both share all large networks."""
+        return self
+
     def weight_files(self) -> dict[str, Path]:
         """Return the weight files by name, without those for baselines."""
         if self.folder is None:
@@ -92,6 +96,7 @@ class Pack:
         files = self.weight_files() if self.name in UNETS else {}
         replaced = {
             ("sound encoder", "our classifier's phrases"): OWN_SOUND_ENCODER in files,
+            ("sound encoder", "our small one"): SOUND_HEAD in files,
             ("RAFT", "OpenCV's DIS"): "raft_large" not in files,
             ("LPIPS", "EfficientNet"): not {"vgg16", "lpips_vgg_lins"} <= files.keys(),
         }

@@ -21,7 +21,7 @@ SMALL_PACK = "paper-small"
 """The pack of the paper whose prior is the embedded U-Net."""
 
 LAPTOP_PACKS = (SMALL_PACK, LIGHT_PACK)
-"""Packs of the paper that need no download but CLIP."""
+"""Packs of the paper that need no large download but CLIP."""
 
 PACKS = ("paper-256", "paper-512", "paper-512-uncond", *LAPTOP_PACKS)
 """Names of the packs of the paper."""
@@ -41,7 +41,12 @@ SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audi
 """Published sound encoders for the space of CLIP ViT-B/32, in order of preference."""
 
 OWN_SOUND_ENCODER = "soundini_audio"
-"""The sound encoder in the package, for the same space. It takes the place of a missing one."""
+"""The phrases of the tagger's classes, in the same space. They take the place of a missing encoder."""
+
+SOUND_HEAD = "soundini_head"
+"""Our trained sound encoder, which needs :data:`WHISPER`. One in the models folder takes the place of the package's."""
+
+OWN_ENCODERS = (OWN_SOUND_ENCODER, SOUND_HEAD)
 
 OBJECTS = "objects"
 """The network that follows objects."""
@@ -244,7 +249,9 @@ def converted_file(name: str) -> Path:
 
         return TAGGER_FILE
     listed = (entry.converted for entry in entries() if entry.name == name)
-    return models_folder() / (next(listed, "") or f"{name}/model.safetensors")
+    path = models_folder() / (next(listed, "") or f"{name}/model.safetensors")
+    is_shipped = name == SOUND_HEAD and not path.is_file()
+    return Path(__file__).with_name("sound_head.safetensors") if is_shipped else path
 
 
 def has_second_ear() -> bool:

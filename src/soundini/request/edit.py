@@ -18,7 +18,14 @@ from soundini.models.advice import advice
 from soundini.models.config import EMBEDDED, preset_changes
 from soundini.models.hub import is_pinned
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LIGHT_PACK, PACKS, SMALL_PACK, has_second_ear
+from soundini.models.store import (
+    LIGHT_PACK,
+    OWN_ENCODERS,
+    PACKS,
+    SMALL_PACK,
+    SOUND_HEAD,
+    has_second_ear,
+)
 from soundini.request.paths import (
     changed_mask,
     is_mask_file,
@@ -330,6 +337,12 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
     if sound.speech == "auto":
         sound = sound.model_copy(update={"speech": theirs.sound.speech})
     filled = {"compute": compute, "window": window, "mattes": mattes, "sound": sound}
+    encoder = ours.joint.sound_encoder
+    is_open = (encoder == "auto" and window.is_pipeline) or (
+        encoder == SOUND_HEAD and not has_second_ear()
+    )
+    if is_open and theirs.joint.sound_encoder in OWN_ENCODERS:
+        filled["joint"] = theirs.joint
     if not (window.chained or has_first_effects(min(ours.effect.look, theirs.effect.look))):
         filled["effect"] = ours.effect.model_copy(update={"look": theirs.effect.look})  # alike
     return ours.model_copy(update=filled)

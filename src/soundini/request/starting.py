@@ -13,11 +13,13 @@ from soundini.config.presets import (
 )
 from soundini.config.recipe import Recipe, is_of_sampling
 from soundini.config.section import with_values
+from soundini.legacy.versions import FIRST_PIPELINE, has_first_pipeline
 from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK
+from soundini.request.ears import with_open_encoder
 from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, drawing_preset, preset_for
 
 PLAIN_PRESETS = ("fast", "quality")
@@ -111,7 +113,9 @@ def carried_over(
         preset: the new preset. By default ``quality`` stays, and any other becomes that of the new models.
         with_sampling: whether changes to the settings of sampling are kept. The text always is.
     """
-    name, changes = nearest_preset(recipe, old)
+    name, changes = nearest_preset(with_open_encoder(recipe), old)
+    if recipe.window.is_pipeline and has_first_pipeline(recipe.effect.look):
+        changes = {n: v for n, v in changes.items() if (n, v) not in FIRST_PIPELINE.items()}
     changes["region.explicit_feather"] = recipe.region.explicit_feather
     if recipe.region.explicit_feather:  # it may equal that of the old preset
         changes["region.feather"] = recipe.region.feather

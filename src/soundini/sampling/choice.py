@@ -42,6 +42,7 @@ from soundini.sampling.sound.targets import (
     embed_track,
     follow_moments,
     typical_targets,
+    with_trained_encoder,
     without_land,
 )
 from soundini.sampling.textures.sampler import plan_textures
@@ -97,6 +98,7 @@ def plan_sampling(
     is_chained = recipe.window.chained and (pack.reads_texts or not words)
     if not pack.samples_materials and not is_chained:
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
+        embeds = with_trained_encoder(embeds, track, pack)
         if refines(pack, recipe):
             return FinishingSampler(embeds=embeds, **common).planned(recipe, bounds), None
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
@@ -140,6 +142,7 @@ def _chain(
     planner = _choose_planner(recipe, has_terms=bool(terms))
     if planner.follows_moments and isinstance(pack.joint, PhraseSpace) and not words:
         embeds = embed_track(follow_moments(track, pack), pack.joint)
+        embeds = with_trained_encoder(embeds, track, pack)
     needs = planner.needs(pack, recipe, bool(terms))
     has_canvases = not needs.isdisjoint({"tile", "plate"})
     if has_canvases:  # they outlast a pause, which is no other sound

@@ -12,9 +12,10 @@ from soundini.config.written import parse_heard_as
 from soundini.effects.registry import all_effects, broken_effects
 from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.said import faded_shares, tag_of
 from soundini.hearing.table import MOTIONS, SAMPLED, SoundClass
 from soundini.hearing.tagger import MOMENT_SECONDS
-from soundini.soundtrack.names import class_of, faded_shares, sayable, snowy_forms, synonyms, tag_of
+from soundini.soundtrack.names import class_of, sayable, snowy_forms, synonyms
 
 CLOSE = 0.25
 """Fraction of the likeliest guess from which another is close to it."""

@@ -13,6 +13,7 @@ from soundini.config.written import parse_heard_as
 from soundini.effects.registry import all_effects, broken_effects, find_effect
 from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.said import faded_shares, plain_word, short_name
 
 NEUTRAL_WORDS = """
 a an and as at before behind below between by during from in inside into near of off on onto or outside over
@@ -47,10 +48,6 @@ CHANGED_BY = {
 """Words before a word for a kind that give it another meaning, as in "sine wave"."""
 
 
-CROSS_FADE = 0.5
-"""Seconds in which one part of a timeline fades into the next; less if a part is shorter."""
-
-
 def snowy_forms() -> dict[str, str]:
     """Return the effects that others turn into in snow, by the names of those. No sound is heard as such a form."""
     return {each.snowy_form_of: name for name, each in all_effects().items() if each.snowy_form_of}
@@ -72,17 +69,17 @@ def sayable(classes: Sequence[str]) -> tuple[str, ...]:
 
 def class_of(word: str, classes: Iterable[str], tags: Iterable[str] = ()) -> str:
     """Return the class that a word means, by its name or a common word for it. An error may also suggest one of the tags."""
-    known = {_plain(name): name for name in classes}
-    words = {_plain(other): name for name in known.values() for other in synonyms(name)} | known
+    known = {plain_word(name): name for name in classes}
+    words = {plain_word(other): name for name in known.values() for other in synonyms(name)} | known
     for plain, snowy in snowy_forms().items():
         if snowy in known.values():  # some models know only this form
-            words = dict.fromkeys(map(_plain, synonyms(plain)), snowy) | words
-    found = words.get(_plain(word))
+            words = dict.fromkeys(map(plain_word, synonyms(plain)), snowy) | words
+    found = words.get(plain_word(word))
     if found is None and word in broken_effects():
         find_effect(word)  # raises an error that says why
     if found is None:
-        words = {_plain(name): name for name in map(short_name, tags)} | words
-        near = difflib.get_close_matches(_plain(word), words, 1, 0.0)[0]
+        words = {plain_word(name): name for name in map(short_name, tags)} | words
+        near = difflib.get_close_matches(plain_word(word), words, 1, 0.0)[0]
         raise ConfigError(
             "there is no sound {word!r}; the models know {known}; the nearest is {near}",
             word=word,
@@ -90,17 +87,6 @@ def class_of(word: str, classes: Iterable[str], tags: Iterable[str] = ()) -> str
             near=words[near],
         )
     return found
-
-
-def tag_of(word: str, tags: Iterable[str]) -> str | None:
-    """Return the class of AudioSet of which a word is one of the names: ``wasp`` -> ``Bee, wasp, etc.``."""
-    names = {_plain(name): tag for tag in tags for name in (*tag.split(", "), short_name(tag))}
-    return names.get(_plain(word)) or names.get(_plain(word).removesuffix("s"))
-
-
-def short_name(name: str) -> str:
-    """Return the first of a class's names in AudioSet."""
-    return re.split(r",| [(]", name)[0].lower()
 
 
 def named_classes(text: str, classes: Iterable[str]) -> list[str]:
@@ -125,7 +111,7 @@ def named_tags(text: str, tags: Iterable[str]) -> tuple[str, ...]:
 
 
 def _named(text: str, words: Mapping[str, Sequence[str]]) -> set[str]:
-    known = [(name, _plain(word).split()) for name in words for word in words[name]]
+    known = [(name, plain_word(word).split()) for name in words for word in words[name]]
     parted = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", text).lower().replace("_", " ")
     phrases = re.split(r"\s[-\N{EN DASH}\N{EM DASH}]\s|[^\w\s'-]|\d+", parted)
     named: set[str] = set()
@@ -173,28 +159,6 @@ def no_classes() -> ConfigError:
     )
 
 
-def faded_shares(
-    text: str, moments: Sequence[float], columns: Mapping[str, int], count: int
-) -> np.ndarray:
-    """Put the share of each word into its column, cross-faded between the parts of a timeline: ``[moments, count]``."""
-    parts = parse_heard_as(text)
-    shares = np.zeros((len(parts), count), np.float32)
-    for row, part in zip(shares, parts, strict=True):
-        for word, share in part.shares.items():
-            row[columns[word]] += share
-    times = np.asarray(moments, np.float64)
-    begins = [part.begin for part in parts]
-    found = np.repeat(shares[:1], len(times), axis=0)
-    for number in range(1, len(parts)):
-        lengths = [begins[number] - begins[number - 1]]
-        if number + 1 < len(parts):
-            lengths.append(begins[number + 1] - begins[number])
-        fade = min(CROSS_FADE, *lengths)
-        into = ((times - begins[number]) / fade + 0.5).clip(0, 1)[:, None].astype(np.float32)
-        found = (1 - into) * found + into * shares[number]
-    return found
-
-
 _SCENE = ("sky", "ground", "water", "plants", "building", "mountain", "person", "animal", "vehicle")
 """Words for what is in most pictures. The mean of their embeddings is what all texts have in common."""
 _LEAST_LIKENESS = 0.3
@@ -214,7 +178,3 @@ def described_kind(text: str, embed: Callable[[Sequence[str]], Any]) -> str:
     likeness = {name: float(described @ kind) for name, kind in zip(effects, kinds, strict=True)}
     best = max(likeness, key=likeness.__getitem__)
     return best if likeness[best] >= _LEAST_LIKENESS else ""
-
-
-def _plain(word: str) -> str:
-    return " ".join(word.lower().replace("_", " ").replace("-", " ").split())

@@ -9,10 +9,11 @@ import numpy as np
 
 from soundini.errors import Message, Option
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.said import short_name
 from soundini.hearing.table import SAMPLED
 from soundini.soundtrack.deciding import UNSURE, runs_of
 from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.names import short_name, snowy_forms
+from soundini.soundtrack.names import snowy_forms
 
 UNSURE_CLASS = 0.2
 """Probability of the likeliest class below which there is only a heap of guesses to sample."""

@@ -17,6 +17,7 @@ from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
 from soundini.models.ready import DESCRIBED_PACKS, READY_PACK
 from soundini.models.store import SMALL_PACK
+from soundini.request.ears import with_open_encoder
 from soundini.request.edit import SELF, AddedSound, preset_for, recipe_of_next_sound
 from soundini.request.part import part_bounds
 from soundini.request.paths import is_mask_file, keyed_path, sidecar_path
@@ -80,7 +81,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     If the video is one of them, boxes and ellipses in pixels become shares of its frame, and other shapes become painted masks.
     """
     settings = read_request(path)
-    recipe = settings["recipe"]
+    recipe = with_open_encoder(settings["recipe"])
     used = settings.get("models", models)
     is_described = used in DESCRIBED_PACKS and used != models and recipe.method != "drawn"
     models = used if is_described else models

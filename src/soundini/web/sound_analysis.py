@@ -9,12 +9,12 @@ from soundini.config.recipe import Recipe
 from soundini.cues.strikes import without_attack
 from soundini.errors import UnheardError
 from soundini.hearing.listener import NO_EFFECT, Listener
+from soundini.hearing.said import short_name
 from soundini.hearing.table import SAMPLED
 from soundini.media.loudness import full_level, peaks
 from soundini.media.sound import Sound, load_sound
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import is_drawn, listen
-from soundini.soundtrack.names import short_name
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts
 from soundini.soundtrack.timeline import plays_of
 from soundini.web.views import Heard

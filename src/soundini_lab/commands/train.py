@@ -15,14 +15,14 @@ from soundini.base.files import file_hash, home_folder
 from soundini.cli.files import strip, write_png
 from soundini.cli.options import print_warning
 from soundini.config.presets import override
-from soundini.errors import ConfigError, first_few
+from soundini.errors import ConfigError, MediaError, first_few
 from soundini.models.store import ready_weights
 
 if TYPE_CHECKING:
     from soundini.paper.joint.embedded import EmbeddedJointSpace
     from soundini.paper.packs.pack import ModelPack
     from soundini_lab.loop import Workers
-    from soundini_lab.recipes import RecipeT, SoundEncoderRecipe
+    from soundini_lab.recipes import RecipeT, SoundEncoderRecipe, SoundHeadRecipe
     from soundini_lab.sound_encoder import ClipTargets
 
 MANIFEST = "vggsound.csv"
@@ -35,7 +35,7 @@ class RunOptions:
     run_folder: Annotated[Path, arg(name="run", metavar="FOLDER")]
     """Folder of checkpoints, samples and logs. An interrupted run resumes there."""
     recipe: Annotated[Path | None, arg(metavar="YAML")] = None
-    """A YAML file of settings. Default: the model's file in soundini_lab/recipes."""
+    """A YAML file of settings, or the name of one in soundini_lab/recipes. Default: the model's file there."""
     set: Annotated[UseAppendAction[tuple[str, ...]], arg(metavar="NAME=VALUE")] = ()
     """A setting of the recipe, such as steps=200."""
 
@@ -220,6 +220,9 @@ class TrainSoundEncoder(RunOptions):
     """Train the paper's sound encoder on VGG-Sound, for: soundini weights import FILE.
 
     Several processes can share a run: torchrun --nproc-per-node 8 -m -- soundini train sound-encoder ...
+
+    With --recipe sound-head.yaml, one process trains the small encoder of paper-small on the CPU. CLIPS then holds sounds.csv
+    (columns path, label and optionally effect) and images.csv (path and label, which is an effect).
     """
 
     data: Positional[Annotated[Path, arg(metavar="CLIPS")]]
@@ -241,13 +244,15 @@ class TrainSoundEncoder(RunOptions):
         from soundini.checkpoints.files import NOTE, write_safetensors
         from soundini.models.compute import multiplies_bfloat16, pick_device
         from soundini_lab.loop import Workers
-        from soundini_lab.recipes import SoundEncoderRecipe
+        from soundini_lab.recipes import SoundEncoderRecipe, SoundHeadRecipe, is_of_head
         from soundini_lab.sound_encoder import new_encoder, train_sound_encoder
 
         if self.output.suffix != ".safetensors":
             raise ConfigError(
                 "{output} must end in .safetensors; choose another name", output=self.output
             )
+        if self.recipe is not None and is_of_head(self.recipe):
+            return self._train_head(self.settings(SoundHeadRecipe))
         recipe = self.settings(SoundEncoderRecipe)
         workers = Workers.join()
         device = pick_device(self.device)
@@ -263,6 +268,41 @@ class TrainSoundEncoder(RunOptions):
             note = {NOTE: "trained by soundini train sound-encoder"}
             print(write_safetensors(self.output, state, note))
         workers.leave()
+        return 0
+
+    def _train_head(self, recipe: SoundHeadRecipe) -> int:
+        import torch
+
+        from soundini.cli.progress import counter
+        from soundini.paper.joint.paper import ClipTowers
+        from soundini_lab.data import read_manifest
+        from soundini_lab.loop import write_half
+        from soundini_lab.sound_head import HeadData, check_effects, new_head, train_head
+        from soundini_lab.sound_views import cached_views
+
+        rows = read_manifest(self.manifest or self.data / "sounds.csv")
+        pictures = {
+            self.data / row["path"]: row["label"] for row in read_manifest(self.data / "images.csv")
+        }
+        check_effects([*pictures.values(), *(row["effect"] for row in rows if row.get("effect"))])
+        clip = ClipTowers.from_folder(ready_weights(self.clip).parent)
+        cache = (self.cache or home_folder()) / "sound_views"
+        views, damaged = [], {}
+        with counter() as progress:
+            for row in progress.track(rows, description="listening to recordings"):
+                try:
+                    views.append(cached_views(self.data / row["path"], cache))
+                except (MediaError, OSError) as error:
+                    damaged[row["path"]] = str(error)
+        _print_ignored([], damaged)
+        recipe.check_batch(len(views))
+        data = HeadData.of(
+            [row for row in rows if row["path"] not in damaged], torch.stack(views), pictures, clip
+        )
+        head = new_head(data, recipe)
+        watch(train_head(head, data, recipe, self.run_folder), self.run_folder, "sound encoder")
+        write_half(head.state_dict(), self.output)
+        print(self.output)
         return 0
 
     def _targets(self, recipe: SoundEncoderRecipe, workers: Workers) -> ClipTargets:

@@ -204,7 +204,9 @@ def test_on_cuda_half_precision_casts_the_weights(monkeypatch):
 
 @pytest.mark.long
 def test_a_pack_brings_its_defaults(pipe, tmp_path):
-    small = SoundiniPipeline.from_pretrained("paper-small")
+    with pytest.warns(UserWarning, match="phrases stand in"):
+        small = SoundiniPipeline.from_pretrained("paper-small")
+    assert small.config.sound_encoder == "soundini_audio"
     assert small.config.lambda_sound > pipe.config.lambda_sound
     assert (edit(quick(small.pack), video=VIDEO[:1]).frames != VIDEO[:1]).any()
     switches = [name for name, value in small.config if value is True]

@@ -32,6 +32,8 @@ REALISM = 0.5
 """Weight of the direction from artworks to photographs in a target."""
 SHARPNESS = 25.0
 """Inverse temperature of the softmax over the phrases."""
+DISTINCT = 0.75
+"""Length of what is distinct in a phrase of the table, relative to what is common."""
 KEPT_TEXTS = 64
 BOLT = "forked lightning, a long thin jagged bolt"
 
@@ -47,7 +49,7 @@ class Looks:
         self._realism = photographs - artworks
         common = torch.stack([self._caption, self._photograph, self._realism], 1)
         self._common = torch.linalg.qr(common).Q
-        self._phrases = self._distinct(embeds)
+        self._phrases = self.distinct(embeds)
         self._members = F.one_hot(torch.tensor([i for i, _ in phrases])).float()
 
     def embed_words(self, words: str) -> Tensor:
@@ -64,7 +66,7 @@ class Looks:
 
     def direction(self, towards: Iterable[str], away: Iterable[str]) -> Tensor:
         """Return the unit vector that leads from some captions to others, ``[D]``."""
-        return self._distinct(self._embedded(*towards).mean(0) - self._embedded(*away).mean(0))
+        return self.distinct(self._embedded(*towards).mean(0) - self._embedded(*away).mean(0))
 
     def likeness(self, embeds: Tensor, phrases: Iterable[str]) -> Tensor:
         """Return the cosines of embeddings ``[T, D]`` with phrases, apart from what all have in common, ``[T, phrases]``."""
@@ -72,15 +74,20 @@ class Looks:
 
     def mutual_likeness(self, embeds: Tensor, others: Tensor) -> Tensor:
         """Return the same of two sets of embeddings, ``[T, others]``."""
-        return self._distinct(embeds) @ self._distinct(others).T
+        return self.distinct(embeds) @ self.distinct(others).T
 
     def shown(self, embeds: Tensor) -> ShownLooks:
         """Give embeddings ``[T, D]`` those of :data:`~soundini.hearing.looks.LOOKS` that are nearest."""
-        likeness = self._distinct(embeds) @ self._phrases.T
+        likeness = self.distinct(embeds) @ self._phrases.T
         return ShownLooks(LOOKS, (torch.softmax(SHARPNESS * likeness, -1) @ self._members).numpy())
 
     def embed_captions(self, phrases: Iterable[str]) -> Tensor:
         return self._embedded(*(TEMPLATES[0].format(text) for text in phrases))
 
-    def _distinct(self, embeds: Tensor) -> Tensor:
+    def as_captions(self, embeds: Tensor) -> Tensor:
+        """Give the embeddings of our sound encoder what all captions have in common, so that both mix and guide alike."""
+        return F.normalize(self._caption + DISTINCT * self.distinct(embeds), dim=-1)
+
+    def distinct(self, embeds: Tensor) -> Tensor:
+        """Remove what all captions and all photographs have in common."""
         return F.normalize(embeds - embeds @ self._common @ self._common.T, dim=-1)

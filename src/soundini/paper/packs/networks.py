@@ -17,7 +17,7 @@ from soundini.models.pack import find_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import (
     LAPTOP_PACKS,
-    OWN_SOUND_ENCODER,
+    OWN_ENCODERS,
     PACKS,
     SMALL_PACK,
     UNETS,
@@ -33,8 +33,8 @@ from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
+from soundini.paper.joint.head import own_space
 from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
-from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import PRIOR_FILES, Encoders, ModelPack, check_sound_encoder
 from soundini.paper.state_files import loading
 
@@ -207,9 +207,9 @@ def _paper_encoders(
 ) -> Encoders:
     weights = paper_weights(name, sound=None if sound_encoder == "auto" else sound_encoder)
     clip, sound, *_ = (path for kind, path in weights.items() if kind not in UNETS.values())
-    if OWN_SOUND_ENCODER in weights:
-        joint = PhraseSpace(ClipTowers.from_folder(clip.parent), embedded_tagger())
-        sound_encoder = OWN_SOUND_ENCODER
+    if own := weights.keys() & OWN_ENCODERS:
+        (sound_encoder,) = own
+        joint = own_space(sound_encoder, ClipTowers.from_folder(clip.parent))
     else:
         joint = PaperJointSpace.from_folders(clip.parent, sound.parent)
         sound_encoder = joint.sound_name

@@ -1,10 +1,10 @@
 """A model pack: a prior and an encoder, with optical flow."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
-from typing import Protocol
+from typing import Protocol, Self
 
 import torch
 from safetensors.torch import load_file
@@ -14,11 +14,12 @@ from soundini.hearing.listener import Listener
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import embedded_folder
 from soundini.models.pack import CLIP, Pack
-from soundini.models.store import OWN_SOUND_ENCODER, converted_file
+from soundini.models.store import OWN_ENCODERS, converted_file, models_folder
 from soundini.paper.diffusion.denoiser import CONDITION_FILE
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.flow.protocol import FlowEstimator
+from soundini.paper.joint.head import own_space
 from soundini.paper.joint.listener import JointListener
 from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
@@ -83,12 +84,31 @@ class Encoders(Pack):
         """The space in which texts are compared with pictures: the pack's own, or :attr:`clip`."""
         return self.joint if isinstance(self.joint, EmbedsText) else self.clip
 
+    def with_sound_encoder(self, name: str) -> Self:
+        joint = self.joint
+        if {name, self.sound_encoder} != {*OWN_ENCODERS} or not isinstance(joint, PhraseSpace):
+            return self
+        if name not in self._variants:
+            weights = self.weight_files() | {name: converted_file(name)}
+            weights.pop(self.sound_encoder, None)
+            self._variants[name] = replace(
+                self, joint=own_space(name, joint.clip), sound_encoder=name, weights=weights
+            )
+        return self._variants[name]
+
+    @cached_property
+    def _variants(self) -> dict[str, Self]:
+        return {}
+
     def weight_files(self) -> dict[str, Path]:
         return super().weight_files() if self.weights is None else dict(self.weights)
 
     def is_shipped(self, name: str) -> bool:
         is_prior = self.weight_files().get(name) == embedded_folder() / name
-        return is_prior or name == OWN_SOUND_ENCODER or super().is_shipped(name)
+        is_encoder = name in OWN_ENCODERS and not converted_file(name).is_relative_to(
+            models_folder()
+        )
+        return is_prior or is_encoder or super().is_shipped(name)
 
 
 @dataclass(frozen=True)

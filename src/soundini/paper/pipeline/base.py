@@ -13,8 +13,9 @@ from tqdm.auto import tqdm
 
 from soundini.errors import ConfigError, ModelError
 from soundini.models.compute import pick_device
+from soundini.models.listeners import WITHOUT_WHISPER
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import LIGHT_PACK, SMALL_PACK, has_second_ear
 from soundini.paper.arithmetic import check_sampling
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.sampling import SamplingStep
@@ -56,6 +57,8 @@ class BasePipeline:
         pack = add_prior(load_encoders(name, device=device), name, device, autocast)
         for note in pack.substitutes():
             warnings.warn(str(note), stacklevel=3)
+        if pack.name == SMALL_PACK and not has_second_ear():
+            warnings.warn(str(WITHOUT_WHISPER), stacklevel=3)
         return cls(pack).to(dtype)
 
     @torch.inference_mode(False)

@@ -2,14 +2,24 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from pydantic import Field
 
 from soundini.config.presets import PIPELINE, load_preset
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section, settings_from
 from soundini.models.config import read_config
-from soundini.models.store import SMALL_PACK, UNETS
+from soundini.models.store import (
+    OWN_ENCODERS,
+    OWN_SOUND_ENCODER,
+    SMALL_PACK,
+    SOUND_HEAD,
+    UNETS,
+    has_second_ear,
+)
 from soundini.paper.guidance.views import AugmentConfig
+from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
 
 _PAPER = load_preset("paper")
@@ -34,6 +44,11 @@ class PipelineConfig(Section):
     """Apply L_back inside the mask too, as the authors' code does, so that a start from pure noise keeps its subject."""
     size: int = _PAPER.region.size
     """Longest side in pixels at which frames are sampled, before a second stage."""
+    sound_encoder: Literal["auto", "soundini_head", "soundini_audio"] = "auto"
+    """Our trained encoder or the phrases of a classifier, as in ``joint.sound_encoder``. ``auto`` is the pack's own, and a
+    pack with somebody else's encoder keeps that."""
+    second_ear: bool = True
+    """Let Whisper help that classifier, if it is installed."""
     segment_seconds: float | None = None
     """Length of the sound around a frame, or None for the encoder's own."""
     colour_start: bool = False
@@ -64,7 +79,15 @@ class PipelineConfig(Section):
             return settings_from(read_config(pack.folder).get("pipeline", {}), cls)
         if pack.name in UNETS:
             return cls(size=load_preset(pack.name).region.size, hold_region=True)
-        return cls.from_recipe(load_preset(PIPELINE)) if pack.name == SMALL_PACK else cls()
+        if pack.name != SMALL_PACK:
+            return cls()
+        config = cls.from_recipe(load_preset(PIPELINE))
+        if pack.sound_encoder not in OWN_ENCODERS or not isinstance(pack.joint, PhraseSpace):
+            return config
+        is_there = has_second_ear()
+        return config.replace(
+            sound_encoder=SOUND_HEAD if is_there else OWN_SOUND_ENCODER, second_ear=is_there
+        )
 
     @classmethod
     def from_recipe(cls, recipe: Recipe) -> PipelineConfig:

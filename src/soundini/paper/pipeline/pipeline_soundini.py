@@ -17,7 +17,7 @@ from torch import Tensor
 
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
 from soundini.errors import NotFiniteError
-from soundini.media.sound import resample
+from soundini.models.store import OWN_SOUND_ENCODER
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, ddpm_step
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
@@ -32,9 +32,6 @@ from soundini.paper.guidance.losses import (
     SoundGuidance,
 )
 from soundini.paper.guidance.views import RegionEmbeddings
-from soundini.paper.joint.phrases import PhraseSpace
-from soundini.paper.joint.samples import embed_samples
-from soundini.paper.joint.spectrogram import PAPER_FRONT_END, scale_to_reference
 from soundini.paper.loop.window import OwnTerm
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.base import BasePipeline
@@ -43,6 +40,7 @@ from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, make_terms, r
 from soundini.paper.pipeline.memory import BatchedPrior, fit_network
 from soundini.paper.pipeline.motion import find_motion
 from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.sound import embed_heard, embed_said
 from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids
@@ -81,6 +79,7 @@ class SoundiniPipeline(BasePipeline):
         *,
         sample_rate: int | None = None,
         fps: SupportsFloat,
+        heard_as: str = "",
         num_inference_steps: int | None = None,
         strength: float | None = None,
         generator: torch.Generator | int | None = None,
@@ -101,6 +100,8 @@ class SoundiniPipeline(BasePipeline):
                 It starts with the first frame.
             mask: one image or array for all frames, or one for each. White or 1 is edited, 0 stays exactly as it is, and grey
                 is the opacity of the edit. In a segmentation map with colours or small object numbers, all objects are edited.
+            heard_as: what the sound is, if it is misheard: an effect or a class, such as ``sea`` or ``0s:fire,2s:waterfall``.
+                Their phrases take the place of the encoder. The loudness and the onsets remain the sound's.
             num_inference_steps: denoising steps of all stages together. A lower ``strength`` does not reduce their number,
                 unless too few timesteps remain.
             strength: noise level at which sampling starts, up to 1. Higher values keep less of the source.
@@ -131,7 +132,11 @@ class SoundiniPipeline(BasePipeline):
         stages = plan_stages(self.pack.denoiser, config, clip.size, fine)
         network = fit_network(self.pack, config, stages[-1].size, len(clip.frames))
         sound, times = read_audio(audio, sample_rate, fps, len(clip.frames))
-        z = self.encode_audio(sound, len(times), fps=fps)
+        if heard_as:
+            config = config.replace(sound_encoder=OWN_SOUND_ENCODER)
+            z = embed_said(self.pack, heard_as, times)
+        else:
+            z = self.encode_audio(sound, len(times), fps=fps)
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
         timeline = Timeline.of(sound, times, z, self.pack, config)
         start = clip.make_start(stages[-1].size, timeline, self.pack, config, seed)
@@ -198,15 +203,7 @@ class SoundiniPipeline(BasePipeline):
         self, audio: SoundLike, frames: int, *, sample_rate: int | None = None, fps: SupportsFloat
     ) -> Tensor:
         """Embed the segment of sound around each frame, ``[frames, D]``."""
-        joint = self.pack.joint
-        sound, times = read_audio(audio, sample_rate, fps, frames)
-        waveform = resample(sound, joint.sample_rate).samples[0]
-        if getattr(joint, "front_end", None) is PAPER_FRONT_END:
-            waveform = scale_to_reference(waveform)
-        z = embed_samples(joint, waveform, times, self.config.segment_seconds)
-        if isinstance(joint, PhraseSpace):  # it embeds words, which alone would lead to paintings
-            z = self.pack.looks.targets(z)
-        return z.to(self.pack.device)
+        return embed_heard(self.pack, self.config, *read_audio(audio, sample_rate, fps, frames))
 
 
 @torch.no_grad()

@@ -11,6 +11,7 @@ from torch import Tensor
 
 from soundini.media.loudness import envelope, full_level, onset_times, strongest
 from soundini.media.sound import Sound
+from soundini.models.store import SOUND_HEAD
 from soundini.paper.joint.looks import BOLT, Looks
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
@@ -74,6 +75,8 @@ KINDS = {
 }
 _RECOGNISED = (0.5, 0.65)
 """Shares of an embedding's variance that the phrases explain, between which it becomes one of these kinds."""
+_RECOGNISED_TRAINED = (0.35, 0.42)
+"""The same for our trained encoder, whose embeddings also hold what is particular to a recording."""
 _TRACE = 0.2
 """Weight of a kind in an embedding that counts as none."""
 _CLOUDS = "heavy dark grey rain clouds"
@@ -128,7 +131,10 @@ class Timeline:
         knows_kinds = pack.has_looks and (config.natural_motion or config.key_flames)
         shares = {name: np.full(len(z), float(name == "other")) for name in KINDS}
         if knows_kinds:
-            shares = recognise(pack.looks, z.cpu())
+            is_trained = pack.with_sound_encoder(config.sound_encoder).sound_encoder == SOUND_HEAD
+            shares = recognise(
+                pack.looks, z.cpu(), _RECOGNISED_TRAINED if is_trained else _RECOGNISED
+            )
         # A loud beginning is an onset, unless another follows at once.
         onsets = np.array([0, *onset_times(sound, after_silence=False)])
         measured = levels_of(sound, np.concatenate([onsets - _ATTACK, onsets + _ATTACK, times]))
@@ -209,14 +215,16 @@ def _peaks_of(levels: np.ndarray, is_onset: np.ndarray) -> np.ndarray:
     return np.concatenate([np.maximum.accumulate(run) for run in runs])
 
 
-def recognise(looks: Looks, z: Tensor) -> dict[str, np.ndarray]:
+def recognise(
+    looks: Looks, z: Tensor, explained: tuple[float, float] = _RECOGNISED
+) -> dict[str, np.ndarray]:
     """Return the share of each kind in embeddings ``[N, D]``."""
     phrases = [(name, phrase) for name, kind in KINDS.items() for phrase in kind.phrases]
     embeds = torch.stack([looks.embed_words(phrase) for _, phrase in phrases])
     likeness = looks.mutual_likeness(z, embeds)
     # A sound that turns from fire into water is unlike both, but lies in the space that they span.
     weights = likeness @ looks.mutual_likeness(embeds, embeds).pinverse()
-    known = np.interp((weights * likeness).sum(1).numpy(), _RECOGNISED, (0, 1))
+    known = np.interp((weights * likeness).sum(1).numpy(), explained, (0, 1))
     members = torch.tensor([[name == kind for kind in KINDS] for name, _ in phrases]).float()
     shares = known * F.normalize((weights @ members - _TRACE).clamp(min=0), p=1).T.numpy()
     return dict(zip(KINDS, shares, strict=True)) | {"other": 1 - shares.sum(0)}

@@ -14,6 +14,8 @@ from soundini.hearing.table import SAMPLED, Look, SoundClass, read_table
 from soundini.hearing.tagger import MOMENT_SECONDS, Tagger
 from soundini.materials.course import class_shares, steadied
 from soundini.models.listeners import with_second_ear
+from soundini.paper.geometry import ramp
+from soundini.paper.joint.head import HeadSpace
 from soundini.paper.joint.looks import TEMPLATES, Looks
 from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
 from soundini.paper.joint.protocol import JointSpace, KnowsSoundClasses, KnowsTypicalSounds
@@ -27,6 +29,8 @@ ENCODER_WINDOW = 3.0
 """Seconds of sound around a frame that a published encoder gets, unless ``sound.window`` says otherwise."""
 PASSAGE_SHARE = 0.3
 """Probability that the class of a passage gets in addition at each moment. It decides where nothing like it is heard."""
+AGREEMENT = (0.25, 0.55)
+"""Cosines with the phrases of the class between which the trained encoder takes over."""
 SHARE_STEPS = 16
 """Steps to which the shares of classes are rounded, so that a steady sound has a steady target."""
 LOUD = ("intense, dramatic and powerful", "a huge bright burst", "a dazzling flash")
@@ -65,6 +69,26 @@ def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -
     around = track.aligned.for_network(joint.sample_rate, joint.window_seconds, inside=inside)
     waveform, times, window = around
     return embed_samples(joint, waveform, times, window)
+
+
+def with_trained_encoder(phrases: Tensor, track: SoundTrack, pack: ModelPack) -> Tensor:
+    """Replace the embeddings of the phrases by those of our trained encoder, if the pack has it.
+
+    What a user says stays: by ``heard_as``, or in a row of the table.
+    """
+    joint = pack.joint
+    may_listen = track.table and track.aligned.config.second_ear and not track.is_labelled
+    if not (isinstance(joint, HeadSpace) and may_listen):
+        return phrases
+    z = embed_samples(joint, *track.aligned.for_network(joint.sample_rate, joint.window_seconds))
+    shipped = read_table()
+    is_shipped = np.array([row == shipped.get(name) for name, row in track.table.items()])
+    is_open = torch.from_numpy(is_shipped[track.chosen_classes.shares.argmax(1), None])
+    # The region and the compositor go by the class, so the picture must not contradict it.
+    agreement = (pack.looks.distinct(z) * pack.looks.distinct(phrases)).sum(1, keepdim=True)
+    return F.normalize(
+        phrases.lerp(pack.looks.as_captions(z), is_open * ramp(agreement, *AGREEMENT))
+    )
 
 
 def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:

@@ -3,8 +3,9 @@
 import numpy as np
 import soxr
 
-from tagger.sources import RATE
+from soundini.hearing.tagger import Tagger
 
+RATE = Tagger.sample_rate
 _WIND_RATE = 4410
 
 

@@ -33,7 +33,7 @@ def test_demo_without_a_network_ends_well_after_the_drawing(run, tmp_path, monke
     own = ("--video", make.write_video(tmp_path / "own.mp4", 3), "--models", "debug")
     code, out, err = run("demo", *own, "--sampled", "-o", tmp_path / "demo")
     assert code == 0
-    assert out.index("The result is") < out.index("it is downloaded first")
+    assert out.index("The result is") < out.index("are downloaded first")
     assert "the sampled edit is left out" in out + err
     assert [path.name for path in (tmp_path / "demo").glob("*.mp4")] == ["demo.mp4"]
 

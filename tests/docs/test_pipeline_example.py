@@ -14,6 +14,7 @@ from .pages import ROOT, blocks_of
 @pytest.mark.long
 def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, monkeypatch):
     paper_factory.import_tiny_clip(home)
+    paper_factory.fake_whisper(monkeypatch)
     brief = config.load_preset("pipeline").replace(sampling__steps=1, sampling__coarse=36)
     monkeypatch.setattr(config, "load_preset", lambda _: brief)
     monkeypatch.chdir(tmp_path)

@@ -4,15 +4,10 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Literal
 
-from soundini.errors import Message
 from soundini.hearing.second_ear import SecondEar
 from soundini.hearing.tagger import Tagger, embedded_tagger
 from soundini.hearing.whisper import WhisperEncoder
 from soundini.models.store import WHISPER, has_second_ear, ready_weights
-
-WITHOUT_WHISPER = Message(
-    "phrases stand in for the trained sound encoder, which needs Whisper; run: soundini weights fetch paper-small"
-)
 
 
 def with_second_ear(tagger: Tagger, asked: Literal["auto"] | bool = "auto") -> Tagger:

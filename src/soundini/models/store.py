@@ -12,7 +12,7 @@ from pydantic.dataclasses import dataclass
 from soundini.base.files import file_hash, home_folder
 from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_yaml
-from soundini.errors import ModelError
+from soundini.errors import Message, ModelError
 
 LIGHT_PACK = "paper-cpu"
 """The pack of the paper whose prior needs no weights."""
@@ -55,7 +55,11 @@ LARGE_PARSER = "dinov2_small"
 """The backbone of the large parser."""
 
 WHISPER = "whisper_tiny"
-"""The backbone of the second ear."""
+"""The backbone of the second ear and of our sound encoder."""
+
+WITHOUT_WHISPER = Message(
+    "phrases stand in for the trained sound encoder, which needs Whisper; run: soundini weights fetch paper-small"
+)
 
 RECOMMENDED = "recommended"
 """Stands for the checkpoints that improve everyday edits, as far as this installation can run them."""

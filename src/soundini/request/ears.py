@@ -3,8 +3,13 @@
 from soundini.config.recipe import Recipe
 from soundini.errors import Message
 from soundini.legacy.versions import has_first_pipeline
-from soundini.models.listeners import WITHOUT_WHISPER
-from soundini.models.store import OWN_SOUND_ENCODER, SMALL_PACK, SOUND_HEAD, has_second_ear
+from soundini.models.store import (
+    OWN_SOUND_ENCODER,
+    SMALL_PACK,
+    SOUND_HEAD,
+    WITHOUT_WHISPER,
+    has_second_ear,
+)
 from soundini.request.edit import EditRequest
 
 _NOT_INSTALLED = Message(

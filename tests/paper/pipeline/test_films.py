@@ -39,7 +39,7 @@ def pack(installed):
 @pytest.fixture
 def hear(monkeypatch):
     def hear(kinds):
-        def shares(_, z):
+        def shares(_, z, _explained):
             return {name: np.ones(len(z)) * (np.array(kinds) == name) for name in timeline.KINDS}
 
         monkeypatch.setattr(timeline, "recognise", shares)

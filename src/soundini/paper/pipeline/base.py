@@ -13,9 +13,8 @@ from tqdm.auto import tqdm
 
 from soundini.errors import ConfigError, ModelError
 from soundini.models.compute import pick_device
-from soundini.models.listeners import WITHOUT_WHISPER
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LIGHT_PACK, SMALL_PACK, has_second_ear
+from soundini.models.store import LIGHT_PACK, SMALL_PACK, WITHOUT_WHISPER, has_second_ear
 from soundini.paper.arithmetic import check_sampling
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.sampling import SamplingStep

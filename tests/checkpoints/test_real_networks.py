@@ -298,7 +298,8 @@ def heard_by(pipe, *sounds, gain=1):
     return pipe.encode_audio(samples, max(1, 4 * len(samples) // 44_100), sample_rate=44_100, fps=4)
 
 
-def test_the_trained_encoder_moves_at_a_change_and_only_there(pipe):
+def test_the_trained_encoder_moves_at_a_change_and_only_there(pipe, tmp_path, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(tmp_path))  # a loaded pipeline needs no files
     assert pipe.config.sound_encoder == SOUND_HEAD
     z = heard_by(pipe, crackle(4.0), shower(4.0))
     assert np.flatnonzero(z.diff(dim=0).norm(dim=1) > pipe.config.min_change).tolist() == [15]

@@ -12,7 +12,7 @@ from torch import Tensor, nn
 from soundini.hearing.changes import find_changes
 from soundini.hearing.tagger import MOMENT_SECONDS, Tagger, embedded_tagger, hann_sums
 from soundini.models.listeners import second_ear
-from soundini.models.store import SOUND_HEAD, converted_file
+from soundini.models.store import SOUND_HEAD, converted_file, has_second_ear
 from soundini.paper.joint.paper import ClipTowers
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.state_files import loading, read_state
@@ -72,6 +72,8 @@ class HeadSpace(PhraseSpace):
         super().__init__(clip, tagger)
         self.head = SoundHead.from_file(head)
         self.window_seconds = 10.0
+        # Without Whisper it still loads, so that an edit can go on with the phrases.
+        self._ear = second_ear() if has_second_ear() else None
 
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
@@ -94,7 +96,7 @@ class HeadSpace(PhraseSpace):
         return F.normalize(z).to(waveform.device)
 
     def _embed_moments(self, samples: np.ndarray, seconds: float) -> Tensor:
-        features, weights = second_ear().features(samples)
+        features, weights = (self._ear or second_ear()).features(samples)
         z = self.head(*self.head.project(torch.from_numpy(features).to(self.head.mean)))
         sums = hann_sums(z.numpy(force=True) * weights[:, None], round(seconds / MOMENT_SECONDS))
         return F.normalize(torch.from_numpy(sums)).float()

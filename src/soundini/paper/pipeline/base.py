@@ -29,6 +29,7 @@ class BasePipeline:
         check_pixel_model(pack)
         self.pack = pack
         self.config = PipelineConfig.of(pack)
+        pack.with_sound_encoder(self.config.sound_encoder)  # loads it now, like the other networks
         self._progress_bar_config: dict[str, Any] = {}
 
     @classmethod

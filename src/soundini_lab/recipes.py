@@ -265,7 +265,7 @@ class SoundHeadRecipe(TrainRecipe):
     width: int = Field(default=768, ge=1)
     """Units of the hidden layer."""
     dropout: float = Field(default=0.35, ge=0, lt=1)
-    """Share of its inputs and outputs that are dropped."""
+    """Dropout rate before and after the hidden layer."""
     temperature: float = Field(default=0.025, gt=0)
     """Temperature of the three InfoNCE losses."""
     image_weight: float = Field(default=0.1, ge=0)

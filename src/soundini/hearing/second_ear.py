@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import soxr
 
-from soundini.base.dnn import reading_weights, softmax
+from soundini.base.dnn import reading_weights, sigmoid, softmax
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.mel import mel_spectrogram
 from soundini.hearing.table import NONE_LOGIT
@@ -54,9 +54,9 @@ class SecondEar(Tagger):
         return replace(tags, logits=_corrected(tags.logits, scores), thunder=thunder)
 
     def features(self, waveform: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Return what the sound encoder reads of each moment, and the amplitude by which it counts in a mean.
+        """Return the sound encoder's input for every half second, ``[T, F]``, and the amplitudes that weight them, ``[T]``.
 
-        These are Whisper's features, the tagger's, its logits, and the corrected probabilities. None depends on the gain.
+        A row holds Whisper's features, the tagger's, its logits, and the corrected probabilities. None depends on the gain.
         """
         waveform = waveform - waveform.mean()
         waveform = (waveform / (np.abs(waveform).max() + 1e-6)).astype(np.float32)
@@ -64,7 +64,7 @@ class SecondEar(Tagger):
         pooled, logits, power = map(np.array, zip(*windows, strict=True))
         whisper = _centred(np.stack([*window_features(self._encoder, waveform)]), len(logits))
         scores = np.hstack([whisper, tagger_features(logits)]) @ self._weight.T + self._bias
-        probabilities = (1 + np.tanh(_corrected(logits, scores) / 2)) / 2
+        probabilities = sigmoid(_corrected(logits, scores))
         return np.hstack([whisper, np.sqrt(pooled), logits, probabilities]), np.sqrt(power) + 1e-6
 
 

@@ -103,7 +103,7 @@ class HeadSpace(PhraseSpace):
 
 
 def own_space(name: str, clip: ClipTowers) -> PhraseSpace:
-    """Join CLIP and one of our two sound encoders."""
+    """Build the joint space of ``soundini_head`` or ``soundini_audio`` around a loaded CLIP."""
     if name == SOUND_HEAD:
         return HeadSpace(clip, embedded_tagger(), converted_file(name))
     return PhraseSpace(clip, embedded_tagger())

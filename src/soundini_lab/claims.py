@@ -1,7 +1,6 @@
 """The claims of the paper, each as a comparison of two ways to edit the same clips."""
 
 import math
-import random
 import statistics
 import textwrap
 from collections.abc import Mapping, Sequence
@@ -12,12 +11,12 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import fit_within
-from soundini_lab.claim_cases import Case
-from soundini_lab.claim_edits import BASELINES, FIRES, VARIANTS, WITHOUT
+from soundini_lab.claim_edits import AIDED, BASELINES, PLAIN, VARIANTS, Results
+from soundini_lab.claim_votes import vote_table
 from soundini_lab.report import PictureSheet, write_page
-from soundini_lab.runs import Figures, shown_pictures, write
+from soundini_lab.runs import Figures, shown_pictures
+from soundini_lab.steadiness import measure_film
 
-Results = Mapping[tuple[Case, str], Figures]
 STUDENT = (
     12.71,
     4.3,
@@ -37,25 +36,28 @@ STUDENT = (
     2.12,
 )
 """The 97.5 % quantile of Student's t with 1, 2, 3 and more degrees of freedom. For even more, the last is a little too large."""
-HEADER = ["claim", "measured", "ours", "other", "difference", "holds", "heard rightly", "misheard"]
-LEGEND = """Means over all cases, and the 95 % interval of their paired differences. A claim is unclear if that includes 0.
-"Other" is the edit without the loss, the other frame, the source or the baseline. The last two columns give the difference, and
-the number of cases, where the sounds were heard rightly and where one was not."""
-FIRE_LEGEND = """What each loss adds to a normal edit by the sound of fire: the figure with all losses, minus that without one.
-
-The edits of the first two cases:"""
-PAIRS_LEGEND = """`edits/pairs` shows each edit beside that of each baseline, in random order and without names. Let somebody
-choose the better row of each picture, and then look up the methods in `edits/pairs.csv`."""
+HEADER = ["claim", "measure", "ours", "control", "difference", "films differ by", "holds"]
+VISIBLE = 2.0
+"""Mean difference in grey levels below which two films look alike."""
+LEGEND = f"""These are means over all cases, with the 95 % interval of their paired differences. A claim is unclear if that
+includes 0. It has no visible effect if the films, or two measures in grey levels, differ by less than {VISIBLE:g}."""
+VOTES_LEGEND = """`edits/pairs` shows two edits in each picture, in random order and without names. Let somebody choose the more
+realistic one, and write a line such as `PICTURE,above` (or `below` or `tie`) for each into `edits/votes.csv`. Then run the
+command again."""
 METRICS = {
     "probability": "SigLIP's probability",
-    "named": "share of frames that SigLIP names",
-    "last_change": "change of the region, grey levels",
-    "warp": "warp error, grey levels",
-    "motion": "added motion, pixels a frame",
-    "outside": "change outside the region, grey levels",
+    "named": "share that SigLIP names",
+    "last_change": "change of the region",
+    "outside": "change outside the region",
+    "warp": "warp error",
+    "steadiness": "steadiness",
+    "motion": "motion",
+    "detail": "detail",
     "clip": "CLIP score",
-    "consistency": "CLIP's cosine of the frames",
+    "consistency": "CLIP consistency",
 }
+_IN_GREY_LEVELS = ("last_change", "outside")
+_OF_FILMS = ("steadiness", "motion", "detail")
 _SHOWN_SIDE = 240
 
 
@@ -77,31 +79,26 @@ class Claim:
 
 CLAIMS = (
     *(
-        Claim("L_SG makes the region show the sound", metric, "soundini", "without L_SG")
+        Claim("L_SG makes the region show the sound", metric, AIDED, f"{AIDED} without L_SG")
         for metric in ("probability", "named")
     ),
+    Claim("the plain loop shows the sound", "probability", PLAIN, "source"),
+    Claim("a louder sound gives more", "last_change", "swelling", "swelling", 1, "first_change"),
     Claim(
-        "a louder sound gives more (by our rule, not by an encoder)",
-        "last_change",
-        "swelling",
-        "swelling",
-        other_metric="first_change",
-    ),
-    Claim(
-        "the picture follows a changing sound",
-        "probability",
-        "changing",
-        "changing",
-        other_metric="swapped",
+        "the picture follows a changing sound", "probability", "changing", "changing", 1, "swapped"
     ),
     Claim("L_DSG helps it to follow", "probability", "changing", "changing without L_DSG"),
-    Claim("L_flow lowers the warp error", "warp", "soundini", "without L_flow", -1),
-    Claim("L_flow costs motion", "motion", "soundini", "without L_flow", -1),
-    Claim("L_back keeps the background", "outside", "soundini", "without L_back", -1),
-    Claim("a whole frame can be edited", "probability", "whole frame", "source"),
+    *(
+        Claim(f"L_flow steadies the {loop}", metric, loop, f"{loop} without L_flow", sign)
+        for loop in (PLAIN, AIDED)
+        for metric, sign in (("warp", -1), ("steadiness", 1))
+    ),
+    Claim("our temporal aids steady the loop", "steadiness", AIDED, PLAIN),
+    Claim("L_back keeps the background", "outside", AIDED, f"{AIDED} without L_back", -1),
+    Claim("a whole frame can be edited", "probability", "whole frame", "whole source"),
     Claim("L_SG adds to that edit", "probability", "whole frame", "whole frame without L_SG"),
     *(
-        Claim(f"it beats {baseline}", metric, "soundini", baseline)
+        Claim(f"the plain loop beats {baseline}", metric, PLAIN, baseline)
         for baseline in BASELINES
         for metric in ("clip", "consistency")
     ),
@@ -123,15 +120,15 @@ def verdict(difference: float, uncertainty: float) -> str:
     return "yes" if difference > 0 else "**no**"
 
 
-def table(results: Results) -> list[list[str]]:
-    cases = list(dict.fromkeys(case for case, _ in results))
+def table(results: Results, folder: Path) -> list[list[str]]:
     rows = [HEADER]
     for claim in CLAIMS:
-        ours = [results[case, claim.ours][claim.metric] for case in cases]
-        others = [results[case, claim.other][claim.other_metric or claim.metric] for case in cases]
-        pairs = np.transpose([ours, others])
-        misheard = np.array([results[case, claim.ours]["misheard"] for case in cases], bool)
+        films, controls = _of(results, claim.ours), _of(results, claim.other)
+        ours = [each[claim.metric] for each in films]
+        others = [each[claim.other_metric or claim.metric] for each in controls]
         difference, uncertainty = paired_difference(ours, others)
+        apart = math.inf if claim.other_metric else _distance(films, controls, folder)
+        visible = abs(difference) if claim.metric in _IN_GREY_LEVELS else apart
         digits = 3 if claim.metric in ("clip", "consistency", "outside") else 2
         cells = [
             claim.words,
@@ -139,74 +136,75 @@ def table(results: Results) -> list[list[str]]:
             f"{statistics.fmean(ours):.{digits}f}",
             f"{statistics.fmean(others):.{digits}f}",
             f"{difference:+.{digits}f} ± {uncertainty:.{digits}f}",
-            verdict(claim.sign * difference, uncertainty),
-            *(_summary(pairs[some], digits) for some in (~misheard, misheard)),
+            "" if claim.other_metric else f"{apart:.1f}",
+            verdict(claim.sign * difference, uncertainty)
+            if visible >= VISIBLE
+            else "no visible effect",
         ]
         rows.append(cells)
     return rows
 
 
-def _summary(pairs: np.ndarray, digits: int) -> str:
-    """Format the difference of some pairs, ``[count, 2]``, and their number."""
-    if len(pairs) < 2:
-        return f"too few ({len(pairs)})"
-    difference, uncertainty = paired_difference(*pairs.T.tolist())
-    return f"{difference:+.{digits}f} ± {uncertainty:.{digits}f} ({len(pairs)})"
+def _of(results: Results, variant: str) -> list[Figures]:
+    return [figures for (_, name), figures in results.items() if name == variant]
 
 
-def fire_table(results: Results, folder: Path) -> list[list[str]]:
-    cases = [case for case, name in results if name == "fire"]
-    metrics = ("probability", "warp")
-    rows = [["loss", "changes the region by, grey levels", *(METRICS[one] for one in metrics)]]
-    for loss in WITHOUT:
-        both = [
-            [results[case, name] for case in cases] for name in ("fire", f"fire without {loss}")
-        ]
-        pictures = ([shown_pictures(folder, one) for one in each] for each in both)
-        changes = [
-            np.abs(full["edited"] - without["edited"].astype(float))[full["region"]].mean()
-            for full, without in zip(*pictures, strict=True)
-        ]
-        cells = [loss, f"{np.mean(changes):.1f}"]
-        for metric in metrics:
-            gain, uncertainty = paired_difference(*([one[metric] for one in each] for each in both))
-            cells.append(f"{gain:+.2f} ± {uncertainty:.2f}")
-        rows.append(cells)
+def _distance(films: list[Figures], controls: list[Figures], folder: Path) -> float:
+    """Return the mean difference of two edits inside their regions, in grey levels."""
+    stored = ((shown_pictures(folder, each) for each in some) for some in (films, controls))
+    return statistics.fmean(
+        cv2.absdiff(a["edited"], b["edited"])[a["region"]].mean()
+        for a, b in zip(*stored, strict=True)
+    )
+
+
+def film_table(results: Results, real: Mapping[str, tuple[np.ndarray, float]]) -> list[list[str]]:
+    """Put the motion of each method beside its steadiness. A frozen picture would have none, and a steadiness of 1."""
+    metrics = (*_OF_FILMS, "probability")
+    rows = [["film", *(METRICS[metric] for metric in metrics)]]
+    for name in (name for name, variant in VARIANTS.items() if variant.course == "steady"):
+        means = (
+            statistics.fmean(each[metric] for each in _of(results, name)) for metric in metrics
+        )
+        rows.append([name, *(f"{mean:.2f}" for mean in means)])
+    for name, (frames, fps) in real.items():
+        figures = measure_film(frames, frames[[0] * len(frames)], np.ones(frames.shape[:3]))
+        figures["motion"] *= fps
+        rows.append([f"real {name}", *(f"{figures[metric]:.2f}" for metric in _OF_FILMS), ""])
     return rows
 
 
-def write_blind_pairs(results: Results, folder: Path) -> None:
-    """Write a picture of our edit and a baseline's for each case, and a list that says which is above."""
-    chance = random.Random(0)
-    pairs = [(case, name) for case, name in results if name in BASELINES]
-    lines = ["picture,above,below"]
-    for number, (case, baseline) in enumerate(chance.sample(pairs, len(pairs)), 1):
-        names = chance.sample(["soundini", baseline], 2)
-        edits = [shown_pictures(folder, results[case, name])["edited"] for name in names]
-        picture = np.vstack([np.hstack(list(frames)) for frames in edits])
-        file = f"{number:02}-{case.kinds[0]}.png"
-        write(folder / "pairs" / file, cv2.imencode(".png", picture[..., ::-1])[1].tobytes())
-        lines.append(",".join([file, *names]))
-    write(folder / "pairs.csv", "\n".join(lines) + "\n")
+def case_table(results: Results) -> list[list[str]]:
+    names = "source", f"{AIDED} without L_SG", PLAIN, AIDED
+    rows = [["clip", "sound", "misheard", *names]]
+    for case in dict.fromkeys(case for case, _ in results):
+        misheard = "yes" if results[case, AIDED]["misheard"] else ""
+        shown = (f"{results[case, name]['probability']:.2f}" for name in names)
+        rows.append([case.clip.name, case.kind, misheard, *shown])
+    return rows
 
 
-def write_claims(results: Results, folder: Path, command: str, page: Path) -> None:
-    """Write the tables, and a sheet with the pictures that are stored in a folder."""
-    cases = list(dict.fromkeys(case for case, _ in results))
+def write_claims(
+    results: Results,
+    real: Mapping[str, tuple[np.ndarray, float]],
+    folder: Path,
+    command: str,
+    page: Path,
+) -> None:
+    """Write the tables, and a sheet of the first case from the pictures that are stored in a folder."""
     rows = []
-    for name in VARIANTS | FIRES:
-        stored = [shown_pictures(folder, results[case, name]) for case in cases[:2]]
-        frames = [fit_within(frame, _SHOWN_SIDE) for one in stored for frame in one["edited"]]
-        rows.append((textwrap.fill(name, 18), frames))
-    write_blind_pairs(results, folder)
-    about = f"{len(cases)} cases, each edited in {len(VARIANTS)} ways"
-    fires = fire_table(results, folder)
+    for name in VARIANTS:
+        frames = shown_pictures(folder, _of(results, name)[0])["edited"]
+        rows.append((textwrap.fill(name, 18), [fit_within(frame, _SHOWN_SIDE) for frame in frames]))
+    about = f"{len(_of(results, AIDED))} cases, each in {len(VARIANTS)} variants"
     parts = [
-        table(results),
+        table(results, folder),
         LEGEND,
-        PAIRS_LEGEND,
-        fires,
-        FIRE_LEGEND,
+        film_table(results, real),
+        VOTES_LEGEND,
+        vote_table(results, folder),
+        "SigLIP's probability in each case:",
+        case_table(results),
         PictureSheet(page.stem, rows),
     ]
     write_page(page, "The paper's claims", command, about, parts)

@@ -37,8 +37,8 @@ class Benchmark:
     """Folder for the edits, jobs.csv and report.html."""
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder of the suite's videos and sounds. Default: the folder of the suite. For ``paper``, a folder in the layout of DAVIS,
-    whose clips are edited in their masks, by the recordings in its sounds/fire, sounds/ocean_waves, sounds/explosion,
-    sounds/underwater_bubbles and sounds/thunderstorm."""
+    whose clips are edited by the recordings in its sounds/fire, sounds/ocean_waves, sounds/underwater_bubbles and
+    sounds/thunderstorm. The videos in its folder real are measured for comparison."""
     photographs: Annotated[Path | None, arg(metavar="DATA")] = None
     """A folder with images.csv. Also measures how far edits are from its held-out photographs of the sound's class."""
     i3d: Annotated[Path | None, arg(metavar="FILE")] = None
@@ -106,12 +106,13 @@ class Benchmark:
         from soundini.cli.files import check_picture
         from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
         from soundini_lab import claims
-        from soundini_lab.claim_cases import CASES, davis_cases
-        from soundini_lab.claim_edits import FIRE_CASES, FIRES, VARIANTS, Examiner
+        from soundini_lab.claim_cases import davis_cases, demo_cases, real_films
+        from soundini_lab.claim_edits import VARIANTS, Examiner
         from soundini_lab.judge import Judge
         from soundini_lab.runs import run_tasks
 
-        cases = CASES if self.data is None else davis_cases(self.data)
+        cases = demo_cases() if self.data is None else davis_cases(self.data)
+        real = {} if self.data is None else real_films(self.data)
         pipe = SoundiniPipeline.from_pretrained().to("auto")
         page = self.run_folder / "claims.md"
         make_folder_of(page)
@@ -121,10 +122,9 @@ class Benchmark:
         pipe.set_progress_bar_config(disable=True)
         examiner = Examiner(pipe, Judge.from_pretrained(), self.run_folder / "edits")
         edits = [(case, name) for case in cases for name in VARIANTS]
-        edits += [(case, name) for case in cases[:FIRE_CASES] for name in FIRES]
         events = run_tasks("edits", [examiner.task(*edit) for edit in edits])
         results = dict(zip(edits, with_progress(events), strict=True))
-        claims.write_claims(results, examiner.folder, self._command(), page)
+        claims.write_claims(results, real, examiner.folder, self._command(), page)
         print(f"{page.read_text('utf-8')}\n{page}\n{picture}")
         return 0
 

@@ -110,6 +110,16 @@ class Drawing:
         drawn = edit_in_threads(stream, len(cues), begin, self.threads, spent)
         return self._guarded(drawn, cues) if self.recipe.effect.limit_flashes else drawn
 
+    def run_over(self, stream: Stream, cues: Cues, *, everywhere: bool) -> Stream:
+        """Draw into frames that their pass has already edited, inside their masks or beyond them too."""
+        rows = count()
+        for item in stream:
+            if isinstance(item, Frame):
+                mask = np.full_like(item.mask, item.mask.any()) if everywhere else item.mask
+                below = replace(item.passed_on(mask), front=item.front)
+                item = replace(item, edited=self._begin(cues, below, next(rows))().edited)
+            yield item
+
     def _guarded(self, drawn: Stream, cues: Cues) -> Stream:
         guard = None
         rows = count()

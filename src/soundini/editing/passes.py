@@ -21,13 +21,15 @@ from soundini.drawing.draw import Drawing, region_size, velocities_of
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
 from soundini.editing.method import PassMethod, choose_method
+from soundini.editing.rainfall import add_rain, share_of_rain
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import is_water
+from soundini.hearing.looks import floods
 from soundini.kit.compose import covered_part
 from soundini.kit.effect import Effect
+from soundini.legacy.versions import has_earlier_plans
 from soundini.materials.painting import Painting
 from soundini.materials.ready import plan_ready
 from soundini.models.pack import Pack
@@ -143,9 +145,31 @@ class Pass:
     @cached_property
     def shows_water(self) -> bool:
         if self.painting:
-            return is_water(self.painting.look) and not self.painting.is_shaded
+            return floods(self.painting.look) and not self.painting.is_shaded
         is_drawn = self.drawing and any("water" in each.needs for each in self.effects)
         return bool(is_drawn or (self.sampler and self.sampler.shows_water))
+
+    @cached_property
+    def drawn_rain(self) -> np.ndarray:
+        """The share of rain in each frame, where its drops are drawn over what is sampled."""
+        is_needed = self.sampler and (self.painting or self.sampler.needs_drawn_rain)
+        if not is_needed or self.region.is_object or has_earlier_plans(self.recipe.effect.look):
+            return np.zeros(len(self.cues))
+        return share_of_rain(self.track, self.recipe) * (self.cues.strength > 0)
+
+    @cached_property
+    def missing_parts(self) -> set[str]:
+        """The ground and the sky, if a surface needs them in a shot that has none."""
+        if self.painting:
+            looks = [None if self.painting.is_shaded else self.painting.look] * len(self.cues)
+        else:
+            looks = self.sampler.surfaces if self.sampler else ()
+        found = (
+            self.placements.of_frame(int(self.cues.frames[row])).find_stand_in(look.parts)
+            for row, look in enumerate(looks)
+            if look and self.cues.strength[row]
+        )
+        return {each.part for each in found if each and each.is_missing}
 
     @property
     def follows_times(self) -> bool:
@@ -173,10 +197,10 @@ class Pass:
         """Whether it reads the mattes of each frame."""
         is_masked = np.array([box is not None for box in self.region.bounds])
         if self.painting is not None:
-            return self.painting.needs_mattes(self.cues, is_masked)
+            return self.painting.needs_mattes(self.cues, is_masked) | (self.drawn_rain > 0)
         are_read = bool(self.sampler and self.sampler.needs_mattes)
         if are_read or self.method == "sampled":
-            return np.full(len(self.cues), are_read)
+            return (self.drawn_rain > 0) | are_read
         return (self.cues.strength > 0) & is_masked
 
     def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
@@ -216,7 +240,10 @@ class Pass:
 
         # The published method and its baselines are measured as they are sampled.
         is_filmed = self.painting is not None or self.recipe.window.chained
-        return composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
+        frames = composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
+        if self.drawn_rain.any():
+            frames = add_rain(frames, self.drawn_rain, self.cues, self.placements)
+        return frames
 
     def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
         """Look at the source of its frames, and find the mattes of those that are wanted."""

@@ -15,7 +15,7 @@ from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED
-from soundini.legacy.versions import has_first_pipeline
+from soundini.legacy.versions import has_earlier_plans, has_first_pipeline
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
 from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
@@ -24,6 +24,7 @@ from soundini.media.limits import SOUND_SECONDS
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
+from soundini.placement.stand_in import needed_part
 from soundini.request.edit import MaskRequest
 from soundini.scene.footage import FootageReader
 from soundini.scene.objects.followed import subjects_of
@@ -80,7 +81,15 @@ def reading_region(
         is_object = is_thing(masks.bounds, clip.frame_size[1])
     chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
     return Region(
-        masks, masks.bounds, clip.frame_size, chosen, is_object, named, made.kept, made.added
+        masks,
+        masks.bounds,
+        clip.frame_size,
+        chosen,
+        is_object,
+        named,
+        made.kept,
+        made.added,
+        suited.by_frame,
     )
 
 
@@ -94,8 +103,9 @@ def suited_regions(
 ) -> SuitedRegions:
     """Name the parts of each shot that suit what a pack for laptops samples.
 
-    The background is the last resort: a shot gets it only if nothing suits any other. A title gets nothing but its figures.
-    A ready material takes a thing in front of a plain backdrop. What is kept does not count.
+    The background is the last resort: a shot gets it only if nothing suits any other, or if the placement can stand in for
+    its ground or sky. A title gets nothing but its figures. A ready material takes a thing in front of a plain backdrop. What is
+    kept does not count.
     """
     is_drawn = recipe.effect.name or recipe.method == "drawn"
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
@@ -104,14 +114,16 @@ def suited_regions(
     shots = reader.read(FLOW_SIDE).camera.shots
     if _surrounds(track, recipe) and not any(shot.is_card for shot in shots):
         return SuitedRegions()
-    ranks, regions = [], []
+    ranks, regions, words = [], [], recipe.guidance.words
+    parts = () if isinstance(pack, ReadyPack) else _parts_of(track, pack, words)
+    has_stand_in = needed_part(parts) and not has_earlier_plans(recipe.effect.look)
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
-        region = _suited(track, pack, recipe.guidance.words, dict(zip(PARTS, shares, strict=True)))
-        ranks.append(
-            0 if shot.is_card and not _has_figure(region) else 1 if region == BACKGROUND else 2
-        )
+        region = _suited(track, pack, words, parts, dict(zip(PARTS, shares, strict=True)))
         regions.append(region)
+    for shot, region in zip(shots, regions, strict=True):
+        is_suited = region != BACKGROUND or (has_stand_in and SUBJECT not in regions)
+        ranks.append(0 if shot.is_card and not _has_figure(region) else 2 if is_suited else 1)
     is_unsuited = isinstance(pack, ReadyPack) and not kept and not any(map(_has_figure, regions))
     if is_unsuited and all(_shows_lone_thing(shot, reader) for shot in shots):
         return SuitedRegions((SUBJECT,) * sum(map(len, shots)))
@@ -184,7 +196,16 @@ def _free_shares(
     return parts.mean((1, 2))
 
 
-def _suited(track: SoundTrack, pack: Pack, words: str, shares: dict[str, float]) -> str:
+def _parts_of(track: SoundTrack, pack: Pack, words: str) -> tuple[str, ...]:
+    from soundini.sampling.sound.targets import embed_looks
+
+    _, shown = embed_looks(track, with_prior(pack), words)
+    return shown.looks[shown.main_look(track.strength)].parts
+
+
+def _suited(
+    track: SoundTrack, pack: Pack, words: str, parts: Sequence[str], shares: dict[str, float]
+) -> str:
     """Name those of a shot's parts that suit an edit's text, or else its sound, given the share of each.
 
     A sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.
@@ -200,9 +221,6 @@ def _suited(track: SoundTrack, pack: Pack, words: str, shares: dict[str, float])
     is_undrawn = not words and (heard := track.main_class) and heard.effect == SAMPLED
     if is_undrawn and first_seen(FOREGROUND) and not first_seen(["ground,water"], LITTLE_GROUND):
         return SUBJECT
-    from soundini.sampling.sound.targets import embed_looks
-
-    _, shown = embed_looks(track, with_prior(pack), words)
-    suited = takewhile(BACKGROUND.__ne__, shown.looks[shown.main_look(track.strength)].parts)
+    suited = takewhile(BACKGROUND.__ne__, parts)
     regions = ["ground,water" if part == "ground" else part for part in suited]
     return first_seen(regions) or BACKGROUND

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from soundini.hearing.table import MOTIONS, Look
+from soundini.hearing.table import MOTIONS, Look, SoundClass
 
 GROUND = ("ground",)
 WATER = ("ground", "water")
@@ -52,6 +52,15 @@ _STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
 
 def is_water(look: Look) -> bool:
     return "water" in look.parts
+
+
+def is_rain(look: Look) -> bool:
+    return isinstance(look, SoundClass) and look.effect == "rain"
+
+
+def floods(look: Look) -> bool:
+    """Return whether it is water in which figures wade."""
+    return is_water(look) and not is_rain(look)
 
 
 def is_sky(look: Look) -> bool:

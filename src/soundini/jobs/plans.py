@@ -11,7 +11,6 @@ from soundini.base.sealed import read_sealed, write_sealed
 from soundini.editing.passes import Pass
 from soundini.jobs.cues import pack_layouts, unpack_layouts
 from soundini.kit.layout import ShotLayout
-from soundini.legacy.jobs import as_planned_by
 from soundini.sampling.windows.plan import Keyframe
 
 _Sites = dict[str, list[ShotLayout]]
@@ -27,7 +26,9 @@ def with_stored_plan(one: Pass, folder: Path, number: int, release: str) -> Pass
     """
     if one.sampler is None or one.painting is not None:  # a texture fits any window
         return one
-    sampler, path = one.sampler, folder / f"plan-{number}.safetensors"
+    from soundini.legacy.jobs import as_begun_by, as_planned_by  # which imports torch
+
+    sampler, path = as_begun_by(release, one.sampler), folder / f"plan-{number}.safetensors"
     plan, sites = _read(path, len(one.cues))
     if not plan:  # the cuts of a stored cue sheet may not be those found today
         sampler = sampler.planned(one.recipe, one.region.bounds)

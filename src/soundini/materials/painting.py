@@ -68,9 +68,12 @@ class Painting:
         if not self.is_continuous:
             return is_read
         is_fluid = is_water(self.look) or is_sky(self.look)
-        in_all = cache(
-            lambda each: bool(_find_occluders(each)) or (is_fluid and not self._shades(each))
-        )
+
+        @cache
+        def in_all(each: Placement) -> bool:
+            is_placed = is_fluid or each.find_stand_in(self.look.parts)
+            return bool(_find_occluders(each) or (is_placed and not self._shades(each)))
+
         few = is_read & [in_all(self.placements.of_frame(frame)) for frame in cues.frames.tolist()]
         for start, stop in pairwise(self._borders(cues)):
             few[start + np.flatnonzero(is_read[start:stop])[:1]] = True

@@ -26,10 +26,11 @@ from soundini.base.pixels import (
 from soundini.base.resize import shrink
 from soundini.drawing.backdrop import Backdrop
 from soundini.drawing.stream import Frame
-from soundini.hearing.looks import Flowing, is_sky, is_water
+from soundini.hearing.looks import Flowing, is_rain, is_sky, is_water
 from soundini.hearing.table import Look
 from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
+from soundini.kit.subject import has_subject, light_subject
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
 from soundini.materials.foam import add_foam
@@ -55,6 +56,15 @@ GLOSS = (0.42, 0.2)
 GLOOM = (1.6, 0.85)
 AMBIENT = 0.7
 """Brightness of a quiet and of a loud sky, and the share of its darkening that the land takes."""
+PALE = 0.6
+"""Share of their colour that rainwater and low clouds lose. It would stain a room."""
+KEY_LIGHT = np.array([0.93, 0.96, 1.0], np.float32)
+CHEST = 0.95
+"""Row at which people stand in water in front of them, as a share of the height."""
+WET = 0.62
+GLINT = (0.3, 0.6)
+RIPPLE_SIDE = 25
+"""Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
 HAZE = 0.3
 """Opacity of the air at the far edge of the ground."""
 SHADING = 0.5
@@ -97,14 +107,28 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     """Ask the placement, which reads masks, and return the rest of :func:`render_surface`. Any thread can do that."""
     if not (tiling.cover and at.frame.mask.any()):
         return lambda: at.frame
-    facing = at.placement.choose_facing(tiling.look.parts)
+    placement, look = at.placement, tiling.look
+    facing, stand_in = placement.choose_facing(look.parts), placement.find_stand_in(look.parts)
+    is_missing = bool(stand_in and stand_in.is_missing)
     render = partial(_render_solid, facing)
-    if facing is FLOOR and is_water(tiling.look):
-        render = _render_water
-    elif facing is CEILING and is_sky(tiling.look):
-        render = _render_sky
-    plane = at.placement.find_plane(facing, at.number)
-    return partial(render, at, tiling, plane, at.placement.occluders)
+    if facing is FLOOR and is_rain(look) and not is_missing:
+        render = _render_puddles
+    elif facing is FLOOR and is_water(look):
+        render = partial(_render_water, in_front=is_missing)
+    elif facing is CEILING and is_sky(look):
+        render = partial(_render_sky, is_missing=is_missing)
+    plane = placement.find_plane(facing, at.number, stand_in)
+    if stand_in is None:
+        return partial(render, at, tiling, plane, placement.occluders)
+
+    def render_elsewhere() -> Frame:
+        mask = at.frame.seen.in_frame(stand_in.matte(at.scene, tiling.cover))
+        if not mask.any():
+            return at.frame
+        moved = replace(at, frame=replace(at.frame, mask=mask))
+        return replace(render(moved, tiling, plane, FOREGROUND), mask=at.frame.mask)
+
+    return render_elsewhere
 
 
 def _render_solid(
@@ -134,37 +158,63 @@ def _render_solid(
 
 
 def _render_sky(
-    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...]
+    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...], *, is_missing: bool
 ) -> Frame:
-    """Composite a sky. If light may spill, the land gets as dark as the sky does."""
+    """Composite a sky, or low clouds in a scene without one. If light may spill, all but the subject gets as dark as it."""
     scene, spills = at.scene, at.placement.spills
     sky, order = _lay(at, tiling.tile, plane, tiling.flowing, scene.matte)
-    sky = sky * np.float32(min(DIMMEST + scene.brightness, 1) * lerp(*GLOOM, tiling.level))
+    exposure = min(DIMMEST + scene.brightness, 1)
+    sky = sky * np.float32(exposure * lerp(*GLOOM, tiling.level))
+    sky = _paled(sky) if is_missing else sky
     picture = scene.picture.copy()
     if spills:
         weights = scene.coarse(scene.matte) + 1e-9
         new, old = (np.average(scene.coarse(x), (0, 1), weights) for x in (sky, picture))
-        picture *= lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * tiling.cover)
-    alpha = reveal(order, tiling.cover * scene.matte) * (1 - _remains(scene))
+        if is_missing:
+            old = exposure
+        gain = lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * tiling.cover)
+        picture *= gain
+        if has_subject(scene):
+            light_subject(
+                picture, scene, scene.matte, KEY_LIGHT, float(smoothstep(gain.mean(), 0.9, 0.5)), 0
+            )
+    alpha = tiling.cover * scene.matte
+    if not is_missing:
+        alpha = reveal(order, alpha) * (1 - _remains(scene))
     alpha *= 1 - scene.layers.hiding(0, occluders)
-    decontaminate(picture, 1 - scene.matte, alpha)
+    decontaminate(picture, scene.layers.front if is_missing else 1 - scene.matte, alpha)
     return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte)
 
 
-def _render_water(
+def _render_puddles(
     at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...]
 ) -> Frame:
-    """Composite water. All its fields begin at the first row that it reaches."""
+    """Composite a film of water, through which the ground shows. Only the light and shade of its ripples come from the tile."""
     scene = at.scene
-    reach = _below_figures(scene) if at.placement.spills else scene.matte
+    ripples = grey(_lay(at, tiling.tile, plane, tiling.flowing, scene.matte)[0])
+    ripples -= cv2.blur(ripples, (round(RIPPLE_SIDE * scene.unit) | 1,) * 2)
+    sky, basin = daylight(scene), Basin(0, _nearness(plane, at)[:, 0])
+    wet = WET * scene.picture + tint(ripples * np.float32(lerp(*GLINT, tiling.level)), sky)
+    alpha = tiling.cover * scene.matte * (1 - scene.layers.hiding(0, occluders))
+    wet = _mirror(scene, basin, wet.clip(0, 1), alpha, sky, 0.6)
+    return at.with_scene(blend(scene.picture, wet, alpha), scene.matte)
+
+
+def _render_water(
+    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...], *, in_front: bool
+) -> Frame:
+    """Composite water on the ground, or in front of the scene. All its fields begin at the first row that it reaches."""
+    scene = at.scene
+    reach = _below_figures(scene) if at.placement.spills and not in_front else scene.matte
     first = min(int((reach.max(1) > 0).argmax()), max(0, len(reach) - 2))
     reach, rough = reach[first:], float(smoothstep(tiling.level, *CALM))
     if tiling.calm is None:
         water, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     else:
         water, order = _lay_waves(at, tiling, tiling.calm, plane, reach, rough)
+    water = _paled(water) if is_rain(tiling.look) else water
     near = _nearness(plane, at)
-    basin = Basin(first, near[first:, 0])
+    basin = Basin(first, near[first:, 0], in_front=in_front, level=CHEST * scene.size[0])
     front = scene.layers.hiding(0, occluders)[first:]
     depth = (
         (near**0.6 if tiling.foams else near)[first:] * lerp(*WADING, rough) * (0.6 + 0.8 * order)
@@ -172,7 +222,12 @@ def _render_water(
     alpha = _wade(scene, basin, reveal(order, tiling.cover * reach), front, depth)
     sky = daylight(scene)
     water = _mirror(
-        scene, basin, _light_water(scene, water, near, sunlight(sky)), alpha, sky, rough
+        scene,
+        basin,
+        _light_water(scene, water, near, sunlight(sky), SHADING * (not in_front)),
+        alpha,
+        sky,
+        rough,
     )
     if tiling.foams:
         water, alpha = add_foam(water, alpha, front, scene.size[0], rough)
@@ -229,6 +284,10 @@ def _extend_upwards(mask: np.ndarray, share: float) -> np.ndarray:
         mask, (1 + rows // 3, rows), anchor=(rows // 6, 0), borderType=cv2.BORDER_CONSTANT
     )
     return np.maximum(mask, above)
+
+
+def _paled(picture: np.ndarray) -> np.ndarray:
+    return cv2.transform(picture, (1 - PALE) * np.eye(3) + PALE / 3)
 
 
 def _sum_channels(picture: np.ndarray) -> np.ndarray:
@@ -304,14 +363,14 @@ def _mirror(
 
 
 def _light_water(
-    scene: Scene, water: np.ndarray, near: np.ndarray, light: np.ndarray
+    scene: Scene, water: np.ndarray, near: np.ndarray, light: np.ndarray, shading: float
 ) -> np.ndarray:
     """Give water the light and the shadows of the old ground, and haze in the distance."""
     brightness = min(DIMMEST + scene.brightness, 1)
     own = scene.coarse(scene.matte) ** 4 * (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
     levels = np.log(grey(scene.coarse(scene.picture)) + 0.06)
     shadows = _spread(levels, own) - np.average(levels, weights=own + 1e-9)
-    shade = brightness * np.exp(SHADING * blur(shadows, 0.8)).clip(0, 1.1)
+    shade = brightness * np.exp(shading * blur(shadows, 0.8)).clip(0, 1.1)
     haze = cv2.resize(HAZE * smoothstep(near, 0.8, 0.1) ** 2, shade.shape[::-1])
     kept = tint(shade * (1 - haze), light / (light.max() + 1e-6))
     kept, added = (

@@ -17,6 +17,7 @@ from soundini.kit.compose import Composition, Take
 from soundini.kit.effect import Effect
 from soundini.kit.ground import vanishing_row
 from soundini.kit.layout import ShotLayout
+from soundini.kit.light import SMALL_SKY
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.water import HAS_GROUND
 from soundini.masks.parts import BACKGROUND, has_alpha, names_in
@@ -39,6 +40,7 @@ from soundini.placement.sites import (
     point_in_frame,
     point_on_stage,
 )
+from soundini.placement.stand_in import StandIn, needed_part
 from soundini.placement.survey import Survey, Track, pick_views, survey_shot
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.layers import bystanders
@@ -90,8 +92,8 @@ class Placement:
     _unsaved: dict[tuple[Effect, ...], _Save] = field(default_factory=dict, init=False)
     _verdicts: dict[RegionTest | tuple[Effect, ...], bool] = field(default_factory=dict, init=False)
     _sites: dict[tuple[Effect, int], list[Site]] = field(default_factory=dict, init=False)
-    _planes: dict[Facing, tuple[list[TiledPlane], Iterator[TiledPlane]]] = field(
-        default_factory=dict, init=False
+    _planes: dict[tuple[Facing, StandIn | None], tuple[list[TiledPlane], Iterator[TiledPlane]]] = (
+        field(default_factory=dict, init=False)
     )
 
     @property
@@ -160,7 +162,7 @@ class Placement:
     @cached_property
     def occluders(self) -> tuple[str, ...]:
         """The kinds of figure that can stand in front of the region, whenever they enter. It is not meant for them."""
-        names = names_in(self.region.chosen or self.region.named)
+        names = self._suited or names_in(self.region.chosen or self.region.named)
         if self.region.is_object or (names and BACKGROUND not in names):
             return tuple(kind for kind in FOREGROUND if kind not in names)
         if any(not bystanders(*sample) for sample in self.samples()):
@@ -195,23 +197,44 @@ class Placement:
         labels = cv2.connectedComponents((np.maximum(first, last) > 0).view(np.uint8))[1]
         return (~np.isin(labels, [0, *np.unique(labels[changes])])).astype(np.float32)
 
+    def find_stand_in(self, parts: tuple[str, ...]) -> StandIn | None:
+        """Place a surface that belongs on some parts, if none of them was chosen for the shot. A user's region always counts."""
+        chosen, part = {*self._suited}, needed_part(parts)
+        if not (part and chosen) or self.region.is_object or chosen & {*parts, *FOREGROUND}:
+            return None
+        layout = self._survey.shot.layout
+        return StandIn(
+            part, layout.sky < SMALL_SKY if part == "sky" else layout.ground <= HAS_GROUND
+        )
+
+    @property
+    def _suited(self) -> list[str]:
+        return names_in(self.region.suited[self.shot.first]) if self.region.suited else []
+
     def choose_facing(self, parts: tuple[str, ...]) -> Facing:
         """Tell how the region faces the camera, for something that belongs on some parts of a scene."""
+        if stand_in := self.find_stand_in(parts):
+            return CEILING if stand_in.part == "sky" else FLOOR
         seen, is_open = self._facing
         if parts[:1] == ("sky",):  # clouds do not lie on the ground
             return VEIL if seen is FLOOR else CEILING if is_open else seen
         return FLOOR if "water" in parts and is_open and seen is not CEILING else seen
 
-    def find_plane(self, facing: Facing, frame: int) -> np.ndarray:
+    def find_plane(self, facing: Facing, frame: int, stand_in: StandIn | None = None) -> np.ndarray:
         """Return the homography from (x, y, 1), in fractions of a frame that has a mask, to the tiles of the region's plane."""
         shot = self.shot
-        if facing not in self._planes:
+        if (facing, stand_in) not in self._planes:
             size = max(2, round(PLANE_ROWS * shot.frame_aspect)), PLANE_ROWS
             region, rows = self.region, range(shot.first, shot.first + len(shot))
             masks = (shrink(region.masks[row], size) for row in rows)
+            if stand_in:
+                band, spares = stand_in.band(size[::-1]), BACKGROUND in self._suited
+                masks = (
+                    band * mask if spares and (band * mask).max() > 0.5 else band for mask in masks
+                )
             vanishing = _find_vanishing_rows(self._survey, shot) if facing is FLOOR else None
-            self._planes[facing] = [], track_plane(masks, shot.matches, facing, vanishing)
-        planes, later = self._planes[facing]
+            self._planes[facing, stand_in] = [], track_plane(masks, shot.matches, facing, vanishing)
+        planes, later = self._planes[facing, stand_in]
         planes += islice(later, max(0, self.frames.index(frame) + 1 - len(planes)))
         return planes[self.frames.index(frame)].homography @ np.diag([shot.frame_aspect, 1, 1])
 

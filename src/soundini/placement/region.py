@@ -26,6 +26,7 @@ class Region:
         named: the parts of the scene that the masks show, as the user wrote them.
         kept: the alpha of what stays in front in each frame, if anything does.
         added: the matte of what was added to the region, if anything was. The masks include it.
+        suited: those of ``chosen`` that each frame has.
     """
 
     masks: Indexed[np.ndarray]
@@ -36,6 +37,7 @@ class Region:
     named: str = ""
     kept: Indexed[np.ndarray] | None = None
     added: Indexed[np.ndarray] | None = None
+    suited: Sequence[str] = ()
 
     @classmethod
     def of_whole_frames(cls, count: int) -> Region:
@@ -49,9 +51,15 @@ class Region:
     def select(self, frames: list[int]) -> Region:
         kept = None if self.kept is None else Picked(self.kept, frames)
         added = None if self.added is None else Picked(self.added, frames)
+        suited = self.suited and [self.suited[row] for row in frames]
         bounds = [self.bounds[row] for row in frames]
         return replace(
-            self, masks=Picked(self.masks, frames), bounds=bounds, kept=kept, added=added
+            self,
+            masks=Picked(self.masks, frames),
+            bounds=bounds,
+            kept=kept,
+            added=added,
+            suited=suited,
         )
 
     def of_frame(self, row: int) -> tuple[np.ndarray, np.ndarray | None]:

@@ -29,6 +29,8 @@ _AMBIENT = 0.6
 _BLACK = -0.88
 _STORM = (-0.4, -0.37, -0.3)
 """The darkest value in water and clouds, and the colour from which a storm starts."""
+_KEY_LIGHT = (0.74, 0.78, 0.83)
+"""Share of their own light that figures keep in a storm over a whole frame. Its tint would veil a face."""
 _STREAK, _STREAK_WIDTH = 1.1, 0.006
 """Brightness of the streak from which a bolt is sampled, and its width as a share of the crop's side."""
 
@@ -82,7 +84,9 @@ class Start:
         edited = self.grade(sampled)
         if self.is_overlay:
             spared = 0 * self.matte if figures is None else figures
-            edited = _overlay(edited - self.frames, self.frames, source, spared)
+            edited = _overlay(
+                edited - self.frames, self.frames, source, spared, timeline.shares["storm"]
+            )
         edited = torch.lerp(source, edited, self.matte)
         detail = detail_gain(edited, source)
         if self.heat is not None:
@@ -152,14 +156,18 @@ def prepare_start(
     return start
 
 
-def _overlay(change: Tensor, tinted: Tensor, source: Tensor, figures: Tensor) -> Tensor:
+def _overlay(
+    change: Tensor, tinted: Tensor, source: Tensor, figures: Tensor, storm: np.ndarray
+) -> Tensor:
     """Lay what was sampled over a tinted scene. Figures take little but its light, because its shapes would dissolve them."""
     figures = resized(figures, (source.shape[-2], source.shape[-1])).to(source)
     figures = ramp(soften(figures, 0.015), 0.05, 0.6)
     ambient, scene = soften(change, 0.1), source - source.mean((2, 3), keepdim=True)
     shapes = (change - ambient).lerp((change - ambient).mean(1, keepdim=True), 0.6)
     behind, in_front = (tinted + kept * scene + shown * shapes for kept, shown in _OVERLAY)
-    return (behind.lerp(in_front, figures) + _AMBIENT * ambient).clamp(-1, 1)
+    lit = (source + 1) * source.new_tensor(_KEY_LIGHT).view(1, 3, 1, 1) - 1
+    in_front = (in_front + _AMBIENT * ambient).lerp(lit, per_frame(storm, source))
+    return (behind + _AMBIENT * ambient).lerp(in_front, figures).clamp(-1, 1)
 
 
 def _tint(start: Start, palette: Palette) -> Start:

@@ -15,7 +15,8 @@ from torch import Tensor
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.effects.registry import builtin_effects
-from soundini.hearing.looks import is_water
+from soundini.hearing.looks import floods
+from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
 from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.joint.palette import Palette
@@ -150,7 +151,16 @@ class ChainSampler(Sampler):
     @property
     def shows_water(self) -> bool:
         shown = zip(self.kinds, self.dynamics.look, strict=True)
-        return any(kind != "frame" and is_water(look) for kind, look in shown)
+        return any(kind != "frame" and floods(look) for kind, look in shown)
+
+    @property
+    def surfaces(self) -> Sequence[Look | None]:
+        shown = zip(self.kinds, self.dynamics.look, strict=True)
+        return [look if kind == "tile" else None for kind, look in shown]
+
+    @property
+    def needs_drawn_rain(self) -> bool:
+        return "tile" in self.needs and self.recipe.method in ("auto", "soundini")
 
     @property
     def shows_hits(self) -> bool:

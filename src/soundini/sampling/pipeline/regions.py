@@ -104,7 +104,9 @@ class _Surface(TakeLayer):
         level = at.level
         if self.is_storm:  # it is dark between claps, and a bolt lights it
             level = at.held - _FLASH * at.peak * math.exp(-at.age / BOLT)
-        shown, cover = Projection.of(to_array(picture), self.box), cover_of(at, self.look)
+        stand_in = at.placement.find_stand_in(self.look.parts)
+        box = stand_in.box(at.frame.mask.shape) if stand_in else self.box
+        shown, cover = Projection.of(to_array(picture), box), cover_of(at, self.look)
         return render_surface(
             at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams)
         )
@@ -133,6 +135,12 @@ class SurfaceWindow(RegionWindow):
         mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
         cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
         bare = source.lerp(extrapolate(source, mask), cover)
+        row = self.batch.window.start
+        if chain.placements.of_frame(int(chain.cues.frames[row])).find_stand_in(
+            chain.dynamics.look[row].parts
+        ):
+            # It is shown elsewhere, so the shapes of its crop mean nothing.
+            bare, cover = torch.zeros_like(source), torch.ones_like(cover)
         loud = replace(self.timeline, levels=np.ones(len(mask)))
         aids = loud, chain.pack, self.config.replace(round_boxes=False), chain.recipe.seed
         return prepare_start(bare, cover, *aids, is_overlay=False, bolts=self._aim_bolts())

@@ -19,6 +19,7 @@ from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.events import EditEvent, FitStepDone, StepDone
+from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.loop.window import OwnTerm, WindowInputs, count_steps
@@ -132,6 +133,15 @@ class Sampler(ABC):
     def imitated(self) -> list[Effect]:
         """The effects at whose sites, and with whose hits, it shows what it samples."""
         return []
+
+    @property
+    def surfaces(self) -> Sequence[Look | None]:
+        """What each frame shows on a surface, if the compositor lays one."""
+        return [None] * len(self.cues)
+
+    @property
+    def needs_drawn_rain(self) -> bool:
+        return False
 
     @property
     def shows_water(self) -> bool:

@@ -1,0 +1,41 @@
+"""Draw falling rain over a sampled edit. A drop is thinner than a pixel of the small priors, and gone by their next frame."""
+
+import re
+from dataclasses import replace
+
+import numpy as np
+
+from soundini.base.indexed import Picked
+from soundini.config.recipe import Recipe
+from soundini.cues.sheet import Cues, shown_classes
+from soundini.drawing.draw import Drawing
+from soundini.drawing.stream import Stream
+from soundini.effects.rain import RainSettings, rain
+from soundini.placement.placement import Placements
+from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.names import synonyms
+
+
+def share_of_rain(track: SoundTrack, recipe: Recipe) -> np.ndarray:
+    """Return how much of each frame's sound is rain. Words take the place of the sound."""
+    if words := set(re.findall("[a-z]+", recipe.guidance.words.lower())):
+        return np.full(len(track.strength), float(bool(words & {rain.name, *synonyms(rain.name)})))
+    names, shares = shown_classes(track.chosen_effects, 1)
+    return shares @ np.array([name == rain.name for name in names], float)
+
+
+def add_rain(stream: Stream, shares: np.ndarray, cues: Cues, placements: Placements) -> Stream:
+    """Draw the drops and the grey light of the effect, but not its wet ground."""
+    recipe, size = placements.first.recipe, placements.region.frame_size
+    rows = (cues.frames - placements.footage.frames.start).tolist()
+    velocities = np.array([rain.velocity])
+    cues = replace(
+        cues,
+        names=(rain.name,),
+        shares=shares[:, None],
+        velocities=velocities,
+        positions=cues.times[:, None, None] * velocities,
+        layouts=Picked(placements.layouts([rain]), rows),
+    )
+    drawing = Drawing(recipe, {rain.name: RainSettings(wetness=0)}, size, size)
+    return drawing.run_over(stream, cues, everywhere=placements.first.spills)

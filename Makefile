@@ -57,17 +57,8 @@ help:
 # Both begin with the light installation, so that there is something to see while the rest arrives.
 demo: $(VENV)/.installed-light ## install, and edit an example by an effect and by the paper's method
 	$(BIN)/soundini demo -o $(DEMO)
-	@$(MAKE) --silent $(DEMO)/street.mp4 $(DEMO)/fire.wav
 	@$(MAKE) recommended
 	$(BIN)/soundini demo --sampled -o $(DEMO)
-
-# The clip and the sound that the README's commands name.
-$(DEMO)/street.mp4:
-	$(BIN)/python -c 'import shutil, sys; from soundini.media.synthetic import demo_clip; shutil.copyfile(demo_clip(), sys.argv[1])' $@
-
-$(DEMO)/fire.wav:
-	$(BIN)/python -c 'import pathlib, sys; from soundini.media.synthetic import sounds; \
-		sounds.write_wav(pathlib.Path(sys.argv[1]), sounds.crackle(10.0))' $@
 
 web: $(VENV)/.installed-light ## install, and open the web app
 	@$(MAKE) --jobs 2 --keep-going serve recommended

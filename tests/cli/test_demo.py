@@ -1,3 +1,5 @@
+from types import SimpleNamespace
+
 import pytest
 
 import media_factory as make
@@ -36,6 +38,23 @@ def test_demo_without_a_network_ends_well_after_the_drawing(run, tmp_path, monke
     assert out.index("The result is") < out.index("are downloaded first")
     assert "the sampled edit is left out" in out + err
     assert [path.name for path in (tmp_path / "demo").glob("*.mp4")] == ["demo.mp4"]
+
+
+def test_demo_adds_the_example_files_and_replaces_none(run, tmp_path, monkeypatch):
+    monkeypatch.setattr("soundini.cli.job.do_edit", lambda *_, **__: SimpleNamespace(path=""))
+    monkeypatch.setattr("soundini.cli.demo.Demo._before_after", lambda *_: None)
+    own = [tmp_path / name for name in ("street.mp4", "music.wav", "crackle-synthetic.wav")]
+    for path in own:
+        path.write_text("mine")
+    (tmp_path / "rain.wav").symlink_to(tmp_path / "elsewhere.wav")
+    (tmp_path / "a.png").mkdir()
+    code, told, _ = run("demo", "-o", tmp_path)
+    assert code == 0
+    assert "now has street.jpg, fire.wav, thunder.wav, b.png." in told
+    assert {path.read_text() for path in own} == {"mine"}
+    assert not (tmp_path / "rain.wav").exists()
+    assert "now has" not in run("demo", "-o", tmp_path, "--force")[1]
+    assert own[0].read_text() == "mine"
 
 
 def test_demo_into_a_file_is_refused(run, tmp_path):

@@ -75,10 +75,9 @@ def street_frames(count):
 def media(tmp_path_factory):
     """The files that the pages name: a street, a fire, a rain and masks."""
     folder = tmp_path_factory.mktemp("media")
-    street = make.write_video(
+    make.write_video(
         folder / "street.mp4", street_frames(50), audio=crackle(2.1, make.RATE).samples
     )
-    shutil.copy(street, folder / "long.mp4")
     write_wav(folder / "fire.wav", crackle(3))
     write_wav(folder / "rain.wav", shower(3))
     mask = np.zeros(SIZE, np.float32)
@@ -112,7 +111,7 @@ def stopped_job(place, home, monkeypatch, capfd):
     folder.parent.mkdir()
     with monkeypatch.context() as patch:
         patch.setattr("soundini.paper.loop.window.sample", fail)
-        words = "edit long.mp4 --sound fire.wav --mask mask.png -o stopped.mp4 --end 4 --job"
+        words = "edit street.mp4 --sound fire.wav --mask mask.png -o stopped.mp4 --end 4 --job"
         assert main([*words.split(), str(folder), *TINY]) == 2
     assert f"soundini resume {folder.name}" in capfd.readouterr().err
 

@@ -1,5 +1,7 @@
 """``soundini demo``."""
 
+import io
+import os
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -7,7 +9,7 @@ from typing import Annotated
 
 from tyro.conf import arg
 
-from soundini.base.files import make_folder_of
+from soundini.base.files import make_folder_of, write_whole
 from soundini.cli.files import check_picture
 from soundini.cli.options import Device, Force, check_device, option, print_warning, shown
 from soundini.config.presets import PIPELINE
@@ -16,6 +18,10 @@ from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
 BICYCLE = "0.4,0.08,0.42,0.74"
 """A box around what burns in the demo's clip."""
+SOUNDS = {"fire": "fire", "rain": "rain", "thunder": "thunderstorm", "music": "music"}
+"""The effect of each sound that the manual's examples name."""
+MASKS = {"a.png": (260, 60, 400, 200), "b.png": (280, 60, 420, 200)}
+"""The left, top, right and bottom of the ellipse in each of their masks, in pixels."""
 
 
 @dataclass(frozen=True)
@@ -23,7 +29,7 @@ class Demo:
     """Set a bicycle on fire by the sound of a synthetic crackle; or edit media of your own."""
 
     output: Annotated[Path, arg(metavar="FOLDER", aliases=("-o",))] = Path("demo")
-    """Folder of the results."""
+    """Folder of the results. Without --video, it also gets those of the manual's example files that it lacks."""
     video: Annotated[Path | None, option("VIDEO")] = None
     """Your own video; 24 frames of it are edited."""
     sound: Annotated[str | None, option("SOUND", "-s")] = None
@@ -71,6 +77,8 @@ class Demo:
         done = do_edit(request, force=self.force)
         self._before_after([request], strip)
         print(f"\nThe result is {done.path}; {strip} shows it under the source.")
+        if not own and (names := write_examples(self.output)):
+            print(f"For the manual's examples, {self.output} now has {', '.join(names)}.")
         if self.sampled and _has_clip():
             changes = {
                 "output": self.output / "demo-sampled.mp4",
@@ -91,8 +99,11 @@ class Demo:
         from soundini.media.synthetic import sounds
 
         path = self.output / "crackle-synthetic.wav"
-        sounds.write_wav(path, sounds.crackle(4.0))
-        print(f"sound: {path}, a fire's crackle that is SYNTHETIC: computed, not recorded")
+        if os.path.lexists(path) and not self.force:
+            print(f"sound: {path}, which was already there")
+        else:
+            sounds.write_wav(path, sounds.crackle(4.0))
+            print(f"sound: {path}, a fire's crackle that is SYNTHETIC: computed, not recorded")
         return str(path)
 
     @staticmethod
@@ -112,13 +123,44 @@ class Demo:
         write_png(path, strip(rows))
 
 
+def write_examples(folder: Path) -> list[str]:
+    """Write the files that the manual's examples name, and return the names of the new ones. Nothing is replaced."""
+    from PIL import Image, ImageDraw
+
+    from soundini.media.synthetic import START, demo_clip
+    from soundini.media.synthetic.sounds import write_wav
+    from soundini.media.synthetic.synthetic import SYNTHETIC
+    from soundini.media.video import Video
+
+    names = ["street.mp4", "street.jpg", *(f"{name}.wav" for name in SOUNDS), *MASKS]
+    missing = [name for name in names if not os.path.lexists(folder / name)]
+    with Video(demo_clip()) as reader:
+        (frame,) = reader.frames(int(START), int(START) + 1)
+    still = Image.fromarray(frame.rgb)
+    for name in missing:
+        path, data = folder / name, io.BytesIO()
+        if path.suffix == ".wav":
+            write_wav(path, SYNTHETIC[SOUNDS[path.stem]](10.0))
+            continue
+        if name in MASKS:
+            mask = Image.new("L", still.size)
+            ImageDraw.Draw(mask).ellipse(MASKS[name], fill=255)
+            mask.save(data, "PNG")
+        elif path.suffix == ".jpg":
+            still.save(data, "JPEG", quality=95)
+        else:
+            data.write(demo_clip().read_bytes())
+        write_whole(path, data.getvalue())
+    return missing
+
+
 def _has_clip() -> bool:
     """Download CLIP and Whisper if they are missing. Without CLIP, say so and return False."""
     from soundini.cli.fetching import fetch
     from soundini.models.store import CLIP, WHISPER, has_second_ear
     from soundini.paper.joint.paper import import_open_clip
 
-    print("\nNow the paper's method: guided diffusion with CLIP, in a minute or two.")
+    print("\nNow the paper's method: guided diffusion with CLIP, which takes minutes.")
     print("Missing networks are downloaded first. Ctrl-C stops.", flush=True)
     try:
         import_open_clip()

@@ -33,7 +33,6 @@ nav:
       - Quickstart: quickstart.md
       - Common tasks: tasks.md
       - What to expect: expect.md
-      - Troubleshooting: troubleshooting.md
   - Edit:
       - The web app: web.md
       - Masks and regions: masks.md
@@ -52,4 +51,5 @@ nav:
       - The paper's method: method.md
       - Other models, and your own: models.md
       - The models, measured: measured.md
+      - Model card: model-card.md
       - Decisions: decisions.md

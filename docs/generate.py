@@ -83,9 +83,8 @@ def effects() -> str:
 
 
 def model_card() -> str:
-    """Return the card that the package ships, with headings one level lower and links from docs/."""
-    text = re.sub(r"^#", "##", CARD.read_text("utf-8"), flags=re.MULTILINE)
-    return re.sub(r"\]\((?:\.\./)+docs/", "](", text)
+    """Return the card that the package ships, with links from docs/."""
+    return re.sub(r"\]\((?:\.\./)+docs/", "](", CARD.read_text("utf-8"))
 
 
 def commands() -> str:

@@ -1,4 +1,4 @@
-"""The error lines that docs/troubleshooting.md quotes are printed by the real command line."""
+"""The error lines that docs/expect.md quotes are printed by the real command line."""
 
 import io
 import re
@@ -18,13 +18,13 @@ from .pages import ROOT
 
 pytestmark = pytest.mark.long
 
-PAGE = ROOT / "docs" / "troubleshooting.md"
+PAGE = ROOT / "docs" / "expect.md"
 BOX = ("--box", "24,12,40,40")
 QUICK = ("--models", "debug", "--set", "sampling.steps=2", "--set", "region.size=32")
 
 
 def quoted_errors():
-    """The first column of the last table."""
+    """The first column of the table of errors."""
     errors = PAGE.read_text().partition("## Errors")[2]
     rows = re.findall(r"^\| (`.+?`) \|", errors, re.MULTILINE)
     return [MarkdownIt().parseInline(row)[0].children[0].content for row in rows]

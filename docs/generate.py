@@ -22,6 +22,7 @@ from soundini.cli.main import parse
 from soundini.config.help import describe, grouped_settings, values_of
 from soundini.config.presets import load_preset, setting
 from soundini.drawing.catalog import catalog
+from soundini.paper.pipeline.config import PipelineConfig
 from soundini.web.api import make_router
 
 ROOT = Path(__file__).parents[1]
@@ -66,6 +67,14 @@ def _in_presets(name: str) -> str:
 
 
 _preset = cache(load_preset)
+
+
+def pipeline_settings() -> str:
+    rows = [
+        (f"`{name}`", _prose(field.description or ""))
+        for name, field in PipelineConfig.model_fields.items()
+    ]
+    return _table(("setting", "what it does"), rows)
 
 
 def effects() -> str:
@@ -256,6 +265,7 @@ def _escaped(text: str) -> str:
 
 PARTS: dict[str, Callable[..., str]] = {
     "settings": settings,
+    "pipeline settings": pipeline_settings,
     "effects": effects,
     "commands": commands,
     "routes": routes,

@@ -1,11 +1,12 @@
-import shutil
+import re
 
 import numpy as np
 import pytest
 from PIL import Image
 
 import paper_factory
-from soundini.media.synthetic import demo_clip, sounds
+from soundini import WeightedTerm
+from soundini.cli.demo import write_examples
 from soundini.paper.pipeline import config
 
 from .pages import ROOT, blocks_of
@@ -18,12 +19,12 @@ def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, mon
     brief = config.load_preset("pipeline").replace(sampling__steps=1, sampling__coarse=36)
     monkeypatch.setattr(config, "load_preset", lambda _: brief)
     monkeypatch.chdir(tmp_path)
-    shutil.copyfile(demo_clip(), "street.mp4")
-    sounds.write_wav(tmp_path / "fire.wav", sounds.crackle(10.0))
-    names = {}
-    for page in ("README.md", "docs/method.md"):
-        (block,) = (one for one in blocks_of(ROOT / page) if "SoundiniPipeline" in one.text)
-        exec(block.text, names)
+    write_examples(tmp_path)
+    names = {"WeightedTerm": WeightedTerm}
+    (example,) = (one for one in blocks_of(ROOT / "docs/method.md") if "av.open" in one.text)
+    models = (ROOT / "docs/models.md").read_text()
+    (loss,) = re.findall(r"(class Dark:.+?)edit_file.+?`(result = .+?)`", models, re.DOTALL)
+    exec("\n".join([example.text, *loss]), names)
     changed = (np.stack(names["frames"]) != np.stack(names["video"])).any((0, 3))
     assert changed[names["mask"] == 1].mean() > 0.3
     assert not changed[names["mask"] == 0].any()

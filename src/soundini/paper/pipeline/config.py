@@ -31,26 +31,39 @@ class PipelineConfig(Section):
     """The settings of the pipeline. The defaults are those of the paper's networks."""
 
     num_inference_steps: int = Field(default=_PAPER.sampling.steps, ge=1, le=1000)
+    """Denoising steps of all stages together."""
     strength: float = Field(default=_PAPER.sampling.start, gt=0, le=1)
+    """Noise level at which sampling starts, up to 1 for pure noise."""
     lambda_sound: float = Field(default=_PAPER.guidance.lambda_sound, ge=0)
+    """Weight of L_SG."""
     lambda_directional: float = Field(default=_PAPER.guidance.lambda_directional, ge=0)
+    """Weight of L_DSG."""
     lambda_flow: float = Field(default=_PAPER.guidance.lambda_flow, ge=0)
+    """Weight of L_flow."""
     lambda_background: float = Field(default=_PAPER.guidance.lambda_background, ge=0)
+    """Weight of L_back."""
     lambda_range: float = _PAPER.guidance.lambda_range
+    """Weight of the loss that keeps pixels between black and white."""
     min_change: float = _PAPER.guidance.min_change
+    """Distance between two frames' sound embeddings up to which L_DSG ignores the pair, from 0 to 2."""
     perceptual: str = _PAPER.guidance.perceptual
+    """Perceptual part of L_back, as in ``guidance.perceptual``."""
     views: AugmentConfig = AugmentConfig(**_PAPER.guidance.augment.model_dump())
+    """The random views of the region that CLIP sees, as in ``guidance.augment``. ``views.shared`` gives all frames the same
+    local views."""
     hold_region: bool = False
     """Apply L_back inside the mask too, as the authors' code does, so that a start from pure noise keeps its subject."""
     size: int = _PAPER.region.size
-    """Longest side in pixels at which frames are sampled, before a second stage."""
+    """Longer side in pixels at which a whole frame is sampled, before a second stage. A crop keeps its own shape, and gets
+    at most as many pixels as that frame."""
     sound_encoder: Literal["auto", "soundini_head", "soundini_audio"] = "auto"
     """Our trained encoder or the phrases of a classifier, as in ``joint.sound_encoder``. ``auto`` is the pack's own, and a
     pack with somebody else's encoder keeps that."""
     second_ear: bool = True
     """Let Whisper help that classifier, if it is installed."""
     segment_seconds: float | None = None
-    """Length of the sound around a frame, or None for the encoder's own."""
+    """Length of the sound around a frame, or None for the encoder's own, which is ten seconds with ``paper-256``.
+    ``soundini_head`` averages its windows this far on either side."""
     colour_start: bool = False
     """Start the region from the colour of the sound's target, instead of the source. It needs CLIP."""
     follow_loudness: bool = False

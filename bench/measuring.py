@@ -73,5 +73,4 @@ def machine() -> str:
     named = re.search(r"model name\s*: (.+)", facts.read_text()) if facts.exists() else None
     processor = named[1] if named else platform.processor()
     threads = thread_count()
-    limited = f", {threads} of them used" if threads != os.cpu_count() else ""
-    return f"{os.cpu_count()} cores of {processor}{limited}"
+    return f"{'one core' if threads == 1 else f'{threads} cores'} of {processor}"

@@ -268,7 +268,7 @@ def test_the_description_names_every_route_and_the_document_too(live, visitor):
 def test_the_example_of_the_document_runs(live, media, tmp_path):
     (code,) = re.findall(r"```python\n(.*?)```", DOC.read_text(), re.DOTALL)
     (tmp_path / "client.py").write_text(code)
-    make.write_video(tmp_path / "clip.mp4", 2)
+    make.write_video(tmp_path / "street.mp4", 2)
     (tmp_path / "fire.wav").write_bytes((media / "fire.wav").read_bytes())
     run = subprocess.run(
         [sys.executable, "client.py", live],

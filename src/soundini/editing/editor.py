@@ -139,7 +139,8 @@ class SoundEditor:
         """Load models.
 
         Args:
-            name: ``embedded`` (inside the package), ``materials`` (the ready ones), ``debug`` (tiny and random), or a model
+            name: ``embedded`` (inside the package), ``materials`` (the ready ones), ``paper-cpu`` (new materials),
+                ``paper-small``, ``paper-256``, ``paper-512``, ``paper-512-uncond``, ``debug`` (tiny and random), or a model
                 pack's folder.
             device: ``auto``, ``cpu``, ``cuda``, ...
             dtype: ``auto``, ``float32``, ``float16`` or ``bfloat16``: arithmetic of the diffusion model.

@@ -12,7 +12,7 @@ import torch
 
 import media_factory as make
 import soundini
-from soundini.media.synthetic.sounds import crackle, thunder, write_wav
+from soundini.media.synthetic.sounds import thunder, write_wav
 from soundini.media.video import Video
 from soundini.paper.diffusion.stable import StableDiffusionPrior
 from thinning import extra
@@ -49,7 +49,8 @@ def first_frame(name):
 def test_a_prior_samples(place, run, monkeypatch, command, dtype):
     """On NVIDIA's GPUs, float16 is the default."""
     monkeypatch.setattr("soundini.paper.arithmetic.pick_dtype", lambda *_: dtype)
-    make.write_video(place / "beach.mp4", [make.field()] * 2)
+    if "sky" in command:
+        make.write_video(place / "street.mp4", [make.field()] * 2)
     write_wav(place / "thunder.wav", thunder(1.0, hits=[0.0]))
     passes, output_of = [], StableDiffusionPrior.output
 
@@ -79,11 +80,10 @@ def test_a_prior_samples(place, run, monkeypatch, command, dtype):
 
 
 def test_the_other_commands_run(place, run):
-    write_wav(place / "take.wav", crackle(1.0))
     (hear,) = (line for line in SHOWN if "--prior" not in line)
     code, output, _ = run(hear)
     assert code == 0
-    assert re.search(r"take\.wav: \w.* \d+ ?%", output)
+    assert re.search(r"fire\.wav: \w.* \d+ ?%", output)
     assert FETCHES
     for command in FETCHES:
         code, output, _ = run(command)

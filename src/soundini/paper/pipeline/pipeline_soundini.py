@@ -95,7 +95,7 @@ class SoundiniPipeline(BasePipeline):
 
         Args:
             video: RGB frames: a list of PIL images, or an array or a tensor ``[N, H, W, 3]`` or ``[N, 3, H, W]``, of ``uint8`` or
-                floats. Frames larger than ``config.size`` are sampled at that size, and enlarged for a second stage.
+                floats. ``config.size`` limits the number of pixels that are sampled, and the result has the size of the frames.
             audio: a file, a :class:`~soundini.Sound`, what soundfile, scipy or torchaudio read, or samples with ``sample_rate``.
                 It starts with the first frame.
             mask: one image or array for all frames, or one for each. White or 1 is edited, 0 stays exactly as it is, and grey

@@ -6,22 +6,19 @@ It edits six frames of 640 x 360, at about 12 a second. It needs: soundini weigh
 """
 
 import time
-from itertools import pairwise
 from pathlib import Path
 from typing import Annotated
 
-import cv2
 import numpy as np
 import tyro
 from PIL import Image, ImageOps
 from tyro.conf import Positional, arg
 
 from soundini import SoundiniPipeline, masks_of_parts
-from soundini.base.pixels import flow_ends, grey, read
 from soundini.media.video import Video
-from soundini.scene.flow import estimate_flow
+from soundini_lab.steadiness import measure_film
 
-FRAMES, FPS, SIZE, MEASURED = 6, 12, (640, 360), (320, 180)
+FRAMES, FPS, SIZE = 6, 12, (640, 360)
 CHANGES = {
     "warped_noise": False,
     "share_gradient": False,
@@ -30,22 +27,6 @@ CHANGES = {
     "lambda_flow": 0,
     "lambda_sound": 0,
 }
-
-
-def measure(frames: np.ndarray, masks: np.ndarray) -> np.ndarray:
-    """Return the detail and the warp error in grey levels, and the correlation of the detail along the film's own flow."""
-    greys = [cv2.resize(grey(x), MEASURED, interpolation=cv2.INTER_AREA) for x in frames]
-    solid = (np.float32(cv2.resize(mask, MEASURED) > 0.9) for mask in masks)
-    cores = [cv2.erode(mask, np.ones((13, 13)), borderValue=0) for mask in solid]
-    rows = []
-    for (first, second), (core, later) in zip(pairwise(greys), pairwise(cores), strict=True):
-        ends = flow_ends(estimate_flow(first, second, "medium"))
-        inside = core * read(later, *ends) > 0.9
-        detail, moved = (x - cv2.GaussianBlur(np.float32(x), (0, 0), 4) for x in (first, second))
-        error = np.abs(first - read(np.float32(second), *ends))[inside].mean()
-        correlation = np.corrcoef(detail[inside], read(moved, *ends)[inside])[0, 1]
-        rows.append((np.abs(detail[inside]).mean(), error, correlation))
-    return np.mean(rows, 0)
 
 
 def main(
@@ -65,14 +46,18 @@ def main(
     pipe(video[:1], sound, masks[:1], fps=fps, num_inference_steps=1)  # fills the caches
     configs = {"the defaults": pipe.config}
     configs |= {f"`{name}={x}`": pipe.config.replace(**{name: x}) for name, x in CHANGES.items()}
-    print("| settings | detail | warp error | correlation | time |\n|---|---:|---:|---:|---:|")
+    print(
+        "| settings | detail | warp error | steadiness | motion | time |\n|---|---:|---:|---:|---:|---:|"
+    )
     strips, seconds = [], []
     for name, config in configs.items():
         pipe.config, began = config, time.process_time()
         frames = pipe(video, sound, masks, fps=fps).frames
         seconds.append(time.process_time() - began)
-        figures = *measure(frames, masks), seconds[-1] / seconds[0]
-        print("| {} | {:.1f} | {:.1f} | {:.2f} | {:.2f} |".format(name, *figures), flush=True)
+        figures = *measure_film(frames, video, masks, float(fps)).values(), seconds[-1] / seconds[0]
+        print(
+            "| {} | {:.1f} | {:.1f} | {:.2f} | {:.0f} | {:.2f} |".format(name, *figures), flush=True
+        )
         strips.append(np.hstack(frames))
     print(f"With the defaults, a frame took {seconds[0] / len(video):.0f} s of processor time.")
     Image.fromarray(np.vstack(strips)).save(output)

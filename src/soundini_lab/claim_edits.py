@@ -130,7 +130,6 @@ class Examiner:
         kinds = case.kinds(variant.course)
         change = np.abs(edited.astype(np.float32) - source).mean(3)
         amounts = np.average(change, (1, 2), regions + 1e-9)
-        film = measure_film(edited, source, regions)
         heard = (timeline.shares[_HEARD[kind]][end] for kind, end in zip(kinds, _ENDS, strict=True))
         return {
             "misheard": bool(min(heard) < 0.5),
@@ -138,8 +137,7 @@ class Examiner:
             "last_change": float(amounts[-1]),
             "outside": float((change * (1 - masks)).sum() / max((1 - masks).sum(), 1)),
             **self._meaning(kinds, edited, regions),
-            **film,
-            "motion": fps * film["motion"],
+            **measure_film(edited, source, regions, fps),
             "shown": {"edited": edited, "region": regions > 0.5},
         }
 

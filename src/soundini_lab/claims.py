@@ -168,8 +168,7 @@ def film_table(results: Results, real: Mapping[str, tuple[np.ndarray, float]]) -
         )
         rows.append([name, *(f"{mean:.2f}" for mean in means)])
     for name, (frames, fps) in real.items():
-        figures = measure_film(frames, frames[[0] * len(frames)], np.ones(frames.shape[:3]))
-        figures["motion"] *= fps
+        figures = measure_film(frames, frames[[0] * len(frames)], np.ones(frames.shape[:3]), fps)
         rows.append([f"real {name}", *(f"{figures[metric]:.2f}" for metric in _OF_FILMS), ""])
     return rows
 

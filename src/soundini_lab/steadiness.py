@@ -14,12 +14,14 @@ _DETAIL = 4
 """Pixels of a mask's edge that are left out, and the blur whose remainder counts as detail, both at half the film's size."""
 
 
-def measure_film(frames: np.ndarray, source: np.ndarray, masks: np.ndarray) -> dict[str, float]:
+def measure_film(
+    frames: np.ndarray, source: np.ndarray, masks: np.ndarray, fps: float
+) -> dict[str, float]:
     """Compare neighbouring frames inside their masks.
 
     Returns:
         ``detail`` and ``warp`` (the error along the source's flow) in grey levels; ``steadiness``, the correlation of the
-        detail along the film's own flow; and ``motion``, the distance between both flows in pixels a frame.
+        detail along the film's own flow; and ``motion``, the distance between both flows in pixels a second.
     """
     solid = [np.float32(mask > 0.5) for mask in _halved(masks)]
     cores = (cv2.erode(mask, np.ones((_RIM, _RIM)), borderValue=0) for mask in solid)
@@ -38,7 +40,7 @@ def measure_film(frames: np.ndarray, source: np.ndarray, masks: np.ndarray) -> d
                 np.abs(detail).mean(),
                 np.abs(first - read(second, *flow_ends(scene)))[inside].mean(),
                 detail @ moved / (np.linalg.norm(detail) * np.linalg.norm(moved) + 1e-6),
-                2 * np.linalg.norm(own - scene, axis=2)[inside].mean(),
+                2 * fps * np.linalg.norm(own - scene, axis=2)[inside].mean(),
             )
         )
     means = np.mean(rows, 0) if rows else np.zeros(4)

@@ -11,15 +11,19 @@ from scipy import stats
 import media_factory as make
 import paper_factory
 import small_judge
-from soundini import SoundEditor, SoundiniPipeline, load_preset
+from lawn import PERSON, WIDTH, parse_by_colour, view
+from soundini import SoundiniPipeline, load_preset
 from soundini.cli import main
-from soundini.config.presets import differing
-from soundini.media.synthetic import sounds
+from soundini.media.synthetic import FILE, sounds
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.scene.parser import SceneParser
 from soundini_lab import claim_cases, claim_edits, claims
-from soundini_lab.claim_cases import CASES, RATE, davis_cases
-from soundini_lab.claim_edits import FIRES, VARIANTS, Examiner
+from soundini_lab.claim_cases import RATE, Case, DemoClip, davis_cases, read_film
+from soundini_lab.claim_edits import AIDED, PLAIN, VARIANTS, Examiner
+from soundini_lab.claim_votes import CONTESTS, sign_test
+from soundini_lab.steadiness import measure_film
 
+CASES = [Case(DemoClip(FILE, 190), "fire", seed) for seed in range(3)]
 FIGURES = dict.fromkeys([*claims.METRICS, "swapped", "first_change", "misheard"], 0.0)
 
 
@@ -30,62 +34,66 @@ def test_the_interval_is_students():
     assert (mean - half, mean + half) == pytest.approx(tuple(expected), abs=0.01)
 
 
-def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
-    def result(case, name):
-        noise = (-1) ** case.seed
-        ours = {"probability": 5, "warp": 5, "outside": -5, "motion": 0.1 + noise}
-        return FIGURES | (ours if name == "soundini" else {})
+def test_the_sign_test_is_the_binomial_one():
+    for wins, losses in ((10, 2), (3, 8), (4, 4)):
+        assert sign_test(wins, losses) == pytest.approx(stats.binomtest(wins, wins + losses).pvalue)
 
-    rows = claims.table({(c, name): result(c, name) for c in CASES for name in VARIANTS})
+
+def test_a_claim_holds_only_if_it_is_certain_visible_and_in_its_direction(monkeypatch):
+    def result(case, name):
+        ours = {"probability": 5, "warp": 5, "outside": -0.1, "steadiness": 0.1 + (-1) ** case.seed}
+        shown = {"edited": np.full((2, 2), 9 * (name == AIDED), np.uint8), "region": np.eye(2) > 0}
+        return FIGURES | shown | (ours if name in (AIDED, "changing") else {})
+
+    monkeypatch.setattr(claims, "shown_pictures", lambda _, figures: figures)
+    rows = claims.table({(c, name): result(c, name) for c in CASES for name in VARIANTS}, Path())
 
     def holds(words):
         return next(row for row in rows if words in row[0])[claims.HEADER.index("holds")]
 
-    assert holds("the region show") == holds("keeps the background") == "yes"
-    assert holds("lowers the warp error") == "**no**"
-    assert holds("costs motion") == "unclear"
+    assert holds("the region show") == holds("follows a changing sound") == "yes"
+    assert holds("steadies the aided loop") == "**no**"
+    assert holds("our temporal aids") == "unclear"
+    assert holds("keeps the background") == holds("L_DSG") == "no visible effect"
 
 
-def test_misheard_recordings_are_counted_apart():
-    results = {(seed, name): FIGURES for seed in range(5) for name in VARIANTS}
-    for seed in range(5):
-        results[seed, "soundini"] = FIGURES | {"misheard": seed < 2, "probability": int(seed >= 2)}
-    row = dict(zip(*claims.table(results)[:2], strict=True))
-    assert row["ours"] == "0.60"
-    assert (row["heard rightly"], row["misheard"]) == ("+1.00 ± 0.00 (3)", "+0.00 ± 0.00 (2)")
-
-
-def test_each_kind_of_edit_is_measured_once(home, tmp_path, monkeypatch):
-    paper_factory.import_tiny_clip(home)
-    monkeypatch.setattr(claim_cases, "WIDTH", 128)
-    monkeypatch.setattr(claim_cases, "FRAMES", 6)
-    few_steps = load_preset("paper-small").replace(sampling__steps=2, region__size=32)
-    monkeypatch.setattr(
-        claim_edits,
-        "load_preset",
-        lambda name: few_steps if name == "paper-small" else load_preset(name),
+def test_a_frozen_film_is_steady_but_has_no_motion():
+    still = np.stack([make.texture(96, 128)] * 3)
+    moving = np.stack([np.roll(frame, 2 * i, 1) for i, frame in enumerate(still)])
+    noise = np.random.default_rng(0).integers(256, size=still.shape, dtype=np.uint8)
+    pairs = (still, still), (moving, still), (moving, moving), (noise, still)
+    frozen, flowing, panned, flickering = (
+        measure_film(*x, np.ones((3, 96, 128)), 10) for x in pairs
     )
+    assert min(frozen["steadiness"], flowing["steadiness"]) > 0.9 > 2 * flickering["steadiness"]
+    assert frozen["motion"] == panned["motion"] == 0
+    assert flowing["motion"] == pytest.approx(20, rel=0.2)
+
+
+def test_each_kind_of_edit_is_measured_once(davis, home, tmp_path, monkeypatch):
+    paper_factory.import_tiny_clip(home)
+    monkeypatch.setattr(claim_edits, "STEPS", 2)
     with pytest.warns(UserWarning, match="phrases stand in"):
         pipe = SoundiniPipeline.from_pretrained()
-    pipe.config = pipe.config.replace(num_inference_steps=2, size=32)
-    examiner = Examiner(pipe, small_judge.small_judge(), tmp_path)
-    names = "soundini", "without L_SG", "Blended Diffusion", "fire"
-    first = [examiner.task(CASES[0], name).finish() for name in names]
-    assert all(figures.keys() >= FIGURES.keys() for figures in first[:-1])
+    pipe.config = config = pipe.config.replace(size=32, views__views=1)
+    examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[2]
+    names = AIDED, f"{AIDED} without L_SG", PLAIN, "Blended Diffusion"
+    first = [examiner.task(case, name).finish() for name in names]
+    assert all(figures.keys() >= FIGURES.keys() for figures in first)
     assert len({figures["warp"] for figures in first}) == len(names)
     assert first[0]["outside"] > 0
+    assert pipe.config is config
     assert not first[0]["misheard"]
-    sounds.write_wav(tmp_path / "sea.wav", sounds.surf(3))
-    mislabelled = replace(CASES[0], recordings=(("fire", tmp_path / "sea.wav"),))
+    sounds.write_wav(tmp_path / "fire.wav", sounds.crackle(3))
+    mislabelled = replace(case, recordings=(("sea", tmp_path / "fire.wav"),))
     assert examiner.task(mislabelled, "source").finish()["misheard"]
-    monkeypatch.setattr(SoundEditor, "__call__", None)
     monkeypatch.setattr(SoundiniPipeline, "__call__", None)
-    assert [examiner.task(CASES[0], name).finish() for name in names] == first
+    assert [examiner.task(case, name).finish() for name in names] == first
 
 
 def test_no_part_of_a_changing_sound_drowns_another():
     for case in CASES:
-        levels = case.sound("changing", fps=0.5).reshape(2, 2 * RATE).std(1)
+        levels = case.sound("changing", fps=1.5).reshape(2, 2 * RATE).std(1)
         assert levels == pytest.approx(levels[0], rel=0.01)
 
 
@@ -94,20 +102,14 @@ def test_the_frames_fall_on_the_loudest_moment_of_a_recording(tmp_path):
     bang.samples[:, : 4 * RATE] *= 0.01
     sounds.write_wav(tmp_path / "bang.wav", bang)
     case = replace(CASES[0], recordings=(("fire", tmp_path / "bang.wav"),))
-    quiet, loud = case.sound("swelling", fps=0.5).reshape(2, 5, -1).std(2)
-    assert loud[2] > 10 * loud.min()
-    assert 20 * np.log10(loud / quiet) == pytest.approx(claim_cases.SWELL, abs=0.01)
+    steady, swelling = (
+        case.sound(x, 24)[: RATE // 4 - 1].reshape(2, -1).std(1) for x in ("steady", "swelling")
+    )
+    assert steady.min() > 0.1
+    assert 20 * np.log10(steady / swelling) == pytest.approx([claim_cases.SWELL, 0], abs=0.01)
 
 
 def test_one_loss_is_turned_off_at_a_time():
-    def recipe(variant):
-        return claim_edits._recipe(CASES[0], variant, PipelineConfig())
-
-    full, *others = map(recipe, FIRES.values())
-    losses = ("sound", "directional", "flow", "background")
-    assert [differing(other, full) for other in others] == [
-        {f"guidance.lambda_{loss}": 0} for loss in losses
-    ]
     for claim in claims.CLAIMS:
         if "without" in claim.other:
             ours, other = VARIANTS[claim.ours], VARIANTS[claim.other]
@@ -121,32 +123,38 @@ def test_the_baselines_get_the_settings_of_the_pipeline():
     assert recipe.guidance.augment.views == config.views.views
 
 
+def test_the_plain_loop_and_the_baselines_keep_only_the_aids_for_one_frame():
+    aided = PipelineConfig.from_recipe(load_preset("pipeline"))
+    (plain,) = {VARIANTS[name].configure(aided) for name in (PLAIN, *claim_edits.BASELINES)}
+    assert VARIANTS[AIDED].configure(aided).follows_flow
+    assert not plain.follows_flow
+    assert (plain.colour_start, plain.key_flames, plain.size) == (True, True, aided.size)
+
+
 @pytest.fixture
-def davis(tmp_path):
-    """Two clips whose object moves to the right, and one without masks."""
-    for clip in ("a", "b", "unmasked"):
-        for number, frame in enumerate(make.moving_frames(6)):
-            mask = Image.new("P", (96, 64))
-            mask.putpalette([0, 0, 0, 0, 0, 128])
-            mask.paste(1, (number, 16, number + 32, 48))
-            files = {f"JPEGImages/480p/{clip}/{number:05}.jpg": Image.fromarray(frame)}
-            if clip != "unmasked":
-                files[f"Annotations/480p/{clip}/{number:05}.png"] = mask
-            for name, picture in files.items():
-                (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-                picture.save(tmp_path / name)
+def davis(tmp_path, monkeypatch):
+    """Three clips of a person on a lawn, and one that is too short."""
+    monkeypatch.setattr(SceneParser, "__call__", parse_by_colour)
+    monkeypatch.setattr(claim_cases, "WIDTH", WIDTH)
+    for seed, (clip, count) in enumerate({"a": 11, "b": 6, "c": 6, "short": 5}.items()):
+        (folder := tmp_path / "JPEGImages/480p" / clip).mkdir(parents=True)
+        for number in range(count):
+            Image.fromarray(view(seed=seed)).save(folder / f"{number:05}.jpg", quality=95)
     return tmp_path
 
 
-def test_clips_of_davis_come_with_a_box_around_the_mask_of_each_frame(davis):
-    first, second = davis_cases(davis)
-    assert first.kinds[0] != second.kinds[0]
-    frames, masks = first.clip.read()
-    assert frames.shape == (6, 320, 480, 3)
-    assert (masks[::2, 100].argmin(1) - claim_cases.MARGIN).tolist() == [160, 170, 180]
-    assert masks.max() == 1
-    Image.new("L", (96, 64), 255).save(davis / "Annotations/480p/a/00002.png")
-    assert repr(davis_cases(davis)[0]) != repr(first), "its edits are made again"
+def test_each_clip_gets_a_mask_that_suits_its_sound(davis):
+    cases = davis_cases(davis)
+    assert [case.kind for case in cases] == ["thunderstorm", "fire", "sea"]
+    sky, place, ground = (read_film(case, "steady")[1].mean(0) for case in cases)
+    assert min(sky[:20, 50:].mean(), ground[32:, 50:].mean()) > 0.95
+    assert max(sky[32:].mean(), ground[:20].mean(), place[PERSON].mean()) < 0.05
+    assert 0.1 < place.mean() < 0.2
+    assert np.flatnonzero(place.any(1))[-1] > 40
+    films = [read_film(cases[0], course) for course in ("steady", "changing")]
+    assert [(len(frames), fps) for frames, _, fps in films] == [(6, 24), (6, 12)]
+    Image.fromarray(view(up=1)).save(davis / "JPEGImages/480p/a/00002.jpg")
+    assert repr(davis_cases(davis)[0]) != repr(cases[0]), "its edits are made again"
 
 
 def test_a_recording_in_the_folder_replaces_the_synthetic_sound_of_its_kind(davis):
@@ -167,12 +175,12 @@ def test_a_recording_in_the_folder_replaces_the_synthetic_sound_of_its_kind(davi
     [
         (Path.unlink, "fewer than two clips"),
         (lambda path: path.write_text("hello"), "is no picture"),
-        (Image.new("L", (96, 64)).save, "a mask is empty"),
         (Image.new("L", (64, 64), 255).save, "another size"),
     ],
 )
 def test_a_damaged_folder_is_refused_before_any_work(davis, capsys, damage, words):
-    damage(davis / "Annotations/480p/b/00004.png")
+    for clip in "bc":
+        damage(davis / f"JPEGImages/480p/{clip}/00004.jpg")
     assert main(["benchmark", "paper", "--data", str(davis), "--run", str(davis / "run")]) == 2
     assert words in capsys.readouterr().err
     assert not (davis / "run").exists()
@@ -180,7 +188,7 @@ def test_a_damaged_folder_is_refused_before_any_work(davis, capsys, damage, word
 
 def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     def examine(self, case, variant):
-        edited = np.full((2, 8, 8, 3), 255 * (variant.method == "pipeline"), np.uint8)
+        edited = np.full((2, 8, 8, 3), 255 * (variant == VARIANTS[AIDED]), np.uint8)
         return FIGURES | {"shown": {"edited": edited, "region": np.ones((2, 8, 8), bool)}}
 
     pipe = SimpleNamespace(
@@ -190,16 +198,27 @@ def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge.small_judge)
     monkeypatch.setattr(Examiner, "_examine", examine)
     command = ["benchmark", "paper", "--data", str(davis), "--run", str(davis)]
+    (davis / "real").mkdir()
+    make.write_video(davis / "real/surf.mp4", make.moving_frames(6))
     page = davis / "claims.md"
     page.write_text("| claim | measured | with | without | difference | holds |\n")
     assert main(command) == main(command) == 0
-    assert page.read_text().count("| unclear |") == len(claims.CLAIMS)
-    assert "paper --run FOLDER --data DATA`: 2 cases" in page.read_text()
+    assert all(claim.words in page.read_text() for claim in claims.CLAIMS)
+    assert "paper --run FOLDER --data DATA`: 3 cases" in page.read_text()
+    assert "| real surf |" in page.read_text()
     assert (davis / "claims.png").is_file()
     pairs = list(csv.DictReader((davis / "edits/pairs.csv").read_text().splitlines()))
-    ours_above = [pair["above"] == "soundini" for pair in pairs]
-    assert 0 < sum(ours_above) < len(pairs) == 2 * len(claim_edits.BASELINES)
-    pictures = [np.asarray(Image.open(davis / "edits/pairs" / pair["picture"])) for pair in pairs]
-    assert [picture[0].all() for picture in pictures] == ours_above
+    assert len(pairs) == 3 * len(CONTESTS)
+    assert all(AIDED in {pair[side] for pair in pairs} for side in ("above", "below"))
+    tops = {path.name: np.asarray(Image.open(path))[0] for path in davis.glob("edits/pairs/*")}
+    votes = [f"{name};{'Above' if top.all() else 'below'}" for name, top in tops.items()]
+    (davis / "edits/votes.csv").write_text("\n".join(["picture;vote", *votes]), "utf-8-sig")
+    assert main(command) == 0
+    assert page.read_text().count("| 3 | 0 | 0 | 0.250 |") >= sum(
+        AIDED in each for each in CONTESTS
+    )
+    (davis / "edits/votes.csv").write_text(f"{pairs[0]['picture']},left")
+    assert main(command) == 2
+    (davis / "edits/votes.csv").unlink()
     page.write_text("my notes")
     assert main(command) == 2

@@ -58,7 +58,8 @@ AMBIENT = 0.7
 """Brightness of a quiet and of a loud sky, and the share of its darkening that the land takes."""
 PALE = 0.6
 """Share of their colour that rainwater and low clouds lose. It would stain a room."""
-KEY_LIGHT = np.array([0.93, 0.96, 1.0], np.float32)
+KEY_LIGHT = np.array([1.02, 1.03, 1.06], np.float32)
+FLASH_LIGHT = np.array([1.08, 1.12, 1.22], np.float32)
 CHEST = 0.95
 """Row at which people stand in water in front of them, as a share of the height."""
 WET = 0.62
@@ -86,6 +87,7 @@ class Tiling:
         glow: how far the texture shines by itself, whatever the light of the scene.
         calm: the light and shade of quiet water around a middle grey, if there is such a tile.
         foams: whether water is deep enough to hide feet at any distance, and breaks on what stands in it.
+        flash: how far lightning lights a scene without a sky, 0 to 1.
     """
 
     tile: Tile | Projection
@@ -96,6 +98,7 @@ class Tiling:
     glow: float = 0.0
     calm: Tile | None = None
     foams: bool = False
+    flash: float = 0.0
 
 
 def render_surface(at: Backdrop, tiling: Tiling) -> Frame:
@@ -173,6 +176,7 @@ def _render_sky(
         if is_missing:
             old = exposure
         gain = lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * tiling.cover)
+        gain = lerp(gain, FLASH_LIGHT, tiling.flash * is_missing)
         picture *= gain
         if has_subject(scene):
             light_subject(

@@ -233,6 +233,16 @@ def test_the_edit_of_a_whole_frame_spares_figures(pipe, monkeypatch):
     assert shown[:, :, :40].mean() < 0.3 * shown[:, :, 56:].mean()
 
 
+def test_a_storm_over_a_whole_frame_leaves_a_face_readable(pipe):
+    start, _ = start_of(pipe, hiss(), 12, 1, 1 + 0 * BOX)
+    shares = {name: np.array([float(name == "storm")]) for name in start.timeline.shares}
+    dark = torch.full_like(start.frames, -0.5)
+    start = replace(start, frames=dark, timeline=replace(start.timeline, shares=shares))
+    face = start.composite(dark - 0.2, torch.ones_like(start.matte))[0]
+    assert (face + 1).mean() > 0.7 * (start.source + 1).mean()
+    assert face.std() > 0.7 * start.source.std()
+
+
 def test_a_quiet_opening_is_refused(pipe):
     with pytest.raises(MediaError, match="quiet opening"):
         film(pipe, hiss(1.0, before=1e-3))

@@ -101,14 +101,14 @@ class _Surface(TakeLayer):
     foams: bool
 
     def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
-        level = at.level
-        if self.is_storm:  # it is dark between claps, and a bolt lights it
-            level = at.held - _FLASH * at.peak * math.exp(-at.age / BOLT)
+        # A storm is dark between claps, and a bolt lights it.
+        flash = self.is_storm * at.peak * math.exp(-at.age / BOLT)
+        level = at.held - _FLASH * flash if self.is_storm else at.level
         stand_in = at.placement.find_stand_in(self.look.parts)
         box = stand_in.box(at.frame.mask.shape) if stand_in else self.box
         shown, cover = Projection.of(to_array(picture), box), cover_of(at, self.look)
         return render_surface(
-            at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams)
+            at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
         )
 
 

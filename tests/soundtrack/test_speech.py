@@ -11,6 +11,7 @@ from soundini.media.loudness import full_level
 from soundini.media.sound import Sound, Stretch, resample
 from soundini.media.synthetic.sounds import crackle, shower
 from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.speech import speech_gains
 from voices import RATE, talked_over, voice
 
 pytestmark = pytest.mark.long
@@ -71,3 +72,13 @@ def test_the_words_are_found_wherever_the_sound_is_placed(rain):
     assert strength(part, (2, 6)).min() > 0.9
     assert strength(rain, (0, 13), loop=True).min() > 0.9
     assert strength(rain, gain=0.3).max() < 0.55
+
+
+def test_a_bang_elsewhere_does_not_raise_the_level_under_a_voice():
+    plain = shower(12.0)
+    spoken = talked_over(plain, 7)
+    for sound in (plain, spoken):
+        sound.samples[:, 2 * RATE : 5 * RATE // 2] *= 25
+    assert speech_gains(spoken.samples[0] / spoken.peak, False).max() <= 1
+    without, under = (strength(sound, (0, 12))[80:].mean() for sound in (plain, spoken))
+    assert under == pytest.approx(without, abs=0.05)

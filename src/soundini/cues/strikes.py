@@ -227,7 +227,7 @@ def _onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
     when its time in the film begins.
     """
     if not driver.follows_beat or not len(beats := driver.beats()):
-        sound, envelope = driver.without_speech, driver.strength()[1]
+        sound, envelope = driver.without_noise, driver.strength()[1]
         begins = [begin for begin, _ in driver.during if 0 <= begin < driver.duration]
         onsets = np.array(onset_times(sound) if sound else begins)
         return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]

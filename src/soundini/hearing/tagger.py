@@ -185,6 +185,11 @@ class Tagger:
         means = [_mean(shares, weights, *passage) for passage in pairwise(borders)]
         return np.repeat(means, np.diff(borders), 0)
 
+    def likeliest_effects(self, tags: Tags) -> np.ndarray:
+        """Name the effect of the passage of each moment."""
+        names, columns = np.unique(self.effects, return_inverse=True)
+        return names[(self.shares(tags) @ np.eye(len(names))[columns]).argmax(1)]
+
     def _features(self, power: np.ndarray) -> np.ndarray:
         """Compute the features of each step, ``[steps, width]``, in parts that limit the memory."""
         parts = []

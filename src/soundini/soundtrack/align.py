@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Protocol
 
 import numpy as np
@@ -13,15 +13,20 @@ import numpy as np
 from soundini.config.pointing import parse_during, parse_times
 from soundini.config.recipe import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_points
+from soundini.effects.registry import all_effects
 from soundini.errors import UnheardError
-from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger
+from soundini.hearing.bands import apply_gains
+from soundini.hearing.microphone import microphone_gains
+from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger, embedded_tagger
 from soundini.media.decoding import AUDIBLE_PEAK
 from soundini.media.loudness import ONSET_LEAD, envelope, full_level, hit_levels, onset_times
 from soundini.media.meter import MOMENT
 from soundini.media.output_sound import LULL, pauses_of
 from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
+from soundini.models.listeners import with_second_ear
+from soundini.soundtrack.names import named_classes
 from soundini.soundtrack.piece import SAMPLE_RATE, Piece
-from soundini.soundtrack.speech import STEP, speech_gains
+from soundini.soundtrack.speech import speech_gains
 from soundini.soundtrack.timeline import CUT, Span, presence, repeated
 
 UNSEEN = 0.01
@@ -185,29 +190,39 @@ class AlignedSound:
         return self._within_its_time(heard), loudness
 
     @property
-    def without_speech(self) -> Sound | None:
-        """The sound along the frames in which hits are found. Words that are spoken over it are turned down."""
+    def without_noise(self) -> Sound | None:
+        """The sound along the frames in which hits are found. Speech and microphone noise over it are turned down."""
         if self._ducked is None:
             return self.loudness[0]
         return self._within_its_time(self._along_frames(self._ducked))
 
     @cached_property
     def _ducked(self) -> Sound | None:
-        """The normalised recording around the frames with its words turned down, or None if there is no need."""
+        """The normalised recording around the frames with speech and microphone noise turned down, or None without any."""
         if self.sound is None or self.config.speech == "followed" or self.config.band:
             return None
         once, full = self.played_once(), _normalised(self.sound)
         around, before = once._around(full, CONTEXT_SECONDS / 2, gain=1.0)
         waveform = resample(around.mono(), Tagger.sample_rate).samples[0]
-        if (gains := speech_gains(waveform, self.config.second_ear)) is None:
+        listener = partial(with_second_ear, embedded_tagger(), self.config.second_ear)
+        of_speech = speech_gains(waveform, self.config.second_ear)
+        named = named_classes(self.config.heard_as or self.called, all_effects())
+        of_noise = microphone_gains(waveform, listener, named)
+        if not (gains := [each for each in (of_speech, of_noise) if each is not None]):
             return None
-        middles = (np.arange(len(gains) - 1) + 0.5) * STEP * around.sample_rate
-        lengths = np.diff(middles.astype(int), prepend=0, append=around.samples.shape[1])
-        ducked = replace(around, samples=around.samples * np.repeat(gains, lengths))
+        samples = apply_gains(around.samples, around.sample_rate, np.min(gains, 0))
+        ducked = replace(around, samples=samples)
         level = full_level(full)
         left = full_level(ducked).reference / full_level(around).reference
         level = replace(level, reference=left * level.reference)
         return replace(ducked, stretch=Stretch(-once.config.offset - before, level))
+
+    @property
+    def called(self) -> str:
+        """The name of the sound, which helps to recognise its kind."""
+        return (
+            self.sound.called if self.sound and self.config.called == "auto" else self.config.called
+        )
 
     def played_once(self) -> AlignedSound:
         """Move the frames of a sound that repeats into its first play, so that every play is heard alike."""
@@ -233,7 +248,7 @@ class AlignedSound:
 
     def with_claps(self, loudness: np.ndarray) -> np.ndarray:
         """Raise a loudness at hits that are too short to count in it, such as claps between words."""
-        heard, config = self.without_speech, self.config
+        heard, config = self.without_noise, self.config
         if self.sound is None or heard is None or config.band or self.given_times is not None:
             return loudness
         level, onsets = full_level(self._ducked or self.sound), onset_times(heard)

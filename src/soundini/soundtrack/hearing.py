@@ -170,8 +170,7 @@ def listen(
         once = aligned.played_once() if table else aligned
         shares = listener(*once.for_network(listener.sample_rate, listener.window_seconds))
         effects = effects_of(listener)
-        called = aligned.config.called
-        called = aligned.sound.called if called == "auto" else called
+        called = aligned.called
         if named := tuple(named_classes(called, effects)):
             shares = _weighted_by_name(shares, listener.effects, named)
         elif named := named_tags(called, (tag for tag in table if table[tag].effect == SAMPLED)):

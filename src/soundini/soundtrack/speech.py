@@ -5,16 +5,12 @@ from typing import Literal
 import cv2
 import numpy as np
 
+from soundini.hearing.bands import STEP, band_powers
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.mel import MelConfig, mel_spectrogram
 from soundini.hearing.table import SAMPLED
-from soundini.hearing.tagger import Tagger, Tags, embedded_tagger
+from soundini.hearing.tagger import embedded_tagger
 from soundini.models.listeners import with_second_ear
 
-BANDS = MelConfig(n_mels=24, f_min=-100.0, norm=None)
-"""Bands whose powers add up to that of the sound. The first begins below 0 Hz, so that it holds the deepest rumble too."""
-STEP = BANDS.hop_length / BANDS.sample_rate
-"""Seconds from one gain to the next."""
 LASTING = (
     *("fire", "rain", "thunderstorm", "sea", "river", "gust", "underwater"),
     *("smoke", "quake", "applause", SAMPLED),
@@ -24,8 +20,6 @@ LASTING_SHARE = 0.25
 """Fraction of a recording that must be of such sounds. Otherwise the voice is what was recorded."""
 SPEECH_LOGIT = -0.5
 """Logit of the tagger from which somebody speaks."""
-PAUSE_STEPS = 3
-"""Steps that a pause between words lasts at least: 70 ms."""
 WORD_STEPS = 53
 """Steps within which a voice pauses in every band: 1.2 s. What stays loud for longer, such as a wave or thunder, is kept."""
 FAINTEST = 0.005
@@ -47,7 +41,7 @@ def speech_gains(waveform: np.ndarray, second_ear: Literal["auto"] | bool) -> np
     if not speaks.any():
         return None
     tagger = with_second_ear(tagger, second_ear)
-    effects = _likeliest_effects(tagger, tagger.cached_tags(waveform))
+    effects = tagger.likeliest_effects(tagger.cached_tags(waveform))
     lasts = np.isin(effects, LASTING)
     if lasts.mean() < LASTING_SHARE or not (speaks & lasts).any():
         return None
@@ -58,19 +52,19 @@ def speech_gains(waveform: np.ndarray, second_ear: Literal["auto"] | bool) -> np
         return None
     # A fire crackles far above its floor, and rain hardly. Where nobody speaks, that can be measured.
     is_free = ~is_spoken & (np.interp(times, tags.times, lasts) > 0)
-    excess = power[is_free].sum() / floor[is_free].sum() if is_free.any() else 1.0
-    return np.sqrt(np.where(is_spoken, excess * floor / power, 1), dtype=np.float32)
+    excess = _usual_excess(power[is_free], floor[is_free]) if is_free.any() else 1.0
+    return np.sqrt(np.where(is_spoken, excess * floor / power, 1).clip(max=1), dtype=np.float32)
 
 
-def _likeliest_effects(tagger: Tagger, tags: Tags) -> np.ndarray:
-    """Name the effect of the passage of each moment."""
-    names, columns = np.unique(tagger.effects, return_inverse=True)
-    return names[(tagger.shares(tags) @ np.eye(len(names))[columns]).argmax(1)]
+def _usual_excess(power: np.ndarray, floor: np.ndarray) -> float:
+    """Return the median ratio of power to floor in blocks of half a word, so that a single bang does not count."""
+    starts = np.arange(0, len(power), WORD_STEPS // 2)
+    return float(np.median(np.add.reduceat(power, starts) / np.add.reduceat(floor + 1e-9, starts)))
 
 
 def _power_and_floor(waveform: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """Compute the power of each step, and what is left of it when all peaks as short as words are cut off in each band."""
-    bands = cv2.blur(mel_spectrogram(waveform, BANDS), (PAUSE_STEPS, 1)).clip(1e-9)
+    bands = band_powers(waveform)
     word = np.ones((1, WORD_STEPS), np.uint8)
     # With silence beyond the ends, the first and the last word are peaks too.
     floors = cv2.morphologyEx(bands, cv2.MORPH_OPEN, word, borderValue=(0,))

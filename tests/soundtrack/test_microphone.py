@@ -1,0 +1,81 @@
+"""Bumps and wind on the microphone are neither the loudness of a steady sound nor its hits."""
+
+from unittest.mock import Mock
+
+import numpy as np
+import pytest
+import torch
+
+from soundini.config.recipe import SoundConfig
+from soundini.cues.strikes import find_hits
+from soundini.media.sound import Sound
+from soundini.media.synthetic.hits import explosion
+from soundini.media.synthetic.sounds import crackle, shower, surf, thunder, wind
+from soundini.paper.pipeline import timeline
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.soundtrack.align import PlacedSound
+from soundini_lab.field import RATE, mixed, normalised, with_wind
+
+pytestmark = pytest.mark.long
+
+
+def bumped(sound):
+    """Add a dull bump near each end."""
+    samples, times = sound.samples[0] / sound.samples.std(), np.arange(RATE // 2) / RATE
+    dull = np.convolve(np.random.default_rng(0).normal(size=len(times)), np.hanning(150), "same")
+    for start in (RATE // 10, -RATE):
+        samples[start:][: len(times)] += 15 * dull / dull.std() * np.exp(-times / 0.06)
+    return Sound(normalised(samples)[None], RATE)
+
+
+def windy(sound):
+    samples = sound.samples[0]
+    rumble = with_wind(samples, np.random.default_rng(0)) - samples
+    return Sound(normalised(mixed(samples, rumble, 6))[None], RATE)
+
+
+def along(sound, **settings):
+    return PlacedSound.alone(sound, SoundConfig(**settings)).along(np.arange(0.05, 6, 0.1), (0, 6))
+
+
+def strength(sound, **settings):
+    return along(sound, **settings).strength()[1]
+
+
+@pytest.mark.parametrize(
+    ("make", "spoil", "settings"),
+    [
+        (shower, bumped, {}),
+        (crackle, bumped, {}),
+        (surf, bumped, {"called": "waves"}),
+        (shower, windy, {"called": "rain"}),
+        (shower, windy, {"heard_as": "rain"}),
+    ],
+)
+def test_the_level_is_that_of_the_sound_without_the_noise(make, spoil, settings):
+    clean, noisy = strength(make(6.0)), spoil(make(6.0))
+    assert np.abs(strength(noisy, **settings) - clean).mean() < 0.1
+    assert np.abs(strength(noisy, speech="followed") - clean).mean() > 0.15
+
+
+def test_bumps_are_no_hits_unless_the_sound_is_said_to_have_hits():
+    rain, storm = (along(bumped(shower(6.0)), heard_as=said) for said in ("", "thunderstorm"))
+    assert not (find_hits(rain, rain.times, 0) > 1).any()
+    assert (find_hits(storm, storm.times, 0) > 1).any()
+
+
+def test_the_pipeline_does_not_follow_bumps(monkeypatch):
+    shares = {name: np.full(60, float(name == "water")) for name in timeline.KINDS}
+    monkeypatch.setattr(timeline, "recognise", lambda *_: shares)
+    times, config = (
+        np.arange(0.05, 6, 0.1),
+        PipelineConfig(natural_motion=True, follow_loudness=True),
+    )
+    heard = timeline.Timeline.of(bumped(shower(6.0)), times, torch.ones(60, 2), Mock(), config)
+    assert heard.levels.min() > 0.9
+
+
+@pytest.mark.parametrize("make", [thunder, surf, explosion, wind, crackle])
+def test_deep_sounds_are_followed_exactly(make):
+    sound = make(6.0)
+    np.testing.assert_array_equal(strength(sound), strength(sound, speech="followed"))

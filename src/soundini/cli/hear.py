@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated
 
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
+from soundini.cli.failures import Failures
 from soundini.cli.fetching import offer_models
 from soundini.cli.files import check_picture
 from soundini.cli.options import Force, OwnListener, Table, option, shown, table_text
@@ -60,7 +61,7 @@ class Hear:
         from soundini.config.recipe import SoundConfig
         from soundini.editing.models import load_listener
         from soundini.media.notes import input_notes
-        from soundini.media.sound import load_sound
+        from soundini.media.sound import load_sound, require_audible
         from soundini.soundtrack.hearing import hear
         from soundini.soundtrack.passages import sound_doubts
 
@@ -73,20 +74,23 @@ class Hear:
             )
         config = SoundConfig(table=table_text(self.table) if self.table else "")
         found: list[tuple[str, SoundTrack]] = []
+        failures = Failures()
         for path in self.sounds:
-            sound = load_sound(path)
-            heard = hear(sound, listener, config)
-            print(_json_line(path, heard) if self.json else _table(path, heard), flush=True)
-            for note in input_notes(path, pictures=False):
-                print(f"warning: {shown(note)}", file=sys.stderr)
-            for doubt in sound_doubts(heard):
-                print(f"warning: {path}: {shown(doubt)}", file=sys.stderr)
-            if self.plot is not None:
-                found.append((path.name, heard))
-        if self.plot is not None:
+            with failures.reported(path):
+                sound = load_sound(path)
+                require_audible(sound, path)
+                heard = hear(sound, listener, config)
+                print(_json_line(path, heard) if self.json else _table(path, heard), flush=True)
+                for note in input_notes(path, pictures=False):
+                    print(f"warning: {shown(note)}", file=sys.stderr)
+                for doubt in sound_doubts(heard):
+                    print(f"warning: {path}: {shown(doubt)}", file=sys.stderr)
+                if self.plot is not None:
+                    found.append((path.name, heard))
+        if self.plot is not None and found:
             write_hearing(self.plot, found)
             print(f"{self.plot} shows it", file=sys.stderr if self.json else sys.stdout)
-        return 0
+        return failures.exit_code
 
 
 def _table(path: Path, heard: SoundTrack) -> str:

@@ -21,6 +21,7 @@ from soundini.cli.demo import Demo
 from soundini.cli.doctor import Doctor
 from soundini.cli.edit import Edit, Preview, Resume
 from soundini.cli.effects import Effects
+from soundini.cli.failures import fail, notes_of
 from soundini.cli.hear import Hear
 from soundini.cli.help import commands_help, edit_help
 from soundini.cli.jobs import Jobs
@@ -62,8 +63,6 @@ INTERRUPTED = 130
 _KINDS = {"INT": "a whole number", "FLOAT": "a number, such as 0.5"}
 NEW_OBJECTS = 50_000
 """Number of new objects after which Python looks for garbage."""
-MAX_MESSAGE_CHARS = 1000
-"""Longer messages are shortened; they may repeat input of any length."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -105,10 +104,10 @@ def run_command(run: Callable[[], int]) -> int:
         with needing_torch():
             return run()
     except SoundiniError as error:
-        return _fail(shown(error.message), error.exit_code, error)
+        return fail(shown(error.message), error.exit_code, error)
     except KeyboardInterrupt as error:
-        words = "stopped" if _notes(error) else "stopped; nothing was written"
-        return _fail(words, INTERRUPTED, error, kind="")
+        words = "stopped" if notes_of(error) else "stopped; nothing was written"
+        return fail(words, INTERRUPTED, error, kind="")
     except BrokenPipeError:
         # Nobody reads the output any more. Without this, the flush at exit would fail again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
@@ -116,10 +115,10 @@ def run_command(run: Callable[[], int]) -> int:
     except OSError as error:
         name = f"{error.filename}: " if error.filename else ""
         words = f"{name}{error.strerror or error}; check the disk, the folder and its rights"
-        return _fail(words, error=error)
+        return fail(words, error=error)
     except UnicodeEncodeError as error:
         words = f"{error.object!r} cannot be written in {error.encoding}; rename it, or set PYTHONUTF8=1"
-        return _fail(words, error=error)
+        return fail(words, error=error)
     except (MemoryError, RuntimeError) as error:
         if not _is_out_of_memory(error):
             raise
@@ -127,7 +126,7 @@ def run_command(run: Callable[[], int]) -> int:
             "the memory is full; for drawing, lower region.detail; "
             "for sampling, --set compute.chunk=1, then lower window.frames or region.size"
         )
-        return _fail(words, error=error)
+        return fail(words, error=error)
 
 
 def parse(argv: Sequence[str]) -> "Command | LabCommand":
@@ -191,7 +190,7 @@ def _run(argv: list[str]) -> int:
         with redirect_stderr(errors):
             command = parse(argv)
     except SystemExit as end:  # tyro has printed help, or an error
-        return _fail(_first_error(errors.getvalue())) if end.code else 0
+        return fail(_first_error(errors.getvalue())) if end.code else 0
     is_read_by_programs = "--json" in argv or argv[:1] == ["web"]  # whose first line is its address
     with redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
         for warning in overridden(argv):
@@ -236,21 +235,6 @@ def _first_error(box: str) -> str:
     return (
         f"{words}; the nearest is {near}" if near else f"{words.rstrip('.')}; see soundini --help"
     )
-
-
-def _fail(
-    message: str, code: int = 2, error: BaseException | None = None, kind: str = "error: "
-) -> int:
-    """Print an error as one line, with its notes, which say how to continue."""
-    if len(message) > MAX_MESSAGE_CHARS:
-        message = f"{message[: MAX_MESSAGE_CHARS // 2]} ... {message[-MAX_MESSAGE_CHARS // 2 :]}"
-    words = "; ".join([message, *_notes(error)])
-    print(f"soundini: {kind}{' '.join(words.split())}", file=sys.stderr)
-    return code
-
-
-def _notes(error: BaseException | None) -> list[str]:
-    return getattr(error, "__notes__", [])
 
 
 def _is_out_of_memory(error: Exception) -> bool:

@@ -7,6 +7,7 @@ from typing import Annotated
 import tyro
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
+from soundini.cli.failures import Failures
 from soundini.cli.options import Force
 from soundini.errors import ConfigError
 
@@ -69,20 +70,26 @@ class Import:
 
     def run(self) -> int:
         """Convert each file. The published files can be deleted afterwards."""
-        from soundini.checkpoints.copying import copy_published
-        from soundini.cli.fetching import report_import
-
         if not self.paths:
             raise ConfigError("name the files to import, or their folder")
+        failures = Failures()
         for path in self.paths:
-            if copied := copy_published(path):
-                report_import(copied)
-                continue
-            from soundini.checkpoints.importing import import_checkpoint, import_folder  # torch
+            _import(path, failures)
+        return failures.exit_code
 
-            for done in import_folder(path) if path.is_dir() else [import_checkpoint(path)]:
-                report_import(done)
-        return 0
+
+def _import(path: Path, failures: Failures) -> None:
+    from soundini.checkpoints.copying import copy_published
+    from soundini.cli.fetching import report_import
+
+    with failures.reported(path):
+        if copied := copy_published(path):
+            report_import(copied)
+            return
+        from soundini.checkpoints.importing import import_checkpoint, import_folder  # torch
+
+        for done in import_folder(path) if path.is_dir() else [import_checkpoint(path)]:
+            report_import(done)
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,43 @@
+"""Print errors as single lines, and go on after a bad file."""
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from soundini.cli.options import shown
+from soundini.errors import SoundiniError
+
+MAX_MESSAGE_CHARS = 1000
+"""Longer messages are shortened; they may repeat input of any length."""
+
+
+class Failures:
+    """The bad files of a command that takes several. Its exit code is 0 until there is one."""
+
+    exit_code = 0
+
+    @contextmanager
+    def reported(self, path: Path) -> Iterator[None]:
+        """Print what is wrong with a file under its name, and continue after the block."""
+        try:
+            yield
+        except SoundiniError as error:
+            words = shown(error.message)
+            named = words if str(path) in words else f"{path}: {words}"
+            self.exit_code = fail(named, error.exit_code, error)
+
+
+def fail(
+    message: str, code: int = 2, error: BaseException | None = None, kind: str = "error: "
+) -> int:
+    """Print an error as one line, with its notes, which say how to continue."""
+    if len(message) > MAX_MESSAGE_CHARS:
+        message = f"{message[: MAX_MESSAGE_CHARS // 2]} ... {message[-MAX_MESSAGE_CHARS // 2 :]}"
+    words = "; ".join([message, *notes_of(error)])
+    print(f"soundini: {kind}{' '.join(words.split())}", file=sys.stderr)
+    return code
+
+
+def notes_of(error: BaseException | None) -> list[str]:
+    return getattr(error, "__notes__", [])

@@ -161,6 +161,7 @@ class EditDone:
         follows: rank correlation between the level of the sound and the change of each frame, -1 to 1. None for few frames,
             or if the sound neither rises nor falls.
         sampled: where the edit was sampled (``frame``, ``tile``, ``plate``), each with the losses that acted there.
+        warnings: what the finished frames show to be wrong, such as that none has changed.
     """
 
     frames: int
@@ -170,6 +171,7 @@ class EditDone:
     seams: SeamFigures | None = None
     follows: float | None = None
     sampled: Mapping[str, list[str]] = field(default_factory=dict)
+    warnings: tuple[Message, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -51,11 +51,12 @@ def test_an_edit_that_only_draws_reports_no_sampling(draw):
     assert re.search(r"^seconds +[\d.]+$", printed, re.MULTILINE)
 
 
-def test_a_sound_that_ends_early_is_told_of_before_and_after(draw, tmp_path):
+def test_a_sound_that_ends_early_is_told_of_once(draw, tmp_path):
     video = make.write_video(tmp_path / "long.mp4", 6, fps=4)
     begun, _, ended = draw(video=video)[1].partition("\noutput ")
     assert ", and ends after 0.5 s" in begun
-    assert "warning     nothing is heard after 0.5 s of 1.5 s" in ended
+    assert "warning     nothing is heard after 0.5 s of 1.5 s" in begun
+    assert "nothing is heard after" not in ended
     driver = make.write_sound(tmp_path / "driver.wav", make.tone(1.5))
     code, told, _ = draw("--driven-by", driver, "--dry-run", video=video)
     assert code == 0

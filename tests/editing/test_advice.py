@@ -13,7 +13,7 @@ from raised_messages import raised
 from soundini.base.generators import finish
 from soundini.cli.main import parse
 from soundini.cli.options import shown
-from soundini.editing.files import preparing_edit
+from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.warnings import overruled
 from soundini.errors import Message
@@ -27,6 +27,7 @@ HEARD = {
     "unclear": {"Stream": 0.55, "Fire": 0.45},
     "talk": {"Speech": 1},
     "frogs": {"Frog": 1},
+    "heap": {"Frog": 0.5, "Speech": 0.3, "Chainsaw": 0.2},
 }
 """What the tagger is made to hear in the file of a name. It hears rain in the others."""
 RAIN, BANG = "--effect rain", "--effect explosion"
@@ -69,6 +70,7 @@ CASES = [
     (f"{RAIN} --during 3-4", "no frame is edited: --during is outside", "+ --end 4.0s"),
     ("-s long.wav --gain 0.001", "or use sound.envelope=off", "+ --envelope off"),
     ("-s short.wav --set sound.release=0 -m late", "see sound.offset and sound.loop", "+ --offset 1.4"),
+    ("-s heap.wav --method drawn", "or choose an effect with --effect", "+ --effect night"),
     ("-s short.wav", "sound.loop=true repeats", "+ --set sound.loop=true"),
     ("-s short.wav --during 0-2", "is to last until 2.0 s", "+ --set sound.loop=true"),
 ]  # fmt: skip
@@ -94,7 +96,7 @@ def media(tmp_path_factory):
 
 @pytest.fixture
 def warnings_of(media, monkeypatch):
-    """Plan an edit and return its warnings. One that needs CLIP is only decided."""
+    """Plan an edit and return its warnings. One that needs CLIP is only decided, and only that of the heap of guesses runs."""
     monkeypatch.chdir(media)
     monkeypatch.setattr("soundini.editing.way.converted_file", lambda _: media / "clip")
     monkeypatch.setattr(
@@ -120,7 +122,10 @@ def warnings_of(media, monkeypatch):
         if request.recipe.guidance.words and request.models == "embedded":
             request = request.with_recipes([request.recipe.replace(method="drawn")])
         with closing(finish(preparing_edit(request, reading=reading))) as edit:
-            return request, edit.warnings
+            if "heap" not in flags:
+                return request, edit.warnings
+            *_, done = run_edit(edit)
+            return request, done.warnings
 
     return plan
 

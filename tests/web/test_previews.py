@@ -13,7 +13,7 @@ from .conftest import ME, QUICK, SLOW, follow, frames_of, painted, running, wait
 pytestmark = pytest.mark.long
 
 WARNING = (
-    "nothing is heard after 0.2 s of 1.0 s, and the rest is unchanged; "
+    "nothing is heard after 0.2 s of 1.0 s, so the edit fades out; "
     "sound.loop=true repeats a short sound"
 )
 

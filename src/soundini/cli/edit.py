@@ -164,6 +164,8 @@ class Preview(EditOptions):
             output = check_picture(self.output, request.inputs, force=self.force)
             from soundini.cli.job import print_way
             from soundini.editing.overview import Overview
+            from soundini.editing.warnings import UNCHANGED
+            from soundini.media.difference import looks_same
 
             request = self.decide(request)
             print_way(request)
@@ -173,6 +175,8 @@ class Preview(EditOptions):
             except MaskError:  # the mask may be empty around the loudest moments
                 shown = self._edited(request, [None])
         frames, edited, numbers = zip(*shown, strict=True)
+        if all(map(looks_same, frames, edited)):
+            print_warning(UNCHANGED)
         write_png(output, strip([frames, edited]))
         names = ", ".join(map(str, numbers))
         print(f"{output}: frame {names} of {request.video}, the source above the edit")

@@ -216,6 +216,7 @@ def _watch(
 ) -> FileDone:
     print_mattes(edit.request, covers_ground=edit.covers_ground)
     print_sounds(edit)
+    told = edit.warnings
     _print_time(edit, console)
     end: EditDone | None = None
     done: FileDone | None = None
@@ -235,7 +236,7 @@ def _watch(
             stop.check()
     assert end is not None
     assert done is not None
-    warnings = [warning for warning in done.warnings if warning not in edit.surprises]
+    warnings = [warning for warning in done.warnings if warning not in told]
     _summarise(done, end, warnings, sampled=edit.steps > 0)
     return done
 

@@ -12,11 +12,12 @@ from soundini.cues.strikes import without_attack
 from soundini.drawing.change import change_in, loudness_correlation
 from soundini.drawing.stream import Frame
 from soundini.editing.passes import Pass
-from soundini.editing.warnings import silences, surprises
+from soundini.editing.warnings import UNCHANGED, silences, surprises
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
 from soundini.masks.objects import SUBJECT
 from soundini.masks.spool import MaskSpool
+from soundini.media.difference import looks_same
 from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
@@ -64,9 +65,10 @@ def run_passes(
         windows += one.windows
     size = first.region.frame_size if first.sampler is None else first.sampler.size
     yield MasksReady(len(first.cues), windows, progress.total, size)
-    index = 0
+    index, is_unchanged = 0, True
     for item in stream:
         if isinstance(item, Frame):
+            is_unchanged = is_unchanged and looks_same(item.seen.picture, item.edited)
             yield FrameDone(index, item.edited)
             index += 1
         else:
@@ -82,6 +84,7 @@ def run_passes(
         seams and seams.figures(),
         loudness_correlation(level, changes),
         progress.sampled,
+        (UNCHANGED,) if is_unchanged else (),
     )
 
 

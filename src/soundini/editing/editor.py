@@ -296,6 +296,8 @@ class SoundEditor:
                 warp_error.add(rgb[event.index], event.rgb, planned.region.masks[event.index])
             elif warp_error is not None and isinstance(event, EditDone):
                 event = replace(event, temporal=warp_error)
+            for note in event.warnings if isinstance(event, EditDone) else ():
+                warnings.warn(str(note), EditWarning, stacklevel=2)
             yield event
 
     def hear(

@@ -151,6 +151,7 @@ def run_edit(
     record = _record(edit, end, seconds).write(token)
     warnings = (
         *told,
+        *end.warnings,
         *(writer.warnings if writer is not None else ()),
         *(layer_notes(request.layer, edit.info) if request.layer is not None else ()),
         *_moved_in_layer(edit),

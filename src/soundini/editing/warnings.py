@@ -32,6 +32,11 @@ ONE_HIT = 6.0
 """Seconds that a recording of one hit lasts at most."""
 ON_TIME = 0.25
 """Seconds by which a hit may be heard beside its time."""
+UNCHANGED = Message(
+    "the edit has changed no frame; check its sound and its region, or choose an effect with {option}",
+    {"option": Option("effect.name")},
+)
+"""Said after the last frame, whatever the cause. The other warnings name the causes that are known beforehand."""
 _NOT_OF_PIPELINE = {
     *(f"sampling.{name}" for name in ("method", "eta", "repeats", "see", "condition", "draft")),
     *(f"guidance.{name}" for name in ("strength", "rule", "gradient", "until", "clamp", "settle")),
@@ -332,7 +337,7 @@ def silences(one: Pass) -> Iterator[Message]:
         )
     elif follows_sound and (until := one.heard_until) is not None:
         yield Message(
-            "nothing is heard after {until:.1f} s of {total:.1f} s, and the rest is unchanged; "
+            "nothing is heard after {until:.1f} s of {total:.1f} s, so the edit fades out; "
             "sound.loop=true repeats a short sound",
             {"until": until, "total": float(one.cues.durations.sum())},
         )

@@ -24,6 +24,7 @@ from soundini.conversion import (
     as_sound,
 )
 from soundini.errors import ConfigError, MaskError, MediaError
+from soundini.media.difference import looks_same
 from soundini.media.sound import Sound
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.geometry import mask_to_model, to_model
@@ -122,6 +123,11 @@ class MaskedVideo:
         edited, detail = start.composite(sampled, figures)
         each = zip(self.frames, edited, start.source, self._masks, detail, strict=True)
         frames = [paste_change(rgb, new, old, m, self._box, g) for rgb, new, old, m, g in each]
+        if all(map(looks_same, self.frames, frames)):
+            warnings.warn(
+                "the edit has changed no frame; check the audio, the mask and strength",
+                stacklevel=5,
+            )
         return self._given.restore(np.stack(frames), self._output_type)
 
 

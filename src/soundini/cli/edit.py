@@ -164,8 +164,6 @@ class Preview(EditOptions):
             output = check_picture(self.output, request.inputs, force=self.force)
             from soundini.cli.job import print_way
             from soundini.editing.overview import Overview
-            from soundini.editing.warnings import UNCHANGED
-            from soundini.media.difference import looks_same
 
             request = self.decide(request)
             print_way(request)
@@ -175,8 +173,6 @@ class Preview(EditOptions):
             except MaskError:  # the mask may be empty around the loudest moments
                 shown = self._edited(request, [None])
         frames, edited, numbers = zip(*shown, strict=True)
-        if all(map(looks_same, frames, edited)):
-            print_warning(UNCHANGED)
         write_png(output, strip([frames, edited]))
         names = ", ".join(map(str, numbers))
         print(f"{output}: frame {names} of {request.video}, the source above the edit")
@@ -187,9 +183,10 @@ class Preview(EditOptions):
     ) -> list[tuple[np.ndarray, np.ndarray, int]]:
         """Return source, edit and number of the frames to show, from some excerpts of an edit."""
         from soundini.cli.job import prepare, print_sounds
-        from soundini.events import FrameDone
+        from soundini.events import EditDone, FrameDone
 
         shown: list[tuple[np.ndarray, np.ndarray, int]] = []
+        warnings: list[set[str]] = []
         pack = None
         for excerpt in excerpts:
             with closing(prepare(request, Console(), pack, excerpt)) as edit:
@@ -202,9 +199,16 @@ class Preview(EditOptions):
                 wanted = self.frames if len(excerpts) == 1 else 1
                 few = edit.cut(choose(edit, wanted), neighbours=False)
                 frames = [frame.rgb for frame in few.sources()]
-                edited = [event.rgb for event in few.run(frames) if isinstance(event, FrameDone)]
+                edited = []
+                for event in few.run(frames):
+                    if isinstance(event, FrameDone):
+                        edited.append(event.rgb)
+                    elif isinstance(event, EditDone):
+                        warnings.append(set(event.warnings))
             sources, results = (map(edit.info.as_shown, each) for each in (frames, edited))
             shown += zip(sources, results, few.frames, strict=True)
+        for warning in warnings[0].intersection(*warnings):
+            print_warning(warning)
         return shown
 
 

@@ -197,7 +197,8 @@ def test_only_the_flames_of_a_fire_reach_the_video(pipe, hear, mask):
     hear("fire")
     start, clip = start_of(pipe, hiss(), 12, 1, mask)
     sampled = torch.full_like(start.source, -0.9)
-    assert (clip.paste(sampled, start) == STILL).all()
+    with pytest.warns(UserWarning, match="changed no frame"):
+        assert (clip.paste(sampled, start) == STILL).all()
     sampled[:, 0], sampled[:, 1] = 1, 0
     burns = np.abs(clip.paste(sampled, start)[0] / 1 - STILL).max(2) > 20
     assert 0.4 < burns.sum() / mask.sum() < 0.95

@@ -183,9 +183,10 @@ class Preview(EditOptions):
     ) -> list[tuple[np.ndarray, np.ndarray, int]]:
         """Return source, edit and number of the frames to show, from some excerpts of an edit."""
         from soundini.cli.job import prepare, print_sounds
-        from soundini.events import FrameDone
+        from soundini.events import EditDone, FrameDone
 
         shown: list[tuple[np.ndarray, np.ndarray, int]] = []
+        warnings: list[set[str]] = []
         pack = None
         for excerpt in excerpts:
             with closing(prepare(request, Console(), pack, excerpt)) as edit:
@@ -198,9 +199,16 @@ class Preview(EditOptions):
                 wanted = self.frames if len(excerpts) == 1 else 1
                 few = edit.cut(choose(edit, wanted), neighbours=False)
                 frames = [frame.rgb for frame in few.sources()]
-                edited = [event.rgb for event in few.run(frames) if isinstance(event, FrameDone)]
+                edited = []
+                for event in few.run(frames):
+                    if isinstance(event, FrameDone):
+                        edited.append(event.rgb)
+                    elif isinstance(event, EditDone):
+                        warnings.append(set(event.warnings))
             sources, results = (map(edit.info.as_shown, each) for each in (frames, edited))
             shown += zip(sources, results, few.frames, strict=True)
+        for warning in warnings[0].intersection(*warnings):
+            print_warning(warning)
         return shown
 
 

@@ -15,7 +15,7 @@ from soundini.scene.large_parser import LargeParser
 from soundini.scene.legs import open_gaps
 from soundini.scene.mattes import KEYFRAME_STEP, Correct, Mattes, ParsedMattes, SizedFrame
 from soundini.scene.parts import FOREGROUND, total_share, with_front
-from soundini.scene.picture import brighten, is_dark
+from soundini.scene.picture import brighten
 from soundini.scene.propagation import Carried
 from soundini.scene.shot import ShotFootage
 from soundini.scene.store import StoredClip
@@ -25,7 +25,7 @@ GLIMPSES = 3
 LARGE_CROP = 120
 """Side of a crop, in cells, below which the whole frame counts less and less. It shows small figures as blobs."""
 VEHICLE_BIAS = -1.2
-DARK_BIAS = 2.0
+DARK_BIAS = 1.0
 """Added to the logits of a crop. Vehicles come out too wide, and have no limbs to lose; in the dark, heads come out faint."""
 
 
@@ -78,7 +78,7 @@ class CroppingMattes(ParsedMattes[LargeParser]):
             for number, (crop, own) in enumerate(zip(crops, logits, strict=True)):
                 own += min(1, crop.area**0.5 / LARGE_CROP) * logit(front[crop.cells], 0.005)
                 wheeled = total_share(parsed, "vehicle")[crop.cells].sum() / front[crop.cells].sum()
-                own += DARK_BIAS * is_dark(frame.source) + VEHICLE_BIAS * wheeled
+                own += DARK_BIAS * frame.darkness + VEHICLE_BIAS * wheeled
                 if number < 2:
                     own += shrink(self.parser.figure_logits(crop.picture), crop.size)
             return _with_gaps(paste_logits(front, crops, logits, [carried]), parsed, frame)

@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from itertools import chain, count, groupby, islice
+from itertools import accumulate, chain, count, groupby, islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -23,10 +23,10 @@ from soundini.scene.camera import CameraPath
 from soundini.scene.figures import FigureTracker
 from soundini.scene.flow import inverse_flow
 from soundini.scene.layers import Layers
-from soundini.scene.mattes import Mattes, MatteSource, matte_source
+from soundini.scene.mattes import READ_AHEAD, Mattes, MatteSource, matte_source
 from soundini.scene.outlines import FittedOutlines, SteadyOutlines
-from soundini.scene.shot import ShotFootage, pack_shots, unpack_shots
-from soundini.scene.stage import AS_FILMED, Stage
+from soundini.scene.shot import CLEAR, ShotFootage, pack_shots, unpack_shots
+from soundini.scene.stage import AS_FILMED, FAINTEST, Stage
 from soundini.scene.store import StoredClip
 
 
@@ -254,7 +254,7 @@ def seen_along(
         own = (frame for _, frame in run)
         if is_wanted:
             trackers = {shot: trackers.get(shot) or FigureTracker()}
-            yield from _steadied(_parsed(source, own, trackers[shot]))
+            yield from _steadied(_through_fades(_parsed(source, own, trackers[shot])))
         else:
             yield from (Seen(picture, None, slate.stage) for slate, picture in own)
 
@@ -280,6 +280,14 @@ class _Parsed(NamedTuple):
     mattes: Mattes
     outlines: FittedOutlines
 
+    def lend_scenery(self, faint: _Parsed) -> _Parsed:
+        """Return a neighbouring frame with the scenery of this one."""
+        mattes = faint.mattes.with_scenery(
+            faint.outlines.picture, self.mattes, self.outlines.picture
+        )
+        outlines = replace(faint.outlines, probabilities=mattes.parts)
+        return faint._replace(mattes=mattes, outlines=outlines)
+
 
 def _parsed(
     source: MatteSource, frames: Iterator[tuple[Slate, np.ndarray]], tracker: FigureTracker
@@ -297,6 +305,28 @@ def _parsed(
         slate, picture = waiting.popleft()
         outlines = FittedOutlines(mattes.parts, scenes.popleft(), mattes.figures or ())
         yield _Parsed(picture, slate.stage, mattes, outlines)
+
+
+def _through_fades(frames: Iterable[_Parsed]) -> Iterator[_Parsed]:
+    """Carry the scenery from the clear end of a fade to its faint frames, whose textures compression has erased."""
+    rising: list[_Parsed] = []
+
+    def release() -> list[_Parsed]:
+        mended = list(accumulate(reversed(rising), _Parsed.lend_scenery))
+        rising.clear()
+        return mended[::-1]
+
+    before = None
+    for frame in frames:
+        is_faint = FAINTEST <= frame.stage.shown < CLEAR
+        if is_faint and before and frame.stage.shown < before.stage.shown:
+            yield from release()
+            yield (before := before.lend_scenery(frame))
+        else:
+            rising.append(before := frame)
+            if not is_faint or len(rising) > READ_AHEAD:
+                yield from release()
+    yield from release()
 
 
 def _steadied(frames: Iterator[_Parsed]) -> Iterator[Seen]:

@@ -25,8 +25,8 @@ from soundini.scene.flow import estimate_flow, inverse_flow
 from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
 from soundini.scene.parser import Parser, load_parser
-from soundini.scene.parts import FOREGROUND, PARTS, total_share
-from soundini.scene.picture import brighten
+from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
+from soundini.scene.picture import BLANK, brighten, measure_darkness
 from soundini.scene.propagation import Carried, Guesses, carry, mix, propagate
 from soundini.scene.stage import Stage
 from soundini.scene.store import StoredClip
@@ -35,7 +35,7 @@ KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""
 
 READ_AHEAD = 2 * KEYFRAME_STEP
-"""Most pictures that are read before the mattes of the first of them are given. Fine mattes read twice as many."""
+"""Most pictures that are read before the mattes of the first of them are given. Fine mattes and a fade-in each add as many."""
 
 MAX_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
@@ -49,11 +49,17 @@ SAME_SHOT = 0.5
 JUMP = (0.004, 3.0)
 """The flow loses more at a jump cut than in the frames around it: by this fraction of the frame, and by this factor."""
 
+FLICKER = (1.03, 2.5)
+"""Factors between which a change of exposure from one frame to the next is compensated."""
+
 SMALL_FIGURES = 0.2
 """Fraction of the frame up to which figures get a finer flow. Their legs and arms would move with the background."""
 
 MEMORY = 0.55
 """Weight of the keyframe before in a keyframe's probabilities, where the flow is trusted. It bridges the parser's lapses."""
+
+DARK_ODDS = 3.0
+"""Factor on the odds of figures in the dark, where the parsers doubt heads and limbs."""
 
 FEW_CELLS = 150
 """Added to both sides of the overlap of figures, so that specks cost no parsing."""
@@ -111,6 +117,16 @@ class Mattes:
         figure = Figure(0, alpha, lowest_row(alpha), exact_part="animal")
         return replace(mattes, figures=(*(mattes.figures or ()), figure))
 
+    def with_scenery(self, picture: np.ndarray, other: Mattes, neighbour: np.ndarray) -> Mattes:
+        """Take all but the figures from the mattes of a neighbouring picture, where the flow is trusted."""
+        size = self.parts.shape[:0:-1]
+        here, there = (grey(shrink(each, size)) for each in (neighbour, picture))
+        carried = _Warp(here, there, estimate_flow(there, here, "coarse"))(Carried(other.parts))
+        parts = lerp(self.parts, carried.matte, carried.confidence)
+        parts = with_front(parts, total_share(self.parts, *FOREGROUND))
+        parts[IS_FIGURE] = self.parts[IS_FIGURE]
+        return replace(self, parts=parts)
+
     def levelled(self, stage: Stage) -> Mattes:
         """Turn them as the picture is turned for drawing."""
         if stage.room == 1:
@@ -165,6 +181,10 @@ class SizedFrame:
     def exposed(self) -> np.ndarray:
         return brighten(self.source)
 
+    @cached_property
+    def darkness(self) -> float:
+        return measure_darkness(self.source)
+
 
 Correct = Callable[[SizedFrame, np.ndarray, Sequence[Carried]], np.ndarray]
 """Returns the parts of a frame between keyframes, given the mix of what is carried there from both, and each of these."""
@@ -204,7 +224,11 @@ class ParsedMattes(Generic[ParserT]):
 
     def parse(self, frame: SizedFrame) -> np.ndarray:
         with self._lock:
-            return self.once([frame.picture], lambda: self.parser.parse_resized(frame.picture))
+            parts = self.once([frame.picture], lambda: self.parser.parse_resized(frame.picture))
+        if frame.darkness:
+            parts[IS_FIGURE] *= DARK_ODDS**frame.darkness
+            parts /= parts.sum(0)
+        return parts
 
     def keyframe(self, frame: SizedFrame, before: Carried | None = None) -> np.ndarray:
         """Return the parts of a keyframe, given what is carried there from the one before."""
@@ -290,7 +314,9 @@ class ParsedMattes(Generic[ParserT]):
             return place, correct(frames[rows[place]], mix(*both, place / (len(rows) - 1)), both)
 
         rows = range(len(frames))
-        if jump := _find_jump([warp(*pair).lost for pair in pairwise(rows)]):
+        jump = _find_jump([warp(*pair).lost for pair in pairwise(rows)])
+        # The frame beside a blank one is the faintest of a fade, and the worst to parse.
+        if jump and not warp(jump - 1, jump).borders_blank:
             _, before = self._reach(first, frames[:jump])
             fresh = self.keyframe(frames[jump])
             last, after = self._reach(fresh, frames[jump:])
@@ -336,10 +362,19 @@ def _flows(lights: Sequence[np.ndarray], figures: np.ndarray) -> np.ndarray:
     flows = np.zeros((len(lights) - 1, *lights[0].shape, 2), np.float32)
     for flow, (before, light) in zip(flows, pairwise(lights), strict=True):
         if not np.array_equal(before, light):
+            before = _match_exposure(before, light)
             flow[:] = estimate_flow(light, before, "coarse")
             if window:
                 flow[window] = estimate_flow(light[window], before[window], "quick")
     return flows
+
+
+def _match_exposure(light: np.ndarray, other: np.ndarray) -> np.ndarray:
+    """Give a frame's luminance the exposure of its neighbour, so that a flicker is neither motion nor a cut."""
+    ratios = (other[::6, ::6] + 1.0) / (light[::6, ::6] + 1.0)
+    gain = float(np.sort(ratios, None)[ratios.size // 2])
+    least, most = FLICKER
+    return cv2.convertScaleAbs(light, alpha=gain) if least < max(gain, 1 / gain) < most else light
 
 
 class _Warp:
@@ -347,11 +382,15 @@ class _Warp:
 
     def __init__(self, here: np.ndarray, there: np.ndarray, flow: np.ndarray) -> None:
         self._places = y, x = flow_ends(flow)
-        difference = cv2.absdiff(read(here, y, x), there).astype(np.float32) / 255
+        difference = (
+            cv2.absdiff(_match_exposure(read(here, y, x), there), there).astype(np.float32) / 255
+        )
         match = np.clip(1.5 - cv2.blur(difference, (5, 5)) / MAX_DIFFERENCE, 0, 1)
         self.lost = 1 - float(match.mean())
         match[(x < -0.5) | (y < -0.5) | (x > here.shape[1] - 0.5) | (y > len(here) - 0.5)] = 0
-        self._confidence = lerp(LEAST_CONFIDENCE, 1, match) * (match.mean() > SAME_SHOT)
+        self.borders_blank = sum(cv2.meanStdDev(x)[1].item() < BLANK for x in (here, there)) == 1
+        follows = match.mean() > SAME_SHOT and not self.borders_blank
+        self._confidence = lerp(LEAST_CONFIDENCE, 1, match) * follows
 
     def __call__(self, carried: Carried) -> Carried:
         confidence = np.full_like(self._confidence, carried.confidence)

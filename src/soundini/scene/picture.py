@@ -6,6 +6,7 @@ from itertools import product
 import cv2
 import numpy as np
 
+from soundini.base.pixels import grey
 from soundini.base.resize import fit_within, shrink
 
 BLACK = 24
@@ -61,8 +62,20 @@ EXPOSED = (190, 130)
 MAX_GAIN = 10.0
 DARK_GAINS = (2.0, 4.0)
 """Gains between which a picture also comes to lose the tint of its lamps, and its noise."""
-NOISE = (60, 2)
-"""Grey levels of that noise, and the pixels of its coloured blotches. DINOv2 loses heads in it."""
+MAX_BALANCE = 5.0
+"""Largest ratio between the gains of two channels."""
+CAST_RATIO = (0.4, 0.6)
+"""Ratios of the weakest channel's highlights to the strongest's, between which light stops counting as coloured."""
+CAST_LUMINANCE = (80, 105)
+"""The same for the luminance of the highlights. Most sunsets, lawns and seas are brighter."""
+CAST_PEAK = (80, 120)
+"""The same for the peak of the weakest channel. A figure in white light before a coloured wall has a higher one."""
+LAMP = 230
+"""Level of all channels from which a pixel shows a lamp."""
+NOISE = (45, 5)
+"""Grey levels of that noise, and the radius in pixels of its coloured blotches. DINOv2 loses heads in it."""
+BLEED = 0.013
+"""Fraction of a picture's longer side by which denoising may spread a colour."""
 PLAIN_SIDE = 128
 """Longer side in pixels at which a plain backdrop has no grain."""
 PAGE = 0.3
@@ -246,8 +259,9 @@ def _is_fade(light: np.ndarray, veil: float) -> bool:
     expected = veil + shown * (light[-1].mean() - veil)
     if np.abs(light.mean(1) - expected).max() > BLACK:
         return False
-    half = light[np.argmax(shown > 0.5)]
-    return not veil or np.corrcoef(half, light[-1])[0, 1] > 0.7
+    pair = light[[int(np.argmax(shown > 0.5)), -1]]
+    # A moving scene keeps only the shape of its histogram.
+    return not veil or np.corrcoef(pair)[0, 1] > 0.7 or np.corrcoef(np.sort(pair))[0, 1] > 0.97
 
 
 def monochrome_tones(pictures: Sequence[np.ndarray]) -> np.ndarray | None:
@@ -295,28 +309,41 @@ def find_backdrop(picture: np.ndarray) -> np.ndarray:
     return labels[1:-1, 1:-1] == labels[0, 0]
 
 
-def _measure_highlights(picture: np.ndarray) -> np.ndarray:
-    """Return the level of the bright parts in each channel. Neither a lamp nor a black backdrop counts."""
+def _measure_light(picture: np.ndarray) -> tuple[np.ndarray, float, float]:
+    """Return the highlights of each channel, the level to raise them to, and the darkness. No lamp or black backdrop counts."""
     step = 1 + max(picture.shape) // 64
     colors = picture[::step, ::step].reshape(-1, 3)
     colors = colors[colors.max(1) > BAR_NOISE]
-    return np.sort(colors, 0)[len(colors) * 9 // 10] if len(colors) else np.full(3, 255)
+    white = np.sort(colors, 0)[len(colors) * 9 // 10] if len(colors) else np.full(3, 255)
+    highlights, cast = float(white.max()), _measure_cast(colors, white)
+    raised = float(np.interp(cast, (0, 1), (np.interp(highlights, DIM, EXPOSED), EXPOSED[0])))
+    raised = min(max(raised, highlights), MAX_GAIN * highlights)
+    return white, raised, max(cast, float(np.interp(raised / highlights, DARK_GAINS, (0, 1))))
 
 
-def is_dark(picture: np.ndarray) -> bool:
-    """Return whether a picture is so dim that figures stay hard to find after :func:`brighten`."""
-    return bool(_measure_highlights(picture).max() < DIM[0])
+def _measure_cast(colors: np.ndarray, white: np.ndarray) -> float:
+    """Return how surely some pixels are in dim, coloured light, in [0, 1], given their highlights."""
+    if (ratio := white.min() / white.max()) >= CAST_RATIO[1]:
+        return 0.0
+    peak = np.quantile(colors[colors.min(1) < LAMP, white.argmin()], 0.995)
+    luminance = grey(white[None, None]).item()
+    signs = (ratio, CAST_RATIO), (peak, CAST_PEAK), (luminance, CAST_LUMINANCE)
+    return min(float(np.interp(value, ramp, (1, 0))) for value, ramp in signs)
+
+
+def measure_darkness(picture: np.ndarray) -> float:
+    """Return how much dim or coloured light still hides figures after :func:`brighten`, in [0, 1]."""
+    return _measure_light(picture)[2]
 
 
 def brighten(picture: np.ndarray) -> np.ndarray:
-    """Expose a dim ``uint8`` picture as the networks know pictures."""
-    white = _measure_highlights(picture)
-    if (highlights := float(white.max())) >= DIM[1]:
+    """Expose a dim ``uint8`` picture as the networks know pictures, and correct its white balance."""
+    white, raised, darkness = _measure_light(picture)
+    if (highlights := float(white.max())) == raised and not darkness:
         return picture
-    raised = min(float(np.interp(highlights, DIM, EXPOSED)), MAX_GAIN * highlights)
-    darkness = float(np.interp(raised / highlights, DARK_GAINS, (0, 1)))
-    balanced = highlights + darkness * (np.maximum(white, highlights / 2) - highlights)
-    curves = [np.interp(range(256), (0, 1.25 * x, 255), (0, 1.25 * raised, 255)) for x in balanced]
+    balanced = highlights + darkness * (np.maximum(white, highlights / MAX_BALANCE) - highlights)
+    knee = min(1.25, 255 / raised)
+    curves = [np.interp(range(256), (0, knee * x, 255), (0, knee * raised, 255)) for x in balanced]
     exposed = cv2.LUT(picture, np.rint(np.dstack(curves)).astype(np.uint8))
     return _denoise(exposed, darkness) if darkness else exposed
 
@@ -324,5 +351,6 @@ def brighten(picture: np.ndarray) -> np.ndarray:
 def _denoise(picture: np.ndarray, amount: float) -> np.ndarray:
     light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
     light = cv2.bilateralFilter(light, 5, amount * NOISE[0], 1.5)
-    chroma = [cv2.GaussianBlur(each, (0, 0), amount * NOISE[1]) for each in chroma]
+    side = 1 + 2 * round(amount * min(NOISE[1], BLEED * max(picture.shape)))
+    chroma = [cv2.blur(each, (side, side)) for each in chroma]
     return cv2.cvtColor(cv2.merge([light, *chroma]), cv2.COLOR_YCrCb2RGB)

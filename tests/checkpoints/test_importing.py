@@ -10,8 +10,8 @@ from soundini.base.files import file_hash
 from soundini.checkpoints import formats as formats_module
 from soundini.checkpoints.formats import guided_format, guided_layout, guided_to_diffusers
 from soundini.checkpoints.importing import (
+    checkpoints_in,
     import_checkpoint,
-    import_folder,
     make_random,
 )
 from soundini.errors import ModelError
@@ -120,22 +120,11 @@ def test_a_folder_of_files_is_imported(tmp_path, state, layouts, random_state):
     torch.save(random_state(layouts["lpips_vgg_lin"]), tmp_path / "in" / "vgg.pth")
     (tmp_path / "in" / "README.md").write_text("not a checkpoint")
     kinds = (*FORMATS, *formats_module.FORMATS)
-    names = [done.format for done in import_folder(tmp_path / "in", kinds)]
+    names = [import_checkpoint(path, kinds).format for path in checkpoints_in(tmp_path / "in")]
     assert names == ["guided_256_uncond", "lpips_vgg_lins"]
     (tmp_path / "empty").mkdir()
     with pytest.raises(ModelError, match="no checkpoint in"):
-        list(import_folder(tmp_path / "empty"))
-
-
-def test_a_bad_file_ends_the_import_and_what_was_imported_before_stays(tmp_path, state):
-    (tmp_path / "in").mkdir()
-    torch.save(state, tmp_path / "in" / "a.pt")
-    (tmp_path / "in" / "b.pt").write_bytes(b"damaged")
-    importing = import_folder(tmp_path / "in", FORMATS)
-    done = next(importing)
-    with pytest.raises(ModelError, match=r"b\.pt"):
-        next(importing)
-    assert done.weights.is_file()
+        checkpoints_in(tmp_path / "empty")
 
 
 def _states(check=False):

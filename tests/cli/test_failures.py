@@ -25,7 +25,7 @@ def test_weights_import(run, tmp_path):
     (damaged := tmp_path / "damaged.pt").write_bytes(b"damaged")
     good, missing = tmp_path / "good.safetensors", tmp_path / "missing.pt"
     assert run("weights", "make-random", "--layout", "lpips_vgg_lins", "-o", good)[0] == 0
-    code, out, err = run("weights", "import", damaged, missing, good)
+    code, out, err = run("weights", "import", missing, tmp_path)
     assert code == 2
     assert "lpips_vgg_lins" in out
     assert err.count(str(damaged)) == err.count(str(missing)) == 1

@@ -44,6 +44,7 @@ def test_each_viewer_is_counted_once(run, tmp_path):
         for number, viewer in enumerate(("one", "two", "one"))
     ]
     code, printed, _ = run("study", "tally", key, *new)
+    assert run("study", "tally", key, tmp_path / "gone.json", *new)[:2] == (2, printed)
     assert code == 0
     assert printed.count("ignored") == 1
     assert "4 votes" in printed

@@ -134,7 +134,7 @@ def test_the_plain_loop_and_the_baselines_keep_only_the_aids_for_one_frame():
 @pytest.fixture
 def davis(tmp_path, monkeypatch):
     """Three clips of a person on a lawn, and one that is too short."""
-    monkeypatch.setattr(SceneParser, "__call__", parse_by_colour)
+    monkeypatch.setattr(SceneParser, "parse_resized", parse_by_colour)
     monkeypatch.setattr(claim_cases, "WIDTH", WIDTH)
     for seed, (clip, count) in enumerate({"a": 11, "b": 6, "c": 6, "short": 5}.items()):
         (folder := tmp_path / "JPEGImages/480p" / clip).mkdir(parents=True)

@@ -27,7 +27,7 @@ UPPER, LOWER = np.s_[:40, 96:], np.s_[58:, 96:]
 def edit(pack, tmp_path, monkeypatch):
     """Return the source, the edited frames and the edit."""
     paint_instead_of_sampling(monkeypatch)
-    monkeypatch.setattr(SceneParser, "__call__", parse_by_colour)
+    monkeypatch.setattr(SceneParser, "parse_resized", parse_by_colour)
 
     def edit(frames, preset, heard_as, mask=None, **settings):
         recipe = load_preset(preset).replace(
@@ -46,8 +46,9 @@ def edit(pack, tmp_path, monkeypatch):
             recipe=recipe,
         )
         with closing(files.prepare_edit(request, pack)) as made:
-            done = [x for x in files.edit_frames(made) if isinstance(x, FrameDone)]
-        return np.float32([x.source for x in done]), np.float32([x.frame for x in done]), made
+            source = [frame.rgb for frame in made.sources()]
+            edited = [x.rgb for x in made.run(source) if isinstance(x, FrameDone)]
+        return np.float32(source), np.float32(edited), made
 
     return edit
 

@@ -6,8 +6,9 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.recipe import Recipe, SoundConfig
 from soundini.cues.strikes import find_hits
+from soundini.editing.passes import track_of
 from soundini.media.sound import Sound
 from soundini.media.synthetic.hits import explosion
 from soundini.media.synthetic.sounds import crackle, shower, surf, thunder, wind
@@ -62,6 +63,12 @@ def test_bumps_are_no_hits_unless_the_sound_is_said_to_have_hits():
     rain, storm = (along(bumped(shower(6.0)), heard_as=said) for said in ("", "thunderstorm"))
     assert not (find_hits(rain, rain.times, 0) > 1).any()
     assert (find_hits(storm, storm.times, 0) > 1).any()
+
+
+def test_an_effect_with_hits_follows_every_bang():
+    sound, recipe = bumped(shower(6.0)), Recipe().replace(effect__name="thunderstorm")
+    track = track_of(Mock(), recipe, along(sound, called="rain"))
+    np.testing.assert_array_equal(track.strength, strength(sound, speech="followed"))
 
 
 def test_the_pipeline_does_not_follow_bumps(monkeypatch):

@@ -18,7 +18,7 @@ from soundini.checkpoints.formats import (
     recognise,
     vipant_format,
 )
-from soundini.checkpoints.importing import import_folder
+from soundini.checkpoints.importing import checkpoints_in, import_checkpoint
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.hearing.second_ear import FEATURES, SecondEar
@@ -73,7 +73,8 @@ def import_tiny(folder: Path, home: Path) -> Path:
     """Convert them, as ``soundini weights import`` does with the real ones."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(HOME_VARIABLE, str(home))
-        list(import_folder(folder, TINY_FORMATS))
+        for path in checkpoints_in(folder):
+            import_checkpoint(path, TINY_FORMATS)
     return home
 
 

@@ -66,7 +66,7 @@ NOT_REACHED = {
     "base/files.py:check_writable": "outputs are named by the server",
     "jobs/job.py:find_job": "jobs are named on the command line",
     "jobs/moved.py": "the server keeps the inputs of its jobs",
-    "checkpoints/importing.py:import_folder": "a command",
+    "checkpoints/importing.py:checkpoints_in": "a command",
     "checkpoints/importing.py:make_random": "a command",
 }
 

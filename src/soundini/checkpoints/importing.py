@@ -1,6 +1,5 @@
 """Convert published checkpoints to soundini's files."""
 
-from collections.abc import Iterator
 from pathlib import Path
 
 from soundini.base.files import file_hash, files_in
@@ -42,7 +41,7 @@ def import_checkpoint(path: Path, formats: tuple[Format, ...] = FORMATS) -> Impo
     return result
 
 
-def import_folder(folder: Path, formats: tuple[Format, ...] = FORMATS) -> Iterator[Imported]:
+def checkpoints_in(folder: Path) -> list[Path]:
     paths = [p for p in files_in(folder) if p.suffix in SUFFIXES and p.is_file()]
     if not paths:
         raise ModelError(
@@ -50,8 +49,7 @@ def import_folder(folder: Path, formats: tuple[Format, ...] = FORMATS) -> Iterat
             folder=folder,
             names=", ".join(SUFFIXES),
         )
-    for path in paths:
-        yield import_checkpoint(path, formats)
+    return paths
 
 
 def make_random(layout: str, path: Path, seed: int = 0) -> Path:

@@ -86,10 +86,11 @@ def _import(path: Path, failures: Failures) -> None:
         if copied := copy_published(path):
             report_import(copied)
             return
-        from soundini.checkpoints.importing import import_checkpoint, import_folder  # torch
+        from soundini.checkpoints.importing import checkpoints_in, import_checkpoint  # torch
 
-        for done in import_folder(path) if path.is_dir() else [import_checkpoint(path)]:
-            report_import(done)
+        for file in checkpoints_in(path) if path.is_dir() else [path]:
+            with failures.reported(file):
+                report_import(import_checkpoint(file))
 
 
 @dataclass(frozen=True)

@@ -97,7 +97,8 @@ class SoundConfig(Section):
     band: str = Field(default="", max_length=100)
     """Frequencies that the level follows: ``bass``, ``mids``, ``highs`` or ``20-150Hz``; empty for all."""
     speech: Literal["auto", "followed"] = "auto"
-    """With ``auto``, speech over a continuous sound, such as rain, does not raise the level. With ``followed`` it does."""
+    """With ``auto``, speech and microphone noise over a continuous sound, such as rain, do not raise the level.
+    With ``followed`` they do."""
     attack: float = Field(default=0.05, ge=0, le=10)
     """Seconds that the level takes to rise."""
     release: float = Field(default=0.4, ge=0, le=10)

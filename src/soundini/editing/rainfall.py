@@ -11,9 +11,14 @@ from soundini.cues.sheet import Cues, shown_classes
 from soundini.drawing.draw import Drawing
 from soundini.drawing.stream import Stream
 from soundini.effects.rain import RainSettings, rain
+from soundini.errors import Message
 from soundini.placement.placement import Placements
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.names import synonyms
+
+DRAWN_RAIN = Message(
+    "the raindrops and the grey light are drawn, because these models cannot sample falling rain"
+)
 
 
 def share_of_rain(track: SoundTrack, recipe: Recipe) -> np.ndarray:

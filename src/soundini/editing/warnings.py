@@ -12,6 +12,7 @@ from soundini.config.recipe import Recipe
 from soundini.cues.hits import hits_along
 from soundini.drawing.film import keeps_tones
 from soundini.editing.passes import SHORTER_BY, Pass
+from soundini.editing.rainfall import DRAWN_RAIN
 from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option, first_few
 from soundini.hearing.listener import NO_EFFECT
@@ -19,6 +20,7 @@ from soundini.media.loudness import onset_times
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS
+from soundini.placement.stand_in import MISSING
 from soundini.request.edit import PRESET_PACKS, EditRequest, MaskRequest, way_of
 from soundini.request.starting import named_models, nearest_preset
 from soundini.soundtrack.align import AlignedSound
@@ -51,6 +53,7 @@ def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]
     if one.sampler is not None and number == 0:
         yield from one.sampler.pack.substitutes()
     yield from unused_options(one, request.each[number].mask)
+    yield from _stand_ins(one)
     if one.recipe.effect.tones == "auto" and keeps_tones(one.cues, one.recipe):
         yield Message(
             "the footage is monochrome, so the effect takes its tones; {option} keeps the effect's colours",
@@ -84,6 +87,13 @@ def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]
             "warn your viewers, or use {option}",
             {"option": Option("effect.limit_flashes", "true")},
         )
+
+
+def _stand_ins(one: Pass) -> Iterator[Message]:
+    """Say what takes the place of something that the scene lacks, or that the prior cannot sample."""
+    yield from (MISSING[part] for part in sorted(one.missing_parts))
+    if one.drawn_rain.any():
+        yield DRAWN_RAIN
 
 
 def _shows_no_effect(one: Pass) -> bool:

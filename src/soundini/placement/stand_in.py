@@ -8,10 +8,21 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.base.pixels import blur, smoothstep
+from soundini.errors import Message, Option
 from soundini.kit.scene import Scene
 from soundini.masks.parts import BACKGROUND
 
 Part = Literal["ground", "sky"]
+MISSING = {
+    "ground": Message(
+        "no ground is seen in a shot, so the edit rises from the bottom of the frame; choose another place with {option}",
+        {"option": Option("region")},
+    ),
+    "sky": Message(
+        "no sky is seen in a shot, so the edit hangs at the top and changes the light; choose another place with {option}",
+        {"option": Option("region")},
+    ),
+}
 _EDGES = {"ground": (0.66, 0.72), "sky": (0.5, 0.0)}
 """Rows at which a missing part begins to show and at which it is opaque, as shares of the height."""
 

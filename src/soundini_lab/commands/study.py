@@ -7,6 +7,7 @@ from typing import Annotated
 import tyro
 from tyro.conf import Positional, arg
 
+from soundini.cli.failures import Failures
 from soundini.cli.options import Force, print_warning
 from soundini.request.own_files import keep_other_files
 from soundini_lab.commands.shared import check_page
@@ -58,14 +59,20 @@ class Tally:
     def run(self) -> int:
         from soundini_lab.study import read_votes, tally
 
-        votes, warnings = read_votes(self.votes)
+        tally(self.key, {})  # a bad key ends the command
+        failures, usable = Failures(), []
+        for path in self.votes:
+            with failures.reported(path):
+                tally(self.key, read_votes([path])[0])
+                usable.append(path)
+        votes, warnings = read_votes(usable)
         for warning in warnings:
             print_warning(warning)
         for result in tally(self.key, votes):
             interval = f"{result.low:.0%} to {result.high:.0%}, {result.votes} votes"
             names = f"{result.variant} preferred to {result.other}"
             print(f"{result.question:<10}{names}: {result.share:.0%} ({interval})")
-        return 0
+        return failures.exit_code
 
 
 @dataclass(frozen=True)

@@ -227,7 +227,7 @@ def test_holding_the_region_keeps_the_subject_from_pure_noise(pipe):
 def test_the_edit_of_a_whole_frame_spares_figures(pipe, monkeypatch):
     parts = np.zeros((len(PARTS), 8, 12), np.float32)
     parts[PARTS.index("person"), :, :6] = 1
-    monkeypatch.setattr("soundini.paper.pipeline.inputs.load_parser", lambda: lambda _: parts)
+    monkeypatch.setattr("soundini.scene.mattes.ParsedMattes.parts", lambda *_: parts)
     start, clip = start_of(pipe, hiss(), 12, 1, 1 + 0 * BOX)
     stripes = 0.3 * torch.arange(96).sin()
     shown = np.abs(clip.paste(start.frames + stripes, start) / 1 - clip.paste(start.frames, start))

@@ -35,7 +35,7 @@ from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.scene.parser import load_parser
+from soundini.scene.mattes import matte_source
 from soundini.scene.parts import IS_FIGURE
 
 _MIN_AREA = 16
@@ -118,7 +118,9 @@ class MaskedVideo:
         if sampled.shape[-2:] != self.size:
             sampled = start.sharpen(sampled)
         if start.is_overlay:
-            parsed = np.stack([load_parser()(frame)[IS_FIGURE].sum(0) for frame in self.frames])
+            parsed = np.stack(
+                [matte_source().parts(frame)[IS_FIGURE].sum(0) for frame in self.frames]
+            )
             figures = torch.from_numpy(parsed)[:, None]
         edited, detail = start.composite(sampled, figures)
         each = zip(self.frames, edited, start.source, self._masks, detail, strict=True)

@@ -6,6 +6,8 @@ import pytest
 
 import media_factory as make
 from cue_factory import cues_of, path_of, turned
+from soundini.scene.camera import _cuts, _Step
+from soundini.scene.matching import Match, Motion
 from soundini.scene.picture import WHOLE, has_bars, picture_edges, within
 from thinning import crossed
 
@@ -218,3 +220,8 @@ def test_a_moon_and_a_thing_that_comes_closer_are_no_overlays():
     discs = [cv2.circle(0 * SCENE, (96, 54), size, (230,) * 3, -1) for size in range(20, 60, 2)]
     for frames in ([SCENE] * 3 + discs[:1] * 3, discs):
         assert all(shot.fades[:, 0].min() > 0 for shot in path_of(frames).shots)
+
+
+def test_cuts_are_sought_in_steps_that_begin_within_a_fast_movement():
+    changes = 0.2, 0.2, 0.9, 0.2
+    assert _cuts([_Step(Match(Motion(), 0.1), False, x, is_break=True) for x in changes]) == [2]

@@ -284,6 +284,7 @@ def _cuts(steps: Sequence[_Step]) -> list[int]:
             if blank[0] > 0 and blank[-1] + 1 < len(steps):
                 cuts.append(blank[-1] + 1)
         elif stop - start > 2:  # a fast movement, which can hold a cut
+            start = max(start, 1)  # the steps may begin in the middle of it
             sudden = (1 + SUDDEN) * np.maximum(
                 changes[start - 1 : stop - 1], changes[start + 1 : stop + 1]
             )

@@ -31,8 +31,11 @@ WHITE = 0.75
 RETURN = 0.002
 """Fraction by which a tracked point returns to its first scale in each frame, so that errors do not add up."""
 
-SCALES = (0.2, 5.0)
+SCALES = (0.05, 5.0)
 """Limits of a tracked point's scale."""
+
+FAST_GROWTH = 0.03
+"""Growth in one frame from which the ground moves clearly differently at the two ends of a step."""
 
 GroundMotion = Callable[[int, float, float], tuple[float, float, float]]
 """Takes a frame, a row and a column. Returns how the ground there moves to the next frame: right, down, and relative growth."""
@@ -214,6 +217,13 @@ class Shot:
             for number in frames:
                 y, x, scale = path[-1]
                 right, down, growth = self.ground_motion(number, y, x)
+                if way < 0 and abs(growth) > FAST_GROWTH:
+                    # Ask again where the step began. In perspective, it was this much shorter than the next.
+                    share = 1 / max(1 + 2 * growth, 0.5)
+                    right, down, growth = self.ground_motion(
+                        number, y - share * down, x - share * right
+                    )
+                    growth /= 1 + growth
                 scale = min(max((1 + way * growth) * scale ** (1 - RETURN), SCALES[0]), SCALES[1])
                 path.append((y + way * down, x + way * right, scale))
             return path

@@ -18,6 +18,7 @@ from soundini.kit.effect import Effect
 from soundini.kit.ground import FOCAL_LENGTH, UNSEEN_GROUND, vanishing_row, vanishing_shift
 from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.water import HAS_GROUND, HAS_WATER
+from soundini.scene.advance import Advance, find_advances
 from soundini.scene.footage import Footage
 from soundini.scene.matching import agreement, median_move
 from soundini.scene.mattes import MatteSource
@@ -46,6 +47,8 @@ PASSING = 24
 """Frames before and after one in which the ground must mostly move against the background. What is shorter passes over it."""
 NEARER = 4.0
 """Factor by which a place may move more against the background than the ground as a whole."""
+LEFT_BEHIND = 10.0
+"""Row at which a point rests once the camera has driven over it, frame heights. Nothing reaches into the frame from there."""
 MOST_RISE = 0.15
 """How far a zoom moves the horizon at most, frame heights."""
 LOWEST_LOOK = 0.1
@@ -84,12 +87,22 @@ class Survey:
     @cached_property
     def shot(self) -> Shot:
         """The shot as effects see it."""
-        ground = _Ground(self._footage, self._mattes)
+        ground = self._ground
         return Shot([*ground.views.values()], len(self._footage), ground.motion)
+
+    @property
+    def advances(self) -> list[Advance | None]:
+        """How the camera drives over the ground from each frame to the next, where it does."""
+        return self._ground.advances
+
+    @cached_property
+    def _ground(self) -> _Ground:
+        return _Ground(self._footage, self._mattes)
 
     def release(self) -> None:
         """Free the views, which take up to 16 MB, until they are needed again. What was found in them stays."""
         vars(self).pop("shot", None)
+        vars(self).pop("_ground", None)
 
     def lay_out(self, effects: Sequence[Effect], pointed: Track) -> list[ShotLayout]:
         """Return the layout of each frame, with the sites of some effects. Without a point, they choose their own."""
@@ -168,12 +181,24 @@ class _Ground:
         place = complex(min(max(column - half, -2 * half), 2 * half), min(max(row - 0.5, -1), 1))
         background = footage.matches[frame].motion
         before = footage.to_frame(frame, np.array(place))
+        advance = self.advances[frame]
+        if advance and np.imag(before) > advance.focus.imag - UNSEEN_GROUND:
+            if row > LEFT_BEHIND:
+                return 0.0, 0.0, 0.0
+            move, growth = advance.at(complex(before))
+            move = complex(footage.to_stage(frame + 1, before + move)) - place
+            # What has passed below the camera would grow without end.
+            return move.real, move.imag, growth if place.imag < 1 else 0.0
         move = complex(footage.to_stage(frame + 1, before + background.at(before))) - place
         seen = complex(min(max(place.real, -half), half), min(max(place.imag, -0.5), 0.5))
         more, growth = _movement(*self._points[frame], seen)
         kept = min(1.0, NEARER * self._parallax[frame] / max(abs(more), abs(growth) / 2, 1e-9))
         move += kept * more
         return move.real, move.imag, background.twist.real + kept * growth
+
+    @cached_property
+    def advances(self) -> list[Advance | None]:
+        return find_advances(self._footage.matches, lambda frame: self._points[frame][2])
 
     @cached_property
     def _points(self) -> list[tuple[np.ndarray, np.ndarray, np.ndarray]]:

@@ -95,3 +95,14 @@ def test_no_fire_hangs_in_the_trees_behind_a_portrait_that_shows_ground():
     park = view(plants=np.s_[:80], person=np.s_[10:, 60:130])
     (site,) = sites([park])
     assert HEIGHT * site.row > 80
+
+
+@pytest.mark.parametrize("kind", ["person", "animal"])
+@pytest.mark.parametrize("left", [30, 60])
+def test_a_fire_takes_free_ground_rather_than_covering_legs(kind, left):
+    (site,) = sites([view(other=np.s_[54:, :90], **{kind: np.s_[20:68, left : left + 14]})])
+    assert HEIGHT * site.left > left + 14 or HEIGHT * site.right < left
+
+
+def test_fires_at_the_edge_of_the_frame_are_not_stacked():
+    assert len(sites([view(plants=np.s_[20:, :28], water=np.s_[54:, 28:])] * 4)) == 1

@@ -7,7 +7,7 @@ import numpy as np
 
 from soundini.base.pixels import box_above, distance_inside, grey, read, scale, tint
 from soundini.config.recipe import DriftConfig
-from soundini.effects.fire.fuel import FireSite, moved_site, what_burns
+from soundini.effects.fire.fuel import PASSED, FireSite, moved_site, what_burns
 from soundini.kit import (
     Canvas,
     Color,
@@ -64,6 +64,7 @@ SINGED = 0.5  # how black it gets
 RIM = 0.07  # width of its rim, relative to its size
 PLACED = (0.3, 0.65)  # height of a fire that the user puts at the horizon, and at the lowest row
 PLACED_WIDTH = 0.7  # relative to that height
+BEHIND = 0.8  # height relative to another fire, below which a fire is farther away
 NUDGED = (0.1, 0.4)  # distances from its own site between which a moved fire takes that shape
 
 
@@ -88,6 +89,8 @@ def _place(shot: Shot) -> list[dict[str, Any]]:
     high = float(np.interp(foot, (min(shot.layout.horizon, 0.9), 1), PLACED))
     wide = PLACED_WIDTH * high
     for own in what_burns(shot)[frame]["ground"]:
+        if own["height"] < high / 2:  # it is far down the road
+            continue
         away = np.hypot(own["row"] - foot, (own["left"] + own["right"]) / 2 - column)
         wide = float(np.interp(away, NUDGED, (own["right"] - own["left"], wide)))
         high = float(np.interp(away, NUDGED, (own["height"], high)))
@@ -96,11 +99,13 @@ def _place(shot: Shot) -> list[dict[str, Any]]:
 
 
 def _spot(scene: Scene[FireSettings]) -> Spot:
-    """Return the fire nearest to the middle of the picture."""
+    """Return the foremost fire in the picture, or of several the one nearest to its middle."""
     height, width = scene.size
     middle = width / height / 2
     size = scene.settings.size
     if sites := ground_sites(scene):
+        shown = [s for s in sites if s.row < PASSED and 0 < s.left + s.right < 4 * middle]
+        sites = [s for s in shown if all(s.height > BEHIND * x.height for x in shown)] or sites
         site = min(sites, key=lambda site: abs((site.left + site.right) / 2 - middle))
         column = (site.left + site.right) / 2
         return Spot(site.row, column, size * site.height, site.right - site.left, is_foot=True)
@@ -276,6 +281,7 @@ def flames_of(scene: Scene, count: int) -> Flames:
     burning = flames.heights > SMALLEST * height
     burning &= np.abs(flames.feet[:, 1] - width / 2) < width / 2 + 0.6 * flames.heights
     heights = scene.settings.size * flames.heights
+    burning &= flames.feet[:, 0] < height + 2 * heights  # the camera has driven over the others
     lean = scene.sites.get("lean", 0.0) if is_on_vehicle(scene) else 0.0
     return Flames(flames.feet[burning], heights[burning], flames.random[burning], lean)
 

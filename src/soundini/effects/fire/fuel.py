@@ -23,6 +23,14 @@ OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds
 NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
 ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
 FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
+DISTANT = 0.15  # height below which a fire is far away, picture heights
+PASSED = 1.3  # row from which it has passed below the camera
+APART = (0.1, 0.35)  # rows or columns between two fires, at least, picture heights
+OPAQUE = 0.7  # fraction of their height up to which flames cover a figure
+COVERING = 0.015  # fraction of the flames with figures behind it, at which a site is worth half
+LAST_RESORT = (
+    0.2  # fraction of its worth that it always keeps, so that no fire flees to the horizon
+)
 TRAILING = 0.02  # speed at which flames trail far behind a vehicle, picture heights a frame
 LEAN = 0.7  # see Flames.lean, at the highest speed
 
@@ -45,6 +53,11 @@ class FireSite:
     height: float
     bare: bool = False
 
+    @property
+    def is_near(self) -> bool:
+        """Whether it is neither far ahead of a camera that drives, nor has passed below it."""
+        return self.height > DISTANT and self.row < PASSED
+
 
 def what_burns(shot: Shot) -> list[dict[str, Any]]:
     """Choose what burns in a shot: a vehicle, or sites on the ground. Without either, fires burn behind people."""
@@ -53,12 +66,11 @@ def what_burns(shot: Shot) -> list[dict[str, Any]]:
     portrait = portrait_share(shot) > 0.5
     bases = ("ground",) if portrait else ("ground", "plants", "mountain")
     outdoors = shot.coverage(*bases) >= OUTDOORS
-    chosen = _choose_sites(shot, portrait=portrait) if outdoors and vehicle is None else []
+    paths = _choose_sites(shot, portrait=portrait) if outdoors and vehicle is None else []
     if vehicle is None and shot.coverage("water") > OUTDOORS:
-        chosen = chosen or _choose_sites(shot, afloat=True)
+        paths = paths or _choose_sites(shot, afloat=True)
         # Dark water can be taken for a bank. The wood drifts there.
-        chosen = [(frame, replace(site, bare=True)) for frame, site in chosen]
-    paths = [moved_site(shot.track(n, s.row, (s.left + s.right) / 2), s) for n, s in chosen]
+        paths = [[replace(site, bare=True) for site in path] for path in paths]
     return [
         {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
         | ({"lean": lean} if vehicle else {})
@@ -95,10 +107,10 @@ def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
 
 def _choose_sites(
     shot: Shot, *, afloat: bool = False, portrait: bool = False
-) -> list[tuple[int, FireSite]]:
+) -> list[list[FireSite]]:
     """Choose the sites that burn: the best one, and others for the frames in which it is out of sight.
 
-    Each comes with the frame in which it is there.
+    Each is followed through all frames.
 
     Args:
         afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
@@ -107,15 +119,29 @@ def _choose_sites(
     sites = [_Ratings.of(view, afloat=afloat, portrait=portrait) for view in shot.views]
     shifts = shot.shifts
     open_views = list(range(len(sites)))
-    chosen: list[tuple[int, FireSite]] = []
+    chosen: list[list[FireSite]] = []
+    columns: list[int] = []
     while open_views and len(chosen) < MAX_FIRES:
         total = SceneMap.total([sites[n].worth for n in open_views], shifts[open_views])
         if float(total.values.max()) < MIN_WORTH * len(open_views):
             break
         cell = total.first + np.unravel_index(int(total.values.argmax()), total.values.shape)
         best = max(open_views, key=lambda n: _at(sites[n].worth, cell + shifts[n]))
-        chosen.append((shot.views[best].frame, sites[best].site(cell + shifts[best])))
-        left_over = [n for n in open_views if _at(sites[n].seen, cell + shifts[n]) < 0.3]
+        site = sites[best].site(cell + shifts[best])
+        frame = shot.views[best].frame
+        path = moved_site(shot.track(frame, site.row, (site.left + site.right) / 2), site)
+        if all(
+            abs(column - cell[1]) > APART[1] * GRID_ROWS
+            or abs(other[frame].row - site.row) > APART[0]
+            for column, other in zip(columns, chosen, strict=True)
+        ):
+            chosen.append(path)
+            columns.append(cell[1])
+        left_over = [
+            n
+            for n in open_views
+            if _at(sites[n].seen, cell + shifts[n]) < 0.3 or not path[shot.views[n].frame].is_near
+        ]
         open_views = [n for n in left_over if n != best]
     return chosen
 
@@ -130,6 +156,7 @@ class _Ratings:
         worth: how good a fire there would look.
         seen: how well it would be in sight.
         heights: how high its flames would be at each row, frame heights.
+        covered: see :func:`_covered`.
     """
 
     fuel: np.ndarray
@@ -137,6 +164,7 @@ class _Ratings:
     worth: np.ndarray
     seen: np.ndarray
     heights: np.ndarray
+    covered: np.ndarray
 
     @classmethod
     def of(cls, view: View, *, afloat: bool, portrait: bool) -> _Ratings:
@@ -156,19 +184,25 @@ class _Ratings:
         body = (GRID_ROWS // 4 | 1, GRID_ROWS // 4 | 1)
         hidden = cv2.blur(living, body, anchor=(body[0] // 2, body[1] - 1))
         free = np.clip(1 - 4 * hidden, 0, 1)
+        covered = _covered(living, heights[:, 0])
+        crowd = cv2.blur(covered, (2 * GRID_ROWS // 3 | 1, 1))
+        free *= np.maximum(COVERING / (COVERING + crowd), LAST_RESORT)
         around = (GRID_ROWS // 4 | 1, 3)
         ground = cv2.blur(fuel, around)
         if not afloat:
             ground *= np.clip(1 - 8 * cv2.blur(view.parts("water"), around), 0, 1)
         worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
-        return cls(fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0])
+        return cls(
+            fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0], covered
+        )
 
     def site(self, cell: np.ndarray) -> FireSite:
-        """Return the fire at a cell. It spreads as far as what burns there, the farther the better it burns."""
+        """Return the fire at a cell. It spreads up to a figure or the end of its fuel, the farther the better it burns."""
         row, column = cell.tolist()
         high = float(self.heights[row])
         burns = cv2.blur(self.fuel, (3, 3))[row]
-        poor = np.flatnonzero(burns < 0.6 * burns[column])
+        covers = cv2.blur(self.covered, (GRID_ROWS // 6 | 1, 1))[row] > COVERING
+        poor = np.flatnonzero((burns < 0.6 * burns[column]) | (covers & ~covers[column]))
         reach = GRID_ROWS * high * (0.15 + 1.3 * float(min(burns[column], 1)))
         left = max([column - reach, *poor[poor < column]])
         right = min([column + reach, *poor[poor > column]])
@@ -179,6 +213,18 @@ class _Ratings:
             high,
             bare=float(self.plants[row, column]) < NEEDS_WOOD,
         )
+
+
+def _covered(living: np.ndarray, heights: np.ndarray) -> np.ndarray:
+    """Return the fraction of a flame at each cell that would be in front of people and animals."""
+    _, labels, boxes, _ = cv2.connectedComponentsWithStats((living > 0.3).view(np.uint8))
+    feet = (boxes[:, cv2.CC_STAT_TOP] + boxes[:, cv2.CC_STAT_HEIGHT])[labels.astype(int)]
+    figures = living * (labels > 0)
+    covered = np.zeros_like(living)
+    for row, high in enumerate(GRID_ROWS * OPAQUE * heights):
+        flame = np.s_[max(0, round(row - high)) : row + 1]
+        covered[row] = (figures[flame] * (feet[flame] <= row + 3)).sum(0) / high
+    return covered
 
 
 def _at(field: np.ndarray, cell: np.ndarray) -> float:

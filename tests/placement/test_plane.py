@@ -3,6 +3,7 @@ import numpy as np
 import pytest
 
 from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, TiledPlane, track_plane
+from soundini.scene.advance import Advance
 from soundini.scene.matching import Match, Motion
 
 HEIGHT, WIDTH = 90, 160
@@ -65,3 +66,12 @@ def test_an_endless_zoom_does_not_blow_the_material_up():
     zoom = match_of(0.01 * (POINTS - (80, 45)), Motion(0j, 0.01 + 0j))
     first, *_, last = track_plane([rows(0, 90)] * 301, [zoom] * 300, UPRIGHT)  # twenty times
     assert 0.4 < tiles_in_a_pixel(last, 45) / tiles_in_a_pixel(first, 45) < 0.8
+
+
+def test_tiles_pass_below_a_camera_that_drives_and_keep_their_size():
+    still, advance = match_of(0 * POINTS, Motion()), Advance(0j, 0.4, Motion())
+    first, *_, before, after = track_plane(
+        [rows(45, 90)] * 101, [still] * 100, FLOOR, advances=[advance] * 100
+    )
+    assert place(after, 80, 70) == pytest.approx(place(before, 80, 67.5), abs=0.003)
+    assert tiles_in_a_pixel(after, 80) == pytest.approx(tiles_in_a_pixel(first, 80))

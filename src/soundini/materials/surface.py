@@ -62,6 +62,7 @@ KEY_LIGHT = np.array([1.02, 1.03, 1.06], np.float32)
 FLASH_LIGHT = np.array([1.08, 1.12, 1.22], np.float32)
 CHEST = 0.95
 """Row at which people stand in water in front of them, as a share of the height."""
+RAINWATER = np.array([0.26, 0.36, 0.46], np.float32)
 WET = 0.62
 GLINT = (0.3, 0.6)
 RIPPLE_SIDE = 25
@@ -216,7 +217,8 @@ def _render_water(
         water, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     else:
         water, order = _lay_waves(at, tiling, tiling.calm, plane, reach, rough)
-    water = _paled(water) if is_rain(tiling.look) else water
+    if is_rain(tiling.look):  # its tile shows mud and leaves too
+        water, rough = lerp(_paled(water), RAINWATER, PALE), 0.0
     near = _nearness(plane, at)
     basin = Basin(first, near[first:, 0], in_front=in_front, level=CHEST * scene.size[0])
     front = scene.layers.hiding(0, occluders)[first:]

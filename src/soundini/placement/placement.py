@@ -233,7 +233,11 @@ class Placement:
                     band * mask if spares and (band * mask).max() > 0.5 else band for mask in masks
                 )
             vanishing = _find_vanishing_rows(self._survey, shot) if facing is FLOOR else None
-            self._planes[facing, stand_in] = [], track_plane(masks, shot.matches, facing, vanishing)
+            advances = self._survey.advances if facing is FLOOR else ()
+            self._planes[facing, stand_in] = (
+                [],
+                track_plane(masks, shot.matches, facing, vanishing, advances),
+            )
         planes, later = self._planes[facing, stand_in]
         planes += islice(later, max(0, self.frames.index(frame) + 1 - len(planes)))
         return planes[self.frames.index(frame)].homography @ np.diag([shot.frame_aspect, 1, 1])

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
+from soundini.scene.advance import Advance
 from soundini.scene.matching import Match, agreement, median_move
 from soundini.scene.parts import PARTS
 
@@ -112,6 +113,17 @@ class TiledPlane:
         motion = np.linalg.solve(centring, _fit_motion(match, mask, self.facing) @ centring)
         return replace(self, homography=self.homography @ np.linalg.inv(motion))
 
+    def slide(self, advance: Advance, mask: np.ndarray) -> TiledPlane:
+        """Return the plane in the next frame of a camera that drives. The tiles keep pace with the middle of the region.
+
+        The ground's own homography would stretch them without end, because the plane has less perspective than the ground.
+        """
+        middle = _points(mask).mean(0)
+        move, _ = advance.at(complex(middle[0] - mask.shape[1] / len(mask) / 2, middle[1] - 0.5))
+        homography = self.homography / max(self.homography[2] @ middle, 1e-3)
+        before, after = _project(homography, middle + np.outer((0, 1), (move.real, move.imag, 0)))
+        return replace(self, homography=_shift(before - after) @ homography)
+
     def relax(self, mask: np.ndarray, vanishing: float | None = None) -> TiledPlane:
         """Move a much distorted plane towards a fresh one. The middle of the region stays where it is."""
         points = _points(mask)
@@ -129,11 +141,13 @@ def track_plane(
     matches: Sequence[Match],
     facing: Facing,
     vanishing: Sequence[float] | None = None,
+    advances: Sequence[Advance | None] = (),
 ) -> Iterator[TiledPlane]:
     """Yield the plane of a region in each frame of a shot. It is laid where the region is first seen.
 
     Args:
         vanishing: see :meth:`TiledPlane.fit`, for each frame.
+        advances: of the camera in each match, if the region is ground.
     """
     plane, largest = TiledPlane(facing, np.eye(3)), 0.0
     for frame, mask in enumerate(masks):
@@ -144,7 +158,9 @@ def track_plane(
             plane = plane.relax(mask, row)
         largest = max(area, FORGETTING * largest)
         yield plane
-        if frame < len(matches):
+        if frame < len(advances) and (advance := advances[frame]):
+            plane = plane.slide(advance, mask)
+        elif frame < len(matches):
             plane = plane.move(matches[frame], mask)
 
 

@@ -59,4 +59,6 @@ class StandIn:
         band = self.band(scene.size, grown)
         if self.part == "ground":
             return band
-        return band * scene.enlarged(1 - blur(scene.coarse_parts("ground", "water"), 3).clip(0, 1))
+        return band * scene.enlarged(
+            smoothstep(blur(scene.coarse_parts("ground", "water"), 4), 0.5, 0)
+        )

@@ -8,7 +8,9 @@ import pytest
 
 import media_factory as make
 from cue_factory import Parser, footage, layouts_of, turned
+from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
+from soundini.effects.explosion import explosion
 from soundini.effects.fire import fire
 from soundini.placement.placement import Placements
 from soundini.placement.sites import Site
@@ -95,3 +97,18 @@ def test_a_sampled_fire_takes_the_foremost_site():
     (site,) = placement.find_sites(fire, seen, 6, 0, 0)
     rows = [each["row"] for each in placement.lay_out([fire])[6].sites["fire"]["ground"]]
     assert min(rows) < site.y == pytest.approx(max(row for row in rows if row < 1))
+
+
+def test_an_explosion_bursts_where_the_road_hardly_moves():
+    (placement,) = Placements(drive(), Recipe()).shots
+    seen = Seen(road(0), Mattes(drive().mattes.parts(road(0))))
+    (site,) = placement.find_sites(explosion, seen, 0, 0, 0)
+    assert 0.47 < site.y <= placement.carry(site, 0, 24).y + 0.01 < 0.6
+
+
+def test_the_flow_of_a_crop_is_that_of_the_road():
+    (placement,) = Placements(drive(), Recipe()).shots
+    forward, backward = placement.find_road_flows(10, Box(0, 1, 2, 1), (25, 50))
+    assert forward[1, 12, 25] == pytest.approx(12.5 / (1 - SPEED / 4) - 12.5, rel=0.2)
+    assert backward[1, 12, 25] < 0
+    assert forward[0, 12, 5] < 0 < forward[0, 12, 45]

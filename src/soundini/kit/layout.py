@@ -142,6 +142,7 @@ class ShotLayout:
         sure_sky: see :func:`certainty`.
         walls: how surely a wall is at each point, also behind figures.
         waters: how much open water is seen at each point.
+        road_end: like ``horizon``, the row towards which the camera drives, or None if it mostly does not drive.
     """
 
     horizon: float
@@ -162,6 +163,7 @@ class ShotLayout:
     zoom: float = 1.0
     tilt: float = 0.0
     reach: float = 1.0
+    road_end: float | None = None
 
 
 @dataclass(frozen=True)

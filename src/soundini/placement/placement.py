@@ -9,6 +9,7 @@ from typing import Any
 import cv2
 import numpy as np
 
+from soundini.base.boxes import Box
 from soundini.base.resize import shrink, size_within
 from soundini.config.pointing import Point, parse_place
 from soundini.config.recipe import Recipe
@@ -241,6 +242,17 @@ class Placement:
         planes, later = self._planes[facing, stand_in]
         planes += islice(later, max(0, self.frames.index(frame) + 1 - len(planes)))
         return planes[self.frames.index(frame)].homography @ np.diag([shot.frame_aspect, 1, 1])
+
+    def find_road_flows(self, frame: int, box: Box, size: tuple[int, int]) -> np.ndarray | None:
+        """Return the ground's flow to the next frame and back in a resized crop, ``[2, 2, h, w]``, if the camera drives."""
+        if (advance := self._survey.advances[self.frames.index(frame)]) is None:
+            return None
+        (height, width), aspect = self.region.frame_size, self.shot.frame_aspect
+        down, across = box.height / height / size[0], aspect * box.width / width / size[1]
+        rows, columns = np.indices(size) + 0.5
+        corner = complex(aspect * (box.x / width - 0.5), box.y / height - 0.5)
+        moves = advance.flows(corner + across * columns + 1j * down * rows)
+        return np.stack([np.real(moves) / across, np.imag(moves) / down], 1)
 
     def lay_out(self, effects: Sequence[Effect]) -> list[ShotLayout]:
         """Return the layout of each frame, in which some effects are drawn."""

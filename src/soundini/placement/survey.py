@@ -130,7 +130,15 @@ class Survey:
 
     @cached_property
     def _plain(self) -> list[ShotLayout]:
-        return _follow_layout(self.shot, self._footage)
+        footage = self._footage
+        layouts = _follow_layout(self.shot, footage)
+        rows = [
+            0.5 + complex(footage.to_stage(n, np.array(each.focus))).imag - footage.moved[n, 1]
+            for n, each in enumerate(self.advances)
+            if each
+        ]
+        road_end = float(np.median(rows)) if 2 * len(rows) > len(footage) else None
+        return [replace(each, road_end=road_end) for each in layouts]
 
 
 def _follow_layout(shot: Shot, footage: ShotFootage) -> list[ShotLayout]:

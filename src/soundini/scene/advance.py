@@ -52,6 +52,11 @@ class Advance:
         growth = float(_growth(np.array(point - self.focus), self.speed))
         return complex(self.turn.at(point)) + growth * (point - self.focus), growth
 
+    def flows(self, points: np.ndarray) -> np.ndarray:
+        """Return the moves of the ground at some points to the next frame, and those back from there, ``[2, ...]``."""
+        away, turn = points - self.focus, self.turn.at(points)
+        return np.stack([way * turn + _growth(away, way * self.speed) * away for way in (1, -1)])
+
 
 def find_advances(
     matches: Sequence[Match], weigh: Callable[[int], np.ndarray]

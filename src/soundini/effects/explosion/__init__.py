@@ -35,6 +35,7 @@ GLARE = (1.0, 0.86, 0.6)
 FLASH = 0.05  # seconds in which the first flash falls to a third
 BURNS = 0.9  # seconds after which the cloud stops burning
 SPARK = (1.0, 0.72, 0.35)
+ROAD_AHEAD = 0.015  # rows below the end of a road at which a car sees it burst, picture heights
 SHADOW = 0.6  # fraction of the light that the ground loses below the cloud
 BACKLIT = 0.25  # and that people lose in front of it
 DUST = 0.8  # opacity of the dust on the ground
@@ -202,6 +203,10 @@ def _anywhere(scene: Scene, growth: float) -> tuple[float, float, float]:
     height, width = scene.size
     right, down = scene.moment.camera_since_onset
     row, column = _ground_near(scene, 0.65, (right, down))
+    if (
+        end := scene.layout.road_end
+    ) is not None:  # nearer ground would pass below the camera at once
+        row = (end + ROAD_AHEAD) * height + scene.moment.camera[1] - down
     size = (0.35 * height + 0.65 * row) * growth
     room = 1.001 - scene.coarse_parts(*LIVING)
     free = float(np.average(scene.coarse_grid[1], weights=room)) - right

@@ -22,6 +22,8 @@ from soundini.paper.geometry import binary, mask_to_model, ramp, soften, to_mode
 from soundini.paper.loop.paste import paste_change
 from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.timeline import per_frame
+from soundini.placement.placement import Placement
+from soundini.placement.plane import FLOOR
 from soundini.sampling.canvases.elements import BOLT, PlateFrame
 from soundini.sampling.canvases.renderers import backdrop_of, cover_of, to_array
 from soundini.sampling.keyframes.blending import extrapolate
@@ -115,12 +117,32 @@ class _Surface(TakeLayer):
 class SurfaceWindow(RegionWindow):
     """Edits water, a sky or the ground. The compositor of surfaces gives it the scene's light, and lets figures wade."""
 
+    @property
+    def _look(self) -> Look:
+        return self.chain.dynamics.look[self.batch.window.start]
+
+    @property
+    def _placement(self) -> Placement:
+        return self.chain.placements.of_frame(int(self.timeline.frames[0]))
+
+    def make_start(self) -> tuple[Start, FlowPairs]:
+        """Take the motion of a road from the placement. Dense flow sees a smooth one stand still."""
+        start, motion = super().make_start()
+        placement, parts = self._placement, self._look.parts
+        if placement.choose_facing(parts) is not FLOOR or placement.find_stand_in(parts):
+            return start, motion
+        flows, drives = torch.stack([motion.flow_fwd, motion.flow_bwd]), False
+        for i, frame in enumerate(self.timeline.frames[:-1].tolist()):
+            road = placement.find_road_flows(frame, self.box, self.batch.window.size)
+            if road is not None:
+                flows[:, i], drives = torch.from_numpy(road).float(), True
+        return start, FlowPairs.unoccluded(*flows) if drives else motion
+
     def make_layer(self) -> TakeLayer:
-        look = self.chain.dynamics.look[self.batch.window.start]
         shares = self.timeline.shares
         return _Surface(
             self.box,
-            look,
+            self._look,
             bool(shares["storm"][0]),
             bool(shares["water"][0]) and not self._is_plain,
         )
@@ -135,10 +157,7 @@ class SurfaceWindow(RegionWindow):
         mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
         cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
         bare = source.lerp(extrapolate(source, mask), cover)
-        row = self.batch.window.start
-        if chain.placements.of_frame(int(chain.cues.frames[row])).find_stand_in(
-            chain.dynamics.look[row].parts
-        ):
+        if self._placement.find_stand_in(self._look.parts):
             # It is shown elsewhere, so the shapes of its crop mean nothing.
             bare, cover = torch.zeros_like(source), torch.ones_like(cover)
         loud = replace(self.timeline, levels=np.ones(len(mask)))

@@ -1,6 +1,7 @@
 """Water, rain and storms in scenes with and without a place for them. Waves are painted in place of sampling."""
 
 from contextlib import closing
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -8,8 +9,9 @@ import pytest
 import media_factory as make
 from lawn import HEIGHT, PERSON, WIDTH, cloth, parse_by_colour, view, with_person
 from paper_factory import paint_instead_of_sampling
-from soundini import load_preset
+from soundini import Recipe, __version__, load_preset
 from soundini.editing import files
+from soundini.editing.rainfall import share_of_rain
 from soundini.events import FrameDone
 from soundini.legacy.jobs import as_begun_by
 from soundini.request.edit import EditRequest
@@ -137,7 +139,32 @@ def test_rain_stays_in_the_users_region(edit):
     assert np.array_equal(source[:, :, :60], edited[:, :, :60])
 
 
-def test_a_job_without_a_stored_plan_keeps_its_kind_of_window(edit):
-    sampler = edit([WALL] * 3, "paper-small", "sea")[2].passes[0].sampler
-    assert {each.kind for each in sampler.plan} == {"tile"}
-    assert {each.kind for each in as_begun_by("0.15.0", sampler).plan} == {"frame"}
+def test_water_from_the_bottom_takes_what_is_added(edit):
+    source, edited, _ = edit([PORTRAIT] * 3, "paper-small", "sea", {"add": ["96,0,32,24"]})
+    change = np.abs(edited - source)[-1]
+    assert change[:20, :30].max() == 0
+    assert change[:20, 100:].mean() > 15
+
+
+def test_an_inverted_choice_spares_the_background(edit):
+    source, edited, _ = edit([PORTRAIT] * 3, "paper-small", "rain", region__invert=True)
+    assert np.array_equal(source[:, :, 96:], edited[:, :, 96:])
+
+
+def test_only_words_for_rain_bring_drops():
+    def rains(text):
+        return share_of_rain(
+            SimpleNamespace(strength=[1]), Recipe().replace(guidance__text=text)
+        ).any()
+
+    assert all(map(rains, ("Rain", "a rainy street")))
+    assert not any(map(rains, ("a meteor shower", "a rain forest", "a train", "a rainbow")))
+
+
+@pytest.mark.parametrize(
+    ("frames", "then"), [([WALL] * 3, {"frame"}), ([view()] * 6 + [WALL] * 6, {"tile", "copy"})]
+)
+def test_a_job_without_a_stored_plan_keeps_its_kinds_of_window(edit, frames, then):
+    (one,) = edit(frames, "paper-small", "sea")[2].passes
+    for release, kinds in ((__version__, {"tile"}), ("0.15.0", then)):
+        assert {each.kind for each in as_begun_by(release, one.sampler, one.region).plan} == kinds

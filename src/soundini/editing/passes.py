@@ -140,7 +140,7 @@ class Pass:
     def takes_added(self) -> bool:
         """Whether what is added can change more. An edit of the whole frame has no more to take, unless it chooses its place."""
         chooses = self.drawing and any(each.spot or covered_part(each) for each in self.effects)
-        return bool(chooses) or self.placements.has_edge
+        return bool(chooses or self.missing_parts) or self.placements.has_edge
 
     @cached_property
     def shows_water(self) -> bool:

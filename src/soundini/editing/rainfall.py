@@ -14,8 +14,8 @@ from soundini.effects.rain import RainSettings, rain
 from soundini.errors import Message
 from soundini.placement.placement import Placements
 from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.names import synonyms
 
+_WORDS = re.compile(r"\b(rain(?!.forest)|rain(y|ing|fall|drops)|drizzle|downpour)\b", re.IGNORECASE)
 DRAWN_RAIN = Message(
     "the raindrops and the grey light are drawn, because these models cannot sample falling rain"
 )
@@ -23,8 +23,8 @@ DRAWN_RAIN = Message(
 
 def share_of_rain(track: SoundTrack, recipe: Recipe) -> np.ndarray:
     """Return how much of each frame's sound is rain. Words take the place of the sound."""
-    if words := set(re.findall("[a-z]+", recipe.guidance.words.lower())):
-        return np.full(len(track.strength), float(bool(words & {rain.name, *synonyms(rain.name)})))
+    if words := recipe.guidance.words:
+        return np.full(len(track.strength), float(bool(_WORDS.search(words))))
     names, shares = shown_classes(track.chosen_effects, 1)
     return shares @ np.array([name == rain.name for name in names], float)
 
@@ -43,4 +43,6 @@ def add_rain(stream: Stream, shares: np.ndarray, cues: Cues, placements: Placeme
         layouts=Picked(placements.layouts([rain]), rows),
     )
     drawing = Drawing(recipe, {rain.name: RainSettings(wetness=0)}, size, size)
-    return drawing.run_over(stream, cues, everywhere=placements.first.spills)
+    return drawing.run_over(
+        stream, cues, everywhere=placements.first.spills and not recipe.region.invert
+    )

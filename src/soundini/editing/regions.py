@@ -15,7 +15,7 @@ from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED
-from soundini.legacy.versions import has_earlier_plans, has_first_pipeline
+from soundini.legacy.versions import has_first_pipeline
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
 from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
@@ -24,7 +24,7 @@ from soundini.media.limits import SOUND_SECONDS
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
-from soundini.placement.stand_in import needed_part
+from soundini.placement.stand_in import needed_part, takes_stand_ins
 from soundini.request.edit import MaskRequest
 from soundini.scene.footage import FootageReader
 from soundini.scene.objects.followed import subjects_of
@@ -116,7 +116,7 @@ def suited_regions(
         return SuitedRegions()
     ranks, regions, words = [], [], recipe.guidance.words
     parts = () if isinstance(pack, ReadyPack) else _parts_of(track, pack, words)
-    has_stand_in = needed_part(parts) and not has_earlier_plans(recipe.effect.look)
+    has_stand_in = needed_part(parts) and takes_stand_ins(recipe)
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
         region = _suited(track, pack, words, parts, dict(zip(PARTS, shares, strict=True)))

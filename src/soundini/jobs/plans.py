@@ -28,10 +28,10 @@ def with_stored_plan(one: Pass, folder: Path, number: int, release: str) -> Pass
         return one
     from soundini.legacy.jobs import as_begun_by, as_planned_by  # which imports torch
 
-    sampler, path = as_begun_by(release, one.sampler), folder / f"plan-{number}.safetensors"
+    sampler, path = one.sampler, folder / f"plan-{number}.safetensors"
     plan, sites = _read(path, len(one.cues))
     if not plan:  # the cuts of a stored cue sheet may not be those found today
-        sampler = sampler.planned(one.recipe, one.region.bounds)
+        sampler = as_begun_by(release, replace(sampler, recipe=one.recipe), one.region)
         plan = [as_planned_by(release, each) for each in sampler.plan]
         _write(path, plan, sites)
 

@@ -32,6 +32,7 @@ from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
 from soundini.kit.subject import has_subject, light_subject
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
+from soundini.legacy.versions import has_earlier_plans
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
 from soundini.materials.foam import add_foam
 from soundini.placement.plane import CEILING, FLOOR, Facing, region_size
@@ -115,7 +116,8 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     facing, stand_in = placement.choose_facing(look.parts), placement.find_stand_in(look.parts)
     is_missing = bool(stand_in and stand_in.is_missing)
     render = partial(_render_solid, facing)
-    if facing is FLOOR and is_rain(look) and not is_missing:
+    rains = is_rain(look) and not has_earlier_plans(placement.recipe.effect.look)
+    if facing is FLOOR and rains and not is_missing:
         render = _render_puddles
     elif facing is FLOOR and is_water(look):
         render = partial(_render_water, in_front=is_missing)
@@ -126,7 +128,8 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
         return partial(render, at, tiling, plane, placement.occluders)
 
     def render_elsewhere() -> Frame:
-        mask = at.frame.seen.in_frame(stand_in.matte(at.scene, tiling.cover))
+        matte, added = stand_in.matte(at.scene, tiling.cover), at.frame.added
+        mask = at.frame.seen.in_frame(matte if added is None else np.maximum(matte, added))
         if not mask.any():
             return at.frame
         moved = replace(at, frame=replace(at.frame, mask=mask))
@@ -217,7 +220,7 @@ def _render_water(
         water, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     else:
         water, order = _lay_waves(at, tiling, tiling.calm, plane, reach, rough)
-    if is_rain(tiling.look):  # its tile shows mud and leaves too
+    if in_front and is_rain(tiling.look):  # its tile shows mud and leaves too
         water, rough = lerp(_paled(water), RAINWATER, PALE), 0.0
     near = _nearness(plane, at)
     basin = Basin(first, near[first:, 0], in_front=in_front, level=CHEST * scene.size[0])

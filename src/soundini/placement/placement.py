@@ -41,7 +41,7 @@ from soundini.placement.sites import (
     point_in_frame,
     point_on_stage,
 )
-from soundini.placement.stand_in import StandIn, needed_part
+from soundini.placement.stand_in import StandIn, needed_part, takes_stand_ins
 from soundini.placement.survey import Survey, Track, pick_views, survey_shot
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.layers import bystanders
@@ -203,10 +203,12 @@ class Placement:
         chosen, part = {*self._suited}, needed_part(parts)
         if not (part and chosen) or self.region.is_object or chosen & {*parts, *FOREGROUND}:
             return None
+        return StandIn(part, self._lacks[part]) if takes_stand_ins(self.recipe) else None
+
+    @cached_property
+    def _lacks(self) -> dict[str, bool]:
         layout = self._survey.shot.layout
-        return StandIn(
-            part, layout.sky < SMALL_SKY if part == "sky" else layout.ground <= HAS_GROUND
-        )
+        return {"sky": layout.sky < SMALL_SKY, "ground": layout.ground <= HAS_GROUND}
 
     @property
     def _suited(self) -> list[str]:

@@ -8,8 +8,10 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.base.pixels import blur, smoothstep
+from soundini.config.recipe import Recipe
 from soundini.errors import Message, Option
 from soundini.kit.scene import Scene
+from soundini.legacy.versions import has_earlier_plans
 from soundini.masks.parts import BACKGROUND
 
 Part = Literal["ground", "sky"]
@@ -25,6 +27,10 @@ MISSING = {
 }
 _EDGES = {"ground": (0.66, 0.72), "sky": (0.5, 0.0)}
 """Rows at which a missing part begins to show and at which it is opaque, as shares of the height."""
+
+
+def takes_stand_ins(recipe: Recipe) -> bool:
+    return not (recipe.region.invert or has_earlier_plans(recipe.effect.look))
 
 
 def needed_part(parts: Sequence[str]) -> Part | None:

@@ -162,10 +162,10 @@ def _chain(
         steady = without_land(pack.looks, pack.looks.targets(embeds), dynamics.look)
         targets = by_intensity(pack.looks, steady, dynamics.intensity)
     by_frame = np.repeat(overlaid, [len(each.frames) for each in placements.shots])
-    keeps_shapes = by_frame.copy()
-    if not has_earlier_plans(recipe.effect.look):  # a background without people is a whole frame
-        looks = zip(map(placements.of_frame, cues.frames.tolist()), dynamics.look, strict=True)
-        keeps_shapes &= [not each.find_stand_in(look.parts) for each, look in looks]
+    keeps_shapes = [  # a background without people is a whole frame too
+        overlaid and not placements.of_frame(frame).find_stand_in(look.parts)
+        for overlaid, frame, look in zip(by_frame, cues.frames.tolist(), dynamics.look, strict=True)
+    ]
     frames = zip(categories, dynamics.look, keeps_shapes, strict=True)
     chain = (PipelineSampler if recipe.window.is_pipeline else ChainSampler)(
         planner=planner,

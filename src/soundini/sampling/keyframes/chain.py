@@ -155,8 +155,10 @@ class ChainSampler(Sampler):
 
     @property
     def surfaces(self) -> Sequence[Look | None]:
-        shown = zip(self.kinds, self.dynamics.look, strict=True)
-        return [look if kind == "tile" else None for kind, look in shown]
+        looks: list[Look | None] = [None] * len(self.cues)
+        for window in (each.window for each in self.plan if each.kind in ("tile", "surface")):
+            looks[window.start : window.stop] = self.dynamics.look[window.start : window.stop]
+        return looks
 
     @property
     def needs_drawn_rain(self) -> bool:

@@ -20,7 +20,7 @@ from soundini.scene.parser import SceneParser
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 in_both_forms = pytest.mark.parametrize("preset", ["paper-small", "pipeline"])
 
-WALL = cloth(HEIGHT, WIDTH, (150, 150, 150), 3)
+WALL = np.uint8(cloth(HEIGHT, WIDTH, (150, 150, 150), 3) + 15 * np.sin(np.arange(WIDTH))[:, None])
 PORTRAIT, FACE = with_person(WALL, 40, 44, np.s_[8:]), np.s_[20:50, 52:72]
 UPPER, LOWER = np.s_[:40, 96:], np.s_[58:, 96:]
 
@@ -167,4 +167,6 @@ def test_only_words_for_rain_bring_drops():
 def test_a_job_without_a_stored_plan_keeps_its_kinds_of_window(edit, frames, then):
     (one,) = edit(frames, "paper-small", "sea")[2].passes
     for release, kinds in ((__version__, {"tile"}), ("0.15.0", then)):
-        assert {each.kind for each in as_begun_by(release, one.sampler, one.region).plan} == kinds
+        assert {
+            each.kind for each in as_begun_by(release, one.sampler, one.recipe, one.region).plan
+        } == kinds

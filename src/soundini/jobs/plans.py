@@ -31,7 +31,7 @@ def with_stored_plan(one: Pass, folder: Path, number: int, release: str) -> Pass
     sampler, path = one.sampler, folder / f"plan-{number}.safetensors"
     plan, sites = _read(path, len(one.cues))
     if not plan:  # the cuts of a stored cue sheet may not be those found today
-        sampler = as_begun_by(release, replace(sampler, recipe=one.recipe), one.region)
+        sampler = as_begun_by(release, sampler, one.recipe, one.region)
         plan = [as_planned_by(release, each) for each in sampler.plan]
         _write(path, plan, sites)
 

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from soundini.config.recipe import Recipe
 from soundini.masks.parts import BACKGROUND
 from soundini.placement.region import Region
 from soundini.sampling.keyframes.chain import ChainSampler
@@ -11,22 +12,18 @@ from soundini.sampling.windows.sampler import Sampler
 _RELEASES = ("0.13.", "0.14.", "0.15.")
 
 
-def as_begun_by(release: str, sampler: Sampler, region: Region) -> Sampler:
+def as_begun_by(release: str, sampler: Sampler, recipe: Recipe, region: Region) -> Sampler:
     """Plan the windows of a job. In those releases a shot without ground or sky was overlaid, or spared if another had any."""
     if not (isinstance(sampler, ChainSampler) and release.startswith(_RELEASES)):
-        return sampler.planned(sampler.recipe, region.bounds)
+        return sampler.planned(recipe, region.bounds)
     kinds, bounds = list(sampler.kinds), list(region.bounds)
     has_better = bool({*region.suited} - {"", BACKGROUND})
     for row in (row for row, name in enumerate(region.suited) if name == BACKGROUND):
         if has_better:
             bounds[row] = None
-        elif (
-            sampler.overlaid[row]
-            and kinds[row] == "tile"
-            and sampler.recipe.region.fill is not True
-        ):
+        elif sampler.overlaid[row] and kinds[row] == "tile" and recipe.region.fill is not True:
             kinds[row] = "frame"
-    return replace(sampler, kinds=kinds).planned(sampler.recipe, bounds)
+    return replace(sampler, kinds=kinds).planned(recipe, bounds)
 
 
 def as_planned_by(release: str, keyframe: Keyframe) -> Keyframe:

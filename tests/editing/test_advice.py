@@ -18,10 +18,12 @@ from soundini.editing.inputs import Reading
 from soundini.editing.warnings import overruled
 from soundini.errors import Message
 from soundini.hearing.tagger import Tagger
+from soundini.media.sound import Sound
 from soundini.media.synthetic import hits
-from soundini.media.synthetic.sounds import write_wav
+from soundini.media.synthetic.sounds import shower, write_wav
 from soundini.models.store import PACKS
 from soundini.request.edit import way_of
+from soundini_lab.field import RATE, mixed, normalised, with_wind
 
 HEARD = {
     "unclear": {"Stream": 0.55, "Fire": 0.45},
@@ -36,6 +38,9 @@ CASES = [
     # the flags, words of the warning, and the flags that follow its advice; + adds them to the first
     ("-s unclear.wav", "such as --heard-as river", "+ --heard-as river"),
     ("-s unclear.wav --models materials", "such as --heard-as river", "+ --heard-as river"),
+    ("-s phone.wav", "microphone; if so, use --heard-as rain", "+ --heard-as rain"),
+    (f"-s phone.wav {RAIN}", "microphone; if so, use --heard-as rain", "+ --heard-as rain"),
+    ("-s phone.wav", "or --envelope off", "+ --envelope off"),
     ("-s talk.wav", "such as --heard-as rain", "+ --heard-as rain"),
     ("-s talk.wav --models materials", "heard as speech", "+ --heard-as rain"),
     ("-s frogs.wav --models embedded", "--effect draws something else", "+ --effect night"),
@@ -85,6 +90,9 @@ def media(tmp_path_factory):
     for name in (*HEARD, "long"):
         make.write_sound(folder / f"{name}.wav", make.tone(4))
     make.write_sound(folder / "short.wav", make.tone(0.6))
+    rain = shower(4.0).samples[0]
+    rumble = with_wind(rain, np.random.default_rng(0)) - rain
+    write_wav(folder / "phone.wav", Sound(normalised(mixed(rain, rumble, 6))[None], RATE))
     write_wav(folder / "bang.wav", hits.explosion(1.2))
     make.write_image(folder / "left.png", np.tile(np.float32(np.arange(64) < 30), (48, 1)))
     (folder / "late").mkdir()

@@ -9,12 +9,14 @@ import torch
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.cues.strikes import find_hits
 from soundini.editing.passes import track_of
+from soundini.hearing.tagger import embedded_tagger
 from soundini.media.sound import Sound
 from soundini.media.synthetic.hits import explosion
 from soundini.media.synthetic.sounds import crackle, shower, surf, thunder, wind
 from soundini.paper.pipeline import timeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.hearing import listen
 from soundini_lab.field import RATE, mixed, normalised, with_wind
 
 pytestmark = pytest.mark.long
@@ -49,7 +51,8 @@ def strength(sound, **settings):
         (shower, bumped, {}),
         (crackle, bumped, {}),
         (surf, bumped, {"called": "waves"}),
-        (shower, windy, {"called": "rain"}),
+        (surf, bumped, {}),
+        (crackle, windy, {"called": "fire"}),
         (shower, windy, {"heard_as": "rain"}),
     ],
 )
@@ -57,6 +60,12 @@ def test_the_level_is_that_of_the_sound_without_the_noise(make, spoil, settings)
     clean, noisy = strength(make(6.0)), spoil(make(6.0))
     assert np.abs(strength(noisy, **settings) - clean).mean() < 0.1
     assert np.abs(strength(noisy, speech="followed") - clean).mean() > 0.15
+
+
+def test_a_name_does_not_overrule_what_sounds_like_thunder():
+    noise = along(windy(shower(6.0)), called="rain").microphone_noise
+    assert noise.gains is None
+    assert noise.suspected_over == "rain"
 
 
 def test_bumps_are_no_hits_unless_the_sound_is_said_to_have_hits():
@@ -69,6 +78,28 @@ def test_an_effect_with_hits_follows_every_bang():
     sound, recipe = bumped(shower(6.0)), Recipe().replace(effect__name="thunderstorm")
     track = track_of(Mock(), recipe, along(sound, called="rain"))
     np.testing.assert_array_equal(track.strength, strength(sound, speech="followed"))
+
+
+def test_a_chosen_effect_needs_no_second_ear(monkeypatch):
+    monkeypatch.setattr("soundini.models.listeners.has_second_ear", pytest.fail)
+    track = track_of(Mock(), Recipe().replace(effect__name="rain"), along(bumped(shower(6.0))))
+    assert track.strength[5:].min() > 0.8
+
+
+@pytest.mark.parametrize("settings", [{}, {"offset": -0.5, "loop": True}])
+def test_the_sound_is_classified_without_the_noise(settings):
+    noisy = bumped(shower(6.0))
+    without, followed = (
+        listen(along(noisy, speech=speech, **settings), embedded_tagger()).mean_predicted["rain"]
+        for speech in ("auto", "followed")
+    )
+    assert without > followed + 0.1
+
+
+@pytest.mark.parametrize("make", [thunder, explosion])
+def test_a_bang_in_rain_is_followed_exactly(make):
+    sound = Sound(normalised(mixed(shower(6.0).samples[0], make(6.0).samples[0], 6))[None], RATE)
+    np.testing.assert_array_equal(strength(sound), strength(sound, speech="followed"))
 
 
 def test_the_pipeline_does_not_follow_bumps(monkeypatch):

@@ -374,9 +374,7 @@ def track_of(
     """
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
-        if has_hits(find_effect(name)):  # its hits must not be taken for bumps on the microphone
-            sound = replace(sound, config=sound.config.model_copy(update={"called": name}))
-        track = listen(sound, None)
+        track = listen(replace(sound, shows_hits=has_hits(find_effect(name))), None)
         meant = Classes((name,), np.ones((len(sound.times), 1), np.float32))
         return replace(track, chosen_effects=meant, is_labelled=True)
     if sound.sound is None:

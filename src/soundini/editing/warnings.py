@@ -54,6 +54,7 @@ def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]
         yield from one.sampler.pack.substitutes()
     yield from unused_options(one, request.each[number].mask)
     yield from _stand_ins(one)
+    yield from _followed_rumble(one.driver)
     if one.recipe.effect.tones == "auto" and keeps_tones(one.cues, one.recipe):
         yield Message(
             "the footage is monochrome, so the effect takes its tones; {option} keeps the effect's colours",
@@ -94,6 +95,15 @@ def _stand_ins(one: Pass) -> Iterator[Message]:
     yield from (MISSING[part] for part in sorted(one.missing_parts))
     if one.drawn_rain.any():
         yield DRAWN_RAIN
+
+
+def _followed_rumble(driver: AlignedSound) -> Iterator[Message]:
+    kind = driver.microphone_noise.suspected_over
+    if kind and driver.follows_loudness and not driver.config.heard_as:
+        yield Message(
+            "the edit follows a rumble that may be wind or bumps on the microphone; if so, use {option} or {steady}",
+            {"option": Option("sound.heard_as", kind), "steady": Option("sound.envelope", "off")},
+        )
 
 
 def _shows_no_effect(one: Pass) -> bool:

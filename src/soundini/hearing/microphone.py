@@ -1,17 +1,18 @@
 """Measure a steady sound without the bumps and the wind that hit the microphone.
 
 Such noise raises the bass alone, whereas rain, fire and waves swell in the treble too. Thunder and drums also raise the bass
-alone, so the tagger decides where the rule applies.
+alone, but last longer than a bump. Wind cannot be told from thunder, so it is only turned down in a sound that is named.
 """
 
-from collections.abc import Callable, Collection
+from collections.abc import Collection
+from dataclasses import dataclass
 from itertools import pairwise
 
 import cv2
 import numpy as np
 
-from soundini.hearing.bands import STEP, band_powers
-from soundini.hearing.tagger import Tagger, Tags, embedded_tagger
+from soundini.hearing.bands import STEP, apply_gains, band_powers
+from soundini.hearing.tagger import embedded_tagger
 
 STEADY = ("fire", "rain", "river", "sea", "applause")
 """Effects of sounds that keep their spectrum as they swell."""
@@ -25,53 +26,99 @@ HEADROOM = 1.6
 """Factor by which a band may exceed that ratio."""
 NOTICED = 2.0
 """Factor by which noise must raise the power of the loudest half second. Otherwise the sound is followed exactly."""
+DISTURBING = 4.0
+"""The same factor for a warning."""
 FAINTEST = 1e-3
 """Power of the treble, as a fraction of the mean power of the sound, below which it is only hiss."""
 PLAUSIBLE = 0.05
-"""Share from which a passage may be what its name says, and from which a slower listener is asked about it."""
+"""Share from which a steady sound may lie beneath the noise."""
+LIKELY = 0.15
+"""Share from which a file's name is believed, and a rumble deserves a warning. The rain of a clear thunderstorm has less."""
+BANG_LOGIT = -1.0
+"""Logit of the tagger from which an explosion or music is heard."""
+DECAYED = 0.03
+"""Fraction of its peak power at which noise has died away: -15 dB."""
+DECAY_STEPS = 16
+"""Steps in which a bump dies away: 0.37 s. A bang reverberates for longer."""
+BUMPY = 0.15
+"""Fraction of a passage that bumps fill at most."""
+DROWNED = 0.7
+"""Gain below which the noise is louder than the sound."""
 
 
-def microphone_gains(
-    waveform: np.ndarray, listener: Callable[[], Tagger], named: Collection[str] = ()
-) -> np.ndarray | None:
-    """Compute gains that turn noise down to the level of the sound beneath it, one for each :data:`STEP`.
+@dataclass(frozen=True, eq=False)
+class MicrophoneNoise:
+    """The bumps and the wind in a recording.
+
+    Args:
+        gains: turn the noise down to the level of the sound beneath it, one for each :data:`STEP`. None without noise.
+        suspected_over: the effect of a steady sound under a rumble that may be noise, but is not turned down.
+    """
+
+    gains: np.ndarray | None = None
+    suspected_over: str = ""
+
+
+def find_microphone_noise(
+    waveform: np.ndarray, named: Collection[str] = (), *, is_said: bool = False
+) -> MicrophoneNoise:
+    """Find noise in each passage that may be a steady sound.
 
     Args:
         waveform: mono, at the tagger's rate.
-        listener: loads the tagger that decides what the sound is.
-        named: the effects that the user or the sound's name mentions. Without them, wind over rain may pass for thunder.
-
-    Returns:
-        None if there is no such noise.
+        named: the effects that the user or the sound's name mentions.
+        is_said: whether the user has named them. A file that is merely called rain may well hold thunder.
     """
     if not set(named) <= set(STEADY):
-        return None
+        return MicrophoneNoise()
     tagger = embedded_tagger()
-    tags = tagger.cached_tags(waveform)
-    if not _may_be(STEADY, tagger, tags).any():
-        return None
-    if _noise_gains(bands := band_powers(waveform)) is None:
-        return None
-    # The second ear hears only the rain in drums over rain.
-    is_music = tagger.likeliest_effects(tags) == "music"
-    tagger = listener()
-    tags = tagger.cached_tags(waveform)
-    effects = tagger.likeliest_effects(tags)
-    is_steady = (np.isin(effects, STEADY) | _may_be(named, tagger, tags)) & ~is_music
-    gains = np.ones(bands.shape[1], np.float32)
+    tags, effects = tagger.cached_tags(waveform), np.array(tagger.effects)
+    shares = tagger.shares(tags) @ (effects[:, None] == STEADY)
+    if shares.max() < PLAUSIBLE or _noise_gains(bands := band_powers(waveform)) is None:
+        return MicrophoneNoise()
+    gains, suspected_over = np.ones(bands.shape[1], np.float32), ""
     moments = np.searchsorted(tags.times, STEP * np.arange(len(gains)), "right") - 1
-    kinds = np.where(is_steady, effects, "")[moments]
+    kinds = tagger.likeliest_effects(tags)[moments]
     for begin, end in pairwise([0, *np.flatnonzero(kinds[1:] != kinds[:-1]) + 1, len(gains)]):
-        if kinds[begin] and (found := _noise_gains(bands[:, begin:end])) is not None:
+        passage, during = bands[:, begin:end], slice(moments[begin], moments[end - 1] + 1)
+        steady, logits = shares[during].mean(0), tags.logits[during].max(0)
+        bang = logits[np.isin(effects, ("explosion", "music"))].max()
+        found = _noise_gains(passage)
+        if found is None or steady.max() < PLAUSIBLE or bang >= BANG_LOGIT:
+            continue
+        named_share = steady @ [each in named for each in STEADY]
+        is_suspect = named_share >= PLAUSIBLE or steady.sum() >= LIKELY
+        if named_share >= (PLAUSIBLE if is_said else LIKELY) or _is_brief(passage, found):
             gains[begin:end] = found
-    return gains if gains.min() < 1 else None
+        elif is_suspect and _noise_gains(passage, DISTURBING) is not None:
+            suspected_over = STEADY[steady.argmax()]
+    return MicrophoneNoise(gains if gains.min() < 1 else None, suspected_over)
 
 
-def _may_be(effects: Collection[str], tagger: Tagger, tags: Tags) -> np.ndarray:
-    return tagger.shares(tags) @ [each in effects for each in tagger.effects] >= PLAUSIBLE
+def fill_drowned(samples: np.ndarray, sample_rate: int, gains: np.ndarray) -> np.ndarray:
+    """Replace the samples ``[C, N]`` that noise drowns by the calm ones before them, or at the start by those after them.
+
+    Less than a second of calm is not repeated, because it would be heard as a rhythm.
+    """
+    is_drowned = apply_gains(np.ones_like(samples[0:1]), sample_rate, gains)[0] < DROWNED
+    calm, filled = np.flatnonzero(~is_drowned), samples.copy()
+    for begin, end in _runs(is_drowned) if len(calm) >= sample_rate else ():
+        first = max(0, np.searchsorted(calm, begin) - (end - begin))
+        filled[:, begin:end] = samples[:, np.resize(calm[first:][: end - begin], end - begin)]
+    return filled
 
 
-def _noise_gains(bands: np.ndarray) -> np.ndarray | None:
+def _runs(mask: np.ndarray) -> np.ndarray:
+    return np.flatnonzero(np.diff(mask, prepend=False, append=False)).reshape(-1, 2)
+
+
+def _is_brief(bands: np.ndarray, gains: np.ndarray) -> bool:
+    noise = bands.sum(0) * (1 - gains**2)
+    is_loud = noise > DECAYED * noise.max()
+    return is_loud.mean() < BUMPY and np.diff(_runs(is_loud)).max() <= DECAY_STEPS
+
+
+def _noise_gains(bands: np.ndarray, least: float = NOTICED) -> np.ndarray | None:
     """Compute gains that limit each band to its usual ratio to the treble, in the steps where most of the excess is bass."""
     power, bump = bands.sum(0), np.ones(BUMP_STEPS, np.uint8)
     # The opening removes the click with which a bump begins.
@@ -83,6 +130,6 @@ def _noise_gains(bands: np.ndarray) -> np.ndarray | None:
     own = np.minimum(bands, HEADROOM * usual * treble)
     excess = bands - own
     kept = np.where(2 * excess[BASS].sum(0) > excess.sum(0), own.sum(0), power)
-    if np.convolve(power, bump).max() < NOTICED * np.convolve(kept, bump).max():
+    if np.convolve(power, bump).max() < least * np.convolve(kept, bump).max():
         return None
     return np.sqrt(kept / power)

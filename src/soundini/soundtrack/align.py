@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from typing import Protocol
 
 import numpy as np
@@ -16,14 +16,13 @@ from soundini.config.written import parse_band, parse_envelope, parse_points
 from soundini.effects.registry import all_effects
 from soundini.errors import UnheardError
 from soundini.hearing.bands import apply_gains
-from soundini.hearing.microphone import microphone_gains
-from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger, embedded_tagger
+from soundini.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
+from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger
 from soundini.media.decoding import AUDIBLE_PEAK
 from soundini.media.loudness import ONSET_LEAD, envelope, full_level, hit_levels, onset_times
 from soundini.media.meter import MOMENT
 from soundini.media.output_sound import LULL, pauses_of
 from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
-from soundini.models.listeners import with_second_ear
 from soundini.soundtrack.names import named_classes
 from soundini.soundtrack.piece import SAMPLE_RATE, Piece
 from soundini.soundtrack.speech import speech_gains
@@ -108,6 +107,7 @@ class AlignedSound:
         config: its settings. The offset, like ``times``, counts from the start of the first frame.
         duration: seconds until the end of the last frame.
         began: second of the video at which the first frame begins.
+        shows_hits: whether the user has chosen an effect with hits. Then no bang is taken for a bump on the microphone.
     """
 
     sound: Sound | None
@@ -116,6 +116,7 @@ class AlignedSound:
     duration: float
     load: Loader | None = None
     began: float = 0.0
+    shows_hits: bool = False
 
     @cached_property
     def given_times(self) -> np.ndarray | None:
@@ -197,25 +198,51 @@ class AlignedSound:
         return self._within_its_time(self._along_frames(self._ducked))
 
     @cached_property
-    def _ducked(self) -> Sound | None:
-        """The normalised recording around the frames with speech and microphone noise turned down, or None without any."""
+    def _noises(self) -> tuple[np.ndarray | None, MicrophoneNoise]:
+        """The gains that turn speech down in :meth:`_context`, and the microphone noise in it."""
         if self.sound is None or self.config.speech == "followed" or self.config.band:
-            return None
+            return None, MicrophoneNoise()
+        waveform = resample(self._context().mono(), Tagger.sample_rate).samples[0]
+        of_speech, said = speech_gains(waveform, self.config.second_ear), self.config.heard_as
+        if self.shows_hits:
+            return of_speech, MicrophoneNoise()
+        named = named_classes(said or self.called, all_effects())
+        return of_speech, find_microphone_noise(waveform, named, is_said=bool(said))
+
+    @property
+    def microphone_noise(self) -> MicrophoneNoise:
+        return self._noises[1]
+
+    def _context(self) -> Sound:
+        """Return the part of the normalised recording that the tagger hears around the frames."""
+        assert self.sound is not None
         once, full = self.played_once(), _normalised(self.sound)
         around, before = once._around(full, CONTEXT_SECONDS / 2, gain=1.0)
-        waveform = resample(around.mono(), Tagger.sample_rate).samples[0]
-        listener = partial(with_second_ear, embedded_tagger(), self.config.second_ear)
-        of_speech = speech_gains(waveform, self.config.second_ear)
-        named = named_classes(self.config.heard_as or self.called, all_effects())
-        of_noise = microphone_gains(waveform, listener, named)
-        if not (gains := [each for each in (of_speech, of_noise) if each is not None]):
+        return replace(around, stretch=Stretch(-once.config.offset - before, full_level(full)))
+
+    @cached_property
+    def _ducked(self) -> Sound | None:
+        """The normalised recording around the frames with speech and microphone noise turned down, or None without any."""
+        of_speech, noise = self._noises
+        if not (gains := [each for each in (of_speech, noise.gains) if each is not None]):
             return None
+        around = self._context()
         samples = apply_gains(around.samples, around.sample_rate, np.min(gains, 0))
-        ducked = replace(around, samples=samples)
-        level = full_level(full)
-        left = full_level(ducked).reference / full_level(around).reference
-        level = replace(level, reference=left * level.reference)
-        return replace(ducked, stretch=Stretch(-once.config.offset - before, level))
+        before, after = (
+            full_level(Sound(x, around.sample_rate)) for x in (around.samples, samples)
+        )
+        level = full_level(around)
+        level = replace(level, reference=after.reference / before.reference * level.reference)
+        assert around.stretch is not None
+        return replace(around, samples=samples, stretch=replace(around.stretch, level=level))
+
+    def for_tagger(self) -> AlignedSound:
+        """Return the first play of the sound without its microphone noise, which would be heard as thunder or knocks."""
+        if (gains := self.microphone_noise.gains) is None:
+            return self.played_once()
+        around = self._context()
+        samples = fill_drowned(around.samples, around.sample_rate, gains)
+        return replace(self.played_once(), sound=replace(around, samples=samples))
 
     @property
     def called(self) -> str:

@@ -167,7 +167,7 @@ def listen(
             listener = with_second_ear(listener, aligned.config.second_ear)
             listener = listener.with_table(aligned.config.table, _effect_named)
             table = listener.table
-        once = aligned.played_once() if table else aligned
+        once = aligned.for_tagger() if table else aligned
         shares = listener(*once.for_network(listener.sample_rate, listener.window_seconds))
         effects = effects_of(listener)
         called = aligned.called

@@ -10,11 +10,10 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.hearing.bands import apply_gains
-from soundini.hearing.microphone import microphone_gains
-from soundini.hearing.tagger import Tagger, embedded_tagger
+from soundini.hearing.microphone import find_microphone_noise
+from soundini.hearing.tagger import Tagger
 from soundini.media.loudness import envelope, full_level, onset_times, strongest
 from soundini.media.sound import Sound, resample
-from soundini.models.listeners import with_second_ear
 from soundini.models.store import SOUND_HEAD
 from soundini.paper.joint.looks import BOLT, Looks
 from soundini.paper.packs.pack import ModelPack
@@ -140,7 +139,7 @@ class Timeline:
                 pack.looks, z.cpu(), _RECOGNISED_TRAINED if is_trained else _RECOGNISED
             )
             if not (shares["storm"] + shares["explosion"] > 0.5).any():
-                sound = _without_microphone_noise(sound, second_ear=is_trained)
+                sound = _without_microphone_noise(sound)
         # A loud beginning is an onset, unless another follows at once.
         onsets = np.array([0, *onset_times(sound, after_silence=False)])
         measured = levels_of(sound, np.concatenate([onsets - _ATTACK, onsets + _ATTACK, times]))
@@ -216,9 +215,9 @@ class Timeline:
         return replace(self, targets=targets, flashes=flashes)
 
 
-def _without_microphone_noise(sound: Sound, *, second_ear: bool) -> Sound:
+def _without_microphone_noise(sound: Sound) -> Sound:
     waveform = resample(sound.mono(), Tagger.sample_rate).samples[0]
-    gains = microphone_gains(waveform, lambda: with_second_ear(embedded_tagger(), second_ear))
+    gains = find_microphone_noise(waveform).gains
     if gains is None:
         return sound
     return Sound(apply_gains(sound.samples, sound.sample_rate, gains), sound.sample_rate)

@@ -23,12 +23,12 @@ def measure_film(
         ``detail`` and ``warp`` (the error along the source's flow) in grey levels; ``steadiness``, the correlation of the
         detail along the film's own flow; and ``motion``, the distance between both flows in pixels a second.
     """
-    solid = [np.float32(mask > 0.5) for mask in _halved(masks)]
+    solid = [(mask > 0.5).astype(np.float32) for mask in _halved(masks)]
     cores = (cv2.erode(mask, np.ones((_RIM, _RIM)), borderValue=0) for mask in solid)
     films = (pairwise(_halved(map(grey, film))) for film in (frames, source))
     rows = []
     for (first, second), filmed, (core, later) in zip(*films, pairwise(cores), strict=True):
-        own, scene = estimate_flow(first, second, "medium"), estimate_flow(*filmed, "medium")
+        own, scene = (estimate_flow(a, b, "medium") for a, b in ((first, second), filmed))
         inside = core * read(later, *flow_ends(scene)) > 0.9
         if inside.sum() < _RIM:
             continue

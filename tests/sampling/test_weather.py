@@ -10,6 +10,7 @@ import media_factory as make
 from lawn import HEIGHT, PERSON, WIDTH, cloth, parse_by_colour, view, with_person
 from paper_factory import paint_instead_of_sampling
 from soundini import Recipe, __version__, load_preset
+from soundini.base.pixels import blur
 from soundini.editing import files
 from soundini.editing.rainfall import share_of_rain
 from soundini.events import FrameDone
@@ -20,7 +21,7 @@ from soundini.scene.parser import SceneParser
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 in_both_forms = pytest.mark.parametrize("preset", ["paper-small", "pipeline"])
 
-WALL = np.uint8(cloth(HEIGHT, WIDTH, (150, 150, 150), 3) + 15 * np.sin(np.arange(WIDTH))[:, None])
+WALL = cloth(HEIGHT, WIDTH, (150, 150, 150), 3)
 PORTRAIT, FACE = with_person(WALL, 40, 44, np.s_[8:]), np.s_[20:50, 52:72]
 UPPER, LOWER = np.s_[:40, 96:], np.s_[58:, 96:]
 
@@ -60,8 +61,9 @@ def says(made, words):
 
 
 def likeness(first, second):
-    """Correlate the edges of two pictures, whatever their light."""
-    return np.corrcoef([np.diff(x.mean(2)).ravel() for x in (first, second)])[0, 1]
+    """Correlate the patterns of two pictures, whatever their light and grain."""
+    greys = first.mean(2), second.mean(2)
+    return np.corrcoef([(blur(x, 1) - blur(x, 3)).ravel() for x in greys])[0, 1]
 
 
 @in_both_forms

@@ -14,7 +14,7 @@ ERRORS = {
 }
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
-    *("models/store.py", "models/ready.py"),
+    *("models/store.py", "models/ready.py", "placement"),
     *("cues", "drawing", "effects", "kit", "scene", "paper/loop", "sampling", "hearing/table.py"),
     *("base/settings_files.py", "base/files.py", "errors.py"),
     # a visitor's settings may ask for weights

@@ -79,7 +79,9 @@ def cues_of(names, shares, *, first=0, strength=None, sound=None, pictures=None,
     class Given(AlignedSound):
         loudness = sound, strength
 
-    driver = Given(sound, recipe.sound, (np.arange(count) + 0.5) / RATE, count / RATE)
+    driver = Given(
+        sound, recipe.sound, (np.arange(count) + 0.5) / RATE, count / RATE, shows_hits=True
+    )
     return write_cues(Placements(footage(count, first, pictures), recipe), classes, driver, recipe)
 
 

@@ -98,8 +98,9 @@ def _stand_ins(one: Pass) -> Iterator[Message]:
 
 
 def _followed_rumble(driver: AlignedSound) -> Iterator[Message]:
-    kind = driver.microphone_noise.suspected_over
-    if kind and driver.follows_loudness and not driver.config.heard_as:
+    if not driver.follows_loudness or driver.config.heard_as:
+        return
+    if kind := driver.microphone_noise.suspected_over:
         yield Message(
             "the edit follows a rumble that may be wind or bumps on the microphone; if so, use {option} or {steady}",
             {"option": Option("sound.heard_as", kind), "steady": Option("sound.envelope", "off")},

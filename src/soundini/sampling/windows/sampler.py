@@ -136,7 +136,7 @@ class Sampler(ABC):
 
     @property
     def surfaces(self) -> Sequence[Look | None]:
-        """What each frame shows on a surface, if the compositor lays one."""
+        """The look of the water, sky or ground in each frame, or None where no such surface is sampled."""
         return [None] * len(self.cues)
 
     @property

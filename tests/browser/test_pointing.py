@@ -11,6 +11,8 @@ from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, STROKE
 
 BRIEF = ("region.size=64", "guidance.augment.views=1")
+IN_ONE_LINE = """() => { const top = name => document.querySelector(`.guesses ${name}`)?.getBoundingClientRect().y;
+    return Math.abs(top('.field-name') - top('.chip[value=fire] span')) < 8; }"""
 SHADED = """(shade => shade.checkVisibility() && shade.toDataURL() !== Object.assign(document.createElement("canvas"),
     { width: shade.width, height: shade.height }).toDataURL())(document.querySelector(".mask-shade"))"""
 """Whether a region is outlined on the picture."""
@@ -141,8 +143,8 @@ def test_keyframes_form_are_stopped_and_are_downloaded_as_they_played(
     visitor.click("Diffusion")
     page.locator(".guesses [aria-pressed=true]").get_by_text("rain").wait_for()
     assert all(map(visitor.in_sight, (".guesses", ".describe-words", ".pill[data-kind=sound]")))
-    question, answer = (page.locator(".guesses").get_by_text(x).first for x in ("Heard as", "fire"))
-    assert abs(question.bounding_box()["y"] - answer.bounding_box()["y"]) < 8
+    page.locator(".guesses").get_by_text("Heard as").wait_for()
+    visitor.until(IN_ONE_LINE)
     page.get_by_text("roughly as outlined").wait_for()
     visitor.until(SHADED)
     page.locator(".guesses [value=fire].chip").click()

@@ -20,22 +20,34 @@ export const element = make(
   others,
 );
 
-const chip = (name, share) =>
-  make(
-    "button",
-    { type: "button", class: "chip", value: name, onclick: () => change({ heardAs: name }) },
-    make("span", {}, soundName(name)),
-    share ? make("span", { class: "hint" }, `${Math.round(100 * share)} %`) : null,
-  );
-let listed = "";
+// A guess keeps its button when a later analysis changes its share, so that neither a click nor the focus is lost.
+const chip = (name, share) => {
+  const button =
+    [...chips.children].find(({ value }) => value === name) ??
+    make(
+      "button",
+      { type: "button", class: "chip", value: name, onclick: () => change({ heardAs: name }) },
+      make("span", {}, soundName(name)),
+      make("span", { class: "hint" }),
+    );
+  button.lastChild.textContent = share ? `${Math.round(100 * share)} %` : "";
+  button.lastChild.hidden = !share;
+  return button;
+};
+const list = (guesses) => {
+  const buttons = guesses.map((guess) => chip(...guess));
+  if (buttons.length === chips.children.length && buttons.every((button, i) => button === chips.children[i])) return;
+  const focused = buttons.find((button) => button === document.activeElement);
+  chips.replaceChildren(...buttons);
+  focused?.focus();
+};
 // `heard` is the analysis of the open row, or null. Speech shows none of the guesses.
 export const show = (heard, isSpeech) => {
   element.hidden = !draft.generate || !draft.sound?.id;
   const guesses = Object.entries(heard?.guesses ?? {}).filter(([, share]) => share >= LEAST);
   const chosen = draft.heardAs || (isSpeech ? "" : guesses[0]?.[0]);
   if (chosen && !guesses.some(([name]) => name === chosen)) guesses.splice(2, 1, [chosen, 0]);
-  if (listed !== String(guesses)) chips.replaceChildren(...guesses.map((guess) => chip(...guess)));
-  listed = String(guesses);
+  list(guesses);
   for (const button of chips.children) button.setAttribute("aria-pressed", String(button.value === chosen));
   const isUnsure = heard?.sure === false && !draft.heardAs;
   question.textContent = text(isUnsure ? "guess.unsure" : heard || chosen ? "guess.sure" : "heard.listening");

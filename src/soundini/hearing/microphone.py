@@ -11,6 +11,7 @@ from itertools import pairwise
 import cv2
 import numpy as np
 
+from soundini.base.runs import runs
 from soundini.hearing.bands import STEP, apply_gains, band_powers
 from soundini.hearing.tagger import embedded_tagger
 
@@ -102,20 +103,16 @@ def fill_drowned(samples: np.ndarray, sample_rate: int, gains: np.ndarray) -> np
     """
     is_drowned = apply_gains(np.ones_like(samples[0:1]), sample_rate, gains)[0] < DROWNED
     calm, filled = np.flatnonzero(~is_drowned), samples.copy()
-    for begin, end in _runs(is_drowned) if len(calm) >= sample_rate else ():
+    for begin, end in runs(is_drowned) if len(calm) >= sample_rate else ():
         first = max(0, np.searchsorted(calm, begin) - (end - begin))
         filled[:, begin:end] = samples[:, np.resize(calm[first:][: end - begin], end - begin)]
     return filled
 
 
-def _runs(mask: np.ndarray) -> np.ndarray:
-    return np.flatnonzero(np.diff(mask, prepend=False, append=False)).reshape(-1, 2)
-
-
 def _is_brief(bands: np.ndarray, gains: np.ndarray) -> bool:
     noise = bands.sum(0) * (1 - gains**2)
     is_loud = noise > DECAYED * noise.max()
-    return is_loud.mean() < BUMPY and np.diff(_runs(is_loud)).max() <= DECAY_STEPS
+    return is_loud.mean() < BUMPY and np.diff(runs(is_loud)).max() <= DECAY_STEPS
 
 
 def _noise_gains(bands: np.ndarray, least: float = NOTICED) -> np.ndarray | None:

@@ -9,11 +9,11 @@ import numpy as np
 
 from soundini.base.pixels import patches, read, smoothstep, strips
 from soundini.base.resize import shrink
+from soundini.base.runs import runs
 from soundini.kit.exposure import color_ramp, expose, response
 from soundini.kit.particles import trails
 from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
-from soundini.scene.picture import runs
 
 FILM = Path(__file__).with_name("flame.webp")
 FILM_STRIPS = 3  # side by side, because one would be too high for WebP

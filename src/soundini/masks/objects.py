@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from soundini.base.runs import runs
 from soundini.config.pointing import Point, parse_during
 from soundini.config.written import parse_moment
 from soundini.errors import MaskError, Message, Option, first_few, message_of
@@ -15,7 +16,6 @@ from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.objects.followed import Begun, FollowedObjects, following, subjects_of
 from soundini.scene.objects.following import READ_SIDE, Followed, load_network
 from soundini.scene.objects.prompts import Prompt
-from soundini.scene.picture import runs
 
 SUBJECT = "subject"
 """Stands for the main subject of each shot."""

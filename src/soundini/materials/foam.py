@@ -30,7 +30,7 @@ def add_foam(
     dry, sunk = front * (1 - alpha), smoothstep(front, 0.5, 0.9) * alpha
     below = _lowered(dry, down)
     waterline = cv2.GaussianBlur(sunk * below, (0, 0), across, sigmaY=down)
-    amount = np.tanh(5 * np.sqrt(waterline))
+    amount = np.tanh(5 * np.sqrt(waterline.clip(0)))
     bank = blur(alpha * _lowered((1 - alpha) * (1 - front), down), down)
     amount = np.maximum(
         amount, _BANKS * np.tanh(4 * bank) * alpha * (1 - np.tanh(6 * blur(front, down)))

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from soundini.base.runs import runs
 from soundini.scene.matching import Match, Motion, agreement
-from soundini.scene.picture import runs
 
 POOLED = 16
 """Frames that share one focus and one speed."""

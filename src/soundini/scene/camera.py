@@ -12,9 +12,10 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import fit_within
+from soundini.base.runs import runs
 from soundini.base.threads import one_thread
 from soundini.scene.matching import LEARNED, Background, Glimpse, Match, Motion
-from soundini.scene.picture import overlays, runs
+from soundini.scene.picture import overlays
 from soundini.scene.shot import ShotFootage, shots_of
 
 LOST = 0.12

@@ -8,6 +8,7 @@ import numpy as np
 
 from soundini.base.pixels import grey
 from soundini.base.resize import fit_within, shrink
+from soundini.base.runs import runs
 
 BLACK = 24
 """Grey level up to which a bar is black."""
@@ -236,11 +237,6 @@ def fades(light: np.ndarray) -> np.ndarray:
         result[lower, 0] = shown[lower]
         result[lower, 1] = veil
     return result
-
-
-def runs(flags: np.ndarray) -> list[list[int]]:
-    """Return the first index of each run of true flags, and one past its last."""
-    return np.flatnonzero(np.diff(flags, prepend=False, append=False)).reshape(-1, 2).tolist()
 
 
 def _rising(contrast: np.ndarray) -> int:

@@ -13,6 +13,7 @@ import numpy as np
 
 from soundini.base.boxes import Box, bounds
 from soundini.base.resize import size_within
+from soundini.base.runs import runs
 from soundini.config.recipe import RegionConfig
 from soundini.errors import ConfigError
 from soundini.masks.objects import SHORTEST_LOSS, Mark, following_marks, jump_spans, parse_marks
@@ -24,7 +25,6 @@ from soundini.scene.footage import Footage, footage_reader
 from soundini.scene.mattes import matte_source
 from soundini.scene.objects.edges import plain_matte
 from soundini.scene.objects.following import READ_SIDE, Followed, load_network, seeker_of
-from soundini.scene.picture import runs
 from soundini.web.clicks import mark_for
 from soundini.web.latest import Latest
 from soundini.web.views import Following

@@ -4,6 +4,7 @@
 
 CASES.csv has the columns clip, sound, label and region, which is parts of the scene, "box" or "frame". A judge writes "left",
 "right" or "tie" for each picture into FOLDER/votes.txt, in their order. The same command then prints who won.
+The votes of the model card are counted by: python bench/encoder_pairs.py bench/encoder_votes/cases.csv bench/encoder_votes
 """
 
 import csv

@@ -1,4 +1,4 @@
-"""Make the README's animation and its film with sound.
+"""Make the README's animation of the quicker ways, and its film with sound.
 
     python bench/front_page.py MEDIA [--keep FOLDER] [-o docs/images]
 
@@ -25,6 +25,7 @@ from soundini.media.sound import Sound, load_sound, resample
 from soundini.media.synthetic.sounds import RATE, write_wav
 
 SECONDS = 4
+"""Least length of a recording's excerpt, so that it can be recognised."""
 FRAME_RATE = 24
 EDITED_SIZE = 960, 540
 WIDTH, HEIGHT = 640, 360
@@ -81,17 +82,19 @@ SHOTS = (
 
 def excerpt_of(shot: Shot, media: Path) -> Sound:
     whole = resample(load_sound(media / shot.recording).mono(), RATE).samples
-    samples = whole[:, round(shot.begin * RATE) :][:, : SECONDS * RATE]
+    samples = whole[:, round(shot.begin * RATE) :][:, : max(SECONDS, shot.shown) * RATE]
     if shot.swells:
         decibels = np.interp(np.arange(samples.shape[1]) / RATE, *SWELL)
         samples = samples * (10 ** (decibels / 20)).astype(np.float32)
     return Sound(0.9 * samples / np.abs(samples).max(), RATE)
 
 
-def write_excerpt(source: Path, start: float, path: Path) -> None:
-    with av.open(str(source)) as clip:
+def write_excerpt(shot: Shot, media: Path, path: Path) -> None:
+    with av.open(str(media / shot.clip)) as clip:
         step = float(clip.streams.video[0].average_rate or FRAME_RATE) / FRAME_RATE
-        wanted = {round(step * (start * FRAME_RATE + i)) for i in range(SECONDS * FRAME_RATE)}
+        wanted = {
+            round(step * (shot.start * FRAME_RATE + i)) for i in range(shot.shown * FRAME_RATE)
+        }
         frames = zip(range(max(wanted) + 1), clip.decode(video=0), strict=False)
         pictures = [ImageOps.fit(f.to_image(), EDITED_SIZE) for i, f in frames if i in wanted]
     write_film(pictures, None, path, crf=12)
@@ -107,10 +110,9 @@ def edit(shot: Shot, sound: Sound, media: Path, folder: Path) -> tuple[Path, Pat
     source, take, edited = (folder / name for name in ("in.mp4", "take.wav", "out.mp4"))
     if not edited.exists():
         folder.mkdir(parents=True, exist_ok=True)
-        write_excerpt(media / shot.clip, shot.start, source)
+        write_excerpt(shot, media, source)
         write_wav(take, sound)
         command = [sys.executable, "-m", "soundini", "edit", str(source), "--sound", str(take)]
-        command += ["--end", str(shot.shown * FRAME_RATE)]
         subprocess.run([*command, *shot.options.split(), "-o", str(edited)], check=True)
     return source, edited
 
@@ -143,6 +145,12 @@ def write_film(
         for picture in pictures:
             film.mux(video.encode(av.VideoFrame.from_image(picture)))
         film.mux(video.encode(None))
+
+
+def write_animation(pictures: list[Image.Image], path: Path, scale: float, quality: int) -> None:
+    first, *others = (ImageOps.scale(picture, scale) for picture in pictures[1::2])
+    how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": quality, "method": 5, "kmax": 1}
+    first.save(path, save_all=True, append_images=others, **how)
 
 
 def with_waveform(picture: Image.Image, sound: Sound, caption: str, done: float) -> Image.Image:
@@ -179,9 +187,7 @@ def main() -> None:
                 pictures.append(with_waveform(picture, sounds[-1], shot.caption, done))
     track = np.concatenate([sound.samples for sound in sounds], 1)
     write_film(pictures, track, arguments.output / "front.mp4", crf=28)
-    first, *others = (ImageOps.scale(picture, 0.85) for picture in pictures[::2])
-    how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 22, "method": 5, "kmax": 1}
-    first.save(arguments.output / "front.webp", save_all=True, append_images=others, **how)
+    write_animation(pictures, arguments.output / "front.webp", scale=0.65, quality=22)
 
 
 if __name__ == "__main__":

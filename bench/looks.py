@@ -35,6 +35,8 @@ from soundini_lab.data import CLASSES
 STREET = "01_dog.mp4"
 PALMS = "palmtrees_loop_512.mp4"
 CUPS = "02_cups.mp4"
+JUGGLER = "05_default_juggle.mp4"
+CHERRIES = "cherries_30_320x180.mp4"
 KINDS = tuple(name for name in CLASSES if name != NO_EFFECT)
 """The eight effects of fire, water and weather."""
 TEXTS = ("", "a meadow full of flowers", "glowing lava", "autumn leaves")
@@ -102,13 +104,20 @@ class Looks:
         tiles = [(f"{i / rate:.1f} s", edited[i]) for i in range(4, len(edited), 8)]
         self.save(name, tiles, (180, 160), len(tiles))
 
-    def save(self, name: str, tiles: Sequence[Tile], size: tuple[int, int], columns: int) -> None:
+    def save(
+        self,
+        name: str,
+        tiles: Sequence[Tile],
+        size: tuple[int, int],
+        columns: int,
+        largest: int = LARGEST,
+    ) -> None:
         """Write pictures side by side as WebP, each below its caption, at the best quality that fits."""
         path = self.output / f"{name}.webp"
         drawn = sheet(tiles, size, columns)
         for quality in QUALITIES:
             drawn.save(path, quality=quality, method=6)
-            if path.stat().st_size <= LARGEST:
+            if path.stat().st_size <= largest:
                 break
 
 
@@ -151,7 +160,7 @@ def effects(looks: Looks) -> None:
 
 def worst(looks: Looks) -> None:
     """Show three failures below their sources."""
-    failures = (("snow_wind", "cherries_30_320x180.mp4"), ("explosion", PALMS), ("river", CUPS))
+    failures = (("snow_wind", CHERRIES), ("explosion", PALMS), ("river", CUPS))
     edits = {effect: looks.edit(clip, effect, 9, STEADY) for effect, clip in failures}
     tiles = [("source", before[-1]) for before, _ in edits.values()]
     tiles += [(effect, after[-1]) for effect, (_, after) in edits.items()]

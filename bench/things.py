@@ -12,7 +12,7 @@ from typing import Annotated
 
 import numpy as np
 import tyro
-from looks import Looks
+from looks import JUGGLER, Looks
 from tyro.conf import Positional, arg
 
 from soundini import SoundEditor
@@ -21,7 +21,6 @@ from soundini.models.ready import READY_PACK, ready_materials
 from soundini.request.edit import preset_for
 from soundini.scene.objects.following import load_network
 
-JUGGLER = "05_default_juggle.mp4"
 FRAME = 40
 PART = np.s_[30:400, 606:902]
 BOX = "0.06,0.06,0.86,0.94"

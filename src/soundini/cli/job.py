@@ -15,6 +15,7 @@ from soundini.cli.options import print_warning, shown
 from soundini.cli.progress import (
     EditProgress,
     PreviewFile,
+    counted,
     format_span,
     shown_preparation,
     stop_on_interrupt,
@@ -335,7 +336,7 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
 def _summarise(
     done: FileDone, end: EditDone, warnings: Sequence[Message], *, sampled: bool
 ) -> None:
-    print(f"\noutput      {done.path} ({end.frames} frames)")
+    print(f"\noutput      {done.path} ({counted(end.frames, 'frame')})")
     if done.layer not in (None, done.path):
         print(f"layer       {done.layer}")
     print(f"recipe      {done.recipe}")

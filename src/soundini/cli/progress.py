@@ -104,9 +104,8 @@ class EditProgress(_Bars):
             height, width = event.size
             what = f"of {width}x{height}"
             if event.steps:
-                windows = "1 window" if event.windows == 1 else f"{event.windows} windows"
-                what = f"in {windows} {what}, {event.steps} steps"
-            self._console.print(f"{event.frames} frames {what}", highlight=False)
+                what = f"in {counted(event.windows, 'window')} {what}, {event.steps} steps"
+            self._console.print(f"{counted(event.frames, 'frame')} {what}", highlight=False)
         elif isinstance(event, FrameDone) and self._frames:
             done = event.index + 1
             count = f"frame {done}/{self._frames}"
@@ -304,3 +303,7 @@ def stop_on_interrupt() -> Iterator[StopRequest]:
 
 def format_span(seconds: float) -> str:
     return f"{max(1, seconds):.0f} s" if seconds < 120 else f"{seconds / 60:.0f} min"
+
+
+def counted(number: int, noun: str) -> str:
+    return f"1 {noun}" if number == 1 else f"{number} {noun}s"

@@ -127,8 +127,8 @@ class Cues:
         if is_long.any():
             row = int(is_long.argmax())
             yield Message(
-                "the effect stands still for {seconds:.1f} s from {time:.1f} s on, because the video holds one frame "
-                "that long; give it an even frame rate first, with: ffmpeg -i in.mp4 -vf fps=30 even.mp4",
+                "the edit stands still for {seconds:.1f} s from {time:.1f} s on, because the video holds one frame "
+                "that long; raise its frame rate first, for example with: ffmpeg -i VIDEO -vf fps=30 even.mp4",
                 {"seconds": float(self.durations[row]), "time": float(self.times[row])},
             )
 

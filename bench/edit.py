@@ -2,7 +2,7 @@
 
     python bench/edit.py [--only effect material] [--clip clip.mp4] [--scale 1] [--output docs/measured.md]
 
-It needs an idle machine for up to ten minutes on two cores, and: soundini weights fetch paper-small objects
+It needs an idle machine for up to fifteen minutes on two cores, and: soundini weights fetch paper-small objects
 With --only, it measures the rows whose way begins with one of these words, and only prints them.
 """
 
@@ -54,6 +54,7 @@ CASES = (
     Case("material", HALF_HD, 4, "--text gold --mattes fine", sound=""),
     Case("keyframes", HALF_HD, 2, f"{SAMPLED} --region ground", sound="sea"),
     Case("keyframes", HALF_HD, 2, SAMPLED, sound="fire"),
+    Case("the paper's method", HALF_HD, 2, "--preset pipeline", sound="fire"),
     Case("material, followed by SAM", HALF_HD, 1, "--text gold --object subject", sound=""),
     Case("effect", (1920, 1080), 4, "--mattes quick"),
 )

@@ -34,6 +34,10 @@ def test_screenshot(visit, tmp_path):
         f"!document.querySelector('.tile{'' if own else '[data-effect=fire]'} .is-plain')", 600_000
     )
     page.locator(".tile[data-effect=pollen]").evaluate("tile => tile.remove()")  # of the tests
+    # The demo's clip states no licence, so no picture of it may be committed.
+    page.locator("[data-paper] img").evaluate_all(
+        "all => all.forEach(x => x.style.filter = 'blur(6px)')"
+    )
     page.mouse.move(0, 0)
     assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))
     page.screenshot(path=tmp_path / "web.png")

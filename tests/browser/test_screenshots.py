@@ -35,8 +35,8 @@ def test_screenshot(visit, tmp_path):
     )
     page.locator(".tile[data-effect=pollen]").evaluate("tile => tile.remove()")  # of the tests
     # The demo's clip states no licence, so no picture of it may be committed.
-    page.locator("[data-paper] img").evaluate_all(
-        "all => all.forEach(x => x.style.filter = 'blur(6px)')"
+    page.evaluate(
+        "[...document.styleSheets].forEach(x => x.insertRule('[data-paper] img { filter: blur(6px) }', x.cssRules.length))"
     )
     page.mouse.move(0, 0)
     assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))

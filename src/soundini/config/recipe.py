@@ -333,7 +333,7 @@ class LayeredAtlasesConfig(Section):
     """The baseline ``method=layered-atlases``, which edits one picture of the scene and maps it back to every frame."""
 
     steps: int = Field(default=500, ge=1, le=1_000_000)
-    """Steps of the fit of each window. A step takes 0.05 s on one core."""
+    """Steps of the fit of each window."""
     points: int = Field(default=2000, ge=1, le=1_000_000)
     """Pixels sampled at each step, in addition to their right and lower neighbours."""
     learning_rate: float = Field(default=5e-3, gt=0, le=1)

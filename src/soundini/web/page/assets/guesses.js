@@ -39,7 +39,7 @@ const list = (guesses) => {
   if (buttons.length === chips.children.length && buttons.every((button, i) => button === chips.children[i])) return;
   const focused = buttons.find((button) => button === document.activeElement);
   chips.replaceChildren(...buttons);
-  focused?.focus();
+  focused?.focus({ preventScroll: true });
 };
 // `heard` is the analysis of the open row, or null. Speech shows none of the guesses.
 export const show = (heard, isSpeech) => {

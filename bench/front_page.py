@@ -132,10 +132,9 @@ def write_film(
     sound: np.ndarray | None,
     path: Path,
     crf: int,
-    rate: int = FRAME_RATE,
 ) -> None:
     with av.open(str(path), "w", options={"movflags": "faststart"}) as film:
-        video = film.add_stream("libx264", rate=rate, options={"crf": str(crf)})
+        video = film.add_stream("libx264", rate=FRAME_RATE, options={"crf": str(crf)})
         video.width, video.height = pictures[0].size
         if sound is not None:
             audio = film.add_stream("aac", rate=RATE, layout="mono")

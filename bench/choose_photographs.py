@@ -2,14 +2,14 @@
 
     python bench/choose_photographs.py DATA OUTPUT
 
-Blank and repeated pictures are dropped. Of the labels that common sounds call for, only the crops that CLIP finds most like the
-phrases of the sound's class are kept. The pictures of all other labels stay whole.
+Blank and repeated pictures are dropped. Of each subject that sounds call for, only the crops that CLIP finds most like one of its
+phrases are kept. The pictures of all other labels stay whole.
 """
 
 import csv
 import sys
 from collections.abc import Iterator
-from itertools import islice
+from itertools import cycle, islice
 from pathlib import Path
 
 import numpy as np
@@ -21,17 +21,26 @@ from soundini.sampling.packs import load_pack
 from soundini_lab.data import COLUMNS, Row, group_of, read_manifest
 
 SUBJECTS = {
-    "sea": (("sea",), ("Ocean", "Waves, surf"), 700),
-    "waterfall": (("waterfall",), ("Stream",), 250),
-    "storm": (("storm", "clouds"), ("Thunderstorm", "Thunder"), 450),
-    "fire": (("fire",), ("Fire",), 350),
-    "explosion": (("explosion", "fire"), ("Explosion",), 200),
-    "underwater": (("underwater",), ("Gurgling",), 200),
-    "smoke": (("smoke",), ("Steam whistle",), 100),
+    "sea": ("sea landscape", "Ocean|Waves, surf", 900),
+    "waterfall": ("waterfall landscape", "Stream", 400),
+    "storm": ("storm clouds landscape", "Thunderstorm|Thunder", 500),
+    "lightning": ("storm", "a bolt of lightning", 60),
+    "fire": ("fire", "Fire", 400),
+    "explosion": ("explosion fire", "Explosion", 200),
+    "underwater": ("underwater", "Gurgling", 200),
+    "smoke": ("smoke", "Steam whistle", 100),
+    "meadow": ("flowers landscape", "a meadow of wild flowers|cherry blossom|tall grass", 450),
+    "leaves": ("forest landscape generic", "green leaves|autumn leaves|ferns and moss", 450),
+    "rock": ("landscape generic", "a rock face|pebbles|cracked dry earth|a stone wall", 400),
+    "wood": ("forest landscape generic", "wooden planks|tree bark|a stack of logs", 150),
+    "ice": ("ice landscape", "blue ice with cracks|frost and icicles", 250),
+    "snow": ("ice landscape", "fresh snow|snowy pine trees", 200),
+    "sand": ("landscape", "rippled sand|sand dunes", 250),
+    "lights": ("landscape generic", "colourful lights at night|glowing lanterns", 150),
 }
-"""For each label: the labels among which it is sought, its classes of sounds, and the number of crops that are kept."""
-CANDIDATES = 3
-"""Crops that are ranked for each one that is kept."""
+"""For each label: the labels among which it is sought, its classes of sounds or phrases, and how many crops are kept."""
+CANDIDATES = 600
+"""Minimum number of crops of a label that are ranked. A larger label has one of each picture."""
 MIN_CONTRAST = 12
 """Standard deviation, in grey levels, below which a picture is blank."""
 MIN_DIFFERENCE = 5
@@ -57,22 +66,28 @@ def distinct(folder: Path, rows: list[Row]) -> Iterator[Photograph]:
 
 
 def random_crops(photographs: list[Photograph], rng: np.random.Generator) -> Iterator[Photograph]:
-    for _ in range(CANDIDATES):
-        for index in rng.permutation(len(photographs)):
-            row, picture = photographs[index]
-            side = round(min(picture.size) * rng.uniform(0.65, 0.9))
-            x, y = (int(rng.integers(length - side + 1)) for length in picture.size)
-            if not is_blank(crop := picture.crop((x, y, x + side, y + side))):
-                yield row, crop
+    for row, picture in islice(cycle(photographs), max(CANDIDATES, len(photographs))):
+        side = round(min(picture.size) * rng.uniform(0.65, 0.9))
+        x, y = (int(rng.integers(length - side + 1)) for length in picture.size)
+        if not is_blank(crop := picture.crop((x, y, x + side, y + side))):
+            yield row, crop
 
 
 @torch.no_grad()
-def likeness(pack: ModelPack, crops: list[Photograph], classes: tuple[str, ...]) -> torch.Tensor:
+def embed(pack: ModelPack, crops: list[Photograph]) -> torch.Tensor:
     views = np.stack([crop.resize((VIEW, VIEW)) for _, crop in crops])
     batches = (torch.from_numpy(views).movedim(3, 1) / 127.5 - 1).split(128)
-    embeds = torch.cat([pack.joint.embed_images(batch) for batch in batches])
-    phrases = [phrase for name in classes for phrase in pack.joint.tagger.table[name].phrases]
-    return pack.looks.likeness(embeds, phrases).mean(1)
+    return torch.cat([pack.joint.embed_images(batch) for batch in batches])
+
+
+def best_crops(pack: ModelPack, embeds: torch.Tensor, subjects: list[str], count: int) -> list[int]:
+    """Choose about as many crops for each class or phrase."""
+    table, ranks = pack.joint.tagger.table, []
+    for subject in subjects:
+        phrases = table[subject].phrases if subject[0].isupper() else [subject]
+        likeness = pack.looks.likeness(embeds, list(phrases)).mean(1)
+        ranks.append(likeness.argsort(descending=True).argsort())
+    return torch.stack(ranks).amin(0).argsort(stable=True)[:count].tolist()
 
 
 def main(data: Path, output: Path) -> None:
@@ -82,11 +97,15 @@ def main(data: Path, output: Path) -> None:
         for label in sorted({row["label"] for row in rows})
     }
     chosen, pack, rng = dict(found), load_pack("paper-small"), np.random.default_rng(0)
-    for label, (among, classes, count) in SUBJECTS.items():
-        each = CANDIDATES * count // len(among)
-        crops = [crop for name in among for crop in islice(random_crops(found[name], rng), each)]
-        best = likeness(pack, crops, classes).argsort(descending=True)[:count]
-        chosen[label] = [crops[index] for index in best]
+    searched = {name for among, _, _ in SUBJECTS.values() for name in among.split()}
+    crops = {name: list(random_crops(found[name], rng)) for name in found if name in searched}
+    embeds = {name: embed(pack, each) for name, each in crops.items()}
+    for label, (among, subjects, count) in SUBJECTS.items():
+        if names := [name for name in among.split() if name in found]:
+            candidates = [crop for name in names for crop in crops[name]]
+            theirs = torch.cat([embeds[name] for name in names])
+            best = best_crops(pack, theirs, subjects.split("|"), count)
+            chosen[label] = [candidates[index] for index in best]
 
     manifest = [COLUMNS]
     for label, photographs in chosen.items():

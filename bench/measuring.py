@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import zipfile
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -53,6 +54,18 @@ def with_empty_store(folder: Path) -> dict[str, str]:
     home = Path(tempfile.mkdtemp(dir=folder))
     (home / "models").symlink_to(home_folder().absolute() / "models")
     return os.environ | {HOME_VARIABLE: str(home)}
+
+
+def old_and_new(commit: str, folder: Path) -> list[dict[str, str]]:
+    """Unpack the source of a commit, and return the variables with which Python runs it, and those for today's."""
+    root = Path(__file__).resolve().parents[1]
+    archive = ["git", "-C", root, "archive", "-o", folder / "old.zip", commit, "src"]
+    subprocess.run(archive, check=True)
+    with zipfile.ZipFile(folder / "old.zip") as packed:
+        packed.extractall(folder)
+    # Both keep their bytecode, as an installation does.
+    cached = {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": str(folder / "bytecode")}
+    return [cached | {"PYTHONPATH": str(each / "src")} for each in (folder, root)]
 
 
 def write_section(page: Path, text: str) -> None:

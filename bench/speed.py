@@ -14,10 +14,8 @@ and the speed of a shared one varies within seconds. It needs: soundini weights 
 from __future__ import annotations
 
 import argparse
-import subprocess
 import sys
 import tempfile
-import zipfile
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -30,7 +28,7 @@ from statistics import fmean
 import av
 import cv2
 from edit import CASES, Case, measure, shot_of, write_case
-from measuring import Usage, machine, run_measured, with_empty_store, write_section
+from measuring import Usage, machine, old_and_new, run_measured, with_empty_store, write_section
 
 from soundini.effects.registry import ENTRY_POINTS
 from soundini.media.synthetic import demo_clip
@@ -56,7 +54,6 @@ def trivial(scene, canvas):
 UPRIGHT = Case("upright", (1080, 1920), 1)
 COMPARED = CASES[:3]
 """An effect with quick and with fine mattes, and a material with fine ones."""
-ROOT = Path(__file__).resolve().parents[1]
 SOUNDINI = """
 import atexit, os, pathlib, runpy, time
 atexit.register(lambda: pathlib.Path(os.environ["MAIN_SECONDS"]).write_text(str(time.thread_time())))
@@ -227,13 +224,7 @@ each command runs. `{TRIVIAL}` only darkens the picture: it shows what every eff
 
 def compare_commits(source: Path | None, commit: str, rounds: int, folder: Path) -> str:
     """Run each edit with the source of a commit and with today's in turn. The quickest round counts."""
-    archive = ["git", "-C", ROOT, "archive", "-o", folder / "old.zip", commit, "src"]
-    subprocess.run(archive, check=True)
-    with zipfile.ZipFile(folder / "old.zip") as packed:
-        packed.extractall(folder)
-    # Both keep their bytecode, as an installation does.
-    cached = {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": str(folder / "bytecode")}
-    sides = [cached | {"PYTHONPATH": str(root / "src")} for root in (folder, ROOT)]
+    sides = old_and_new(commit, folder)
     clip, short, shot = folder / "clip.mp4", folder / "short.mp4", shot_of(source)
     write_case(COMPARED[0], shot, clip)
     write_case(replace(COMPARED[0], seconds=0.1), shot, short)

@@ -235,7 +235,10 @@ def test_nothing_else_needs_legacy():
         for name in without_doors(path, tree)
         if name.startswith("soundini.legacy") and package_of(path) != "legacy"
     }
-    assert found == {("jobs/plans.py", "soundini.legacy.jobs")}
+    assert found == {
+        ("jobs/plans.py", "soundini.legacy.jobs"),
+        ("jobs/job.py", "soundini.legacy.hearing"),
+    }
 
 
 def lines(paths):

@@ -23,7 +23,7 @@ from soundini.scene.parser import load_parser
 from soundini_lab.data import IMAGE_CLASS
 from soundini_lab.holes import with_hole
 from soundini_lab.photographs import LabelledImages
-from soundini_lab.recipes import PriorRecipe
+from soundini_lab.recipes import DiffusionRecipe, PriorRecipe
 
 _MIN_REGION_SHARE = 0.08
 """Share of the picture that a region must cover. Smaller ones are replaced by the whole frame."""
@@ -358,8 +358,7 @@ def draw_batches(
 ) -> Iterator[tuple[int, CompositeBatch]]:
     """Yield steps with their batches.
 
-    Another thread draws the batches ahead. Batches depend only on the seed and the step. Each has about as many pixels as
-    ``recipe.batch`` crops of the smallest size.
+    Another thread draws the batches ahead. Batches depend only on the seed and the step.
 
     Args:
         done: number of finished steps.
@@ -368,9 +367,7 @@ def draw_batches(
 
     def draw(step: int) -> CompositeBatch:
         rng = np.random.default_rng((recipe.seed, step))
-        size = pick_size(recipe, step, rng)
-        count = recipe.batch * (min(recipe.sizes) / size) ** 2
-        return crops.batch(multiple * max(1, round(count / multiple)), size, rng)
+        return crops.batch(*pick_crops(recipe, step, rng, multiple), rng)
 
     pool = ThreadPoolExecutor(1)
     try:
@@ -385,8 +382,16 @@ def draw_batches(
         pool.shutdown(cancel_futures=True)
 
 
-def pick_size(recipe: PriorRecipe, step: int, rng: np.random.Generator) -> int:
-    late = step >= recipe.steps * (1 - recipe.late)
-    shares: Mapping[int, float] = recipe.late_sizes if late else recipe.sizes
+def pick_crops(
+    recipe: DiffusionRecipe, step: int, rng: np.random.Generator, multiple: int
+) -> tuple[int, int]:
+    """Choose the number and the side of a step's crops. They have about the pixels of ``recipe.batch`` of the smallest."""
+    size = pick_size(recipe, step, rng)
+    count = recipe.batch * (min(recipe.sizes) / size) ** 2
+    return multiple * max(1, round(count / multiple)), size
+
+
+def pick_size(recipe: DiffusionRecipe, step: int, rng: np.random.Generator) -> int:
+    shares: Mapping[int, float] = recipe.late_sizes if recipe.is_late(step) else recipe.sizes
     weights = np.array(list(shares.values()))
     return list(shares)[rng.choice(len(weights), p=weights / weights.sum())]

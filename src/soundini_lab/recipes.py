@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, ClassVar, Literal, TypeVar
 
-from pydantic import Field, model_validator
+from pydantic import Field, PositiveInt, model_validator
 
 from soundini.base.settings_files import read_yaml
 from soundini.config.section import Section, SettingsT, Share, settings_from
@@ -61,8 +61,8 @@ class CropRecipe(PictureRecipe):
     """Fraction of the steps, at the end, over which the learning rate falls to zero."""
 
 
-class PriorRecipe(CropRecipe):
-    file: ClassVar[str] = "prior.yaml"
+class DiffusionRecipe(CropRecipe):
+    """Settings that the trainings of both priors have."""
 
     sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
     """Sides of crops in pixels, with the fraction of steps for each. Steps with larger crops have fewer of them."""
@@ -71,6 +71,44 @@ class PriorRecipe(CropRecipe):
     late_sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
     """``sizes`` for these steps."""
     warmup: int = Field(default=100, ge=1)
+
+    def is_late(self, step: int) -> bool:
+        return step >= self.steps * (1 - self.late)
+
+
+class SlimRecipe(DiffusionRecipe):
+    file: ClassVar[str] = "prior-slim.yaml"
+
+    network: Literal["slim"] = "slim"
+    """Tells this recipe from that of the embedded U-Net."""
+    widths: tuple[PositiveInt, ...] = Field(default=(32, 48, 64, 80), min_length=1)
+    """Channels of each level, the finest first."""
+    depths: tuple[PositiveInt, ...] = (1, 2, 2, 1)
+    """Blocks of each level on the way down, and again on the way up."""
+    blotches: float = Field(default=6.0, ge=0)
+    """Weight of the loss on broad errors of colour."""
+    distilled: float = Field(default=0.0, ge=0, lt=1)
+    """Share of the late steps that learn a teacher's predictions instead of photographs."""
+    distilled_edits: dict[str, PositiveInt] = Field(default={"fire": 2}, min_length=1)
+    """Sounds, as ``heard_as`` names them, and the number of photographs that the teacher edits by each."""
+    distilled_batch: int = Field(default=10, ge=1)
+    """Crops of its predictions in a step."""
+    distilled_size: int = Field(default=96, ge=16, multiple_of=16)
+    """Their side in pixels."""
+
+    @model_validator(mode="after")
+    def _fits_levels(self) -> SlimRecipe:
+        if len(self.depths) != len(self.widths):
+            raise ValueError("give as many depths as widths")
+        stride = max(8, 2 ** len(self.widths))
+        if any(side % stride for side in (*self.sizes, *self.late_sizes, self.distilled_size)):
+            raise ValueError(f"give sizes that are multiples of {stride}")
+        return self
+
+
+class PriorRecipe(DiffusionRecipe):
+    file: ClassVar[str] = "prior.yaml"
+
     condition_lr: float = Field(default=5.0, gt=0)
     """Learning rate of the condition's embedding, in units of ``lr``."""
     snr_gamma: float = Field(default=5.0, gt=0)
@@ -286,8 +324,8 @@ def load_train_recipe(model: type[RecipeT], path: Path | None = None) -> RecipeT
     return read_settings(_located(path) if path else _SHIPPED / model.file, model)
 
 
-def is_of_head(path: Path) -> bool:
-    """Return whether a file holds a :class:`SoundHeadRecipe`. One that cannot be read is refused when it is loaded."""
+def names_network(path: Path) -> bool:
+    """Return whether a recipe is for a command's second network. One that cannot be read is refused when it is loaded."""
     with suppress(OSError, ValueError):
         settings = read_yaml(_located(path))
         return isinstance(settings, dict) and "network" in settings

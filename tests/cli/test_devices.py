@@ -54,5 +54,14 @@ def test_mattes_of_one_device_are_not_taken_for_anothers(tmp_path, monkeypatch, 
 def test_doctor_tries_a_device_against_the_cpu(monkeypatch, seconds, factor, advice):
     times, factors, output = iter((1, seconds)), iter((1, factor)), UNetDenoiser.output
     monkeypatch.setattr("soundini.sampling.cost.time_network", lambda _: (next(times), 32))
+    monkeypatch.setattr("soundini.sampling.trial.try_loop", lambda _: [])
     monkeypatch.setattr(UNetDenoiser, "output", lambda *given: output(*given) * next(factors))
     assert advice in doctor.against_cpu("debug", "cpu:0")
+
+
+def test_a_device_that_fails_only_in_the_loop_is_not_advised(monkeypatch):
+    from soundini.paper.pipeline import pipeline_soundini
+
+    step, errors = pipeline_soundini.ddpm_step, [0, 0, 1, 1]
+    monkeypatch.setattr(pipeline_soundini, "ddpm_step", lambda *x: step(*x) + errors.pop(0))
+    assert "other results" in doctor.against_cpu("debug", "cpu:0")

@@ -38,6 +38,8 @@ with pytest.raises(RuntimeError, match="two devices"):
     there + torch.ones(2)
 with pytest.raises(TypeError, match="cannot become an array"):
     there.numpy()
+with pytest.raises(TypeError, match="float64"):
+    there.double()
 with pytest.raises(RuntimeError, match="sizes that divide"):
     torch.nn.functional.adaptive_avg_pool2d(torch.ones(1, 1, 5, 5).to("gpu"), 3)
 """
@@ -69,6 +71,9 @@ from soundini.paper.pipeline import timeline
 timeline.recognise = lambda *_: dict(zip(timeline.KINDS, np.eye(5)[:, [2, 0, 1, 3]]))
 pipe.config = pipe.config.replace(size=16, num_inference_steps=6, views__views=1)
 assert (pipe(video[[0] * 4], np.sin(np.arange(44100)), mask, sample_rate=44100, fps=12).frames != 99).any()
+
+pipe.unet.half()  # as on CUDA
+assert (pipe(video[[0] * 4], sound, mask, fps=5, num_inference_steps=1).frames != 99).any()
 """
 
 
@@ -106,9 +111,16 @@ def test_the_pipeline_and_an_encoder_with_weights_run_there(run_there, installed
 
 
 @pytest.mark.parametrize(
-    ("models", "way"), [("embedded", "box"), ("paper-cpu", "object"), ("paper-small", "box")]
+    ("models", "way", "piped"),
+    [
+        ("embedded", "box", ""),
+        ("paper-cpu", "object", ""),
+        *(("paper-small", "box", piped) for piped in ("", "fire", "sea")),
+    ],
 )
-def test_a_whole_edit_is_that_of_the_cpu(run, run_there, video, sound, tmp_path, home, models, way):
+def test_a_whole_edit_is_that_of_the_cpu(
+    run, run_there, video, sound, tmp_path, home, models, way, piped
+):
     asked = ["edit", video, "--sound", sound, f"--{way}", "24,12,40,40"]
     if models != "embedded":
         paper_factory.import_tiny_clip(home)
@@ -121,6 +133,9 @@ def test_a_whole_edit_is_that_of_the_cpu(run, run_there, video, sound, tmp_path,
     if models == "paper-small":
         asked[asked.index("sampling.steps=2")] = "sampling.steps=6"
         asked += ["--set", "sampling.coarse=16"]
+    if piped:
+        asked += ["--preset", "pipeline", "--heard-as", piped, "--set", "window.frames=2"]
+        asked += ["--set", "guidance.lambda_sound=300"]
     words = [*map(str, asked), "--device", "gpu", "-o", str(tmp_path / "gpu.mp4")]
     run_there(f"from soundini.cli import main; assert main({words}) == 0", home)
     assert run(*asked, "--device", "cpu", "-o", tmp_path / "cpu.mp4")[0] == 0

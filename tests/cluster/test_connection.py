@@ -3,7 +3,9 @@ import sys
 
 import pytest
 
+from soundini.batch.file import read_batch
 from soundini.cli import main
+from soundini.cli.main import parse
 
 
 @pytest.fixture
@@ -51,3 +53,13 @@ def test_without_ray_its_extra_is_named(command, capsys, monkeypatch):
 def test_invalid_amounts_are_refused(command, capsys, option, value):
     assert command("nonsense", option, value) == 2
     assert f"{option} {value}" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("preset", "options", "memory"),
+    [("fast", [], 3e9), ("pipeline", [], 4e9), ("pipeline", ["--worker-memory", "2GB"], 2e9)],
+)
+def test_workers_reserve_more_for_the_pipeline(tmp_path, preset, options, memory):
+    (tmp_path / "a.mp4").touch()
+    (file := tmp_path / "jobs.yaml").write_text(f"{{video: a.mp4, sound: self, preset: {preset}}}")
+    assert parse(["batch", str(file), *options])._needs(read_batch(file)).memory == memory

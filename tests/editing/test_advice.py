@@ -33,9 +33,12 @@ HEARD = {
 }
 """What the tagger is made to hear in the file of a name. It hears rain in the others."""
 RAIN, BANG = "--effect rain", "--effect explosion"
+LARGE = "--preset pipeline --models paper-256"
 CASES = [
     ("--text lava --preset pipeline --set guidance.strength=1", "does not read", "--text lava --preset pipeline"),
     # the flags, words of the warning, and the flags that follow its advice; + adds them to the first
+    (f"-s long.wav {LARGE} --set effect.look=6", f"use {LARGE}", f"-s long.wav {LARGE}"),
+    ("-s long.wav --method soundini", "whether --device mps works", "+ --device cpu"),
     ("-s unclear.wav", "such as --heard-as river", "+ --heard-as river"),
     ("-s unclear.wav --models materials", "such as --heard-as river", "+ --heard-as river"),
     ("-s phone.wav", "microphone; if so, use --heard-as rain", "+ --heard-as rain"),
@@ -111,6 +114,7 @@ def warnings_of(media, monkeypatch):
         "soundini.paper.packs.pack.Encoders.text_space", SimpleNamespace(embed_text=None)
     )
     monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "")
+    monkeypatch.setattr("torch.backends.mps.is_available", lambda: True)
     reading = Reading()
 
     @cache

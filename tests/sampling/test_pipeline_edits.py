@@ -3,7 +3,7 @@
 import json
 from contextlib import closing
 from dataclasses import replace
-from itertools import pairwise
+from itertools import pairwise, takewhile
 
 import numpy as np
 import pytest
@@ -13,16 +13,21 @@ import media_factory as make
 from lawn import PERSON, parse_by_colour, view
 from paper_factory import Blur, paint_instead_of_sampling
 from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
+from soundini.base.generators import finish
 from soundini.cli import main
 from soundini.editing import files
 from soundini.editing.overview import Overview
 from soundini.editing.warnings import overruled
 from soundini.events import FrameDone, StepDone
+from soundini.jobs.job import Job
 from soundini.jobs.window_files import WindowFiles
 from soundini.media.synthetic import demo_clip
+from soundini.models.config import SLIM_FILE
+from soundini.paper.diffusion.slim import SlimDenoiser
+from soundini.paper.packs.pack import PRIOR_FILES
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.seam import Seam
-from soundini.request.edit import EditRequest
+from soundini.request.edit import EditRequest, preset_for
 from soundini.sampling.pipeline.sampler import PipelineSampler
 from soundini.scene.parser import SceneParser
 
@@ -50,10 +55,9 @@ def sound(tmp_path):
 
 @pytest.fixture
 def prepare(pack, sound, tmp_path):
-    prior = Blur()
-    prior.needs = pack.denoiser.needs
-
-    def prepare(frames, heard_as="sea", mask=BOX, rate=8, part=(None, None), **settings):
+    def prepare(
+        frames, heard_as="sea", mask=BOX, rate=8, part=(None, None), models=None, **settings
+    ):
         video = demo_clip() if frames is None else tmp_path / "in.mp4"
         if frames is not None:
             make.write_video(video, frames, fps=rate)
@@ -67,7 +71,7 @@ def prepare(pack, sound, tmp_path):
             models="paper-small",
             recipe=RECIPE.replace(sound__heard_as=heard_as, **settings),
         )
-        return closing(files.prepare_edit(request, replace(pack, denoiser=prior)))
+        return closing(files.prepare_edit(request, models or replace(pack, denoiser=Blur())))
 
     return prepare
 
@@ -246,6 +250,58 @@ def test_the_preset_brings_its_models_through_every_entrance(sound, tmp_path, ca
     assert "dark" in json.loads((tmp_path / "own.recipe.json").read_text())["sampled"]["frame"]
 
 
+@pytest.mark.parametrize("was_slim", [False, True])
+def test_only_the_pipeline_takes_the_slim_prior_whichever_was_loaded(prepare, pack, was_slim):
+    loaded = SoundiniPipeline(pack).pack if was_slim else pack
+    for rate, is_slim in ((8, True), (0, False)):
+        with prepare([STILL], models=loaded, window__rate=rate) as edit:
+            assert isinstance(edit.passes[0].sampler.pack.denoiser, SlimDenoiser) == is_slim
+            names = edit.pack.weight_files().keys() & {SLIM_FILE, *PRIOR_FILES}
+            assert names == ({SLIM_FILE} if is_slim else {*PRIOR_FILES})
+
+
+def test_a_job_that_began_with_the_embedded_prior_keeps_its_window(
+    prepare, pack, tmp_path, monkeypatch
+):
+    with monkeypatch.context() as patch:
+        patch.setattr(pack.denoiser, "is_shipped", False)
+        with (
+            prepare([STILL] * 3, models=pack, window__frames=2) as edit,
+            Job.create(edit, tmp_path / "job") as job,
+            closing(job.run(edit, 0)) as events,
+        ):
+            begun = frames_in(takewhile(lambda x: getattr(x, "step", 0) < 8, events))
+    with Job.open(tmp_path / "job") as job:
+        rest = list(job.run(finish(job.preparing(pack=pack))))
+    assert [x.step for x in rest if isinstance(x, StepDone)] == [*range(7, 13)]
+    np.testing.assert_array_equal(frames_in(rest)[0], begun[0])
+    assert any("other models" in str(each) for each in rest[-1].warnings)
+    assert json.loads(rest[-1].recipe.read_text())["models"]["prior"] == "slim"
+
+
+def test_clip_runs_only_in_guided_steps(prepare, pack, monkeypatch):
+    calls, embed = [], pack.joint.embed_images
+    with prepare([STILL]) as edit:
+        monkeypatch.setattr(pack.joint, "embed_images", lambda x: calls.append(1) or embed(x))
+        steps = [x for x in edit.run(sources(edit)) if isinstance(x, StepDone)]
+    assert (len(steps), len(calls)) == (6, 4)
+    assert steps[-1].losses == steps[-2].losses != {}
+
+
+@pytest.mark.parametrize(("free", "chunk"), [(10**10, 0), (1, 1)])
+def test_it_adapts_to_the_free_memory(prepare, monkeypatch, free, chunk):
+    monkeypatch.setattr("soundini.editing.cost.free_bytes", lambda _: free)
+    with prepare([STILL] * 4) as edit:
+        assert edit.request.recipe.compute.chunk == chunk
+
+
+@pytest.mark.parametrize("device", ["auto", "cpu"])
+def test_a_mac_is_told_of_its_gpu_unless_the_cpu_was_chosen(prepare, monkeypatch, device):
+    with prepare([STILL], compute__device=device) as edit:
+        monkeypatch.setattr(torch.backends.mps, "is_available", lambda: True)
+        assert any("soundini doctor" in str(x) for x in edit.warnings) == (device == "auto")
+
+
 def test_a_baseline_is_refused(prepare):
     with pytest.raises(SoundiniError, match="only the paper's method"):
         prepare([STILL], method="blended-diffusion")
@@ -258,6 +314,12 @@ def test_a_baseline_is_refused(prepare):
         ("embedded", load_preset("paper"), ["pipeline"]),
         ("paper-256", load_preset("paper"), []),
         ("paper-small", RECIPE, []),
+        ("paper-256", RECIPE, ["paper-small"]),
+        (
+            "paper-256",
+            preset_for("paper-256", "pipeline").replace(guidance__gradient="fast"),
+            ["guidance.gradient"],
+        ),
         ("materials", RECIPE, ["paper-small"]),
         ("paper-small", RECIPE.replace(guidance__strength=1), ["guidance.strength"]),
     ],

@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import time
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -17,10 +18,12 @@ from soundini.batch.run import LocalBatch, job_of
 from soundini.config.recipe import GuidanceConfig, Recipe
 from soundini.config.section import setting_names
 from soundini.config.stored import ABSENT, FORMAT
+from soundini.editing.files import prepare_edit
 from soundini.events import StepDone
 from soundini.jobs.job import Job, jobs_folder
 from soundini.media.video import Video
 from soundini.paper.packs.pack import clip_file
+from soundini.request.edit import EditRequest
 from soundini.web.guard import key_of
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits
@@ -107,6 +110,16 @@ def test_row_of_the_fast_that_sampled_goes_on_sampling_at_its_places(tmp_path, m
         assert rows == [site["row"] for site in before["hearths"]] != []
     written = json.loads(output.with_suffix(".recipe.json").read_text())
     assert written["request"]["recipe"]["method"] == "soundini"
+
+
+@pytest.mark.parametrize(("release", "shown"), [("0.1.0", "explosion"), ("0.20.0", "shatter")])
+def test_a_job_goes_on_with_an_effect_that_its_release_had(tmp_path, release, shown):
+    inputs = {"video": DATA / "inputs/street.mp4", "sound": str(DATA / "inputs/swell.wav")}
+    request = EditRequest(**inputs, output=tmp_path / "out.mp4", recipe=Recipe(method="drawn"))
+    with closing(prepare_edit(request)) as edit, Job.create(edit) as job:
+        job.update(versions={"soundini": release})
+        with closing(finish(job.preparing())) as rest:
+            assert next(iter(rest.track.mean_chosen)) == shown
 
 
 def test_a_sampled_fire_goes_on_within_its_last_keyframe(tmp_path, installed, monkeypatch):

@@ -107,6 +107,8 @@ def _compute(func, args, kwargs):
         return args[0]
     if target is not None and not _is_gpu(target):
         return result
+    if any(each.dtype == torch.float64 for each in _tensors([result])):
+        raise TypeError(f"{name} gives float64 on the GPU")
     result = _mapped(torch.Tensor, GpuTensor, result)
     if is_there and (func.is_view or func._schema.is_mutable):
         return return_and_correct_aliasing(func, args, kwargs, result)

@@ -30,7 +30,13 @@ def free_bytes(device: torch.device | None = None) -> int:
 
         idle = torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
         return torch.cuda.mem_get_info(device)[0] + idle
-    return min([psutil.virtual_memory().available, *_free_in_cgroups()])
+    free = min([psutil.virtual_memory().available, *_free_in_cgroups()])
+    if device is not None and device.type == "mps":  # it may take only a part of the shared memory
+        import torch
+
+        allowed = torch.mps.recommended_max_memory() - torch.mps.current_allocated_memory()
+        return max(0, min(free, allowed))
+    return free
 
 
 def used_bytes(device: torch.device | None = None) -> int:

@@ -52,8 +52,8 @@ class Batch:
     """Cores of a worker."""
     worker_gpus: Annotated[float, arg(metavar="N")] = 0.0
     """GPUs of a worker: with 0 it computes on the CPU, and with 0.5 two workers share a GPU."""
-    worker_memory: Annotated[str, arg(metavar="AMOUNT")] = "3GB"
-    """Memory of a worker."""
+    worker_memory: Annotated[str | None, option("AMOUNT")] = None
+    """Memory of a worker; by default 3GB, or 4GB if a row has the preset pipeline."""
 
     def run(self) -> int:
         """Check all rows, then edit them.
@@ -108,19 +108,21 @@ class Batch:
             return
         from soundini.batch.cluster.connection import connected
 
-        needs = self._needs()
+        needs = self._needs(batch)
         with connected(self.cluster):
             from soundini.batch.cluster.run import ClusterBatch
 
             with ClusterBatch(batch, needs, self.workers) as runner:
                 yield runner
 
-    def _needs(self) -> WorkerNeeds:
+    def _needs(self, batch: BatchPlan) -> WorkerNeeds:
         from soundini.batch.cluster.connection import WorkerNeeds
         from soundini.config.written import parse_bytes
 
+        recipes = (recipe for row in batch.rows if row.request for recipe in row.request.recipes)
+        usual = "4GB" if any(recipe.window.is_pipeline for recipe in recipes) else "3GB"
         try:
-            memory = parse_bytes(self.worker_memory)
+            memory = parse_bytes(self.worker_memory or usual)
         except ValueError as error:
             raise ConfigError(
                 "--worker-memory {worker_memory}: {why}",

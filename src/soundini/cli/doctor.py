@@ -147,12 +147,13 @@ def _compute(name: str = "auto") -> None:
 
 
 def against_cpu(models: str, name: str) -> str:
-    """Run the prior, the image encoder and their gradients on a device and on the CPU, and say which to use."""
+    """Run the networks, their gradients and two steps of the loop on a device and on the CPU, and say which to use."""
     import torch
 
     from soundini.paper.arithmetic import check_sampling
     from soundini.sampling.cost import time_network
     from soundini.sampling.packs import load_pack
+    from soundini.sampling.trial import try_loop
 
     def trial(device: str) -> tuple[float, list[torch.Tensor]]:
         check_sampling(torch.device(device))
@@ -163,7 +164,7 @@ def against_cpu(models: str, name: str) -> str:
         views = torch.nn.functional.interpolate(frames, pack.joint.image_size)
         outputs = pack.denoiser.output(frames, 500), pack.joint.embed_images(views)
         gradients = [torch.autograd.grad(one.exp().sum(), frames)[0] for one in outputs]
-        return seconds, [one.detach().cpu() for one in (*outputs, *gradients)]
+        return seconds, [one.detach().cpu() for one in (*outputs, *gradients, *try_loop(pack))]
 
     usual, expected = trial("cpu")
     try:

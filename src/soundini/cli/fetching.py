@@ -22,6 +22,7 @@ from soundini.errors import ConfigError, ModelError
 from soundini.models.hub import (
     ARCHITECTURES,
     LISTENERS,
+    PIXEL_PRIORS,
     PRIORS,
     TINY_DECODER,
     HubDownload,
@@ -79,13 +80,16 @@ def fetch(
     return 0
 
 
-def offer_models(prior: str | None = None, listener: str | None = None) -> None:
+def offer_models(
+    prior: str | None = None, listener: str | None = None, *, for_pipeline: bool = False
+) -> None:
     """In a terminal, offer to download the models that a user names, and CLIP and the tiny decoder for a prior."""
     from soundini.models.store import SMALL_PACK, converted_file
 
     if not (sys.stdin and sys.stdin.isatty()):
         return
-    for name, architectures in ((prior, PRIORS), (listener, LISTENERS)):
+    priors = PIXEL_PRIORS if for_pipeline else PRIORS
+    for name, architectures in ((prior, priors), (listener, LISTENERS)):
         try:
             if name:
                 find_model(name, architectures)

@@ -17,7 +17,7 @@ from tyro.conf import FlagCreatePairsOff, Positional, UseAppendAction, arg
 
 from soundini.base.settings_files import read_text
 from soundini.config.help import describe, values_of
-from soundini.config.presets import override, parse_assignments, setting
+from soundini.config.presets import PIPELINE, override, parse_assignments, setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section, setting_names, walk_settings
 from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
@@ -252,7 +252,8 @@ class EditOptions:
             stored |= _with_timed_marks(EditRequest.model_validate(stored), self.clip)
         mask = self.mask.request(MaskRequest.model_validate(stored.get("mask", {})))
         prior = options.prior or (None if options.models else stored.get("prior"))
-        offer_models(prior, options.listener or stored.get("listener"))
+        listener = options.listener or stored.get("listener")
+        offer_models(prior, listener, for_pipeline=options.preset == PIPELINE)
         settings = starting_fields(options.models, options.preset, prior, options.listener, stored)
         own = [*assignments(self.edit_flags, self.mask_flags), *options.assignments()]
         settings["recipe"] = with_options(settings["recipe"], parse_assignments(own))

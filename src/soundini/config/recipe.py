@@ -214,10 +214,10 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=5, ge=_FIRST_LOOK, le=6)
+    look: int = Field(default=5, ge=_FIRST_LOOK, le=7)
     """Rendering version, which lets stored recipes and jobs keep their appearance. Leave it unchanged for new edits. 1 draws
     older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter only with ``window.chained``.
-    6 differs from 5 only in the preset ``pipeline``."""
+    6 and 7 differ from 5 only in the preset ``pipeline``, where 7 gives the packs of the paper no aids."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 

@@ -21,10 +21,12 @@ from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import WrittenSound, written_sound
 from soundini.errors import Message, Option, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
+from soundini.hearing.listener import Listener
 from soundini.media.layer import check_layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter
+from soundini.models.config import SLIM_FILE
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
 from soundini.request.paths import sidecar_path
@@ -57,11 +59,13 @@ def preparing_edit(
     new_folder: bool = False,
     reading: Reading | None = None,
     terms: tuple[OwnTerm, ...] = (),
+    listener: Listener | None = None,
 ) -> Generator[MaskMade, None, FileEdit]:
     """Prepare an edit and yield the progress. Stop iterating to cancel.
 
     Args:
         new_folder: whether the folder of the output may be missing, because it is created before the edit runs.
+        listener: hears in place of the pack's.
     """
     if new_folder and not request.output.parent.is_dir():
         check_new_folder(request.output)
@@ -69,7 +73,8 @@ def preparing_edit(
         check_outputs(request)
 
     def load() -> Pack:
-        return pack if pack is not None and suffices(pack, request) else load_models(request)
+        loaded = pack if pack is not None and suffices(pack, request) else load_models(request)
+        return replace(loaded, own_listener=listener) if listener else loaded
 
     began = time.perf_counter()
     edit = yield from reading_edit(request, load, reading, terms)
@@ -207,11 +212,12 @@ def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
     temporal = end.temporal
     encoder = {"sound_encoder": edit.pack.sound_encoder} if edit.pack.sound_encoder else {}
     hashes = weight_hashes(edit.pack, *request.recipes)
+    prior = {"prior": "slim"} if SLIM_FILE in hashes else {}
     return Record(
         request=request,
         versions=edit.versions,
         inputs=hash_inputs(request),
-        models={"name": edit.pack.name, **encoder, "sha256": hashes},
+        models={"name": edit.pack.name, **prior, **encoder, "sha256": hashes},
         plugins=edit.plugins,
         output={"sha256": file_hash(request.output), "frames": end.frames},
         seconds={"total": round(seconds, 2), "sampling": round(end.seconds, 2)},

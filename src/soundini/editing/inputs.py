@@ -16,6 +16,7 @@ import numpy as np
 from soundini.base.resize import size_within
 from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
+from soundini.editing.models import with_prior_for
 from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
 from soundini.editing.sounds import load_sounds, sound_notes
@@ -99,9 +100,10 @@ def reading_edit(
     unrefined = footage if footage.mattes is plain else replace(footage, mattes=plain)
     reading.known[key[0], clip.first, clip.stop] = unrefined
     times = [Fraction(time) for time in footage.times]
+    encoder = request.recipe.joint.sound_encoder
     return FileEdit(
         request=request,
-        pack=load().with_sound_encoder(request.recipe.joint.sound_encoder),
+        pack=with_prior_for(load().with_sound_encoder(encoder), request.recipe),
         info=reader.info,
         passes=tuple(passes),
         times=tuple(time - times[0] for time in times),

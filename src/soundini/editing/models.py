@@ -9,9 +9,10 @@ from soundini.errors import needing_torch
 from soundini.hearing.listener import Listener
 from soundini.legacy.versions import lacks_tagger
 from soundini.models.config import EMBEDDED
-from soundini.models.hub import LISTENERS, find_model, variant_in
+from soundini.models.hub import LISTENERS, PIXEL_PRIORS, find_model, variant_in
 from soundini.models.pack import CLIP, Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
+from soundini.models.store import SMALL_PACK
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, is_sampled
 
@@ -37,7 +38,7 @@ def _load_pack(request: EditRequest) -> Pack:
     with needing_torch():
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import check_sampling, pick_dtype
-        from soundini.paper.packs.networks import load_encoders
+        from soundini.paper.packs.networks import add_prior, load_encoders
         from soundini.sampling.packs import load_pack, with_own_prior
 
         device = pick_device(compute.device)
@@ -47,8 +48,13 @@ def _load_pack(request: EditRequest) -> Pack:
         check_sampling(device)
         dtype = pick_dtype(compute.dtype, device)
         if request.prior:
+            if any(recipe.window.is_pipeline for recipe in request.recipes):
+                find_model(request.prior, PIXEL_PRIORS)  # refuses a latent one before it is loaded
             encoders = load_encoders(request.models, **chosen)
             pack = with_own_prior(encoders, request.prior, device, dtype)
+        elif request.models == SMALL_PACK and request.recipe.window.is_pipeline:
+            encoders = load_encoders(SMALL_PACK, **chosen)
+            pack = add_prior(encoders, SMALL_PACK, device, dtype, for_pipeline=True)
         else:
             pack = load_pack(request.models, dtype=dtype, **chosen)
     if request.recipe.guidance.gradient == "secondary":
@@ -100,19 +106,30 @@ def _samples(request: EditRequest) -> bool:
     return any(is_sampled(recipe, request.models) for recipe in request.recipes)
 
 
+def with_prior_for(pack: Pack, recipe: Recipe) -> Pack:
+    """Return a pack with the one of its priors that a recipe samples."""
+    if not pack.has_prior:
+        return pack
+    from soundini.paper.packs.networks import with_small_prior
+
+    return with_small_prior(with_prior(pack), for_pipeline=recipe.window.is_pipeline)
+
+
 def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
-    others: dict[str, Path] = {}
+    files = {} if recipes else pack.weight_files()
     for recipe in recipes:
         pack = pack.with_sound_encoder(recipe.joint.sound_encoder)
+    for recipe in recipes:
+        files |= with_prior_for(pack, recipe).weight_files()
         if recipe.guidance.words and not pack.reads_texts:
             from soundini.paper.packs.pack import clip_file
 
-            others[CLIP] = clip_file()
+            files[CLIP] = clip_file()
         if pack.has_prior:
             from soundini.sampling.windows.dispatch import extra_weights
 
-            others |= extra_weights(with_prior(pack), recipe)
-    return pack.weight_hashes() | {name: pack.hash_of(path) for name, path in others.items()}
+            files |= extra_weights(with_prior(pack), recipe)
+    return {name: pack.hash_of(path) for name, path in files.items()}
 
 
 class ModelCache:

@@ -7,7 +7,7 @@ from itertools import islice
 import numpy as np
 
 from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_during, parse_place
-from soundini.config.presets import PIPELINE
+from soundini.config.presets import PIPELINE, differing, load_preset
 from soundini.config.recipe import Recipe
 from soundini.cues.hits import hits_along
 from soundini.drawing.film import keeps_tones
@@ -16,10 +16,11 @@ from soundini.editing.rainfall import DRAWN_RAIN
 from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option, first_few
 from soundini.hearing.listener import NO_EFFECT
+from soundini.legacy.versions import aids_every_pack
 from soundini.media.loudness import onset_times
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS
+from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS, UNETS
 from soundini.placement.stand_in import MISSING
 from soundini.request.edit import PRESET_PACKS, EditRequest, MaskRequest, way_of
 from soundini.request.starting import named_models, nearest_preset
@@ -52,6 +53,7 @@ def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]
     yield from overruled(request, number)
     if one.sampler is not None and number == 0:
         yield from one.sampler.pack.substitutes()
+        yield from _idle_gpu(one.recipe)
     yield from unused_options(one, request.each[number].mask)
     yield from _stand_ins(one)
     yield from _followed_rumble(one.driver)
@@ -87,6 +89,16 @@ def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]
             "the effect may flash more than three times a second, which can cause seizures; "
             "warn your viewers, or use {option}",
             {"option": Option("effect.limit_flashes", "true")},
+        )
+
+
+def _idle_gpu(recipe: Recipe) -> Iterator[Message]:
+    import torch
+
+    if recipe.compute.device == "auto" and torch.backends.mps.is_available():
+        yield Message(
+            "this samples on the CPU; soundini doctor says whether {option} works and is faster",
+            {"option": Option("compute.device", "mps")},
         )
 
 
@@ -140,10 +152,12 @@ def overruled(request: EditRequest, number: int) -> Iterator[Message]:
         )
     if way != "effect" and models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.prior:
         yield from _unsuited_preset(recipe, models)
+    if way == "paper" and recipe.window.is_pipeline:
+        yield from _unsuited_to_pipeline(recipe, "" if request.prior else models)
 
 
 def _unsuited_preset(recipe: Recipe, models: str) -> Iterator[Message]:
-    preset, changes = nearest_preset(recipe, models)
+    preset, _ = nearest_preset(recipe, models)
     remedy = Option("preset", PIPELINE) if preset == "paper" else None
     if (pack := named_models(None, preset)) and pack != models:
         remedy = Option("models", pack)
@@ -152,7 +166,19 @@ def _unsuited_preset(recipe: Recipe, models: str) -> Iterator[Message]:
             "the preset {preset} is made for other models than {models}; use {option}",
             {"preset": preset, "models": models, "option": remedy},
         )
-    if recipe.window.is_pipeline and (unread := sorted(changes.keys() & _NOT_OF_PIPELINE)):
+
+
+def _unsuited_to_pipeline(recipe: Recipe, models: str) -> Iterator[Message]:
+    if models in UNETS and aids_every_pack(recipe.effect.look):
+        yield Message(
+            "these settings and aids are made for paper-small; for those of {models}, use {option} {pack}",
+            {
+                "models": models,
+                "option": Option("preset", PIPELINE),
+                "pack": Option("models", models),
+            },
+        )
+    if unread := sorted(differing(recipe, load_preset(PIPELINE)).keys() & _NOT_OF_PIPELINE):
         yield Message(
             "the preset pipeline does not read {names}; leave that out",
             {"names": ", ".join(unread)},

@@ -18,7 +18,7 @@ from pydantic import BaseModel, ConfigDict, Field, field_validator
 from soundini import __version__
 from soundini.base.files import delete_own, files_in, home_folder, take_lock, write_durably, writing
 from soundini.base.settings_files import read_json
-from soundini.config.presets import differing, load_preset, preset_names, setting
+from soundini.config.presets import PIPELINE, differing, load_preset, preset_names, setting
 from soundini.config.stored import FORMAT, completed
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
@@ -30,11 +30,13 @@ from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
 from soundini.jobs.moved import Moves
 from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
+from soundini.legacy.hearing import tagger_of
 from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
+from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.store import WHISPER, ready_weights
-from soundini.request.edit import EditRequest
+from soundini.request.edit import EditRequest, preset_for
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Plugin, hash_inputs
 
@@ -121,6 +123,8 @@ class JobRecord(BaseModel):
         Settings with the value of a preset may differ, because a newer release may have changed its presets.
         """
         presets = [load_preset(name) for name in preset_names()]
+        if request.recipe.window.is_pipeline:
+            presets.append(preset_for(request.models, PIPELINE, request.prior))
         with_old_recipe = request.model_copy(update={"recipe": self.request.recipe})
         return with_old_recipe.is_same(self.request) and all(
             any(value == setting(preset, name) for preset in presets)
@@ -281,6 +285,10 @@ class Job:
         at_home = self.folder.parent == jobs_folder()
         return self.folder.name if at_home else str(self.folder)
 
+    @property
+    def _release(self) -> str:
+        return self.record.versions.get("soundini", "")
+
     def update(self, **changes: object) -> None:
         """Change fields of the record, also on disk."""
         self.record = self.record.model_copy(update=changes)
@@ -311,7 +319,8 @@ class Job:
             layer = request.layer if request.has_film else place
             request = request.model_copy(update={"output": place, "layer": layer})
         self._refuse(differences(inputs, hash_inputs(request)))
-        edit = yield from preparing_edit(request, pack)
+        tagger = tagger_of(self._release) if request.models == EMBEDDED else None
+        edit = yield from preparing_edit(request, pack, listener=tagger)
         with on_failure(edit.close):
             weights = weight_hashes(edit.pack, *edit.request.recipes)
             notes = [*moves.notes, *edit.notes]
@@ -401,10 +410,9 @@ class Job:
     def as_stored(self, edit: FileEdit) -> FileEdit:
         """Return an edit with the cue sheets and the plans with which the job began. A new job stores them."""
         folder = make_windows_folder(self.folder)
-        release = self.record.versions.get("soundini", "")
         passes = (
             with_stored_plan(
-                one.cued(stored_cues(one.cues, folder, number)), folder, number, release
+                one.cued(stored_cues(one.cues, folder, number)), folder, number, self._release
             )
             for number, one in enumerate(edit.passes)
         )

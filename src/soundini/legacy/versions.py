@@ -21,3 +21,13 @@ def has_earlier_plans(look: int) -> bool:
 def has_first_pipeline(look: int) -> bool:
     """Return whether its windows are those of release 0.18, which had other crops, no foam and no trained sound encoder."""
     return look < 6
+
+
+def aids_every_pack(look: int) -> bool:
+    """Return whether the pipeline gives its aids to the paper's own networks too, as it did until release 0.20."""
+    return look < 7
+
+
+def earlier_pipeline(look: int) -> dict[str, object]:
+    """Return the values that a stored recipe has from the preset ``pipeline`` of its release, and not from its user."""
+    return {"compute.chunk": 0, **(FIRST_PIPELINE if has_first_pipeline(look) else {})}

@@ -5,7 +5,14 @@ from pathlib import Path
 from typing import Any
 
 from soundini.models.config import PACK_FILE
-from soundini.models.hub import PRIORS, STABLE_DIFFUSION, architecture_of, find_model, read_settings
+from soundini.models.hub import (
+    PIXEL_PRIORS,
+    PRIORS,
+    STABLE_DIFFUSION,
+    architecture_of,
+    find_model,
+    read_settings,
+)
 
 _PIPELINE_STEPS = 50
 _PIPELINE_CFG = 7.5
@@ -57,6 +64,12 @@ def advice(prior: str) -> dict[str, Any]:
     if unet.get("time_cond_proj_dim"):  # it takes the scale as an input
         return settings | {"sampling.method": "lcm", "sampling.cfg_scale": _LCM_CFG}
     return settings | {"sampling.method": "lcm"} if sampler == "LCMScheduler" else settings
+
+
+def pipeline_advice(prior: str) -> dict[str, Any]:
+    """Return its changes to the preset ``pipeline``: one stage, at the size of its training. A latent model is refused."""
+    find_model(prior, PIXEL_PRIORS)
+    return {n: v for n, v in advice(prior).items() if n in ("sampling.coarse", "region.size")}
 
 
 def is_distilled(unet: Mapping[str, Any], scheduler: Mapping[str, Any]) -> bool:

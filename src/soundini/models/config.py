@@ -11,6 +11,8 @@ from soundini.errors import ModelError
 PACK_FILE = "pack.json"
 EMBEDDED = "embedded"
 """Name of the pack inside the package."""
+SLIM_FILE = "slim/diffusion_pytorch_model.safetensors"
+"""What recipes and jobs call the weights of the slim prior."""
 
 _WITHOUT_SOURCE = {
     "fast": {
@@ -41,6 +43,11 @@ _WITHOUT_SOURCE = {
 
 def embedded_folder() -> Path:
     return Path(str(resources.files("soundini.models") / EMBEDDED))
+
+
+def slim_folder() -> Path:
+    """Return the folder of the prior that ``paper-small`` has in the pipeline."""
+    return embedded_folder().with_name("slim")
 
 
 def read_config(folder: Path) -> dict[str, Any]:

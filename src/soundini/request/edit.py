@@ -10,11 +10,11 @@ from typing import Any, Literal, Self
 
 from pydantic import ValidationInfo, field_validator, model_validator
 
-from soundini.config.presets import differing, load_preset
+from soundini.config.presets import PIPELINE, differing, load_preset
 from soundini.config.recipe import Recipe, RegionConfig, SoundConfig, is_of_sampling
 from soundini.config.section import Section, with_values
 from soundini.legacy.versions import has_first_effects
-from soundini.models.advice import advice
+from soundini.models.advice import advice, pipeline_advice
 from soundini.models.config import EMBEDDED, preset_changes
 from soundini.models.hub import is_pinned
 from soundini.models.ready import READY_PACK
@@ -24,6 +24,7 @@ from soundini.models.store import (
     PACKS,
     SMALL_PACK,
     SOUND_HEAD,
+    UNETS,
     has_second_ear,
 )
 from soundini.request.paths import (
@@ -57,6 +58,7 @@ _SMALL_PRESETS = {
     "fast": {},
     "quality": {**_QUALITY, "region.size": 304, "window.stride": 6},
 }
+_UNAIDED = {"effect.look": 7, "effect.tones": "own"}
 
 
 SELF = "self"
@@ -389,7 +391,13 @@ def preset_for(models: str | Path, name: str, prior: str = "") -> Recipe:
     """Load a preset with the changes that a model pack, and a prior in place of its own, make to it.
 
     With a pack for laptops, ``fast`` is its own preset, and ``quality`` takes more steps and views, or more and larger keyframes.
+    A pack of the paper takes only the windows of ``pipeline``.
     """
+    if prior and name == PIPELINE:
+        return with_values(preset_for(SMALL_PACK, name), pipeline_advice(prior))
+    if name == PIPELINE and str(models) in UNETS:
+        windows = {f"window.{key}": value for key, value in load_preset(name).window}
+        return with_values(load_preset(str(models)), windows | _UNAIDED)
     if prior:
         is_plain = name in (*_SMALL_PRESETS, SMALL_PACK)
         return with_values(preset_for(SMALL_PACK, name), advice(prior) if is_plain else {})

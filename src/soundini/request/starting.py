@@ -13,12 +13,12 @@ from soundini.config.presets import (
 )
 from soundini.config.recipe import Recipe, is_of_sampling
 from soundini.config.section import with_values
-from soundini.legacy.versions import FIRST_PIPELINE, has_first_pipeline
+from soundini.legacy.versions import earlier_pipeline
 from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK
+from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK, UNETS
 from soundini.request.ears import with_open_encoder
 from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, drawing_preset, preset_for
 
@@ -87,6 +87,7 @@ def starting_fields(
 def nearest_preset(recipe: Recipe, models: str) -> tuple[str, dict[str, Any]]:
     """Return the preset from which a recipe for some models was made, and the settings that were changed."""
     own = [] if models == EMBEDDED else [(name, preset_for(models, name)) for name in PLAIN_PRESETS]
+    own += [(PIPELINE, preset_for(models, PIPELINE))] if models in UNETS else []
     changes = ((name, differing(recipe, preset)) for name, preset in (*own, *_embedded_presets()))
     return min(changes, key=lambda each: len(each[1].keys() - {"method"}))
 
@@ -114,8 +115,9 @@ def carried_over(
         with_sampling: whether changes to the settings of sampling are kept. The text always is.
     """
     name, changes = nearest_preset(with_open_encoder(recipe), old)
-    if recipe.window.is_pipeline and has_first_pipeline(recipe.effect.look):
-        changes = {n: v for n, v in changes.items() if (n, v) not in FIRST_PIPELINE.items()}
+    if recipe.window.is_pipeline:
+        earlier = earlier_pipeline(recipe.effect.look)
+        changes = {n: v for n, v in changes.items() if (n, v) not in earlier.items()}
     changes["region.explicit_feather"] = recipe.region.explicit_feather
     if recipe.region.explicit_feather:  # it may equal that of the old preset
         changes["region.feather"] = recipe.region.feather

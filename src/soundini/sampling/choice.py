@@ -17,6 +17,7 @@ from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.loop.setup import check_settings
 from soundini.paper.loop.window import OwnTerm
+from soundini.paper.packs.networks import with_small_prior
 from soundini.paper.packs.pack import ModelPack
 from soundini.placement.placement import Placements
 from soundini.sampling.canvases.fires import ExplosionRenderer, FireRenderer
@@ -33,7 +34,7 @@ from soundini.sampling.keyframes.planner import (
     split_windows,
 )
 from soundini.sampling.keyframes.regions import RegionRenderer
-from soundini.sampling.pipeline.sampler import PipelineSampler, check_pipeline
+from soundini.sampling.pipeline.sampler import PipelineSampler, check_pipeline, is_unaided
 from soundini.sampling.sound.dynamics import Dynamics, name_categories
 from soundini.sampling.sound.phrases import phrases_of
 from soundini.sampling.sound.targets import (
@@ -80,6 +81,7 @@ def plan_sampling(
     Raises:
         SoundiniError: the models cannot do what the recipe asks for.
     """
+    pack = with_small_prior(pack, for_pipeline=recipe.window.is_pipeline)
     cues, bounds = write_cues(()), placements.region.bounds
     common = {
         "pack": pack,
@@ -158,7 +160,9 @@ def _chain(
         cues = write_cues([builtin_effects()[name] for name in striking])
     dynamics = Dynamics.of(cues, driver, shown, categories, recipe.sampling.drift.speed, striking)
     steady = targets = embeds
-    if pack.has_looks:
+    if is_unaided(pack, recipe) and not (words or isinstance(pack.joint, PhraseSpace)):
+        steady = targets = embed_track(track, pack.joint)
+    elif pack.has_looks:
         steady = without_land(pack.looks, pack.looks.targets(embeds), dynamics.look)
         targets = by_intensity(pack.looks, steady, dynamics.intensity)
     by_frame = np.repeat(overlaid, [len(each.frames) for each in placements.shots])

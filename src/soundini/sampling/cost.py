@@ -2,6 +2,7 @@
 
 import math
 import time
+import timeit
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
@@ -14,6 +15,7 @@ from soundini.config.recipe import ComputeConfig, Recipe
 from soundini.drawing.stream import Frame
 from soundini.events import FitStepDone, StepDone
 from soundini.paper.diffusion.prior import Prior
+from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.loop.footprint import footprint
 from soundini.paper.loop.stages import stages_of
 from soundini.paper.packs.pack import ModelPack
@@ -33,7 +35,8 @@ _GUIDANCE = 1.35
 TIMED_SIDE = 96
 """Side of the timed pictures in pixels, before it is rounded up to the network's stride."""
 _TIMED_RUNS = 3
-_FRAME_BYTES, _FRAME_COST = 300, 1.2
+_TIMED_VIEWS = 8
+_FRAME_BYTES, _FRAME_COST = 300, 0.7
 """What the pipeline takes to prepare and composite any frame, for a pixel of its crop: bytes, and units of step costs."""
 
 
@@ -113,18 +116,22 @@ def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
 
 def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
     """Return a function that counts, for some settings, the bytes of a step and the native frames that its window holds."""
-    taken = footprint(sampler.pack, sampler.recipe, sampler.windows[0].size)
+    size = sampler.windows[0].size
+    taken = footprint(
+        sampler.pack, sampler.recipe, size, recompute=sampler.recipe.compute.recomputes
+    ).with_gradient_at(sampler.gradient_share(size))
 
     def need(recipe: Recipe) -> tuple[int, int]:
         window = method_of(sampler.recipe).settings(recipe).window
         together = min(window.frames, len(sampler.cues))
-        exact = recipe.guidance.gradient == "exact"
+        exact = recipe.guidance.gradient == "exact" or window.is_pipeline
         sampled = 1 if window.chained and window.warm else sampler.guided_of(together)
         step = taken.need(sampled, recipe.compute, exact=exact)
         after_last = 1 if window.overlap else window.stride
         native = min((together - 1) * sampler.stride + after_last, len(sampler.cues))
         if window.is_pipeline:
-            step = max(step, _FRAME_BYTES * native * math.prod(sampler.windows[0].size))
+            unguided = taken.working * min(recipe.compute.frames_at_once or together, together)
+            step = max(step, unguided, _FRAME_BYTES * native * math.prod(size))
         return step, native
 
     return need
@@ -138,7 +145,11 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     """
     if not (sampled := [each for each in sampler.plan if each.rows]):
         return 0.0
-    unit, fit_step = _time_steps(sampler, sampled[0], read)
+    is_slim = isinstance(sampler.pack.denoiser, SlimDenoiser) and sampler.recipe.window.is_pipeline
+    if is_slim and sampler.pack.has_looks and not sampler.terms:  # CLIP takes most of the time
+        unit, fit_step = _time_clip(sampler.pack), 0.0
+    else:
+        unit, fit_step = _time_steps(sampler, sampled[0], read)
     fitted = method_of(sampler.recipe).fit_steps
     fit = fit_step * setting(sampler.recipe, fitted) if fitted else 0
     coding = time_coding(sampler.pack.denoiser, sampled[0].window.size)
@@ -147,6 +158,17 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     return around + sum(
         unit * float(sampler.step_costs(k).sum()) + coding * k.pictures + fit for k in sampled
     )
+
+
+@torch.no_grad()
+def _time_clip(pack: ModelPack) -> float:
+    """Return the seconds of one unit of step costs: a pixel that passes CLIP forwards and backwards."""
+    side = min(TIMED_SIDE, pack.joint.image_size)
+    views = torch.zeros(_TIMED_VIEWS, 3, side, side, device=pack.device)
+    durations = timeit.repeat(
+        lambda: float(pack.joint.embed_images(views).sum()), repeat=_TIMED_STEPS, number=1
+    )
+    return 2 * min(durations) / views[:, 0].numel()
 
 
 def _time_steps(

@@ -1,4 +1,4 @@
-"""Sample one picture with a prior, and let CLIP name it."""
+"""Try a prior on one picture that CLIP names, or a device on two steps of the pipeline."""
 
 from collections.abc import Generator
 from dataclasses import dataclass
@@ -14,6 +14,7 @@ from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.geometry import resized
 from soundini.paper.loop.window import WindowInputs, sample_window
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 from soundini.sampling.windows.method import check_steps
 
 WANTED = "a blazing fire"
@@ -66,3 +67,16 @@ def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Tria
     with torch.no_grad():
         seen = space.embed_images(resized(frame, (space.image_size, space.image_size)))
     return Trial(picture, (WANTED, *OTHERS)[int((texts @ seen[0]).argmax())])
+
+
+def try_loop(pack: ModelPack) -> list[torch.Tensor]:
+    """Return two small frames after two steps of the pipeline, or none if the pack cannot run it."""
+    if pack.samples_materials:
+        return []
+    pipe = SoundiniPipeline(pack)
+    pipe.config = pipe.config.replace(size=64, num_inference_steps=2, strength=0.3, views__views=2)
+    pipe.set_progress_bar_config(disable=True)
+    rng = np.random.default_rng(0)
+    video = [rng.integers(256, size=(64, 64, 3), dtype=np.uint8)] * 2
+    noise = rng.normal(0, 0.1, 16_000)
+    return list(pipe(video, noise, np.tri(64), sample_rate=16_000, fps=8, output_type="pt").frames)

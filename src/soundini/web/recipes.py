@@ -10,7 +10,7 @@ import numpy as np
 from pydantic import ValidationError
 
 from soundini.base.settings_files import read_json
-from soundini.config.presets import differing, preset_names
+from soundini.config.presets import PIPELINE, differing, preset_names
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
@@ -89,12 +89,15 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     has_other_prior = settings.get("prior", "") != prior
     if has_other_prior:
         recipe = carried_over(recipe, used, SMALL_PACK, prior=prior, with_sampling=False)
-    presets = {name: differing(recipe, preset_for(models, name, prior)) for name in preset_names()}
+    names = [name for name in preset_names() if not (prior and name == PIPELINE)]
+    presets = {name: differing(recipe, preset_for(models, name, prior)) for name in names}
     description = recipe.guidance.text if is_described else None
     preset = min(presets, key=lambda name: (len(presets[name]), name != "fast"))
     others = presets[preset]
     left_out = [name for name in others if name.startswith("compute.")]  # the server chooses these
     elsewhere = {*FIELD_SETTINGS.values(), *left_out, "region.explicit_feather"}
+    if others.get("compute.chunk") == 0:  # which it chooses too, if its memory allows
+        left_out.remove("compute.chunk")
     if is_described:
         elsewhere.add("guidance.text")
     changed = _assignments({name: others[name] for name in others if name not in elsewhere})

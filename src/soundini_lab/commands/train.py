@@ -16,13 +16,13 @@ from soundini.cli.files import strip, write_png
 from soundini.cli.options import print_warning
 from soundini.config.presets import override
 from soundini.errors import ConfigError, MediaError, first_few
-from soundini.models.store import ready_weights
+from soundini.models.store import SMALL_PACK, ready_weights
 
 if TYPE_CHECKING:
     from soundini.paper.joint.embedded import EmbeddedJointSpace
     from soundini.paper.packs.pack import ModelPack
     from soundini_lab.loop import Workers
-    from soundini_lab.recipes import RecipeT, SoundEncoderRecipe, SoundHeadRecipe
+    from soundini_lab.recipes import RecipeT, SlimRecipe, SoundEncoderRecipe, SoundHeadRecipe
     from soundini_lab.sound_encoder import ClipTargets
 
 MANIFEST = "vggsound.csv"
@@ -119,6 +119,9 @@ class TrainJudge:
 class TrainPrior(PackOptions):
     """Train the diffusion prior on your own data, and write it as a model pack for --models.
 
+    With --recipe prior-slim.yaml, it trains the prior of --preset pipeline from scratch, and writes a folder for --prior.
+    The pack of --start is then its teacher, whose edits need CLIP.
+
     Several processes can share a run: torchrun --nproc-per-node 2 -m -- soundini train prior ...
     """
 
@@ -127,8 +130,10 @@ class TrainPrior(PackOptions):
         from soundini_lab.loop import Workers, unet_of, write_prior
         from soundini_lab.photographs import LabelledImages
         from soundini_lab.prior import HeldOutComposites, train_prior
-        from soundini_lab.recipes import PriorRecipe
+        from soundini_lab.recipes import PriorRecipe, SlimRecipe, names_network
 
+        if self.recipe is not None and names_network(self.recipe):
+            return self._train_slim(self.settings(SlimRecipe))
         recipe = self.settings(PriorRecipe)
         if recipe.without_effect:
             print_warning(f"{', '.join(recipe.without_effect)}: no longer used since 0.2.0")
@@ -155,6 +160,28 @@ class TrainPrior(PackOptions):
         watch(events, self.run_folder, "prior", quiet=not workers.first)
         if workers.first:
             write_prior(pack, self.output)
+        workers.leave()
+        return 0
+
+    def _train_slim(self, recipe: SlimRecipe) -> int:
+        from soundini.paper.packs.networks import load_encoders
+        from soundini.paper.packs.pack import ModelPack
+        from soundini_lab.distillation import check_distillation
+        from soundini_lab.loop import Workers, unet_of
+        from soundini_lab.photographs import LabelledImages
+        from soundini_lab.slim_prior import new_slim_prior, train_slim_prior, write_slim_prior
+
+        start = unet_of(self.load_start(recipe.dtype)[0])
+        workers, teacher = Workers.join(), None
+        if recipe.distilled:
+            teacher = ModelPack(**vars(load_encoders(SMALL_PACK)), denoiser=start)
+            check_distillation(teacher, recipe, workers)
+        images = LabelledImages(self.data, evenness=recipe.evenness)
+        prior = new_slim_prior(recipe, start.autocast)
+        events = train_slim_prior(prior, teacher, images, recipe, self.run_folder, workers)
+        watch(events, self.run_folder, "prior", quiet=not workers.first)
+        if workers.first:
+            write_slim_prior(prior, recipe, start.needs, self.output)
         workers.leave()
         return 0
 
@@ -244,14 +271,14 @@ class TrainSoundEncoder(RunOptions):
         from soundini.checkpoints.files import NOTE, write_safetensors
         from soundini.models.compute import multiplies_bfloat16, pick_device
         from soundini_lab.loop import Workers
-        from soundini_lab.recipes import SoundEncoderRecipe, SoundHeadRecipe, is_of_head
+        from soundini_lab.recipes import SoundEncoderRecipe, SoundHeadRecipe, names_network
         from soundini_lab.sound_encoder import new_encoder, train_sound_encoder
 
         if self.output.suffix != ".safetensors":
             raise ConfigError(
                 "{output} must end in .safetensors; choose another name", output=self.output
             )
-        if self.recipe is not None and is_of_head(self.recipe):
+        if self.recipe is not None and names_network(self.recipe):
             return self._train_head(self.settings(SoundHeadRecipe))
         recipe = self.settings(SoundEncoderRecipe)
         workers = Workers.join()

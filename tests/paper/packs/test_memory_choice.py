@@ -167,3 +167,9 @@ def test_what_is_counted_is_what_a_gpu_holds(home, gpu):
     held = (torch.cuda.memory_allocated() - before) / len(x)
     assert out.requires_grad
     assert 0.5 * held < counted < 2 * held
+
+
+def test_apples_gpu_takes_no_more_than_it_recommends(monkeypatch):
+    monkeypatch.setattr(torch.mps, "recommended_max_memory", lambda: 5000)
+    monkeypatch.setattr(torch.mps, "current_allocated_memory", lambda: 1000)
+    assert free_bytes(torch.device("mps")) == 4000

@@ -13,15 +13,19 @@ import torch
 import media_factory as make
 from paper_factory import last_step, paper_recipe
 from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline, WeightedTerm
+from soundini.editing.files import prepare_edit, run_edit
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.diffusion.adm import AdmConfig, build_unet
 from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.slim import SlimUNet
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.loop.footprint import Footprint
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline import memory
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.request.edit import EditRequest
+from soundini.request.starting import starting_fields
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 VIDEO = np.stack([make.texture(32, 40, 0)[:, i : i + 32] for i in range(3)])
@@ -87,12 +91,18 @@ def test_it_gives_the_frames_of_sample_window_with_the_papers_settings(
     monkeypatch.setattr(memory, "footprint", lambda *_, **__: FOOTPRINT)
     pack = packs["paper-256"]
     pipe = quick(pack, hold_region=False, **changed)
-    result = edit(pipe, num_inference_steps=steps, strength=strength)
+    timesteps = []
+    result = edit(
+        pipe,
+        num_inference_steps=steps,
+        strength=strength,
+        callback_on_step_end=lambda *x: timesteps.append(x[2]),
+    )
     source = torch.from_numpy(VIDEO).permute(0, 3, 1, 2).contiguous() / 255 * 2 - 1
     mask, embeds = torch.from_numpy(MASK).repeat(3, 1, 1, 1), pipe.encode_audio(AUDIO, 3, **TIMING)
     pairs = estimate_pairs(source, DISFlow())
     inputs = WindowInputs((0, 1, 2), source, mask, embeds, torch.ones(3), pairs)
-    recipe = paper_recipe(f"sampling.steps={steps}", f"sampling.start={strength}")
+    recipe = paper_recipe(f"sampling.steps={steps}", f"sampling.start={(timesteps[0] + 1) / 1000}")
     last = last_step(
         pack, inputs, recipe.replace(**{f"guidance__{k}": v for k, v in changed.items()})
     )
@@ -206,6 +216,7 @@ def test_on_cuda_half_precision_casts_the_weights(monkeypatch):
 def test_a_pack_brings_its_defaults(pipe, tmp_path):
     with pytest.warns(UserWarning, match="phrases stand in"):
         small = SoundiniPipeline.from_pretrained("paper-small")
+    assert isinstance(small.unet, SlimUNet)
     assert small.config.sound_encoder == "soundini_audio"
     assert small.config.lambda_sound > pipe.config.lambda_sound
     assert (edit(quick(small.pack), video=VIDEO[:1]).frames != VIDEO[:1]).any()
@@ -284,3 +295,25 @@ def test_each_network_that_replaces_one_of_the_papers_is_named(packs):
     notes = replace(pack, weights={"soundini_audio": None}).substitutes()
     for network, note in zip(("sound encoder", "RAFT", "LPIPS"), notes, strict=True):
         assert f"{network}; run: soundini weights fetch paper-256" in str(note)
+
+
+@pytest.mark.long
+def test_the_preset_gives_a_file_the_settings_of_the_pack_and_no_aid(light_pack, tmp_path):
+    fields = starting_fields("paper-256", "pipeline")
+    assert PipelineConfig.from_recipe(fields["recipe"]).num_inference_steps == 100
+    fields["recipe"] = fields["recipe"].replace(
+        sampling__steps=1, region__size=32, window__frames=2
+    )
+    video = make.write_video(tmp_path / "in.mp4", list(VIDEO), fps=8)
+    sound = str(make.write_sound(tmp_path / "take.wav", AUDIO[None, :44_100], 44_100))
+    request = EditRequest(video=video, sound=sound, output=tmp_path / "out.mp4", **fields)
+    prepared = prepare_edit(request, light_pack)
+    sampler = prepared.passes[0].sampler
+    assert sampler._config.replace(size=256, num_inference_steps=100) == PipelineConfig.of(
+        light_pack
+    )
+    assert [each.kind for each in sampler.plan] == ["frame", "frame"]
+    assert sampler._timeline.shares["other"].all()
+    *_, end, done = run_edit(prepared)
+    assert end.losses["background"] > 0  # a whole frame has no background, but is held
+    assert not any("paper-small" in str(each) for each in done.warnings)

@@ -180,6 +180,32 @@ def test_the_way_to_show_the_scene_changes_with_the_prior(place, published, turb
     )
 
 
+def test_the_pipeline_takes_the_size_of_a_pixel_model_and_names_unread_settings(place, run):
+    hub.save_pixel(place / "pixels")
+    settings = "--set sampling.steps=1 --set guidance.gradient=fast"
+    code, output, _ = run(f"{EDIT} --preset pipeline --prior pixels {settings} -o a.mp4")
+    recipe = recipe_of("a")["request"]["recipe"]
+    assert (code, recipe["region"]["size"], recipe["sampling"]["coarse"]) == (0, hub.SIDE, 0)
+    assert "does not read guidance.gradient" in output
+
+
+def test_the_pipeline_refuses_a_latent_model_before_its_weights_are_read(
+    place, server, turbo, run, monkeypatch
+):
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    monkeypatch.setattr("builtins.input", lambda _: "n")
+    monkeypatch.delattr("soundini.paper.packs.stable.load_stable_diffusion")
+    for options in (
+        f"{hub.TURBO} --preset pipeline",
+        f"{turbo} --preset pipeline",
+        f"{turbo} --set window.rate=8",
+    ):
+        code, _, error = run(f"{EDIT} --prior {options} -o a.mp4")
+        assert (code, error.count("\n")) == (2, 1)
+        assert "leave out --preset pipeline" in error
+    assert all(name.endswith(".json") for name in server.sent)
+
+
 def test_a_batch_takes_a_prior_beside_its_file(place):
     hub.save_stable(place / "model")
     (place / "jobs.yaml").write_text("video: street.mp4\nsound: fire.wav\nprior: model\n")

@@ -257,3 +257,8 @@ class UNetDenoiser(Prior):
         if self.condition is not None:
             return x.new_zeros(len(x), self.condition.dim)
         return None if isinstance(t, Tensor) else self.class_labels(len(x), t)
+
+
+def precision_of(prior: Prior) -> torch.dtype:
+    """Return the type in which its network computes."""
+    return getattr(prior, "autocast", None) or next(prior.parameters(), torch.empty(0)).dtype

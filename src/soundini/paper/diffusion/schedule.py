@@ -68,6 +68,11 @@ class NoiseSchedule:
         """Return abar_t, which is 1 for :data:`CLEAN`."""
         return 1.0 if t == CLEAN else float(self.alphas_cumprod[t])
 
+    def nearest(self, abar: float, timesteps: list[int]) -> int:
+        """Return the one of some timesteps whose mix of signal and noise is nearest to that of an abar."""
+        distances = self.alphas_cumprod[timesteps].sqrt().acos() - math.acos(math.sqrt(abar))
+        return timesteps[int(distances.abs().argmin())]
+
     def q_sample(self, x_start: Tensor, eps: Tensor, t: int) -> Tensor:
         """Return sqrt(abar_t) x_0 + sqrt(1 - abar_t) eps."""
         abar = self.abar(t)

@@ -1,12 +1,14 @@
 """Optical flow with OpenCV's dense inverse search (DIS), which is fast, needs no weights and is not differentiable."""
 
 import math
+from functools import partial
 
 import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.base.threads import map_in_threads
 from soundini.paper.flow.warp import resize_flow
 from soundini.scene.flow import estimate_flow
 
@@ -18,7 +20,7 @@ _MIN_SIDE = 64
 class DISFlow:
     """Optical flow with OpenCV's dense inverse search (Kroeger et al., ECCV 2016).
 
-    It works on 8-bit luma on the CPU, one pair at a time, and misses motions far beyond a quarter of the frame. The flow has no
+    It works on 8-bit luma on the CPU, and misses motions far beyond a quarter of the frame. The flow has no
     gradient. Results do not depend on the number of threads.
     """
 
@@ -32,8 +34,8 @@ class DISFlow:
         batch, _, height, width = frames_a.shape
         if batch == 0:
             return frames_a.new_zeros(0, 2, height, width)
-        pairs = zip(_greys(frames_a), _greys(frames_b), strict=True)
-        flows = [estimate_flow(a, b, "medium") for a, b in pairs]
+        estimate = partial(estimate_flow, quality="medium")
+        flows = map_in_threads(estimate, _greys(frames_a), _greys(frames_b))
         flow = torch.from_numpy(np.stack(flows)).permute(0, 3, 1, 2).contiguous()
         return resize_flow(flow, (height, width)).to(frames_a)
 

@@ -138,21 +138,27 @@ def average_along(
         ``x`` and the result: ``[T, C, H, W]`` with ``T = len(pairs) + 1``; ``weights``: ``[T, T]``; ``valid``: ``[T, 1, H, W]``.
     """
     reach = max(weights.nonzero().diff().abs().flatten().tolist(), default=0)
-    weights = weights.to(x)
-    own = weights.diagonal().view(-1, 1, 1, 1) * torch.ones_like(x[:, :1])
+    own = weights.diagonal().to(x).view(-1, 1, 1, 1) * torch.ones_like(x[:, :1])
     total, mass = own * x, own**norm
-    for sign, (step, seen, source, target) in zip((1, -1), pairs.directions(), strict=True):
-        flow, visible = step, seen
+    given = x if valid is None else torch.cat([x, valid], 1)
+    for sign, (flow, visible, source, target) in zip((1, -1), pairs.directions(), strict=True):
+        steps = torch.cat([flow, visible], 1)
         for distance in range(1, reach + 1):
+            if distance > 1:  # follow each path for one more frame
+                steps, flow = steps[target], flow[source]
+                step, seen = warp(steps, flow).split(2, 1)
+                flow, visible = flow + step, visible[source] * seen
             here, there = (slice(None, -distance), slice(distance, None))[::sign]
-            weight = visible * weights.diagonal(sign * distance).view(-1, 1, 1, 1)
+            shares = weights.diagonal(sign * distance)
+            if not shares.any():
+                continue
+            rows = slice(None) if shares.all() else shares.nonzero().flatten().tolist()
+            moved = warp(given[there][rows], flow[rows])
+            weight = visible[rows] * shares[rows].to(x).view(-1, 1, 1, 1)
             if valid is not None:
-                weight = weight * warp(valid[there], flow)
-            total[here] += weight * warp(x[there], flow)
-            mass[here] += weight**norm
-            # Follow each path for one more frame.
-            step, seen, flow = step[target], seen[target], flow[source]
-            flow, visible = flow + warp(step, flow), visible[source] * warp(seen, flow)
+                moved, weight = moved[:, :-1], weight * moved[:, -1:]
+            total[here][rows] += weight * moved
+            mass[here][rows] += weight**norm
     return total / (mass ** (1 / norm)).clamp_min(_LEAST_WEIGHT)
 
 

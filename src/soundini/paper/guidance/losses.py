@@ -51,9 +51,10 @@ class DirectionalSoundGuidance:
         self, embeddings: RegionEmbeddings, sound_embeds: Tensor, min_change: float = 1e-2
     ) -> None:
         self.embeddings = embeddings
-        self.change = sound_embeds.diff(dim=0)
-        self.active = (self.change.norm(dim=-1) > min_change).to(sound_embeds)
-        self._is_idle = embeddings.anchor is not None and not bool(self.active.any())
+        self.change, self._is_idle = sound_embeds.diff(dim=0), True
+        if len(self.change):  # Apple's GPU can crash on empty tensors
+            self.active = (self.change.norm(dim=-1) > min_change).to(sound_embeds)
+            self._is_idle = embeddings.anchor is not None and not bool(self.active.any())
 
     def __call__(self, context: GuidanceContext) -> Tensor:
         if self._is_idle:  # saves embedding the anchor

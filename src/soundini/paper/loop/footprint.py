@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from weakref import WeakKeyDictionary
 
 import torch
@@ -46,6 +46,14 @@ class Footprint:
     working: int
     losses: int
     offloaded: int
+
+    def with_gradient_at(self, share: float) -> Footprint:
+        """Count the network's gradient at a share of the pixels, as the first of two stages takes it."""
+        return replace(
+            self,
+            network=round(share * self.network),
+            network_recomputed=round(share * self.network_recomputed),
+        )
 
     def need(self, frames: int, compute: ComputeConfig, *, exact: bool) -> int:
         """Return the bytes of a step of a window.
@@ -111,7 +119,7 @@ def network_bytes(
         for name, value in (*denoiser.unet.named_parameters(), *denoiser.unet.named_buffers())
     }
     side = denoiser.unshuffle
-    channels = next(denoiser.unet.parameters()).shape[1]  # of the first convolution
+    channels = next(p for p in denoiser.unet.parameters() if p.ndim == 4).shape[1]
     x = torch.empty(1, channels, size[0] // side, size[1] // side, device="meta", dtype=dtype)
     labels = {}
     if denoiser.condition is not None:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from weakref import WeakKeyDictionary
 
 import torch
 from torch import nn
@@ -11,8 +12,8 @@ from torch import nn
 from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
 from soundini.hearing.tagger import embedded_tagger
-from soundini.models.config import embedded_folder, read_config
-from soundini.models.hub import variant_in
+from soundini.models.config import SLIM_FILE, embedded_folder, read_config, slim_folder
+from soundini.models.hub import SLIM_UNET, variant_in
 from soundini.models.pack import find_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import (
@@ -27,20 +28,24 @@ from soundini.models.store import (
     ready_weights,
 )
 from soundini.paper.arithmetic import pick_memory_format
-from soundini.paper.diffusion.adm import TIMESTEP_KEY, load_unet, unet_class
-from soundini.paper.diffusion.denoiser import ConditionEmbedding, UNetDenoiser
+from soundini.paper.diffusion.adm import TIMESTEP_KEY, WEIGHTS_FILE, load_unet, unet_class
+from soundini.paper.diffusion.denoiser import ConditionEmbedding, UNetDenoiser, precision_of
+from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule
+from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.head import own_space
 from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
 from soundini.paper.packs.pack import PRIOR_FILES, Encoders, ModelPack, check_sound_encoder
-from soundini.paper.state_files import loading
+from soundini.paper.state_files import loading, read_state
 
 _MAX_LAYERS = 32
 _MAX_LEVELS = 16
 """Limits of a U-Net, well above those of the largest known one."""
+_OTHER_PRIORS: WeakKeyDictionary[Prior, Prior] = WeakKeyDictionary()
+"""For a loaded prior of ``paper-small``, its other one."""
 
 
 def load_denoiser(
@@ -51,7 +56,7 @@ def load_denoiser(
     *,
     half: bool = False,
 ) -> UNetDenoiser:
-    """Load a pixel-space U-Net in diffusers format, or an ADM.
+    """Load a pixel-space U-Net in diffusers format, an ADM or a slim prior.
 
     Args:
         folder: a folder with ``unet/`` and ``scheduler/``, or with ``config.json``, ``scheduler_config.json`` and the weights. It
@@ -65,6 +70,8 @@ def load_denoiser(
     remedy = "it must be in diffusers format, with safetensors weights and a scheduler_config.json"
     with loading("a diffusion model", folder, remedy):
         settings = read_json(unet_folder / "config.json")
+        if settings.get("_class_name") == SLIM_UNET:
+            return _load_slim(unet_folder, settings, config, dtype).to(device)
         scheduler_file = folder / "scheduler" / "scheduler_config.json"
         if not scheduler_file.exists():
             scheduler_file = folder / "scheduler_config.json"
@@ -97,6 +104,20 @@ def load_denoiser(
         )
         denoiser.needs = frozenset(config.get("needs", ()))
         return denoiser.to(device)
+
+
+def _load_slim(
+    folder: Path, settings: Mapping[str, Any], config: Mapping[str, Any], dtype: torch.dtype | None
+) -> SlimDenoiser:
+    widths, depths = settings["widths"], settings["depths"]
+    _check_settings({"block_out_channels": widths, "layers_per_block": max(depths)})
+    with torch.device("meta"):
+        unet = SlimUNet(widths, depths)
+    state = read_state(folder / WEIGHTS_FILE)
+    unet.load_state_dict({name: value.float() for name, value in state.items()}, assign=True)
+    denoiser = SlimDenoiser(unet, dtype)
+    denoiser.needs = frozenset(config.get("needs", ()))
+    return denoiser
 
 
 def _check_settings(settings: Any) -> None:
@@ -144,17 +165,19 @@ _RAFT_ITERATIONS = 20
 
 
 def add_prior(
-    encoders: Encoders, name: str | Path, device: torch.device | str, dtype: torch.dtype | None
+    encoders: Encoders,
+    name: str | Path,
+    device: torch.device | str,
+    dtype: torch.dtype | None,
+    *,
+    for_pipeline: bool = False,
 ) -> ModelPack:
-    """Load the U-Net of the pack whose encoders these are."""
+    """Load the U-Net of the pack whose encoders these are. ``paper-small`` has one for the pipeline, and one for all else."""
     if isinstance(encoders, ModelPack):
         return encoders
     if str(name) == SMALL_PACK:
-        folder = embedded_folder()
-        denoiser = load_denoiser(folder, read_config(folder), dtype, device)
-        prior = {key: folder / key for key in PRIOR_FILES}
-        encoders = replace(encoders, weights=encoders.weight_files() | prior)
-        return ModelPack(**vars(encoders), denoiser=denoiser)
+        encoders = replace(encoders, weights=_small_weights(encoders, for_pipeline))
+        return ModelPack(**vars(encoders), denoiser=_load_small(for_pipeline, device, dtype))
     if encoders.folder is None:
         unet = models_folder() / UNETS[encoders.name]
         small = converted_file("secondary")
@@ -174,6 +197,33 @@ def add_prior(
             sound_dim=encoders.joint.dim,
         )
     return ModelPack(**vars(encoders), denoiser=denoiser)
+
+
+def with_small_prior(pack: ModelPack, *, for_pipeline: bool) -> ModelPack:
+    """Change between the two priors of ``paper-small``. Any other prior stays."""
+    prior = pack.denoiser
+    if not prior.is_shipped or isinstance(prior, SlimDenoiser) == for_pipeline:
+        return pack
+    dtype, other = precision_of(prior), _OTHER_PRIORS.get(prior)
+    if other is None or (other.device, precision_of(other)) != (prior.device, dtype):
+        autocast = None if dtype == torch.float32 else dtype
+        other = _OTHER_PRIORS[prior] = _load_small(for_pipeline, pack.device, autocast)
+    return replace(pack, denoiser=other, weights=_small_weights(pack, for_pipeline))
+
+
+@torch.inference_mode(False)
+def _load_small(for_pipeline: bool, device: torch.device | str, dtype: torch.dtype | None) -> Prior:
+    folder = slim_folder() if for_pipeline else embedded_folder()
+    prior = load_denoiser(folder, read_config(folder), dtype, device)
+    prior.is_shipped = True
+    return prior
+
+
+def _small_weights(encoders: Encoders, for_pipeline: bool) -> dict[str, Path]:
+    slim = {SLIM_FILE: slim_folder() / WEIGHTS_FILE}
+    embedded = {name: embedded_folder() / name for name in PRIOR_FILES}
+    others = {n: file for n, file in encoders.weight_files().items() if n not in slim | embedded}
+    return others | (slim if for_pipeline else embedded)
 
 
 def load_encoders(

@@ -12,9 +12,9 @@ from safetensors.torch import load_file
 from soundini.errors import ModelError, Option
 from soundini.hearing.listener import Listener
 from soundini.hearing.tagger import embedded_tagger
-from soundini.models.config import embedded_folder
+from soundini.models.config import SLIM_FILE, embedded_folder
 from soundini.models.pack import CLIP, Pack
-from soundini.models.store import OWN_ENCODERS, converted_file, models_folder
+from soundini.models.store import OWN_ENCODERS, SMALL_PACK, converted_file, models_folder
 from soundini.paper.diffusion.denoiser import CONDITION_FILE
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
@@ -105,6 +105,7 @@ class Encoders(Pack):
 
     def is_shipped(self, name: str) -> bool:
         is_prior = self.weight_files().get(name) == embedded_folder() / name
+        is_prior |= self.name == SMALL_PACK and name in (*PRIOR_FILES, SLIM_FILE)
         is_encoder = name in OWN_ENCODERS and not converted_file(name).is_relative_to(
             models_folder()
         )

@@ -13,13 +13,14 @@ from tqdm.auto import tqdm
 
 from soundini.errors import ConfigError, ModelError
 from soundini.models.compute import pick_device
+from soundini.models.hub import latent_refused
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK, WITHOUT_WHISPER, has_second_ear
 from soundini.paper.arithmetic import check_sampling
-from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.denoiser import UNetDenoiser, precision_of
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow
-from soundini.paper.packs.networks import add_prior, load_encoders
+from soundini.paper.packs.networks import add_prior, load_encoders, with_small_prior
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 
@@ -27,7 +28,8 @@ from soundini.paper.pipeline.config import PipelineConfig
 class BasePipeline:
     def __init__(self, pack: ModelPack) -> None:
         check_pixel_model(pack)
-        self.pack = pack
+        self._given_prior = pack.denoiser  # it moves too, since it shares the other networks
+        self.pack = pack = with_small_prior(pack, for_pipeline=True)
         self.config = PipelineConfig.of(pack)
         pack.with_sound_encoder(self.config.sound_encoder)  # loads it now, like the other networks
         self._progress_bar_config: dict[str, Any] = {}
@@ -54,7 +56,8 @@ class BasePipeline:
         if str(name) in (READY_PACK, LIGHT_PACK):
             raise _no_pixel_model(str(name))
         device, autocast = _checked_device(device), _autocast_type(dtype)
-        pack = add_prior(load_encoders(name, device=device), name, device, autocast)
+        encoders = load_encoders(name, device=device)
+        pack = add_prior(encoders, name, device, autocast, for_pipeline=True)
         for note in pack.substitutes():
             warnings.warn(str(note), stacklevel=3)
         if pack.name == SMALL_PACK and not has_second_ear():
@@ -82,7 +85,7 @@ class BasePipeline:
             nn.Module.to(prior.unet, stored or torch.float32)
         elif dtype not in (None, self.dtype):
             raise ConfigError("a prior of your own chooses its precision; leave dtype out")
-        for network in (prior, self.pack.joint, self.pack.flow):
+        for network in (prior, self._given_prior, self.pack.joint, self.pack.flow):
             if device is not None and isinstance(network, nn.Module | RAFTFlow):
                 network.to(target)
         return self
@@ -100,8 +103,7 @@ class BasePipeline:
     @property
     def dtype(self) -> torch.dtype:
         """The precision of the U-Net. The frames and the losses are always in float32."""
-        prior = self.pack.denoiser
-        return getattr(prior, "autocast", None) or next(prior.parameters(), torch.empty(0)).dtype
+        return precision_of(self.pack.denoiser)
 
     def set_progress_bar_config(self, **kwargs: Any) -> None:
         """Set the arguments of tqdm, such as ``disable=True``."""
@@ -114,10 +116,10 @@ class BasePipeline:
         callback: Callable[..., dict[str, Tensor] | None] | None,
     ) -> tuple[Tensor, dict[str, list[float]]]:
         """Show the progress and call back, and return the last frames with the curves of the losses."""
-        x, curves = torch.empty(0), {}
+        x, losses, curves = torch.empty(0), {}, {}
         for step in tqdm(steps, total=total, **self._progress_bar_config):
-            x = step.x
-            for name, loss in step.diagnostics.items():
+            x, losses = step.x, step.diagnostics or losses
+            for name, loss in losses.items():
                 curves.setdefault(name, []).append(float(loss))
             if callback is not None:
                 tensors = {"latents": x.clone(), "pred_xstart": step.pred_xstart}
@@ -127,8 +129,10 @@ class BasePipeline:
 
 
 def check_pixel_model(pack: ModelPack) -> None:
-    if not pack.has_prior or pack.samples_materials or pack.denoiser.is_latent:
+    if not pack.has_prior or pack.samples_materials:
         raise _no_pixel_model(pack.name)
+    if pack.denoiser.is_latent:
+        raise latent_refused(pack.name)
 
 
 def _checked_device(name: torch.device | str | int) -> torch.device:

@@ -33,7 +33,8 @@ class PipelineConfig(Section):
     num_inference_steps: int = Field(default=_PAPER.sampling.steps, ge=1, le=1000)
     """Denoising steps of all stages together."""
     strength: float = Field(default=_PAPER.sampling.start, gt=0, le=1)
-    """Noise level at which sampling starts, up to 1 for pure noise."""
+    """Noise level at which sampling starts, up to 1 for pure noise. With any prior, about cos(strength · π/2) of the
+    picture's amplitude remains."""
     lambda_sound: float = Field(default=_PAPER.guidance.lambda_sound, ge=0)
     """Weight of L_SG."""
     lambda_directional: float = Field(default=_PAPER.guidance.lambda_directional, ge=0)
@@ -129,6 +130,18 @@ class PipelineConfig(Section):
             second_stage=sampling.coarse > 0,
             natural_motion=sampling.drift.speed > 0,
             key_flames=True,
+        )
+
+    def as_published(self) -> PipelineConfig:
+        """Turn off the aids for which a recipe has no setting, as the packs of the paper do."""
+        return self.replace(
+            views__shared=False,
+            segment_seconds=None,
+            colour_start=False,
+            round_boxes=False,
+            padding_mask_crop=None,
+            key_flames=False,
+            hold_region=True,
         )
 
     @property

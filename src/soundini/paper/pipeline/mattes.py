@@ -64,6 +64,9 @@ def uncover(region: Tensor, level: float, *, round_boxes: bool) -> Tensor:
         coverages = (1 / (1 - _FEATHER), 1 - _LOST_AT_EDGE * edges)
         full = float(np.interp(round_boxes * area / (width * height), _BOX_FILL, coverages))
         coverage = level * min(full, full**level)
+        if level >= 1 and full == coverages[0]:  # all of it is covered, whatever the depth
+            matte[part] = 1
+            continue
         rank = _depth(part.numpy())[part].argsort(descending=True).argsort() / area
         matte[part] = ((1 - rank / coverage) / _FEATHER).clamp(0, 1)
         if full < 1:  # no edge of a box may cut the edit off

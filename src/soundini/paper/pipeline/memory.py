@@ -13,12 +13,14 @@ from soundini.config.presets import load_preset
 from soundini.errors import ConfigError
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.prior import Prior
+from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.loop.footprint import Footprint, footprint
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.stages import PipelineStage, gradient_share
 
-_CPU_BATCH = 50_000
-"""Pixels in a batch on a CPU. Larger batches are slower there."""
+_CPU_BATCH, _SLIM_BATCH = 50_000, 180_000
+"""Pixels in a batch on a CPU, usually and for the slim prior. Larger batches are slower there."""
 
 
 @dataclass(frozen=True)
@@ -44,18 +46,24 @@ class BatchedPrior:
         """
 
         def run(frames: Tensor) -> Tensor:
-            return self.prior.output(frames, t, self.prior.class_labels(len(frames), t, seed=seed))
+            labels = self.prior.class_labels(len(frames), t, seed=seed)
+            # Weights that are not frozen would record a graph for the other frames too.
+            with torch.set_grad_enabled(frames.requires_grad):
+                return self.prior.output(frames, t, labels)
 
         def in_batches(frames: Tensor) -> list[Tensor]:
-            size = min(self.kept, _CPU_BATCH // x[0, 0].numel()) if x.is_cpu else self.kept
+            pixels = _SLIM_BATCH if isinstance(self.prior, SlimDenoiser) else _CPU_BATCH
+            size = min(self.kept, pixels // x[0, 0].numel()) if x.is_cpu else self.kept
             return [run(batch) for batch in frames.split(max(1, size)) if len(batch)]
 
         tracked = tracked or list(range(skipped, len(x)))
+        if not (x.requires_grad and torch.is_grad_enabled()):
+            tracked = []
         others = sorted(set(range(skipped, len(x))) - set(tracked))
-        outputs = in_batches(x.detach()[others])
+        outputs = in_batches(x.detach()[others]) if others else []
         outputs += [checkpoint(run, x[[i]], use_reentrant=False) for i in tracked[self.kept :]]
         # These come last, so that the backward pass frees them before it recomputes the others.
-        outputs += in_batches(x[tracked[: self.kept]])
+        outputs += in_batches(x[tracked[: self.kept]]) if tracked else []
         order = [*others, *tracked[self.kept :], *tracked[: self.kept]]
         output = torch.cat(outputs)[torch.tensor(order).argsort().tolist()]
         return torch.cat([torch.zeros_like(output[:skipped]), output]) if skipped else output
@@ -72,7 +80,7 @@ def most_frames(taken: Footprint, free: float) -> int:
 
 @torch.enable_grad()
 def fit_network(
-    pack: ModelPack, config: PipelineConfig, size: tuple[int, int], frames: int
+    pack: ModelPack, config: PipelineConfig, stages: list[PipelineStage], frames: int
 ) -> BatchedPrior:
     """Choose the fastest way to run the prior that fits into memory, or refuse so many frames."""
     recipe = load_preset("paper").replace(
@@ -80,12 +88,13 @@ def fit_network(
         guidance__augment__size=config.views.size,
         guidance__perceptual=config.perceptual,
     )
-    taken = footprint(pack, recipe, size, recompute=False)
+    size, share = stages[-1].size, gradient_share(stages)
+    taken = footprint(pack, recipe, size, recompute=False).with_gradient_at(share)
     free = FREE_FRACTION * free_bytes(pack.device)
     left = free - frames * taken.losses
-    if left >= taken.network:
-        return BatchedPrior(pack.denoiser, min(frames, int(left // max(taken.network, 1))))
-    taken = footprint(pack, recipe, size)
+    if left >= (each := max(taken.network, taken.working, 1)):
+        return BatchedPrior(pack.denoiser, min(frames, int(left // each)))
+    taken = footprint(pack, recipe, size).with_gradient_at(share)
     if left >= taken.network_recomputed:
         return BatchedPrior(pack.denoiser, 0, recomputes=True)
     if (most := most_frames(taken, free)) < 1:

@@ -54,7 +54,7 @@ class SoundiniPipelineOutput:
     Args:
         frames: in the form of the video, or as ``output_type`` says.
         losses: the unweighted mean of ``sound``, ``directional``, ``flow``, ``background``, ``range`` and your own terms
-            at each step.
+            at each step. A step that is not guided repeats the values before it.
     """
 
     frames: Any
@@ -130,7 +130,7 @@ class SoundiniPipeline(BasePipeline):
         clip = MaskedVideo(video, mask, config, self.pack.denoiser.stride, output_type)
         fine = clip.size_for(round(GROWTH * config.size))
         stages = plan_stages(self.pack.denoiser, config, clip.size, fine)
-        network = fit_network(self.pack, config, stages[-1].size, len(clip.frames))
+        network = fit_network(self.pack, config, stages, len(clip.frames))
         sound, times = read_audio(audio, sample_rate, fps, len(clip.frames))
         if heard_as:
             config = config.replace(sound_encoder=OWN_SOUND_ENCODER)
@@ -245,21 +245,24 @@ def denoise(
                 output = network(seen, t, seed, None if own_terms else guided, seam.shared)
                 prediction = prior.interpret(x, t, output)
                 x_hat = aids.join_windows(prediction.pred_xstart, i)
-                # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t
-                sigma = math.sqrt(1 - abar)
-                x_in = sigma * x_hat + (1 - sigma) * x
-                views = torch.Generator().manual_seed(stable_seed(seed, i + 1))
-                context = GuidanceContext(
-                    x, x_hat, x_in, t, T, views, guided=guided, pairs=aids.pairs
-                )
-                loss, losses = total_loss(context)
-                # ∇L with respect to x_t, through the U-Net
-                gradient = _gradient(loss, x, retain_graph=bool(own_terms))
-                gradient = aids.share_gradient(gradient, guided, m, i)
-                if own_terms:  # they act on each frame by itself
-                    loss, own_losses = weighted_sum(own_terms, context)
-                    gradient = gradient + _gradient(loss, x)
-                    losses |= own_losses
+                gradient, losses = torch.zeros_like(x), {}
+                if gain:
+                    # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t
+                    sigma = math.sqrt(1 - abar)
+                    x_in = sigma * x_hat + (1 - sigma) * x
+                    views = torch.Generator().manual_seed(stable_seed(seed, i + 1))
+                    context = GuidanceContext(
+                        x, x_hat, x_in, t, T, views, guided=guided, pairs=aids.pairs
+                    )
+                    loss, losses = total_loss(context)
+                    # ∇L with respect to x_t, through the U-Net
+                    gradient = _gradient(loss, x, retain_graph=bool(own_terms))
+                    gradient = aids.share_gradient(gradient, guided, m, i)
+                    if own_terms:  # they act on each frame by itself
+                        loss, own_losses = weighted_sum(own_terms, context)
+                        gradient = gradient + _gradient(loss, x)
+                        losses |= own_losses
+                    del context, loss, x_in  # or a retained graph would outlive its step
             x_hat = aids.descend_flow(x_hat.detach(), m, (T - t) / T)
             # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ)
             prediction = replace(
@@ -274,7 +277,6 @@ def denoise(
                     "sampling gave values that are not numbers; use torch.float32, or smaller weights"
                 )
             losses = {name: each.detach().mean() for name, each in losses.items()}
-            del context, loss  # or a retained graph would outlive its step
             x = x.contiguous()
             yield SamplingStep(i, stages[-1].stop, t, step.t_next, x, x_hat, losses)
 

@@ -4,9 +4,8 @@ import math
 from dataclasses import dataclass
 
 from soundini.paper.diffusion.prior import Prior
-from soundini.paper.diffusion.schedule import Transition, plan_transitions
+from soundini.paper.diffusion.schedule import NoiseSchedule, Transition, plan_transitions, respace
 from soundini.paper.loop.stages import Cascade
-from soundini.paper.loop.window import timesteps_between
 from soundini.paper.pipeline.config import PipelineConfig
 
 GROWTH = 1.8
@@ -46,12 +45,12 @@ def plan_stages(
     cascade = Cascade(0.56 * config.strength, last_levels=(0.25, 0.14), step_decay=0.43)
     spans = cascade.split(count, config.strength, GROWTH)
     if not config.second_stage or len(spans) == 1 or size == coarse:
-        steps = plan_transitions(timesteps_between(prior, count, config.strength, 0))
+        steps = _plan_steps(prior, count, config.strength, 0)
         skips = config.share_gradient and len(steps) > 3
         gains = [float(step.t > _GUIDED_UNTIL * steps[0].t or not skips) for step in steps]
         return [PipelineStage(config, coarse, steps, gains)]
     fine = _look_closer(config) if config.views.local else config
-    first, second = (plan_transitions(timesteps_between(prior, *span)) for span in spans)
+    first, second = (_plan_steps(prior, *span) for span in spans)
     # The losses are means, so a pixel of a larger frame gets less of their gradient.
     # The last step of a stage is not guided, because no step would remove the specks that this leaves.
     gains = [math.prod(size) / math.prod(coarse)] * (len(second) - 1) + [0.0]
@@ -59,6 +58,27 @@ def plan_stages(
         PipelineStage(config, coarse, first, [1.0] * (len(first) - 1) + [0.0]),
         PipelineStage(fine, size, second, gains, len(first)),
     ]
+
+
+def _plan_steps(prior: Prior, count: int, level: float, last_level: float) -> list[Transition]:
+    """Spread steps evenly between two noise levels.
+
+    A level is a share of the cosine schedule, and any other schedule gets its timesteps with the same ᾱ. A run over all
+    levels is spaced evenly in the prior's own timesteps, as in the paper.
+    """
+    cosine, total = NoiseSchedule.cosine(), prior.schedule.num_timesteps
+    if (level, last_level) == (1, 0):
+        return plan_transitions(prior.timesteps(count, total))
+    start = max(1, round(level * cosine.num_timesteps))
+    last = min(round(last_level * cosine.num_timesteps), start - 1)
+    wanted = (cosine.abar(last + t) for t in respace(start - last, min(count, start - last)))
+    offered = prior.timesteps(total, total)
+    return plan_transitions(sorted({prior.schedule.nearest(abar, offered) for abar in wanted}))
+
+
+def gradient_share(stages: list[PipelineStage]) -> float:
+    """Return the share of the final pixels at which the gradient passes the U-Net, which only that of the first stage does."""
+    return math.prod(stages[0].size) / math.prod(stages[-1].size)
 
 
 def _look_closer(config: PipelineConfig) -> PipelineConfig:

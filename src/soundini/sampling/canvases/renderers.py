@@ -4,7 +4,7 @@ A canvas knows nothing of the camera and the loudness; the compositor adds both.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 import cv2
@@ -12,8 +12,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.base.threads import thread_count
 from soundini.cues.sheet import MARK_STEP
-from soundini.drawing.stream import Frame
+from soundini.drawing.stream import Frame, edit_in_threads
 from soundini.hearing.looks import is_sky, is_water
 from soundini.hearing.table import Look
 from soundini.kit.compose import FULL_MASK
@@ -44,6 +45,8 @@ _BOLT = (0.5, 0.7, 0.02)
 _AROUND_BOLT = (0.5, 0.8, 0.4)
 """Ellipses on a plate: the row of the middle and the half axes, down and across. Flames stand on the lower edge."""
 _BLACK = -0.96
+_MOST_THREADS = 4
+"""Each holds the fields of a whole frame."""
 _FADING = 4
 """Most sampled frames over which one sound takes the place of another."""
 _GRID = 2048
@@ -57,6 +60,11 @@ class SampledLayer(Handover, ABC):
 
     @abstractmethod
     def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame: ...
+
+    def begin(self, at: PlateFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+        """Do the part of :meth:`render` that needs the frames in their order, and return the rest for any thread."""
+        frame = self.render(at, row, picture)
+        return lambda: frame
 
 
 @dataclass(frozen=True)
@@ -228,13 +236,22 @@ def composite_layer(
     chain: ChainSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
 ) -> list[Frame]:
     """Render each new frame of a window with its picture, and fade out the last picture of the sound before."""
-    frames, fade = list(batch.frames), batch.window.sampled[:_FADING][-1]
-    for i in range(batch.shared, len(frames)):
-        frame, row = frames[i], batch.window.start + i
-        if not chain.dynamics.held[row]:
-            continue
-        frames[i] = new = layer.render(backdrop_of(chain, frame, row), row, pictures[i])
-        if batch.keyframe.fades_in and i <= fade:
+    first, fade = batch.window.start, batch.window.sampled[:_FADING][-1]
+    is_new = [
+        i >= batch.shared and chain.dynamics.held[first + i] for i in range(len(batch.frames))
+    ]
+
+    def begin(frame: Frame, i: int) -> Callable[[], Frame]:
+        if not is_new[i]:
+            return lambda: frame
+        return layer.begin(backdrop_of(chain, frame, first + i), first + i, pictures[i])
+
+    threads = min(thread_count(), _MOST_THREADS)
+    rendered = edit_in_threads(iter(batch.frames), len(is_new), begin, threads)
+    frames = [each for each in rendered if isinstance(each, Frame)]
+    for i in range(fade + 1) if batch.keyframe.fades_in else ():
+        if is_new[i]:
+            frame, new, row = batch.frames[i], frames[i], first + i
             assert isinstance(batch.outgoing, SampledLayer)
             at = backdrop_of(chain, frame, row)
             old = batch.outgoing.render(at, row, batch.outgoing.last).edited

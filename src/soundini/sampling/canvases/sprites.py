@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import Protocol
 
@@ -148,16 +148,28 @@ class SpriteCompositor:
 
     def render(self, at: PlateFrame, cutout: np.ndarray) -> Frame:
         """Return the next frame with a cut-out at each active sprite. One that fades keeps its last."""
+        return self.begin(at, cutout)()
+
+    def begin(self, at: PlateFrame, cutout: np.ndarray) -> Callable[[], Frame]:
+        """Make the layers of the next frame, and return the rest of :meth:`render`. Any thread can do that."""
         if at.number not in self._ahead:
             self.track([at])
         scene, state = at.scene, self._ahead.pop(at.number)
         self._pictures = {x.number: self._pictures.get(x.number, cutout) for x in state.fading}
         self._pictures |= {x.number: cutout for x in state.active}
-        picture = scene.picture
-        for each in (*state.fading, *state.active[::-1]):
-            layer = self._element.layer(at, each, self._pictures[each.number])
-            picture = add_layer(scene, picture, layer, at.hiding(each.site))
-        if at.placement.spills:
-            return at.with_scene(picture, None)
-        picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)
-        return at.with_scene(picture, scene.matte)
+        layers = [
+            (self._element.layer(at, each, self._pictures[each.number]), each.site)
+            for each in (*state.fading, *state.active[::-1])
+        ]
+        spills = at.placement.spills
+
+        def composite() -> Frame:
+            picture = scene.picture
+            for layer, site in layers:
+                picture = add_layer(scene, picture, layer, at.hiding(site))
+            if spills:
+                return at.with_scene(picture, None)
+            picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)
+            return at.with_scene(picture, scene.matte)
+
+        return composite

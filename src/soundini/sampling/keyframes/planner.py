@@ -71,7 +71,9 @@ def is_overlaid(parts: np.ndarray, mask: np.ndarray) -> bool:
 
 def choose_needs(pack: ModelPack, recipe: Recipe, has_terms: bool) -> frozenset[str]:
     """Choose the help that a prior gets. A user's own loss has to see the video as it is."""
-    needs = pack.denoiser.needs - ({"tile", "tint"} if has_terms else set())
+    # The pipeline samples no canvas. There, these two only choose the compositors, which suit any prior.
+    needs = pack.denoiser.needs | ({"tile", "plate"} if recipe.window.is_pipeline else set())
+    needs -= {"tile", "tint"} if has_terms else set()
     if recipe.region.fill is False or recipe.method not in ("auto", "soundini"):
         return needs - {"tile", "plate"}
     if not (recipe.window.warm or recipe.window.is_pipeline):

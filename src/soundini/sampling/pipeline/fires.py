@@ -1,5 +1,6 @@
 """Render windows of a fire or an explosion. Their crop follows its site, and what burns is put back where it was sampled."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count
@@ -87,7 +88,10 @@ class _Fire(TakeLayer):
     crop: Tensor | None = None
 
     def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
-        return self.compositor.render(at, to_array(picture))
+        return self.begin(at, row, picture)()
+
+    def begin(self, at: PlateFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+        return self.compositor.begin(at, to_array(picture))
 
 
 class FireWindow(PipelineWindow):

@@ -1,7 +1,7 @@
 """Render windows that are sampled in a fixed crop around their region."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -15,7 +15,7 @@ from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look
 from soundini.legacy.versions import has_first_pipeline
 from soundini.materials.canvas import Projection
-from soundini.materials.surface import CALM, Tiling, render_surface
+from soundini.materials.surface import CALM, Tiling, begin_surface
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.geometry import binary, mask_to_model, ramp, soften, to_model
@@ -103,13 +103,16 @@ class _Surface(TakeLayer):
     foams: bool
 
     def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
+        return self.begin(at, row, picture)()
+
+    def begin(self, at: PlateFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
         # A storm is dark between claps, and a bolt lights it.
         flash = self.is_storm * at.peak * math.exp(-at.age / BOLT)
         level = at.held - _FLASH * flash if self.is_storm else at.level
         stand_in = at.placement.find_stand_in(self.look.parts)
         box = stand_in.box(at.frame.mask.shape) if stand_in else self.box
         shown, cover = Projection.of(to_array(picture), box), cover_of(at, self.look)
-        return render_surface(
+        return begin_surface(
             at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
         )
 

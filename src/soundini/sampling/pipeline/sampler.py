@@ -14,8 +14,10 @@ from soundini.cues.strikes import NOT_YET
 from soundini.errors import ConfigError, Option
 from soundini.hearing.looks import blazes, is_sky, is_water
 from soundini.hearing.table import Look
-from soundini.models.store import SMALL_PACK
+from soundini.legacy.versions import aids_every_pack
+from soundini.models.store import SMALL_PACK, UNETS
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
+from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.loop.setup import set_up_models
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
@@ -23,7 +25,7 @@ from soundini.paper.pipeline.base import check_pixel_model
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
-from soundini.paper.pipeline.stages import PipelineStage, plan_stages
+from soundini.paper.pipeline.stages import PipelineStage, gradient_share, plan_stages
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.timeline import KINDS, Timeline
 from soundini.sampling.keyframes.chain import ChainSampler
@@ -156,7 +158,8 @@ class PipelineSampler(ChainSampler):
         size, frames = self.size_of(keyframe), keyframe.pictures
         if (key := repr((size, frames))) not in self._costs:
             work = frames, self.guided_of(frames), self.pack.joint.image_size
-            costs = [pipeline_step_costs(stage, *work) for stage in self._stages(size)]
+            is_slim = isinstance(self.pack.denoiser, SlimDenoiser)
+            costs = [pipeline_step_costs(x, *work, is_slim=is_slim) for x in self._stages(size)]
             self._costs[key] = np.concatenate(costs)
         return self._costs[key]
 
@@ -164,6 +167,9 @@ class PipelineSampler(ChainSampler):
         if self.terms or not self._config.share_gradient:
             return frames
         return max(1, round(frames / guided_stride(self.stride * self._interval)))
+
+    def gradient_share(self, size: tuple[int, int]) -> float:
+        return gradient_share(self._stages(size))
 
     def _stages(self, size: tuple[int, int]) -> list[PipelineStage]:
         prior, side = self.pack.denoiser, self.recipe.sampling.coarse
@@ -202,7 +208,8 @@ class PipelineSampler(ChainSampler):
 
     @cached_property
     def _config(self) -> PipelineConfig:
-        return PipelineConfig.from_recipe(self.recipe)
+        config = PipelineConfig.from_recipe(self.recipe)
+        return config.as_published() if is_unaided(self.pack, self.recipe) else config
 
     @cached_property
     def _interval(self) -> float:
@@ -210,6 +217,8 @@ class PipelineSampler(ChainSampler):
 
     @cached_property
     def _pictures(self) -> np.ndarray:
+        if not (self._config.natural_motion or self._config.key_flames):
+            return np.full(len(self.cues), "other")
         return np.array(list(map(_picture_of, self.dynamics.category, self.dynamics.look)))
 
     @cached_property
@@ -234,6 +243,12 @@ class PipelineSampler(ChainSampler):
         )
         # A bolt fades until the next sampled frame. In a pan, a second one would show beside it.
         return timeline.with_lightning(self.pack.looks, 0) if self.pack.has_looks else timeline
+
+
+def is_unaided(pack: ModelPack, recipe: Recipe) -> bool:
+    """Return whether the pipeline runs the paper's own networks, which get none of our aids."""
+    is_new = not aids_every_pack(recipe.effect.look)
+    return recipe.window.is_pipeline and pack.name in UNETS and is_new
 
 
 def check_pipeline(pack: ModelPack, recipe: Recipe) -> None:

@@ -9,6 +9,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.base.memory import return_memory
 from soundini.drawing.stream import Frame
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import binary, resized
@@ -80,6 +81,7 @@ class PipelineWindow(Renderer):
     def prepare(self) -> PipelineInputs:
         start = self.start.select(self.rows)
         timeline = start.timeline
+        return_memory()  # what the threads of mattes and compositing have freed
         return PipelineInputs(
             indices=tuple(timeline.frames.tolist()),
             source=start.source,
@@ -96,13 +98,16 @@ class PipelineWindow(Renderer):
         return FinishedWindow(new.cpu().numpy(), seam=self.seam)
 
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], TakeLayer]:
+        return_memory()
         layer, source = self.layer, self.start.source
         sampled = torch.from_numpy(finished.result).to(source)
         if self.batch.shared:
             sampled = torch.cat([layer.sample, sampled])
         layer.sample, layer.seam = sampled[-1:], finished.seam
         sampled = resized(sampled, (source.shape[-2], source.shape[-1]))
-        pictures = self.pictures(self.start.select(self.rows).sharpen(sampled)).split(1)
+        if self.config.colour_start or self.config.second_stage:  # not for the paper's networks
+            sampled = self.start.select(self.rows).sharpen(sampled)
+        pictures = self.pictures(sampled).split(1)
         layer.last = pictures[-1]
         return composite_layer(self.chain, self.batch, layer, pictures), layer
 

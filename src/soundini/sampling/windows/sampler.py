@@ -166,6 +166,10 @@ class Sampler(ABC):
         """Return how many sampled frames of a window need their gradient in one step."""
         return frames
 
+    def gradient_share(self, size: tuple[int, int]) -> float:
+        """Return the share of a window's pixels at which the gradient passes the network."""
+        return 1.0
+
     @abstractmethod
     def split(self) -> list[Window]:
         """Split the frames into windows."""

@@ -17,6 +17,8 @@ _STEP_COST = 25_000
 """Time that the embedded prior takes for a pixel, and that reading CLIP's weights takes at each step, in pixels of CLIP."""
 _SHARED_PRIOR_COST = 5.4
 """The first of these when CLIP gets the views of several frames at once, and is more efficient."""
+_SLIM_PRIOR_COST = 0.6
+"""The same for the slim prior, with the warps of the aids."""
 
 
 def step_costs(
@@ -38,15 +40,15 @@ def step_costs(
     return np.repeat(costs, steps)
 
 
-def pipeline_step_costs(stage: "PipelineStage", frames: int, guided: int, view: int) -> np.ndarray:
+def pipeline_step_costs(
+    stage: "PipelineStage", frames: int, guided: int, view: int, *, is_slim: bool
+) -> np.ndarray:
     """Return the time of each step of a window, in the same unit. A pass backwards takes about as long as one forwards."""
     views = stage.config.views
-    seen, prior = (
-        views.views * (views.size or view) ** 2,
-        _SHARED_PRIOR_COST * math.prod(stage.size),
-    )
-    backwards = np.sign(stage.gains) * (seen + prior * (not stage.first))
-    return (_STEP_COST + frames * prior + guided * (seen + backwards)) / 2
+    seen = views.views * (views.size or view) ** 2
+    prior = (_SLIM_PRIOR_COST if is_slim else _SHARED_PRIOR_COST) * math.prod(stage.size)
+    guidance = _STEP_COST + guided * (2 * seen + prior * (not stage.first))
+    return (frames * prior + np.sign(stage.gains) * guidance) / 2
 
 
 def chain_cost(recipe: Recipe, keyframes: int) -> float:

@@ -13,6 +13,7 @@ import numpy as np
 from soundini.base.generators import map_events
 from soundini.base.pixels import smoothstep
 from soundini.base.resize import fit_within, shrink
+from soundini.base.threads import one_ahead
 from soundini.errors import MaskError
 from soundini.events import MaskMade
 from soundini.scene.figures import FIGURE_SHARE, Figure, FigureTracker, lowest_row
@@ -44,6 +45,7 @@ CONFIRMED = 0.3
 ONE_KIND = 0.7
 """Fraction of an exact matte in which the parser has to see figures, and fraction of those that have to be of one kind."""
 
+_Fitted = tuple[ShotFootage, Mattes, list[np.ndarray]]
 Begun = Callable[[range, Followed], None]
 """Gets the rows of a shot, and the mattes of an object in it while they are still being stored."""
 
@@ -159,13 +161,16 @@ class FollowedMattes:
         close_up = cache(self.objects.close_up)
         waiting: list[np.ndarray] = []
         passed = (waiting.append(picture) or picture for picture in pictures)
-        for row, parsed in zip(
-            count(first - footage.frames.start), self.others.follow(passed, first)
-        ):
+        rows = count(first - footage.frames.start)
+        found = ((next(rows), each, waiting.pop(0)) for each in self.others.follow(passed, first))
+
+        def fit(row: int, parsed: Mattes, picture: np.ndarray) -> _Fitted:
             shot = footage.shot_of(row)
             stage = shot.stage(row - shot.first)
-            framed = stage.with_bars(fit_within(waiting.pop(0), READ_SIDE))
-            alphas = [stage.inside(alpha) for alpha in self.objects.mattes(row, framed)]
+            framed = stage.with_bars(fit_within(picture, READ_SIDE))
+            return shot, parsed, [stage.inside(each) for each in self.objects.mattes(row, framed)]
+
+        for shot, parsed, alphas in one_ahead(fit, found):
             mattes = _with_exact(parsed.parts, alphas, tracker, close_up(shot))
             yield replace(mattes, flow=parsed.flow)
 

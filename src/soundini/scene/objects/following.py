@@ -13,11 +13,11 @@ import zlib
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, fields
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
-from zipfile import BadZipFile
+from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 
 import cv2
 import numpy as np
@@ -228,7 +228,11 @@ class _Trail:
 
     def save(self, path: Path) -> None:
         data = io.BytesIO()
-        np.savez_compressed(data, **vars(self))
+        # NumPy's own level of compression takes several times as long.
+        with ZipFile(data, "w", ZIP_DEFLATED, compresslevel=1) as archive:
+            for name, value in vars(self).items():
+                with archive.open(f"{name}.npy", "w") as file:
+                    np.save(file, value)
         write_whole(path, data.getvalue())
 
     @classmethod
@@ -249,6 +253,7 @@ class _Follower:
         folder: Path,
     ) -> None:
         self._reel = reel
+        self._picture = lru_cache(max(_LEAPS) + 1)(reel.__getitem__)
         self._seeker = seeker
         self._folder = folder
         self._prompts = {p.frame: [q for q in prompts if q.frame == p.frame] for p in prompts}
@@ -298,7 +303,7 @@ class _Follower:
         forwards = list(carry(trail.logits, frames, self._move))
         carried = forwards[-1].matte
         prompts = self._prompts.get(frames[-1], [])
-        picture = (self._marked if prompts else self._reel)[frames[-1]]
+        picture = self._marked[frames[-1]] if prompts else self._picture(frames[-1])
         if any(prompt.is_box for prompt in prompts):
             last = self._seeker.pick(picture, prompts)
         else:
@@ -316,7 +321,7 @@ class _Follower:
                 if overlap(before, logits) > AGREED:  # a mix of two different masks is speckled
                     logits = logits + _INERTIA * confidence * (before - logits)
                 moved = unexplained(
-                    trail.logits, logits, self._reel[trail.frame], self._reel[frame]
+                    trail.logits, logits, self._picture(trail.frame), self._picture(frame)
                 )
                 is_unexplained = logits.max() > 0 and moved > _JUMP * max(area, (logits > 0).sum())
                 if is_unexplained and displacement(trail.logits, logits) > _ELSEWHERE:
@@ -340,7 +345,7 @@ class _Follower:
                 return None
             guess = np.maximum(earlier, later)
             memories = _with_memory(found[span[-1]], trail.memories)
-            middle = self._seeker.find(self._reel[span[half]], guess, memories, [])
+            middle = self._seeker.find(self._picture(span[half]), guess, memories, [])
             first = found[span[0]].logits
             middle, _ = self._told_apart(middle, guess, span[: half + 1], first, trail.rival)
             found[span[half]] = middle
@@ -382,7 +387,7 @@ class _Follower:
     def _move(self, carried: Carried, here: int, there: int) -> Carried:
         step = self._steps.get((here, there))
         if step is None or not step.covers(carried.matte):
-            step = Step(carried.matte, self._reel[here], self._reel[there])
+            step = Step(carried.matte, self._picture(here), self._picture(there))
             self._steps[here, there] = step
         return step(carried)
 

@@ -1,0 +1,66 @@
+"""The loop assumes neither our noise schedule nor frozen weights."""
+
+import numpy as np
+import pytest
+import torch
+
+from paper_factory import Blur
+from soundini import load_preset
+from soundini.paper.diffusion.schedule import NoiseSchedule, respace
+from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.guidance.losses import DirectionalSoundGuidance
+from soundini.paper.loop.footprint import Footprint
+from soundini.paper.packs.debug import debug_pack
+from soundini.paper.pipeline import memory
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.stages import plan_stages
+
+SMALL = PipelineConfig.from_recipe(load_preset("pipeline"))
+SIZES = (32, 32), (64, 64)
+
+
+def amplitudes(schedule):
+    prior = Blur()
+    prior.schedule = schedule
+    return [schedule.abar(x.t) ** 0.5 for s in plan_stages(prior, SMALL, *SIZES) for x in s.steps]
+
+
+@pytest.mark.parametrize(
+    "config",
+    [
+        {"beta_schedule": "linear"},
+        {"beta_schedule": "linear", "num_train_timesteps": 4000},
+        {"beta_schedule": "scaled_linear", "rescale_betas_zero_snr": True},
+    ],
+)
+def test_any_schedule_keeps_as_much_of_the_picture_as_ours(config):
+    ours, theirs = map(amplitudes, (NoiseSchedule.cosine(), NoiseSchedule.from_diffusers(config)))
+    assert theirs[0] == pytest.approx(0.365, abs=0.005)
+    np.testing.assert_allclose(theirs, ours, atol=0.003)
+
+
+def test_the_papers_settings_keep_the_published_timesteps():
+    (stage,) = plan_stages(Blur(), PipelineConfig(), *SIZES)
+    assert [step.t for step in stage.steps] == respace(1000, 100)[::-1]
+
+
+@pytest.mark.parametrize(("is_first_stage", "graphs"), [(True, 1), (False, 0)])
+def test_weights_that_are_not_frozen_record_only_the_guided_frames(is_first_stage, graphs):
+    prior, weight, outputs = Blur(), torch.ones(1, requires_grad=True), []
+    prior.output = lambda x, *_: outputs.append(weight * x) or outputs[-1]
+    x = torch.arange(5.0).view(5, 1, 1, 1).requires_grad_(is_first_stage)
+    assert torch.equal(memory.BatchedPrior(prior, 1)(x, 0, 0, [2]), x)
+    assert sum(each.requires_grad for each in outputs) == graphs
+
+
+def test_the_gradient_is_counted_at_the_size_of_the_first_stage(monkeypatch):
+    monkeypatch.setattr(memory, "footprint", lambda *_, **__: Footprint(400, 200, 10, 1, 0))
+    monkeypatch.setattr(memory, "free_bytes", lambda _: 400)
+    stages = plan_stages(Blur(), SMALL, *SIZES)
+    assert memory.fit_network(debug_pack(), SMALL, stages, 9).kept == 3
+
+
+def test_the_directional_loss_of_one_frame_embeds_nothing():
+    x = torch.ones(1, 3, 4, 4)
+    context = GuidanceContext(x, x, x, 0, 1, torch.Generator())
+    assert DirectionalSoundGuidance(None, torch.ones(1, 8))(context).tolist() == [0]

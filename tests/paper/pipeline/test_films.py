@@ -17,6 +17,9 @@ from soundini.paper.pipeline import memory, timeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.motion import add_own_motion, find_cuts
+from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.stages import plan_stages
+from soundini.paper.pipeline.temporal import TemporalAids
 from soundini.sampling.packs import load_pack
 from soundini.scene.parts import PARTS
 
@@ -75,6 +78,19 @@ def start_of(pipe, sound, fps, frames, mask=BOX):
         *read_audio(sound, None, fps, frames), Z[:frames], pipe.pack, pipe.config
     )
     return clip.make_start(clip.size, heard, pipe.pack, pipe.config), clip
+
+
+def test_clouds_lose_their_grain_but_neither_their_bolt_nor_water_its_ripples(pipe, hear):
+    hear(["storm", "water"])
+    heard = timeline.Timeline.of(*read_audio(hiss(), None, 8, 2), Z[:2], pipe.pack, pipe.config)
+    _, stage = plan_stages(Blur(), pipe.config, (16, 16), (32, 32))
+    x = 0.01 * torch.randn(2, 3, 32, 32, generator=torch.Generator().manual_seed(0))
+    x[..., 28] = 1
+    aids = TemporalAids(stage, heard, None, 0, x.device, Seam())
+    clouds, water = aids.smooth_clouds(x, stage.stop - 1)
+    assert clouds[..., :12].std() < 0.004
+    assert clouds[..., 28].min() > 0.98
+    assert torch.equal(water, x[1])
 
 
 def test_warped_noise_and_the_flow_loss_each_steady_a_film(pipe):

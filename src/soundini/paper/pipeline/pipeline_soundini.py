@@ -264,10 +264,9 @@ def denoise(
                         losses |= own_losses
                     del context, loss, x_in  # or a retained graph would outlive its step
             x_hat = aids.descend_flow(x_hat.detach(), m, (T - t) / T)
+            textured = aids.smooth_clouds(aids.add_ripples(x_hat, i), i)
             # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ)
-            prediction = replace(
-                prediction, pred_xstart=aids.add_ripples(x_hat, i), score_shift=-gain * gradient
-            )
+            prediction = replace(prediction, pred_xstart=textured, score_shift=-gain * gradient)
             noise = partial(aids.noise, 2 * i + 1)
             x = ddpm_step(x, prediction, abar, schedule.abar(step.t_next), noise)
             # x_{t−1} ← m · x_{t−1} + (1 − m) · the source at that noise level

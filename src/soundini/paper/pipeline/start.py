@@ -61,6 +61,7 @@ class Start:
         source, frames, matte = self.source, self.frames, self.matte
         if coarse is not None:
             frames = source.lerp(enlarged(coarse, source, source), binary(matte))
+            frames = frames.lerp(self.frames, per_frame(self.timeline.mix("calmer"), frames))
         frames = frames + self.streaks * (1 - frames)
         if size != source.shape[-2:]:
             source, frames, matte = (resized(x, size) for x in (source, frames, matte))

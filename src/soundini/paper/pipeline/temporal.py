@@ -25,6 +25,8 @@ _SHARED_PULL = 3
 _PATCH, _PEAK, _CHROMA = 0.05, 3.0, 0.4
 """For :func:`_even_out`: the size of a patch as a share of the side, the limit in deviations, and the colour that stays."""
 _RIPPLE_BLUR = 0.6
+_GRAIN, _GRAIN_BLUR = 0.025, 1.8
+"""For clouds: the deviation of their grain, and its size in pixels."""
 
 
 def guided_stride(interval: float) -> int:
@@ -144,6 +146,16 @@ class TemporalAids:
         )
         share = (left / sum(range(len(stage.steps))) * 2) ** 0.5
         return x_hat + share * per_frame(amounts, grey) * grey / grey.std((2, 3), keepdim=True)
+
+    def smooth_clouds(self, x_hat: Tensor, step: int) -> Tensor:
+        """Remove the grain that the second stage leaves in a storm. Bolts and edges stay sharp."""
+        stage, storm = self._stage, self.timeline.shares["storm"]
+        if not (stage.first and step == stage.stop - 1 and storm.any()):
+            return x_hat
+        mean = blurred(x_hat, _GRAIN_BLUR)
+        variance = blurred((x_hat - mean).square().mean(1, keepdim=True), _GRAIN_BLUR)
+        smooth = mean.lerp(x_hat, variance / (variance + _GRAIN**2))
+        return x_hat.lerp(smooth, per_frame(storm, x_hat))
 
     def _weights(self, reach: np.ndarray, givers: list[int]) -> Tensor:
         """Return how much frame i takes from frame j, ``[N, N]``: nothing from beyond the next onset, nor from a past bolt."""

@@ -29,6 +29,7 @@ class PictureKind:
         lifetime: seconds in which the correlation of its noise falls to 1/e.
         reach: deviation in seconds of the Gaussian over which its frames share a gradient.
         steadiness: factor on λ_flow, if that acts on x̂.
+        calmer: share by which the result of the first stage returns to its start. The prior makes clouds too harsh.
         detail: factor on the guidance of the second stage.
         ripples: deviation of the noise that the second stage adds to x̂.
         greyer: share of its saturation that the result loses. The prior paints water and skies too blue.
@@ -41,6 +42,7 @@ class PictureKind:
     detail: float = 1.0
     ripples: float = 0.0
     greyer: float = 0.0
+    calmer: float = 0.0
 
 
 KINDS = {
@@ -59,7 +61,9 @@ KINDS = {
         steadiness=0.6,
         ripples=0.06,
     ),
-    "storm": PictureKind(("dark storm clouds with lightning",), detail=0.55, greyer=0.62),
+    "storm": PictureKind(
+        ("dark storm clouds with lightning",), detail=0.55, greyer=0.62, calmer=0.3
+    ),
     "water": PictureKind(
         (
             "deep blue ocean waves with white foam",

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 FREE_FRACTION = 0.85
 """Fraction of the free memory that is used: allocators leave gaps, and libraries need room."""
+_TRIM_THRESHOLD, _MMAP_THRESHOLD, _ARENA_MAX = -1, -3, -8
 CGROUPS = Path("/sys/fs/cgroup")
 OWN_CGROUPS = Path("/proc/self/cgroup")
 
@@ -77,8 +78,15 @@ def return_memory() -> None:
 
     Tensors of many sizes fragment the heap, so a long job would grow.
     """
-    if sys.platform != "linux":
-        return
-    trim = getattr(ctypes.CDLL(None), "malloc_trim", None)
-    if trim is not None:
-        trim(0)
+    _call_glibc("malloc_trim", 0)
+
+
+def share_one_heap() -> None:
+    """Let all threads of the process reuse what any has freed, and keep it until :func:`return_memory` (glibc only)."""
+    for option, value in ((_ARENA_MAX, 1), (_MMAP_THRESHOLD, 2**25), (_TRIM_THRESHOLD, 2**28)):
+        _call_glibc("mallopt", option, value)
+
+
+def _call_glibc(name: str, *arguments: int) -> None:
+    if sys.platform == "linux" and (function := getattr(ctypes.CDLL(None), name, None)):
+        function(*arguments)

@@ -123,6 +123,7 @@ def do_edit(
         keep_other_files(request.written, request.inputs)
     request = decide(request)
     print_way(request)
+    _set_up_heap(request)
     from soundini.editing.files import run_edit
     from soundini.editing.source import open_source
     from soundini.request.part import keep_earlier_layer
@@ -140,6 +141,14 @@ def do_edit(
             return _watch(edit, run_edit(edit), console, preview)
         with job:
             return _work(job, edit, console, preview)
+
+
+def _set_up_heap(request: EditRequest) -> None:
+    """Lower the peak memory of the pipeline, in which sampling and the threads of compositing take turns."""
+    from soundini.base.memory import share_one_heap
+
+    if any(recipe.window.is_pipeline for recipe in request.recipes):
+        share_one_heap()
 
 
 def _curves(first: Path | None, count: int) -> list[Path]:
@@ -178,6 +187,7 @@ def resume(
             print(f"{job.name} is done; its output is {made}")
             return
         print_way(job.record.request)
+        _set_up_heap(job.record.request)
         with shown_preparation(console) as show:
             edit = finish(job.preparing(output, moved_to=moved_to), show)
         with closing(edit):

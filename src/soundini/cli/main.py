@@ -81,6 +81,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     # Threads of torch and NumPy that wait must not keep cores busy. Both read these once, when they are imported.
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # 2**16 cycles
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
+    os.environ.setdefault("GOMP_SPINCOUNT", "3000")  # bridges the gap between two operations
     os.environ.setdefault("KMP_BLOCKTIME", "0")
     # Importing torch makes many objects that stay, and the collector would look through them again and again.
     gc.set_threshold(NEW_OBJECTS)

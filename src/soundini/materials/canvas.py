@@ -75,8 +75,9 @@ class Projection:
     @classmethod
     def of(cls, colours: np.ndarray, box: Box) -> Projection:
         """Take a picture of any size, ``[h, w, 3]`` in [0, 1]."""
-        order = _order_of(cv2.blur(colours.mean(2), (5, 5)))
-        return cls(np.dstack([colours, order]), np.cbrt((colours**3).mean((0, 1))), box)
+        order = _order_of(cv2.blur(cv2.transform(colours, np.full((1, 3), 1 / 3)), (5, 5)))
+        light = np.cbrt(np.asarray(cv2.mean(colours * colours * colours))[:3], dtype=np.float32)
+        return cls(cv2.merge([colours, order]), light, box)
 
     def in_frame(self, height: int, width: int) -> np.ndarray:
         box = self.box

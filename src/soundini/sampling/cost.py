@@ -36,7 +36,7 @@ TIMED_SIDE = 96
 """Side of the timed pictures in pixels, before it is rounded up to the network's stride."""
 _TIMED_RUNS = 3
 _TIMED_VIEWS = 8
-_FRAME_BYTES, _FRAME_COST = 300, 0.7
+_FRAME_BYTES, _FRAME_COST = 300, 0.4
 """What the pipeline takes to prepare and composite any frame, for a pixel of its crop: bytes, and units of step costs."""
 
 
@@ -168,7 +168,8 @@ def _time_clip(pack: ModelPack) -> float:
     durations = timeit.repeat(
         lambda: float(pack.joint.embed_images(views).sum()), repeat=_TIMED_STEPS, number=1
     )
-    return 2 * min(durations) / views[:, 0].numel()
+    # The larger batches of a step are more efficient than this one.
+    return 1.7 * min(durations) / views[:, 0].numel()
 
 
 def _time_steps(

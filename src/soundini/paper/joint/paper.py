@@ -21,6 +21,7 @@ from soundini.paper.state_files import PublishedNetwork, load_weights, loading, 
 _MEAN = (0.48145466, 0.4578275, 0.40821073)
 _STD = (0.26862954, 0.26130258, 0.27577711)
 _HEAD_WIDTH = 64
+_QUICK = 1.702
 _SWIN_SIDE = 224
 
 
@@ -148,8 +149,11 @@ class ClipTowers(nn.Module):
         grid = positions[1:].T.unflatten(1, tower.grid_size)[None]
         grid = F.interpolate(grid, (side, side), mode="bilinear", align_corners=True)
         first = (tower.class_embedding + positions[0]).expand(len(pixels), 1, -1)
-        tokens = torch.cat([first, patches + grid.flatten(2).mT], 1)
-        return tower.ln_post(tower.transformer(tower.ln_pre(tokens))[:, 0]) @ tower.proj
+        tokens = tower.ln_pre(torch.cat([first, patches + grid.flatten(2).mT], 1))
+        *blocks, last = tower.transformer.resblocks
+        for block in blocks:
+            tokens = _run_block(block, tokens, tokens.shape[1])
+        return tower.ln_post(_run_block(last, tokens, 1)[:, 0]) @ tower.proj
 
     @torch.no_grad()
     def embed_text(self, texts: Sequence[str]) -> Tensor:
@@ -165,6 +169,21 @@ class ClipTowers(nn.Module):
         x = network.transformer(x, attn_mask=network.attn_mask[:length, :length])
         last = network.ln_final(x[torch.arange(len(x)), ends])
         return F.normalize((last @ network.text_projection).float(), dim=-1)
+
+
+def _run_block(block: Any, tokens: Tensor, wanted: int) -> Tensor:
+    """Compute a transformer block for the first tokens, with fewer copies and saved activations than its own method."""
+    attention, mlp = block.attn, block.mlp
+    packed = F.linear(block.ln_1(tokens), attention.in_proj_weight, attention.in_proj_bias)
+    q, k, v = (
+        x.transpose(1, 2) for x in packed.unflatten(2, (3, attention.num_heads, -1)).unbind(2)
+    )
+    attended = F.scaled_dot_product_attention(q[:, :, :wanted], k, v).transpose(1, 2).flatten(2)
+    tokens = tokens[:, :wanted] + attention.out_proj(attended)
+    # QuickGELU is silu(a x) / a. Both factors are applied where the tokens are narrow.
+    hidden = F.linear(_QUICK * block.ln_2(tokens), mlp.c_fc.weight, _QUICK * mlp.c_fc.bias)
+    added = F.linear(F.silu(hidden), mlp.c_proj.weight, _QUICK * mlp.c_proj.bias)
+    return tokens.add(added, alpha=1 / _QUICK)
 
 
 @lru_cache(maxsize=1)

@@ -19,7 +19,7 @@ from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.stages import PipelineStage, gradient_share
 
-_CPU_BATCH, _SLIM_BATCH = 50_000, 180_000
+_CPU_BATCH, _SLIM_BATCH = 50_000, 140_000
 """Pixels in a batch on a CPU, usually and for the slim prior. Larger batches are slower there."""
 
 

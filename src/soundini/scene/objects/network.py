@@ -14,6 +14,7 @@ import torch
 import torch.nn.functional as F
 from safetensors import SafetensorError
 from safetensors.torch import load_file
+from transformers.initialization import no_init_weights
 
 # Not from the package itself, for which the type checker reads all of its models.
 from transformers.models.sam2_video.configuration_sam2_video import Sam2VideoConfig
@@ -79,7 +80,7 @@ class Sam:
                 "{file} is damaged; delete it, and run: soundini weights fetch objects",
                 file=weights,
             ) from None
-        with fitting_library():
+        with fitting_library(), no_init_weights():
             model = empty_model()
         with fitting_library(RuntimeError):  # layers have other names or shapes
             model.load_state_dict(tensors, assign=True)

@@ -54,7 +54,6 @@ CASES = (
     Case("material", HALF_HD, 4, "--text gold --mattes fine", sound=""),
     Case("keyframes", HALF_HD, 2, f"{SAMPLED} --region ground", sound="sea"),
     Case("keyframes", HALF_HD, 2, SAMPLED, sound="fire"),
-    Case("the paper's method", HALF_HD, 2, "--preset pipeline", sound="fire"),
     Case("material, followed by SAM", HALF_HD, 1, "--text gold --object subject", sound=""),
     Case("effect", (1920, 1080), 4, "--mattes quick"),
 )

@@ -115,7 +115,7 @@ def test_memory_chooses_windows_and_the_recipe_says_which(edit, run, out, tmp_pa
         offloaded=0,
     )
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.sampling.cost.footprint", lambda *_: held)
+        patch.setattr("soundini.sampling.cost.footprint", lambda *_, **__: held)
         patch.setattr("soundini.editing.cost.used_bytes", lambda _: 100_000_000)
         code, told, _ = edit("--memory", "201MB")
         assert code == 0

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 FREE_FRACTION = 0.85
 """Fraction of the free memory that is used: allocators leave gaps, and libraries need room."""
 _TRIM_THRESHOLD, _MMAP_THRESHOLD, _ARENA_MAX = -1, -3, -8
+"""Numbers of the options of glibc's ``mallopt``."""
 CGROUPS = Path("/sys/fs/cgroup")
 OWN_CGROUPS = Path("/proc/self/cgroup")
 

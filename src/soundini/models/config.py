@@ -12,7 +12,7 @@ PACK_FILE = "pack.json"
 EMBEDDED = "embedded"
 """Name of the pack inside the package."""
 SLIM_FILE = "slim/diffusion_pytorch_model.safetensors"
-"""What recipes and jobs call the weights of the slim prior."""
+"""Key under which recipes and jobs store the hash of the slim prior's weights."""
 
 _WITHOUT_SOURCE = {
     "fast": {

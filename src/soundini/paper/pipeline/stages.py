@@ -77,7 +77,7 @@ def _plan_steps(prior: Prior, count: int, level: float, last_level: float) -> li
 
 
 def gradient_share(stages: list[PipelineStage]) -> float:
-    """Return the share of the final pixels at which the gradient passes the U-Net, which only that of the first stage does."""
+    """Return the area of the first stage relative to the last. Only the first takes its gradient through the U-Net."""
     return math.prod(stages[0].size) / math.prod(stages[-1].size)
 
 

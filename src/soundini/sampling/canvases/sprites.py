@@ -151,7 +151,7 @@ class SpriteCompositor:
         return self.begin(at, cutout)()
 
     def begin(self, at: PlateFrame, cutout: np.ndarray) -> Callable[[], Frame]:
-        """Make the layers of the next frame, and return the rest of :meth:`render`. Any thread can do that."""
+        """Make the layers of the next frame, and return a function that composites them in any thread."""
         if at.number not in self._ahead:
             self.track([at])
         scene, state = at.scene, self._ahead.pop(at.number)

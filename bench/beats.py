@@ -24,7 +24,7 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound, load_sound, resample
 from soundini.soundtrack.align import CLEAR_BEAT, PlacedSound
 from soundini.soundtrack.piece import Piece

@@ -22,7 +22,7 @@ import torch
 from tagger.data import Clip, load_clips
 from tagger.sources import FULL_SCALE, MEL, OWN, PATCH_SAMPLES, RATE, SOURCES, read_sources
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.editing.models import load_listener
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.mel import mel_spectrogram

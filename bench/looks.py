@@ -29,7 +29,7 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.media.synthetic.sounds import RATE
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
-from soundini.sampling.windows.canvas_store import StoredCanvas
+from soundini.sampling.keyframes.canvas_store import StoredCanvas
 from soundini_lab.data import CLASSES
 
 STREET = "01_dog.mp4"

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.hearing.tagger import Tagger, embedded_tagger
 from soundini.media.sound import Sound, load_sound, resample
 from soundini.soundtrack.align import PlacedSound

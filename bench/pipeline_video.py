@@ -20,7 +20,7 @@ from soundini import cli
 from soundini.base.pixels import flow_ends, grey, read
 from soundini.media.video import Video
 from soundini.sampling.pipeline.sampler import PipelineSampler
-from soundini.sampling.windows.plan import Keyframe
+from soundini.sampling.windows.plan import PlanEntry
 from soundini.scene.flow import estimate_flow
 
 
@@ -34,7 +34,7 @@ def read_edit(clip: Path, output: Path) -> Iterator[tuple[np.ndarray, np.ndarray
             yield grey(after.rgb), (core if core.any() else is_changed) > 0
 
 
-def measure(clip: Path, output: Path, plan: Sequence[Keyframe]) -> None:
+def measure(clip: Path, output: Path, plan: Sequence[PlanEntry]) -> None:
     errors, details = [], []
     for (first, inside), (second, _) in pairwise(read_edit(clip, output)):
         moved = read(np.float32(second), *flow_ends(estimate_flow(first, second, "medium")))

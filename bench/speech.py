@@ -14,7 +14,7 @@ import numpy as np
 from tagger.data import Clip, load_clips
 from tagger.sources import RATE, read_sources
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.hearing.table import read_table
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import PlacedSound

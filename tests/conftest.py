@@ -187,7 +187,7 @@ def home(homes, monkeypatch):
 @pytest.fixture(autouse=True)
 def canvases_of_its_own(request, monkeypatch):
     """Keep tests that share a home from finding each other's tiles and plates in its store."""
-    monkeypatch.setattr("soundini.sampling.windows.canvas_store.__version__", request.node.nodeid)
+    monkeypatch.setattr("soundini.sampling.keyframes.canvas_store.__version__", request.node.nodeid)
 
 
 @pytest.fixture(scope="session")

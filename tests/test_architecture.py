@@ -23,13 +23,11 @@ BASE = {"errors", "events", "base"}
 """What every package may import."""
 DOORS = {
     ("drawing/draw.py", "soundini.legacy.effects"),
-    ("sampling/choice.py", "soundini.legacy.planner"),
-    ("sampling/choice.py", "soundini.baselines.filling"),
+    ("sampling/keyframes/choice.py", "soundini.legacy.planner"),
+    ("sampling/keyframes/choice.py", "soundini.baselines.filling"),
     ("sampling/windows/dispatch.py", "soundini.baselines.methods"),
 }
 """The only imports against the table: where a package loads what is built on it, once that is asked for."""
-VERSIONS = "soundini.legacy.versions"
-"""What the method does not need may import this too."""
 BORDER_NAMES = {"editing": 20}
 """Most names of a package that other packages import, without the laboratory."""
 
@@ -92,7 +90,7 @@ def imported(tree):
 
 def without_doors(path, tree):
     file = path.relative_to(SOURCE).as_posix()
-    return [name for name in imported(tree) if (file, name) not in DOORS and name != VERSIONS]
+    return [name for name in imported(tree) if (file, name) not in DOORS]
 
 
 def strays(path, tree):
@@ -178,18 +176,41 @@ def test_files_form_no_circle():
     graphlib.TopologicalSorter(arrows).prepare()
 
 
-def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
-    apart = {"effects", "kit", "drawing", "materials", "cues", "placement", "editing"}
-    apart |= {"baselines", "legacy", "sampling", "jobs"}
-    waiting = [path for path in trees() if package_of(path) == "paper"]
+def reached_from(folder, ends=()):
+    """Return the chain of imports to each file that a folder reaches. What the files ``ends`` import does not count."""
+    waiting = [path for path in trees() if path.is_relative_to(SOURCE / folder)]
     chains = {path: path.name for path in waiting}
     for path in waiting:
         for found in {path.with_name("__init__.py"), *imported_files(path)} - chains.keys():
-            if found != SOURCE / "__init__.py":
+            if found not in (SOURCE / name for name in ("__init__.py", *ends)):
                 chains[found] = f"{chains[path]} > {found.relative_to(SOURCE)}"
                 waiting.append(found)
     assert SOURCE / "config/recipe.py" in chains
+    return chains
+
+
+def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
+    """It hears a sound as files do, and ``heard_as`` takes the words that effects declare."""
+    apart = {"effects", "kit", "drawing", "materials", "cues", "placement", "editing"}
+    apart |= {"baselines", "legacy", "sampling", "jobs"}
+    chains = reached_from("paper", ends=("effects/registry.py", "kit/effect.py"))
     assert [way for path, way in chains.items() if package_of(path) in apart] == []
+
+
+def test_the_pipeline_reaches_nothing_of_keyframes():
+    chains = reached_from("sampling/pipeline")
+    assert SOURCE / "sampling/compositing/window.py" in chains
+    assert [way for path, way in chains.items() if "keyframes" in path.parts] == []
+
+
+def test_only_its_own_section_reads_the_rendering_version():
+    reads = [
+        path.name
+        for path, tree in all_trees().items()
+        for node in ast.walk(tree)
+        if isinstance(node, ast.Attribute) and node.attr == "look" and "effect" in ast.unparse(node)
+    ]
+    assert reads == []
 
 
 def test_the_loop_and_the_losses_are_short():

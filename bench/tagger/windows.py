@@ -8,7 +8,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from soundini.hearing.table import NO_EFFECT, SAMPLED, EffectShares, SoundClass
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.table import SAMPLED, EffectShares, SoundClass
 from tagger.data import KIND_CLASS, Clip
 from tagger.sources import PATCH_COLUMNS
 

@@ -22,6 +22,7 @@ from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.paper.pipeline.sound import hear_audio, make_timeline
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.windows.dispatch import applied, edit_window
 from soundini_lab.claim_cases import RATE, Case, Course, read_film
@@ -38,7 +39,7 @@ TEMPORAL_AIDS = ("warped_noise", "share_gradient", "flow_on_xstart", "natural_mo
 _EDGE = 2
 """Blur of the mask in pixels. Beyond a hard edge no pixel changes, so L_back can only be measured in a soft one."""
 _ENDS = [0, -1]
-_HEARD = {"fire": "fire", "sea": "water", "thunderstorm": "storm", "underwater": "other"}
+_HEARD = {"fire": "fire", "sea": "water", "thunderstorm": "thunderstorm", "underwater": "other"}
 """The pipeline's kind of picture for each kind of sound."""
 
 
@@ -119,7 +120,8 @@ class Examiner:
         pipe.config = variant.configure(pipe.config)
         sound, times = read_audio(case.sound(variant.course, fps), RATE, fps, len(source))
         z = pipe.encode_audio(sound, len(source), fps=fps)
-        timeline = Timeline.of(sound, times, z, pipe.pack, pipe.config)
+        track = hear_audio(pipe.pack, pipe.config, sound, times)
+        timeline = make_timeline(pipe.pack, pipe.config, track, z)
         if variant.method == "source":
             edited = source
         elif variant.method == "pipeline":

@@ -12,11 +12,13 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.errors import ConfigError
+from soundini.media.synthetic.sounds import crackle
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
-from soundini.paper.pipeline.sound import embed_said
+from soundini.paper.pipeline.sound import hear_audio
 from soundini.paper.pipeline.stages import GROWTH
 from soundini_lab.loop import Workers
 from soundini_lab.photographs import LabelledImages
@@ -58,7 +60,7 @@ class _Recorder(Prior):
 def check_distillation(teacher: ModelPack, recipe: SlimRecipe, workers: Workers) -> None:
     """Refuse now what would fail late in the training."""
     for name in recipe.distilled_edits:
-        embed_said(teacher, name, np.zeros(1))
+        hear_audio(teacher, PipelineConfig(), crackle(1.0), np.zeros(1), name)
     if (
         recipe.distilled_batch % workers.count
         or sum(recipe.distilled_edits.values()) % workers.count

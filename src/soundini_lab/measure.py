@@ -30,8 +30,8 @@ from soundini.paper.joint.protocol import EmbedsText
 from soundini.paper.packs.networks import load_encoders
 from soundini.paper.packs.pack import Encoders
 from soundini.paper.perceptual.distances import load_perceptual
+from soundini.paper.pipeline.targets import embed_track
 from soundini.request.edit import EditRequest
-from soundini.sampling.sound.targets import embed_track
 from soundini.sampling.windows.coherence import warp_sums
 from soundini.sampling.windows.store import WarpSums
 from soundini.soundtrack.hearing import is_drawn

@@ -31,8 +31,8 @@ from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, 
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
 from soundini.models.compute import pick_device
-from soundini.models.pack import CLIP, Pack
-from soundini.models.store import converted_file
+from soundini.models.pack import Pack
+from soundini.models.store import CLIP, converted_file
 from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.packs import with_prior
 from soundini.paper.packs.pack import Encoders

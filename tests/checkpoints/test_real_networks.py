@@ -20,7 +20,6 @@ from soundini.checkpoints.importing import import_checkpoint
 from soundini.editing.files import prepare_edit
 from soundini.editing.models import weight_hashes
 from soundini.errors import ConfigError
-from soundini.hearing.table import read_table
 from soundini.media.synthetic import START, demo_clip
 from soundini.media.synthetic.sounds import crackle, shower, surf
 from soundini.media.video import Video
@@ -34,12 +33,9 @@ from soundini.models.store import (
     mismatch,
     models_folder,
 )
-from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipTowers
-from soundini.paper.joint.phrases import embed_phrases
 from soundini.paper.perceptual.distances import load_perceptual
-from soundini.paper.pipeline.timeline import recognise
 from soundini.request.edit import EditRequest
 
 pytestmark = [
@@ -263,26 +259,6 @@ def test_lpips_equals_the_authors_package(vgg_file, monkeypatch):
     torch.testing.assert_close(distance(pictures, blurred), expected, atol=1e-5, rtol=1e-4)
 
 
-def test_the_pipeline_recognises_kinds_and_their_mixtures_but_no_look_alikes(towers):
-    looks, table = Looks(towers), read_table()
-    kinds = {
-        "Crackle": "fire",
-        "Artillery fire": "explosion",
-        "Thunder": "storm",
-        "Stream": "water",
-        "Ocean": "water",
-        **dict.fromkeys(
-            ("Howl", "Fire alarm", "Fireworks", "Firecracker", "Steam whistle"), "other"
-        ),
-    }
-    z = looks.targets(torch.stack([embed_phrases(towers, table[name].phrases) for name in kinds]))
-    shares = recognise(looks, z)
-    assert [shares[kind][i] for i, kind in enumerate(kinds.values())] == pytest.approx([1] * len(z))
-    mixed = recognise(looks, z[[0]] + z[[4]])
-    assert min(mixed["fire"], mixed["water"]) > 0.15
-    assert mixed["other"] == pytest.approx([0], abs=1e-6)
-
-
 @pytest.fixture
 def pipe(editor):
     """The pipeline with our trained sound encoder."""
@@ -356,5 +332,5 @@ def test_a_file_is_edited_by_the_trained_encoder_unless_the_user_says_what_to_sh
             assert edit.request.recipe.joint.sound_encoder in edit.pack.weight_files()
             # A batch knows a finished row by these.
             assert weight_hashes(pipe.pack, edit.request.recipe) == edit.pack.weight_hashes()
-            targets[edit.pack.sound_encoder] = edit.passes[0].sampler.steady
+            targets[edit.pack.sound_encoder] = edit.passes[0].sampler.embeds
     assert ((targets[SOUND_HEAD] - targets[OWN_SOUND_ENCODER]).norm() > 0.1) == is_used

@@ -9,7 +9,7 @@ import pytest
 import media_factory as make
 from soundini.errors import MediaError
 from soundini.jobs.job import Job
-from soundini.paper.loop.window import sample
+from soundini.paper.diffusion.sampling import sample
 
 from .conftest import assert_refused, start
 

@@ -67,10 +67,9 @@ assert editor(video, sound, mask=mask, recipe=recipe).losses["sound"] > 0
 own = SoundiniPipeline(with_objects(pipe.pack, None, Encoder(4, 3)))
 assert own.encode_audio(sound, 2, fps=5).device == pipe.device
 
-from soundini.paper.pipeline import timeline
-timeline.recognise = lambda *_: dict(zip(timeline.KINDS, np.eye(5)[:, [2, 0, 1, 3]]))
+said = "0s:storm,0.1s:fire,0.18s:explosion,0.26s:sea"
 pipe.config = pipe.config.replace(size=16, num_inference_steps=6, views__views=1)
-assert (pipe(video[[0] * 4], np.sin(np.arange(44100)), mask, sample_rate=44100, fps=12).frames != 99).any()
+assert (pipe(video[[0] * 4], np.sin(np.arange(44100)), mask, sample_rate=44100, fps=12, heard_as=said).frames != 99).any()
 
 pipe.unet.half()  # as on CUDA
 assert (pipe(video[[0] * 4], sound, mask, fps=5, num_inference_steps=1).frames != 99).any()

@@ -11,7 +11,6 @@ from cue_factory import RATE, footage, frame_of, steady
 from soundini.config.recipe import Recipe
 from soundini.config.stored import completed
 from soundini.cues.sheet import write_cues
-from soundini.cues.strikes import without_flicker
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
 from soundini.effects import registry
@@ -29,6 +28,7 @@ from soundini.media.sound import Sound
 from soundini.placement.placement import Placements
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
+from soundini.soundtrack.strikes import without_flicker
 from thinning import extra
 
 FRAMES = 32

@@ -5,11 +5,10 @@ import pytest
 from paper_factory import fake_whisper
 from soundini import load_preset
 from soundini.checkpoints.fetching import plan_fetch
-from soundini.legacy.versions import FIRST_PIPELINE
 from soundini.models.store import CLIP, OWN_SOUND_ENCODER, SOUND_HEAD, WHISPER, WITHOUT_WHISPER
 from soundini.request.ears import with_encoder
 from soundini.request.edit import EditRequest
-from soundini.request.starting import carried_over
+from soundini.request.starting import FIRST_PIPELINE, carried_over
 
 
 def ask(preset="pipeline", models="paper-small", **settings):

@@ -5,11 +5,11 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from soundini.cues.strikes import lingering
 from soundini.effects.registry import builtin_effects
 from soundini.effects.siren import MOST_TURNS
 from soundini.kit.scene import Moment
 from soundini.kit.testing import sample_scene
+from soundini.soundtrack.strikes import lingering
 
 SKY = np.s_[:85, 75:255]
 HOUSE = np.s_[34:96, 2:66]

@@ -7,7 +7,7 @@ import pytest
 
 import media_factory as make
 import strange_media as strange
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.errors import MediaError
 from soundini.media.decoding import choose_track
 from soundini.media.meter import without_offset

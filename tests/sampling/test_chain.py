@@ -23,12 +23,13 @@ from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import to_model
 from soundini.paper.loop.stages import FULL_NOISE, stages_of
 from soundini.paper.loop.window import WindowInputs, count_steps, sample_window
+from soundini.paper.pipeline.targets import LAND, OPEN_SKY, without_land
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.sampling.keyframes.blending import Standing
+from soundini.sampling.keyframes.planner import at_hits
 from soundini.sampling.keyframes.regions import flow_between_boxes
 from soundini.sampling.keyframes.warm_start import match_colours, refill
-from soundini.sampling.sound.targets import LAND, OPEN_SKY, without_land
-from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE, at_hits
+from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
 from soundini.scene.store import clear as clear_store
 
 PRESET = load_preset("paper-small")

@@ -1,7 +1,7 @@
 import numpy as np
 
 from soundini.kit.testing import sample_scene
-from soundini.sampling.canvases.elements import add_layer
+from soundini.sampling.compositing.layers import add_layer
 
 
 def test_a_fire_behind_a_figure_lights_its_surroundings_and_hardly_its_face():

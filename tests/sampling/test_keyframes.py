@@ -19,7 +19,9 @@ from soundini.media.sound import Sound
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.placement.region import Region
 from soundini.sampling.windows.plan import Window
+from soundini.scene.footage import moments_of
 from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.hearing import listen
 
 pytestmark = pytest.mark.long
 
@@ -52,7 +54,10 @@ def planned(pack, frames, sound, mask, recipe):
     count = len(frames)
     region = Region([mask] * count, [bounds(mask)] * count, mask.shape)
     placed = PlacedSound.alone(sound, recipe.sound)
-    return plan_pass(pack, recipe, footage(count), region, placed)
+    track = listen(
+        placed.along(*moments_of(footage(count).times)), pack.listener, recipe.sound.heard_as
+    )
+    return plan_pass(pack, recipe, footage(count), region, track)
 
 
 def edited(one, frames):

@@ -4,6 +4,7 @@ import json
 from contextlib import closing
 from dataclasses import replace
 from itertools import pairwise, takewhile
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -17,6 +18,7 @@ from soundini.base.generators import finish
 from soundini.cli import main
 from soundini.editing import files
 from soundini.editing.overview import Overview
+from soundini.editing.passes import plan_pass
 from soundini.editing.warnings import overruled
 from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job
@@ -24,12 +26,17 @@ from soundini.jobs.window_files import WindowFiles
 from soundini.media.synthetic import demo_clip
 from soundini.models.config import SLIM_FILE
 from soundini.paper.diffusion.slim import SlimDenoiser
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.guidance.further import RangeGuidance
 from soundini.paper.packs.pack import PRIOR_FILES
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.request.edit import EditRequest, preset_for
+from soundini.sampling.packs import load_pack
 from soundini.sampling.pipeline.sampler import PipelineSampler
 from soundini.scene.parser import SceneParser
+from soundini.soundtrack.hearing import listen
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 
@@ -103,23 +110,27 @@ def change_of(prepared):
         return frames_in(edit.run(sources(edit))) - sources(edit)
 
 
-def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, monkeypatch):
-    # A random CLIP cannot tell the pipeline what is heard, nor how that moves.
+@pytest.mark.parametrize("heard_as", ["", "seaside", "splash", "birdsong"])
+def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, heard_as):
     frames = [np.roll(STILL, 2 * i, 1) for i in range(4)]
-    with prepare(frames, mask={"whole_frame": True}, sampling__drift__speed=0) as edit:
+    with prepare(frames, heard_as, {"whole_frame": True}, sound__envelope="loudness") as edit:
         video, sampler = sources(edit), edit.passes[0].sampler
         list(edit.run(video))
-    shares = sampler._timeline.shares
-    monkeypatch.setattr("soundini.paper.pipeline.timeline.recognise", lambda *_: shares)
     pipe, steps = SoundiniPipeline(sampler.pack), []
     assert pipe.config == PipelineConfig.from_recipe(load_preset("pipeline")).replace(
         sound_encoder="soundini_audio", second_ear=False
     )
     pipe.config = PipelineConfig.from_recipe(sampler.recipe).replace(size=24)
-    pipe.encode_audio = lambda *_, fps: sampler.steady
-    pipe(video, sound, np.ones((64, 64)), fps=8, callback_on_step_end=lambda *x: steps.append(x[3]))
+    pipe(
+        video,
+        sound,
+        np.ones((64, 64)),
+        fps=8,
+        heard_as=heard_as,
+        callback_on_step_end=lambda *x: steps.append(x[3]),
+    )
     (sampled,) = samples
-    assert torch.equal(sampled, steps[-1]["latents"])
+    torch.testing.assert_close(sampled, steps[-1]["latents"], atol=0, rtol=0)
 
 
 def test_a_seam_is_as_steady_as_the_other_steps_only_because_it_is_replayed(
@@ -206,7 +217,62 @@ def test_the_sound_before_an_explosion_goes_on_unmixed_until_the_bang(prepare):
         sampler = edit.passes[0].sampler
     takes = [(x.kind, x.window.start, x.fades_in) for x in sampler.plan if x.predecessor is None]
     assert takes == [("surface", 0, False), ("explosion", 16, False)]
-    assert torch.allclose(sampler.steady[:16], sampler.steady[0], atol=1e-4)
+    assert torch.allclose(sampler.embeds[:16], sampler.embeds[0], atol=1e-4)
+    assert sampler.dynamics.level[:16].min() > 0.9
+
+
+def test_a_sea_after_rain_floods(on_lawn):
+    after, alone = (on_lawn(said, {"region": "ground"})[-1] for said in ("0s:rain,0.1s:sea", "sea"))
+    assert np.abs(after - alone).mean() < 0.1 * np.abs(alone).mean()
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        "class,phrases,parts,motion,picture,colour\nDog,a lake,ground,surge,water,0.1 0.3 0.6",
+        "class,phrases,parts,motion\nDog,a lake,water|ground,surge",
+    ],
+)
+def test_one_row_makes_a_class_show_as_water(on_lawn, table):
+    feet = np.abs(
+        on_lawn("dog", {"region": "ground"}, region__spread=True, sound__table=table)[3][PERSON]
+    )
+    assert feet[-1, 2:-2].mean() > 20
+
+
+def test_a_loss_of_the_user_leaves_the_compositor_as_it_is(prepare):
+    with prepare([STILL]) as edit:
+        (one,) = edit.passes
+        given = edit.pack, one.recipe, one.footage, one.region, one.track
+        other = plan_pass(*given, terms=(WeightedTerm(0, RangeGuidance()),))
+    assert other.sampler.kinds == one.sampler.kinds == ["surface"]
+
+
+def test_a_fire_keeps_its_pace_where_the_frame_rate_drops(prepare):
+    with prepare([STILL] * 40, "fire", rate=20) as edit:
+        (one,) = edit.passes
+        edges = np.cumsum([0] + [1 / 64] * 32 + [1 / 8] * 8)
+        footage = replace(one.footage, times=edges.tolist())
+        sampler = plan_pass(edit.pack, one.recipe, footage, one.region, one.track).sampler
+    rows = [row for each in sampler.plan for row in each.rows]
+    assert np.diff(edges[rows]) == pytest.approx(1 / 8)
+    matte = torch.ones(40, 1, 8, 8)
+    rise = add_own_motion(FlowPairs.still(matte[1:]), matte, sampler._timeline).flow_fwd[:, 1, 4, 4]
+    assert float(rise[-1] / rise[0]) == pytest.approx(8)
+
+
+def test_words_run_the_pipeline_with_an_encoder_that_reads_none(prepare, monkeypatch):
+    monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "fire")
+    with prepare([STILL], "", models=load_pack("embedded"), guidance__text="flames") as edit:
+        assert isinstance(sampler := edit.passes[0].sampler, PipelineSampler)
+    assert sampler.kinds == ["fire"]
+
+
+def test_the_sound_is_heard_once_for_the_region_and_the_frames(prepare, monkeypatch):
+    monkeypatch.setattr("soundini.editing.passes.listen", listening := Mock(wraps=listen))
+    with prepare([view()] * 2, mask={}) as edit:
+        assert edit.passes[0].region.chosen
+    assert listening.call_count == 1
 
 
 def test_the_estimate_of_a_long_video_leaves_out_its_silence(prepare):

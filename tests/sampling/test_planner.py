@@ -24,8 +24,8 @@ from soundini.placement import survey
 from soundini.placement.placement import Placement
 from soundini.placement.survey import Survey
 from soundini.request.edit import EditRequest
-from soundini.sampling.choice import PLANNER
 from soundini.sampling.keyframes.blending import BACKDROP_GUIDANCE
+from soundini.sampling.keyframes.choice import PLANNER
 from soundini.sampling.windows.plan import SHAPE_NOISE
 from soundini.scene.parser import SceneParser
 

@@ -234,7 +234,7 @@ def planned(pack, monkeypatch, sound, count=32, **settings):
 def test_a_thing_turns_with_the_sound_and_back_without_sampling_again(pack, monkeypatch):
     looks = {name: replace(LOOKS["soil"], thing=name) for name in ("gold", "water")}
     shown = ShownLooks(looks, np.eye(2)[[0] * 3 + [1] * 8 + [0] * 9])
-    monkeypatch.setattr("soundini.sampling.textures.sampler.embed_looks", lambda *_: (None, shown))
+    monkeypatch.setattr("soundini.sampling.textures.sampler.choose_looks", lambda *_: shown)
     monkeypatch.setattr("soundini.sampling.textures.sampler.outlines_thing", lambda *_: True)
     one = planned(pack, monkeypatch, NOISE, 20, guidance__text="", window__stride=2)
     assert one.steps == one.sampler.window_steps

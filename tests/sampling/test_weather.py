@@ -159,7 +159,10 @@ def test_only_words_for_rain_bring_drops():
             SimpleNamespace(strength=[1]), Recipe().replace(guidance__text=text)
         ).any()
 
-    assert all(map(rains, ("Rain", "a rainy street")))
+    assert all(
+        map(rains, ("Rain", "a rainy street", "a rainstorm", "raindrops", "no sun, heavy rain"))
+    )
+    assert not any(map(rains, ("a dry street after the rain", "clouds without rain")))
     assert not any(map(rains, ("a meteor shower", "a rain forest", "a train", "a rainbow")))
 
 

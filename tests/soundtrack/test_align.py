@@ -2,10 +2,10 @@ import numpy as np
 import pytest
 
 from cue_factory import track_of
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
 from soundini.paper.packs.debug import debug_pack
-from soundini.sampling.sound.targets import embed_track, typical_targets
+from soundini.paper.pipeline.targets import embed_track, typical_targets
 from soundini.soundtrack.timeline import plays_of
 
 

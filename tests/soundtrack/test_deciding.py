@@ -8,7 +8,7 @@ import pytest
 import media_factory as make
 from cue_factory import Parser, aligned, footage
 from soundini.base.boxes import Box
-from soundini.config.recipe import Recipe, SoundConfig
+from soundini.config.recipe import Recipe
 from soundini.cues.wind import with_wind
 from soundini.editing.files import prepare_edit
 from soundini.editing.passes import plan_pass
@@ -20,7 +20,6 @@ from soundini.models.pack import embedded_pack
 from soundini.placement.region import Region
 from soundini.request.edit import EditRequest, preset_for
 from soundini.scene.parts import PARTS
-from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.deciding import said_shares
 from soundini.soundtrack.hearing import listen
 from soundini.soundtrack.passages import passages, sound_doubts, times_of
@@ -112,8 +111,9 @@ def test_the_region_decides_between_close_guesses(hears, guesses, part, effect):
     parts[PARTS.index(part), :9] = parts[PARTS.index("plants"), 9:] = 1
     region = Region([parts[PARTS.index(part)]] * 2, [Box(0, 0, 32, 9)] * 2, (18, 32))
     recipe = preset_for("embedded", "fast")
-    sound = PlacedSound.alone(NOISE, SoundConfig())
-    one = plan_pass(embedded_pack(), recipe, footage(2, parser=Parser(parts)), region, sound)
+    one = plan_pass(
+        embedded_pack(), recipe, footage(2, parser=Parser(parts)), region, track_of().at([0, 1])
+    )
     assert one.cues.names[one.cues.shares[0].argmax()] == one.track.main_class.effect == effect
 
 
@@ -121,8 +121,9 @@ def test_the_region_decides_between_close_guesses(hears, guesses, part, effect):
 def test_a_named_region_is_what_its_name_says(hears, named, effect):
     hears(SURF)
     region = Region([np.eye(18, 32, dtype="f")] * 2, [Box(0, 0, 18, 18)] * 2, (18, 32), named=named)
-    sound = PlacedSound.alone(NOISE, SoundConfig())
-    one = plan_pass(embedded_pack(), preset_for("embedded", "fast"), footage(2), region, sound)
+    one = plan_pass(
+        embedded_pack(), preset_for("embedded", "fast"), footage(2), region, track_of().at([0, 1])
+    )
     assert one.track.main_class.effect == effect
 
 

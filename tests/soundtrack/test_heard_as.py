@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
 from soundini.hearing.said import CROSS_FADE
 from soundini.hearing.tagger import Tagger, embedded_tagger

@@ -6,17 +6,18 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.config.recipe import Recipe, SoundConfig
-from soundini.cues.strikes import find_hits
+from soundini.config.recipe import Recipe
+from soundini.config.sound import SoundConfig
 from soundini.editing.passes import track_of
 from soundini.hearing.tagger import embedded_tagger
 from soundini.media.sound import Sound
 from soundini.media.synthetic.hits import explosion
 from soundini.media.synthetic.sounds import crackle, shower, surf, thunder, wind
-from soundini.paper.pipeline import timeline
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.sound import hear_audio, make_timeline
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import listen
+from soundini.soundtrack.strikes import find_hits
 from soundini_lab.field import RATE, mixed, normalised, with_wind
 
 pytestmark = pytest.mark.long
@@ -102,15 +103,11 @@ def test_a_bang_in_rain_is_followed_exactly(make):
     np.testing.assert_array_equal(strength(sound), strength(sound, speech="followed"))
 
 
-def test_the_pipeline_does_not_follow_bumps(monkeypatch):
-    shares = {name: np.full(60, float(name == "water")) for name in timeline.KINDS}
-    monkeypatch.setattr(timeline, "recognise", lambda *_: shares)
-    times, config = (
-        np.arange(0.05, 6, 0.1),
-        PipelineConfig(natural_motion=True, follow_loudness=True),
-    )
-    heard = timeline.Timeline.of(bumped(shower(6.0)), times, torch.ones(60, 2), Mock(), config)
-    assert heard.levels.min() > 0.9
+def test_the_pipeline_does_not_follow_bumps():
+    times, config = np.arange(0.05, 6, 0.1), PipelineConfig(follow_loudness=True)
+    pack = Mock(has_looks=False, device="cpu")
+    track = hear_audio(pack, config, bumped(shower(6.0)), times)
+    assert make_timeline(pack, config, track, torch.ones(60, 2)).levels.min() > 0.9
 
 
 @pytest.mark.parametrize("make", [thunder, surf, explosion, wind, crackle])

@@ -2,7 +2,7 @@
 
 import pytest
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
 from soundini.hearing.tagger import embedded_tagger
 from soundini.media.synthetic import sounds

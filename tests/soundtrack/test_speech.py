@@ -5,13 +5,13 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from soundini.config.recipe import SoundConfig
-from soundini.cues.strikes import find_hits
+from soundini.config.sound import SoundConfig
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound, Stretch, resample
 from soundini.media.synthetic.sounds import crackle, shower
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.speech import speech_gains
+from soundini.soundtrack.strikes import find_hits
 from voices import RATE, talked_over, voice
 
 pytestmark = pytest.mark.long

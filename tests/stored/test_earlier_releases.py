@@ -8,7 +8,9 @@ import time
 from contextlib import closing
 from pathlib import Path
 
+import numpy as np
 import pytest
+from PIL import Image
 
 from soundini.base.files import file_hash
 from soundini.base.generators import finish
@@ -19,7 +21,7 @@ from soundini.config.recipe import GuidanceConfig, Recipe
 from soundini.config.section import setting_names
 from soundini.config.stored import ABSENT, FORMAT
 from soundini.editing.files import prepare_edit
-from soundini.events import StepDone
+from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job, jobs_folder
 from soundini.media.video import Video
 from soundini.paper.packs.pack import clip_file
@@ -122,16 +124,37 @@ def test_a_job_goes_on_with_an_effect_that_its_release_had(tmp_path, release, sh
             assert next(iter(rest.track.mean_chosen)) == shown
 
 
-def test_a_sampled_fire_goes_on_within_its_last_keyframe(tmp_path, installed, monkeypatch):
-    """Release 0.16.0 took ten of its twelve steps. A tiny CLIP stands in for the real one."""
+@pytest.fixture
+def resume(tmp_path, installed, monkeypatch):
+    """Finish a stored job of ``paper-small``. A tiny CLIP stands in for the real one."""
     monkeypatch.setenv("SOUNDINI_HOME", str(installed))
-    monkeypatch.delattr("soundini.placement.survey._follow_layout")  # its site is stored
     shutil.copytree(DATA / "inputs", tmp_path, dirs_exist_ok=True)
-    record = shutil.copytree(DATA / "keyframes", tmp_path / "job") / "job.json"
-    record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))
-    with Job.open(record.parent) as job:
-        job.update(weights=job.record.weights | {"clip_vit_b32": file_hash(clip_file())})
-        events = list(job.run(finish(job.preparing())))
+
+    def resume(name):
+        record = shutil.copytree(DATA / name, tmp_path / "job") / "job.json"
+        record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))
+        with Job.open(record.parent) as job:
+            job.update(weights=job.record.weights | {"clip_vit_b32": file_hash(clip_file())})
+            return list(job.run(finish(job.preparing())))
+
+    return resume
+
+
+def test_a_job_of_the_pipeline_keeps_its_first_window_and_goes_on_from_its_seam(resume):
+    """Release 0.21.0 sampled one of the two windows of a meadow, and wrote that frame."""
+    events = resume("pipeline")
+    assert [(x.window, x.step) for x in events if isinstance(x, StepDone)] == [
+        (1, step) for step in range(7, 13)
+    ]
+    first, *_, last = (x.rgb.astype(int) for x in events if isinstance(x, FrameDone))
+    assert np.abs(first - Image.open(DATA / "pipeline/first.png")).mean() < 0.5
+    assert np.abs((last - first).mean((0, 1))).max() < 5
+
+
+def test_a_sampled_fire_goes_on_within_its_last_keyframe(tmp_path, resume, monkeypatch):
+    """Release 0.16.0 took ten of its twelve steps."""
+    monkeypatch.delattr("soundini.placement.survey._follow_layout")  # its site is stored
+    events = resume("keyframes")
     assert [(x.window, x.step) for x in events if isinstance(x, StepDone)] == [(3, 11), (3, 12)]
     with Video(tmp_path / "street.mp4") as source, Video(tmp_path / "fire.mp4") as edited:
         for before, after in zip(source.frames(0, 5), edited.frames(), strict=True):

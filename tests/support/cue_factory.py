@@ -7,7 +7,8 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.config.recipe import Recipe, SoundConfig
+from soundini.config.recipe import Recipe
+from soundini.config.sound import SoundConfig
 from soundini.cues.sheet import write_cues
 from soundini.drawing.stream import Frame
 from soundini.placement.placement import Placements

@@ -31,7 +31,7 @@ from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipConfig
 from soundini.paper.loop.window import WindowInputs, sample_window
 from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.windows.canvas_store import StoredCanvas
+from soundini.sampling.keyframes.canvas_store import StoredCanvas
 
 UNET = AdmConfig((32, 64), (1,), model_channels=32, sample_size=32)
 UNET_COND = AdmConfig((32, 64), (1,), model_channels=64, num_classes=7, sample_size=32)

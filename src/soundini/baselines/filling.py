@@ -14,15 +14,15 @@ from soundini.drawing.stream import Frame
 from soundini.hearing.looks import lies
 from soundini.hearing.table import Look
 from soundini.materials.surface import ALIKE, DIMMEST, FADE
-from soundini.paper.geometry import pooled, soften
+from soundini.paper.geometry import extrapolate, pooled, soften
 from soundini.paper.loop.finite import check_finite
 from soundini.paper.loop.paste import SHARPENING
 from soundini.paper.loop.window import WindowInputs
-from soundini.sampling.keyframes.blending import BROAD, Blend, Crops, extrapolate, surface_guidance
-from soundini.sampling.keyframes.chain import ChainSampler, Planner
+from soundini.sampling.keyframes.blending import BROAD, Blend, Crops, surface_guidance
+from soundini.sampling.keyframes.chain import KeyframeSampler, Planner
 from soundini.sampling.keyframes.planner import plan_keyframes, split_windows, start_finer
 from soundini.sampling.keyframes.regions import RegionRenderer
-from soundini.sampling.windows.plan import Keyframe, Window
+from soundini.sampling.windows.plan import PlanEntry, Window
 
 PERSPECTIVE = 0.6
 SHADING = 0.6
@@ -119,15 +119,15 @@ def _shadows(light: Tensor, mask: Tensor) -> Tensor:
     return (shade * (brightest / DARK).clamp(max=1)).clamp(max=1)
 
 
-def _split(chain: ChainSampler) -> list[Window]:
+def _split(chain: KeyframeSampler) -> list[Window]:
     return split_windows(chain, None if chain.pack.denoiser.is_latent else TIGHT_ASPECT)
 
 
-def _fill(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
+def _fill(chain: KeyframeSampler, frame: Frame, look: Look) -> Blend:
     return Filling(lies(look))
 
 
-def filling_settings(chain: ChainSampler, keyframe: Keyframe) -> dict[str, float]:
+def filling_settings(chain: KeyframeSampler, keyframe: PlanEntry) -> dict[str, float]:
     look = chain.dynamics.look[keyframe.window.stop - 1]
     return {"guidance__strength": surface_guidance(chain.recipe, on_ground=lies(look))}
 

@@ -24,7 +24,7 @@ from soundini.errors import MaskError, Message, UnheardError
 from soundini.events import MaskMade
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest
-from soundini.sampling.windows.plan import Keyframe
+from soundini.sampling.windows.plan import PlanEntry
 from soundini.scene.objects.following import FOLLOWING_SECONDS
 
 if TYPE_CHECKING:
@@ -166,7 +166,7 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     print(f"evaluations  {steps} steps from noise, {passes} passes of the network in all")
 
 
-def _describe_entry(sampler: "Sampler", entry: Keyframe) -> Iterator[str]:
+def _describe_entry(sampler: "Sampler", entry: PlanEntry) -> Iterator[str]:
     if (box := entry.window.box) and not entry.is_layer:
         yield f"{box.width}x{box.height} pixels at {box.x},{box.y}"
     if not entry.rows:

@@ -16,6 +16,7 @@ from soundini.cli.failures import Failures
 from soundini.cli.fetching import offer_models
 from soundini.cli.files import check_picture
 from soundini.cli.options import Force, OwnListener, Table, option, shown, table_text
+from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
@@ -58,7 +59,6 @@ class Hear:
             raise ConfigError("name one or more sounds, such as: soundini hear fire.wav")
         if self.plot is not None:
             check_picture(self.plot, self.sounds, force=self.force)
-        from soundini.config.recipe import SoundConfig
         from soundini.editing.models import load_listener
         from soundini.media.notes import input_notes
         from soundini.media.sound import load_sound, require_audible

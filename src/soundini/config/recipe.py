@@ -10,6 +10,7 @@ from pydantic import Field, field_validator, model_validator
 
 from soundini.base.settings_files import parse_number
 from soundini.config.pointing import parse_place, place_as_text
+from soundini.config.rendering import ADDED, Feature, has_feature
 from soundini.config.section import Section, Share
 from soundini.config.sound import SoundConfig
 from soundini.config.written import parse_bytes
@@ -117,7 +118,6 @@ class AugmentSettings(Section):
     """Standard deviation of the noise that is added to each view, so that guidance cannot rely on faint patterns."""
 
 
-_FIRST_LOOK = 1
 MAX_GUIDANCE = 2
 
 
@@ -214,15 +214,19 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=5, ge=_FIRST_LOOK, le=7)
+    look: int = Field(default=5, ge=1, le=max(ADDED))
     """Rendering version, which lets stored recipes and jobs keep their appearance. Leave it unchanged for new edits. 1 draws
     older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter only with ``window.chained``.
-    6 and 7 differ from 5 only in the preset ``pipeline``, where 7 gives the packs of the paper no aids."""
+    6 to 8 differ from 5 only in the preset ``pipeline``, where 7 gives the packs of the paper no aids."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 
     wind: Literal["auto", "gust", "snow_wind"] = "auto"
     """The effect of the sound of wind; ``auto`` brings snow only in a snowy scene, or if the sound's name speaks of snow."""
+
+    def has(self, feature: Feature) -> bool:
+        """Return whether the rendering version has a feature. Nothing else interprets :attr:`look`."""
+        return has_feature(self.look, feature)
 
     @field_validator("settings")
     @classmethod
@@ -460,7 +464,7 @@ class Recipe(Section):
         """Turn sampling on if one of its settings is given. A text may name a material or an effect instead."""
         turns_on = self.method == "auto" and any(map(is_of_sampling, {*names} - {"guidance.text"}))
         implied: dict[str, Any] = {"method": "soundini"} if turns_on else {}
-        if "window.chained" in names and not self.window.chained and self.effect.look > _FIRST_LOOK:
+        if "window.chained" in names and not self.window.chained and self.effect.has("chains"):
             implied["effect.look"] = EffectConfig().look  # there is no earlier chain to repeat
         return implied | ({"region.explicit_feather": True} if "region.feather" in names else {})
 

@@ -7,9 +7,9 @@ import numpy as np
 from soundini.config.pointing import SAME_TIME
 from soundini.config.recipe import Recipe
 from soundini.cues.music import music_hits
-from soundini.cues.strikes import FULL_AFTER, PAUSE, has_hits, strike_times, without_flicker
 from soundini.kit.effect import Effect
 from soundini.soundtrack.align import UNSEEN, AlignedSound
+from soundini.soundtrack.strikes import FULL_AFTER, PAUSE, has_hits, strike_times, without_flicker
 from soundini.soundtrack.timeline import FADE
 
 

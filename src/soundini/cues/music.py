@@ -7,13 +7,13 @@ import numpy as np
 
 from soundini.config.pointing import SAME_TIME
 from soundini.config.recipe import Recipe
-from soundini.cues.strikes import FLASH_GAP, least_strength
 from soundini.kit.effect import Effect
 from soundini.kit.music import LONG_AGO, Music
 from soundini.media.loudness import full_level, strongest
 from soundini.media.meter import Level
 from soundini.soundtrack.align import CLEAR_BEAT, AlignedSound
 from soundini.soundtrack.piece import Piece
+from soundini.soundtrack.strikes import FLASH_GAP, least_strength
 
 ON_BEAT = 0.07
 """Seconds within which a kick and a beat are one hit."""

@@ -13,12 +13,10 @@ import numpy as np
 from soundini.base.indexed import Indexed, Picked
 from soundini.config.recipe import DriftConfig, Recipe
 from soundini.cues.music import music_along
-from soundini.cues.strikes import earlier_strikes, strikes_along
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
-from soundini.legacy.versions import has_first_effects
 from soundini.placement.placement import Placements
 from soundini.scene.footage import Slate
 from soundini.scene.picture import TONES
@@ -26,6 +24,7 @@ from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import Classes
+from soundini.soundtrack.strikes import earlier_strikes, strikes_along
 
 SMALLEST_SHARE = 0.1
 """Probability of a class below which it has no effect."""
@@ -60,7 +59,7 @@ class Cues:
         music: what the music does, ``[T, K]``; without columns if no effect needs that.
         camera: shift of the scene since the first frame of its shot (right, down), in heights of the stage, ``[T, 2]``.
         camera_since_onset: the same since the last onset.
-        earlier: see :func:`soundini.cues.strikes.earlier_strikes`.
+        earlier: see :func:`soundini.soundtrack.strikes.earlier_strikes`.
         stages: see :meth:`stage`.
         tones: colours of a monochrome film from black to white, ``[T, TONES, 3]``; 0 for a film in colour.
         hidden: whether a flash or something else spoils the frame.
@@ -102,6 +101,11 @@ class Cues:
         """The effects that can be drawn, by their column."""
         known = all_effects()
         return {column: known[name] for column, name in enumerate(self.names) if name in known}
+
+    @property
+    def edges(self) -> np.ndarray:
+        """The times, and the end of the last frame."""
+        return np.append(self.times, self.times[-1] + self.durations[-1])
 
     @property
     def shot_borders(self) -> list[int]:
@@ -179,7 +183,7 @@ def write_cues(
     moved = np.concatenate([shot.moved for shot in shots])
     begins = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
     marks = np.concatenate([shot.marks for shot in shots])
-    numbers = frames if has_first_effects(recipe.effect.look) else frames + MARK_STEP * marks
+    numbers = frames + MARK_STEP * marks if recipe.effect.has("effects_without_props") else frames
     return Cues(
         names=names,
         velocities=velocities,

@@ -23,7 +23,6 @@ from soundini.kit.music import Music
 from soundini.kit.order import HIGHEST, in_order
 from soundini.kit.scene import Moment
 from soundini.kit.thing import Thing
-from soundini.legacy.versions import has_first_effects
 from soundini.placement.placement import Placements
 from soundini.scene.footage import Seen
 from soundini.scene.stage import FAINTEST, Stage
@@ -176,7 +175,7 @@ class Drawing:
         return replace(frame, edited=edited, history=drawn)
 
     def _in_its_look(self, effect: Effect) -> Effect:
-        if not has_first_effects(self.recipe.effect.look):
+        if self.recipe.effect.has("effects_without_props"):
             return effect
         from soundini.legacy.effects import in_legacy_look
 

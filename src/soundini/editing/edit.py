@@ -8,7 +8,6 @@ from fractions import Fraction
 
 import numpy as np
 
-from soundini.cues.strikes import without_attack
 from soundini.drawing.change import change_in, loudness_correlation
 from soundini.drawing.stream import Frame
 from soundini.editing.passes import Pass
@@ -29,6 +28,7 @@ from soundini.sampling.windows.seams import SeamMeter
 from soundini.sampling.windows.store import Progress, WarpSums, WindowStore
 from soundini.scene.large_parser import LargeParser
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.strikes import without_attack
 
 
 def run_passes(

@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING, Any, SupportsFloat, cast
 import numpy as np
 
 from soundini.base.generators import map_events
-from soundini.config.recipe import Recipe, SoundConfig
+from soundini.config.recipe import Recipe
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
+from soundini.config.sound import SoundConfig
 from soundini.conversion import (
     FramesLike,
     GivenFrames,
@@ -283,11 +284,9 @@ class SoundEditor:
         if settings.joint.sound_encoder == "auto":
             settings = settings.replace(joint__sound_encoder=self._sound_encoder)
         array = None if mask is None else as_mask(mask, rgb.shape[:3])
-        request, span = array_request(settings, asked, models), (0, len(rgb) / frame_rate)
+        request = array_request(settings, asked, models)
         notes: list[Message] = list(pack.substitutes())
-        work = planning(
-            request, clip, [(placed, None)], span, lambda: pack, notes, self.terms, array
-        )
+        work = planning(request, clip, [(placed, None)], lambda: pack, notes, self.terms, array)
         _, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
         for note in (*notes, *unused_options(planned, asked)):
             warnings.warn(str(note), EditWarning, stacklevel=2)

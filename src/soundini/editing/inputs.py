@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Generator, Iterator, MutableMapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from functools import cache
+from functools import cache, partial
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -45,6 +45,7 @@ from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.scene.objects.followed import follow_figures
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.hearing import SoundTrack
 
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
@@ -95,7 +96,7 @@ def reading_edit(
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
         sounds = [load_sounds(alone, reader, whole[0], span) for alone in request.each]
         notes += (note for alone in request.each for note in sound_notes(alone))
-        request, passes = yield from planning(request, clip, sounds, span, load, notes, terms)
+        request, passes = yield from planning(request, clip, sounds, load, notes, terms)
     footage = passes[0].footage
     unrefined = footage if footage.mattes is plain else replace(footage, mattes=plain)
     reading.known[key[0], clip.first, clip.stop] = unrefined
@@ -118,7 +119,6 @@ def planning(
     request: EditRequest,
     clip: ClipToMask,
     sounds: Sequence[tuple[PlacedSound, PlacedSound | None]],
-    span: tuple[float, float],
     load: Callable[[], Pack],
     notes: list[Message],
     terms: tuple[OwnTerm, ...] = (),
@@ -128,7 +128,6 @@ def planning(
 
     Args:
         sounds: each sound, and the one that drives it.
-        span: seconds at which the frames begin and end.
         array: masks in place of those of the request.
 
     Returns:
@@ -138,11 +137,16 @@ def planning(
     def pack() -> Pack:
         return load().with_sound_encoder(request.recipe.joint.sound_encoder)
 
+    @cache
+    def hear(number: int) -> SoundTrack:
+        alone, times = request.each[number], clip.reader.read(FLOW_SIDE).times
+        with _naming_sound(alone, request):
+            return track_of(load(), alone.recipe, sounds[number][0].along(*moments_of(times)))
+
     covers_ground = False
     if with_mattes(request, [], covers_ground=True) != with_mattes(request, []):
-        footage = yield from clip.reading()
-        heard = zip(request.each, sounds, strict=True)
-        covers_ground = any(_covers_ground(one, sound, footage, load) for one, (sound, _) in heard)
+        yield from clip.reading()
+        covers_ground = any(_covers_ground(x, partial(hear, i)) for i, x in enumerate(request.each))
     if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder, notes)
     request = with_ears(with_mattes(request, notes, covers_ground=covers_ground), notes)
@@ -150,29 +154,36 @@ def planning(
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}
     own = (each.mask for each in (request, *request.also))
-    for alone, asked, (sound, driver) in zip(request.each, own, sounds, strict=True):
+    for i, (alone, asked, (_, driver)) in enumerate(zip(request.each, own, sounds, strict=True)):
         recipe, mask, suited = alone.recipe, alone.mask, SuitedRegions()
         maker = MaskMaker(clip, recipe, notes, resolved)
         if array is None and not (mask.has_region or mask.whole_frame):
             kept = yield from maker.resolving(mask.keep, "keep")
-            suited = suited_regions(pack(), recipe, sound, span, clip.reader, kept)
+            suited = suited_regions(pack(), recipe, partial(hear, i), clip.reader, kept)
         if clip.whole is not None and recipe.region.track:
             excerpt = (None, *range(clip.first, clip.stop or 0))
             inside = tuple(text for text in mask.paths if keyed_path(text)[0] in excerpt)
             mask = mask.model_copy(update={"paths": inside or mask.paths})
         inherited = [text for text in mask.keep if text not in asked.keep]
         region = yield from reading_region(maker, mask, suited, array, inherited)
-        try:
-            footage = clip.reader.read(FLOW_SIDE)
-            passes.append(plan_pass(pack(), recipe, footage, region, sound, driver, terms=terms))
-        except SoundiniError as error:
-            if alone.driven_by is not None:
-                error.add_note(f"the effect follows {alone.driven_by}")
-            elif request.also and alone.sound:
-                error.add_note(f"the sound is {alone.sound_path}")
-            raise
+        track, footage = hear(i), clip.reader.read(FLOW_SIDE)
+        with _naming_sound(alone, request):
+            passes.append(plan_pass(pack(), recipe, footage, region, track, driver, terms=terms))
         notes += misses(passes[-1]) if clip.whole is None else ()
     return request, passes
+
+
+@contextmanager
+def _naming_sound(alone: EditRequest, request: EditRequest) -> Iterator[None]:
+    """Add to an error which of the sounds of a request it is about."""
+    try:
+        yield
+    except SoundiniError as error:
+        if alone.driven_by is not None:
+            error.add_note(f"the effect follows {alone.driven_by}")
+        elif request.also and alone.sound:
+            error.add_note(f"the sound is {alone.sound_path}")
+        raise
 
 
 def making_masks(
@@ -211,19 +222,12 @@ def _clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask
     )
 
 
-def _covers_ground(
-    request: EditRequest, sound: PlacedSound, footage: Footage, load: Callable[[], Pack]
-) -> bool:
-    """Return whether a sound brings a sea or the like."""
-    recipe = request.recipe
-    if request.models == EMBEDDED or way_of(recipe, request.models) == "effect":
-        with suppress(SoundiniError):  # planning says what is wrong, and with which sound
-            track = track_of(load(), recipe, sound.along(*moments_of(footage.times)))
-            shown = map(
-                all_effects().get, shown_classes(track.chosen_effects, recipe.sound.typical)[0]
-            )
-            return any(effect and "ground" in effect.needs for effect in shown)
-    return False
+def _covers_ground(request: EditRequest, hear: Callable[[], SoundTrack]) -> bool:
+    """Return whether a sound brings a drawn sea or the like."""
+    if request.models != EMBEDDED and way_of(request.recipe, request.models) != "effect":
+        return False
+    names, _ = shown_classes(hear().chosen_effects, request.recipe.sound.typical)
+    return any(effect and "ground" in effect.needs for effect in map(all_effects().get, names))
 
 
 def _refining(request: EditRequest, clip: ClipToMask) -> Generator[MaskMade, None, None]:

@@ -7,12 +7,11 @@ from pathlib import Path
 from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
 from soundini.errors import needing_torch
 from soundini.hearing.listener import Listener
-from soundini.legacy.versions import lacks_tagger
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PIXEL_PRIORS, find_model, variant_in
-from soundini.models.pack import CLIP, Pack, ReadyPack, embedded_pack
+from soundini.models.pack import Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
-from soundini.models.store import SMALL_PACK
+from soundini.models.store import CLIP, SMALL_PACK
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, is_sampled
 
@@ -21,7 +20,7 @@ def load_models(request: EditRequest) -> Pack:
     """Load the models of an edit. Drawing with the embedded ones needs no torch, nor do ready materials."""
     own = load_listener(request.models, request.listener) if request.listener else None
     pack = _load_pack(request)
-    if lacks_tagger(request.recipe.effect.look) and pack.own_listener:
+    if not request.recipe.effect.has("tagger") and pack.own_listener:
         pack = replace(pack, own_listener=None)
     return pack if own is None else replace(pack, own_listener=own)
 

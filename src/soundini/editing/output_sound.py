@@ -8,7 +8,6 @@ from typing import NamedTuple
 import numpy as np
 
 from soundini.cues.hits import hits_along
-from soundini.cues.strikes import least_strength
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.editing.sounds import SAME_LENGTH, are_one_recording
@@ -20,6 +19,7 @@ from soundini.media.sound import Sound, fit_sound, resample
 from soundini.media.synthetic.synthetic import SYNTHETIC, sound_of
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.strikes import least_strength
 
 IN_STEP = 1e-3
 """Seconds by which a sound may be moved and still be in its place."""

@@ -3,22 +3,25 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import islice
 
 import numpy as np
 
 from soundini.config.pointing import parse_place
-from soundini.cues.strikes import least_strength, scaled_strength
-from soundini.editing.passes import Pass
-from soundini.editing.regions import name_sampled_effect, suited_regions
+from soundini.editing.passes import Pass, track_of
+from soundini.editing.regions import looks_of, suited_regions
 from soundini.editing.sounds import load_sounds
 from soundini.editing.source import open_source
+from soundini.hearing.looks import blazes
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
 from soundini.scene.footage import footage_reader, moments_of
 from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.strikes import least_strength, scaled_strength
 
 LEAD = 3.0
 """Seconds that are read before a frame, for what moves on or dies away."""
@@ -63,19 +66,21 @@ class Overview:
 
     def regions(self, pack: Pack) -> tuple[str, ...]:
         """Name the region that the first sound gets in each frame if it has none. This alone reads the pictures."""
-        request, (_, span) = self.request, moments_of(self.edges)
+        request = self.request
         with open_source(request) as reader:
-            sound, _ = load_sounds(request, reader, span[0], span)
             bounds = part_bounds(reader, request.start, request.end)
             source = footage_reader(reader.info, *bounds, request.models)
-        return suited_regions(pack, request.recipe, sound, span, source).by_frame
+        return suited_regions(pack, request.recipe, partial(self._hear, pack), source).by_frame
 
     def name_effect(self, pack: Pack) -> str:
         """Name the effect at whose site the first sound is sampled, if any."""
-        request, (_, span) = self.request, moments_of(self.edges)
-        with open_source(request) as reader:
-            sound, _ = load_sounds(request, reader, span[0], span)
-        return name_sampled_effect(pack, request.recipe, sound, span)
+        track = self._hear(pack)
+        shown = looks_of(track, pack, self.request.recipe.guidance.words)
+        look = shown.by_frame[track.strength.argmax()]
+        return look.picture if blazes(look) else ""
+
+    def _hear(self, pack: Pack) -> SoundTrack:
+        return track_of(pack, self.request.recipe, self.sounds()[0][0])
 
     def strengths(self) -> list[np.ndarray]:
         """Return the strength of each sound at each frame. This needs no models."""

@@ -14,7 +14,6 @@ from soundini.config.recipe import Recipe
 from soundini.config.section import Section
 from soundini.cues.hits import fades_along
 from soundini.cues.sheet import Cues, write_cues
-from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
 from soundini.drawing.compositor import composited
 from soundini.drawing.draw import Drawing, region_size, velocities_of
@@ -29,7 +28,6 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import floods
 from soundini.kit.compose import covered_part
 from soundini.kit.effect import Effect
-from soundini.legacy.versions import has_earlier_plans
 from soundini.materials.painting import Painting
 from soundini.materials.ready import plan_ready
 from soundini.models.pack import Pack
@@ -42,14 +40,16 @@ from soundini.sampling.windows.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
 from soundini.scene.mattes import MatteSource
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.hearing import Classes, SoundTrack, listen
+from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, listen
 from soundini.soundtrack.names import described_kind
 from soundini.soundtrack.passages import times_of
+from soundini.soundtrack.strikes import has_hits
 from soundini.soundtrack.timeline import presence
 
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
     from soundini.paper.packs.pack import Encoders
+    from soundini.sampling.compositing.sampler import SceneSampler
     from soundini.sampling.windows.sampler import Sampler
 
 SHORTER_BY = 0.5
@@ -89,10 +89,21 @@ class Pass:
     def footage(self) -> Footage:
         return self.placements.footage
 
+    @property
+    def scene_sampler(self) -> SceneSampler | None:
+        """Its sampler, if that is the pipeline's or that of keyframes."""
+        if self.sampler is None:
+            return None
+        from soundini.sampling.compositing.sampler import SceneSampler  # which imports torch
+
+        return self.sampler if isinstance(self.sampler, SceneSampler) else None
+
     @cached_property
     def effects(self) -> list[Effect]:
         """The effects that are drawn, or else those whose sites and hits a sampler takes."""
-        return [*self.cues.effects.values()] or (self.sampler.imitated if self.sampler else [])
+        return [*self.cues.effects.values()] or (
+            self.scene_sampler.imitated if self.scene_sampler else []
+        )
 
     @property
     def steps(self) -> int:
@@ -110,7 +121,13 @@ class Pass:
     @property
     def label(self) -> str:
         """The material or the kind of sound that is shown, if that has a name."""
-        return self.painting.name if self.painting else self.sampler.label if self.sampler else ""
+        return (
+            self.painting.name
+            if self.painting
+            else self.scene_sampler.label
+            if self.scene_sampler
+            else ""
+        )
 
     @property
     def windows(self) -> int:
@@ -128,7 +145,7 @@ class Pass:
     @property
     def has_place(self) -> bool:
         """Whether it shows an effect that can be put at a place."""
-        is_placed = self.drawing or (self.sampler and self.sampler.imitated)
+        is_placed = self.drawing or (self.scene_sampler and self.scene_sampler.imitated)
         return bool(is_placed) and any(each.spot for each in self.effects)
 
     @property
@@ -147,13 +164,15 @@ class Pass:
         if self.painting:
             return floods(self.painting.look) and not self.painting.is_shaded
         is_drawn = self.drawing and any("water" in each.needs for each in self.effects)
-        return bool(is_drawn or (self.sampler and self.sampler.shows_water))
+        return bool(is_drawn or (self.scene_sampler and self.scene_sampler.shows_water))
 
     @cached_property
     def drawn_rain(self) -> np.ndarray:
         """The share of rain in each frame, where its drops are drawn over what is sampled."""
-        is_needed = self.sampler and (self.painting or self.sampler.needs_drawn_rain)
-        if not is_needed or self.region.is_object or has_earlier_plans(self.recipe.effect.look):
+        is_needed = (self.sampler and self.painting) or (
+            self.scene_sampler and self.scene_sampler.needs_drawn_rain
+        )
+        if not is_needed or self.region.is_object or not self.recipe.effect.has("drawn_rain"):
             return np.zeros(len(self.cues))
         return share_of_rain(self.track, self.recipe) * (self.cues.strength > 0)
 
@@ -163,7 +182,7 @@ class Pass:
         if self.painting:
             looks = [None if self.painting.is_shaded else self.painting.look] * len(self.cues)
         else:
-            looks = self.sampler.surfaces if self.sampler else ()
+            looks = self.scene_sampler.surfaces if self.scene_sampler else ()
         found = (
             self.placements.of_frame(int(self.cues.frames[row])).find_stand_in(look.parts)
             for row, look in enumerate(looks)
@@ -181,7 +200,9 @@ class Pass:
         """Whether hits show in it: as those of an effect, as keyframes, or as ripples through a material on a thing."""
         if self.painting is not None:
             return self.follows_times or self.painting.is_shaded
-        return self.follows_times or (self.sampler is not None and self.sampler.shows_hits)
+        return self.follows_times or (
+            self.scene_sampler is not None and self.scene_sampler.shows_hits
+        )
 
     @property
     def heard_until(self) -> float | None:
@@ -198,7 +219,7 @@ class Pass:
         is_masked = np.array([box is not None for box in self.region.bounds])
         if self.painting is not None:
             return self.painting.needs_mattes(self.cues, is_masked) | (self.drawn_rain > 0)
-        are_read = bool(self.sampler and self.sampler.needs_mattes)
+        are_read = bool(self.scene_sampler and self.scene_sampler.needs_mattes)
         if are_read or self.method == "sampled":
             return (self.drawn_rain > 0) | are_read
         return (self.cues.strength > 0) & is_masked
@@ -276,7 +297,7 @@ class Pass:
             neighbours: whether they follow each other and share windows. Otherwise each is sampled by itself.
         """
         cues = self.cues[frames]
-        span = np.array([cues.times[0], cues.times[-1] + cues.durations[-1]]) - self.cues.times[0]
+        span = cues.edges[[0, -1]] - self.cues.times[0]
         region = self.region.select(frames)
         sampler = self.sampler.select(frames) if self.sampler and any(region.bounds) else None
         few = replace(
@@ -295,26 +316,26 @@ def plan_pass(
     recipe: Recipe,
     footage: Footage,
     region: Region,
-    sound: PlacedSound,
+    track: SoundTrack,
     driver: PlacedSound | None = None,
     terms: tuple[OwnTerm, ...] = (),
 ) -> Pass:
-    """Listen to a sound, write its cue sheet, and plan what is drawn and sampled.
+    """Write the cue sheet of a sound, and plan what is drawn and sampled.
 
     Args:
         pack: without its prior, nothing is sampled.
-        driver: a sound that says when the effect is strong and strikes, in place of ``sound``.
+        driver: a sound that says when the effect is strong and strikes, in place of that of ``track``.
         terms: guidance terms in addition to the recipe's.
 
     Raises:
-        SoundiniError: the sound is silent, or the models cannot do what the recipe asks for.
+        SoundiniError: the driver is silent, or the models cannot do what the recipe asks for.
     """
-    moments = moments_of(footage.times)
     placements = Placements(footage, recipe, region)
     _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
-    parts = () if recipe.effect.name else placements.first.zone
-    track = with_wind(track_of(pack, recipe, sound.along(*moments), parts), footage, recipe)
-    driving = track.aligned if driver is None else driver.along(*moments)
+    if track.table and (zone := placements.first.zone):
+        track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
+    track = with_wind(track, footage, recipe)
+    driving = track.aligned if driver is None else driver.along(*moments_of(footage.times))
     method = choose_method(pack, recipe, track, has_terms=bool(terms), is_object=region.is_object)
     is_drawn = method in ("drawn", "refined")
     classes, is_heard = track.chosen_effects, _followed(track)
@@ -364,14 +385,8 @@ def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
     return pack.samples_materials and recipe.method != "drawn" and not recipe.effect.name
 
 
-def track_of(
-    pack: Pack, recipe: Recipe, sound: AlignedSound, parts: Sequence[str] = ()
-) -> SoundTrack:
-    """Listen to a sound. The effect, the kind of sound or the text of the recipe count before what is heard, in this order.
-
-    Args:
-        parts: see :func:`soundini.soundtrack.hearing.listen`.
-    """
+def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
+    """Listen to a sound. The effect, the kind of sound or the text of the recipe count before what is heard, in this order."""
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
         track = listen(replace(sound, shows_hits=has_hits(find_effect(name))), None)
@@ -389,7 +404,7 @@ def track_of(
         described = described_kind(
             recipe.guidance.words, cast("Encoders", pack).text_space.embed_text
         )
-    track = replace(listen(sound, listener, said or described, parts), described=described)
+    track = replace(listen(sound, listener, said or described), described=described)
     return replace(track, strength=track.strength * _followed(track))
 
 

@@ -1,6 +1,5 @@
 """Draw falling rain over a sampled edit. A drop is thinner than a pixel of the small priors, and gone by their next frame."""
 
-import re
 from dataclasses import replace
 
 import numpy as np
@@ -14,8 +13,8 @@ from soundini.effects.rain import RainSettings, rain
 from soundini.errors import Message
 from soundini.placement.placement import Placements
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.names import mentions
 
-_WORDS = re.compile(r"\b(rain(?!.forest)|rain(y|ing|fall|drops)|drizzle|downpour)\b", re.IGNORECASE)
 DRAWN_RAIN = Message(
     "the raindrops and the grey light are drawn, because these models cannot sample falling rain"
 )
@@ -24,7 +23,7 @@ DRAWN_RAIN = Message(
 def share_of_rain(track: SoundTrack, recipe: Recipe) -> np.ndarray:
     """Return how much of each frame's sound is rain. Words take the place of the sound."""
     if words := recipe.guidance.words:
-        return np.full(len(track.strength), float(bool(_WORDS.search(words))))
+        return np.full(len(track.strength), float(mentions(words, rain.name)))
     names, shares = shown_classes(track.chosen_effects, 1)
     return shares @ np.array([name == rain.name for name in names], float)
 

@@ -1,8 +1,7 @@
 """The region of a sound. If the user names none for a description, one is chosen for each shot."""
 
-import math
 from collections import Counter
-from collections.abc import Generator, Sequence
+from collections.abc import Callable, Generator, Sequence
 from dataclasses import dataclass
 from itertools import takewhile
 
@@ -10,17 +9,15 @@ import numpy as np
 
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
-from soundini.editing.passes import track_of
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.looks import ShownLooks
 from soundini.hearing.table import SAMPLED
-from soundini.legacy.versions import has_first_pipeline
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
 from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
 from soundini.masks.spool import MaskSpool
-from soundini.media.limits import SOUND_SECONDS
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
@@ -32,12 +29,10 @@ from soundini.scene.parts import FOREGROUND, PARTS
 from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
-from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import SoundTrack
 
-HEARD_PER_SECOND = 4
 GLIMPSES = 6
-"""A region is chosen by the sound at so many moments a second, and by so many frames of its shot."""
+"""A region is chosen by so many frames of its shot."""
 LEAST_CHOSEN = 0.035
 """Smallest share of the video that a part must fill to be chosen for an edit."""
 LEAST_FIGURE = 0.01
@@ -96,8 +91,7 @@ def reading_region(
 def suited_regions(
     pack: Pack,
     recipe: Recipe,
-    sound: PlacedSound,
-    span: tuple[float, float],
+    hear: Callable[[], SoundTrack],
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
 ) -> SuitedRegions:
@@ -110,12 +104,15 @@ def suited_regions(
     is_drawn = recipe.effect.name or recipe.method == "drawn"
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
         return SuitedRegions()
-    track = _hear_coarsely(pack, recipe, sound, span)
-    shots = reader.read(FLOW_SIDE).camera.shots
-    if _surrounds(track, recipe) and not any(shot.is_card for shot in shots):
-        return SuitedRegions()
-    ranks, regions, words = [], [], recipe.guidance.words
-    parts = () if isinstance(pack, ReadyPack) else _parts_of(track, pack, words)
+    track, shots = hear(), reader.read(FLOW_SIDE).camera.shots
+    ranks, regions, parts, words = [], [], (), recipe.guidance.words
+    if pack.has_prior:
+        shown = looks_of(track, pack, words)
+        parts = shown.looks[shown.main_look(track.strength)].parts
+        pictures = {look.picture for look in shown.by_frame if look.kind != NO_EFFECT}
+        may_surround = recipe.window.is_pipeline and recipe.effect.has("close_ups")
+        if may_surround and pictures == {"underwater"} and not any(x.is_card for x in shots):
+            return SuitedRegions()  # water lies in front of the figures too
     has_stand_in = needed_part(parts) and takes_stand_ins(recipe)
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
@@ -139,16 +136,10 @@ def suited_regions(
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
 
 
-def _surrounds(track: SoundTrack, recipe: Recipe) -> bool:
-    """Return whether all that is heard lies in front of the figures too, so that it takes the whole frame."""
-    if (
-        not recipe.window.is_pipeline
-        or has_first_pipeline(recipe.effect.look)
-        or recipe.guidance.words
-    ):
-        return False
-    shown = (name for name, share in track.chosen_classes.mean.items() if share)
-    return {track.table[name].effect for name in shown} - {NO_EFFECT} == {"underwater"}
+def looks_of(track: SoundTrack, pack: Pack, words: str) -> ShownLooks:
+    from soundini.paper.pipeline.targets import choose_looks  # which imports torch
+
+    return choose_looks(track, with_prior(pack), words)
 
 
 def _has_figure(region: str) -> bool:
@@ -162,29 +153,6 @@ def _shows_lone_thing(shot: ShotFootage, reader: FootageReader) -> bool:
     return border.mean() > PLAIN_BORDER and bool(subjects_of(shot, reader.mattes))
 
 
-def name_sampled_effect(
-    pack: Pack, recipe: Recipe, sound: PlacedSound, span: tuple[float, float]
-) -> str:
-    """Name the effect at whose site ``paper-small`` samples a sound without a region; empty if it fills one."""
-    from soundini.sampling.sound.dynamics import name_categories, name_effect
-    from soundini.sampling.sound.targets import embed_looks
-
-    track, words = _hear_coarsely(pack, recipe, sound, span), recipe.guidance.words
-    _, shown = embed_looks(track, with_prior(pack), words)
-    row = int(track.strength.argmax())
-    return name_effect(
-        name_categories(shown, words)[row], [*shown.looks.values()][shown.shares[row].argmax()]
-    )
-
-
-def _hear_coarsely(
-    pack: Pack, recipe: Recipe, sound: PlacedSound, span: tuple[float, float]
-) -> SoundTrack:
-    span = span[0], min(span[1], span[0] + SOUND_SECONDS.value)
-    times = np.linspace(*span, 1 + math.ceil((span[1] - span[0]) * HEARD_PER_SECOND))
-    return track_of(pack, recipe, sound.along(times, span))
-
-
 def _free_shares(
     reader: FootageReader, shot: ShotFootage, frame: int, kept: Sequence[MaskSpool]
 ) -> np.ndarray:
@@ -194,13 +162,6 @@ def _free_shares(
         inside = shot.stage(frame).inside(matte[shot.first + frame])
         parts &= shrink(inside, (parts.shape[2], parts.shape[1])) < 0.5
     return parts.mean((1, 2))
-
-
-def _parts_of(track: SoundTrack, pack: Pack, words: str) -> tuple[str, ...]:
-    from soundini.sampling.sound.targets import embed_looks
-
-    _, shown = embed_looks(track, with_prior(pack), words)
-    return shown.looks[shown.main_look(track.strength)].parts
 
 
 def _suited(

@@ -10,12 +10,13 @@ from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.drawing.draw import region_size
 from soundini.editing.edit import FileEdit
-from soundini.editing.passes import Pass, plan_pass
+from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.sounds import load_sounds
 from soundini.media.photograph import open_again
 from soundini.models.pack import Pack
 from soundini.placement.region import Region
 from soundini.request.edit import EditRequest
+from soundini.scene.footage import moments_of
 from soundini.soundtrack.align import PlacedSound
 
 _Sounds = tuple[PlacedSound, PlacedSound | None]
@@ -32,8 +33,11 @@ class ReadEdit:
         """Plan a request with the same part and the same masks. The result need not be closed."""
         passes = []
         for number, (alone, before) in enumerate(zip(request.each, self._edit.passes, strict=True)):
-            sounds = self._load(number, alone)
-            passes.append(plan_pass(pack, alone.recipe, before.footage, before.region, *sounds))
+            sound, driver = self._load(number, alone)
+            track = track_of(pack, alone.recipe, sound.along(*moments_of(before.footage.times)))
+            passes.append(
+                plan_pass(pack, alone.recipe, before.footage, before.region, track, driver)
+            )
         return replace(self._edit, request=request, pack=pack, passes=tuple(passes), spools=())
 
     @staticmethod

@@ -6,7 +6,7 @@ from functools import partial
 from itertools import islice
 from pathlib import Path
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.errors import MediaError, Message, Option
 from soundini.hearing.tagger import CONTEXT_SECONDS
 from soundini.media.decoding import choose_track, describe_tracks

@@ -16,7 +16,6 @@ from soundini.editing.rainfall import DRAWN_RAIN
 from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option, first_few
 from soundini.hearing.listener import NO_EFFECT
-from soundini.legacy.versions import aids_every_pack
 from soundini.media.loudness import onset_times
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
@@ -169,7 +168,7 @@ def _unsuited_preset(recipe: Recipe, models: str) -> Iterator[Message]:
 
 
 def _unsuited_to_pipeline(recipe: Recipe, models: str) -> Iterator[Message]:
-    if models in UNETS and aids_every_pack(recipe.effect.look):
+    if models in UNETS and not recipe.effect.has("unaided_packs"):
         yield Message(
             "these settings and aids are made for paper-small; for those of {models}, use {option} {pack}",
             {
@@ -286,7 +285,7 @@ def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
 def misses(one: Pass) -> Iterator[Message]:
     """Say which of the user's moments are outside the part, or too close together. The pass must hold all of the part."""
     cues = one.cues
-    edges = [*cues.times, cues.times[-1] + cues.durations[-1]]
+    edges = cues.edges.tolist()
     frames = range(cues.frames[0], cues.frames[-1] + 1)
     part = {"begin": float(edges[0]), "end": float(edges[-1])}
     points = [each for each in parse_place(one.recipe.effect.place) if each.moment is not None]

@@ -12,9 +12,8 @@ from soundini.errors import ConfigError, ModelError, Option
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import read_table
 from soundini.models.config import EMBEDDED
-from soundini.models.pack import CLIP
 from soundini.models.ready import READY_PACK, find_ready
-from soundini.models.store import LIGHT_PACK, converted_file
+from soundini.models.store import CLIP, LIGHT_PACK, converted_file
 from soundini.request.edit import (
     OWN_METHODS,
     PRESET_PACKS,

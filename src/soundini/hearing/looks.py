@@ -5,12 +5,12 @@ The table was written by a language model.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 import numpy as np
 
-from soundini.hearing.table import MOTIONS, Look, SoundClass
+from soundini.hearing.table import MOTIONS, Look
 
 GROUND = ("ground",)
 WATER = ("ground", "water")
@@ -18,13 +18,18 @@ SKY = ("sky",)
 
 LOOKS = {
     "flames": Look(
-        ("flames", "blazing orange flames", "a fireball"), ("vehicle", "ground"), MOTIONS["blaze"]
+        ("flames", "blazing orange flames", "a fireball"),
+        ("vehicle", "ground"),
+        MOTIONS["blaze"],
+        picture="fire",
     ),
     "lava": Look(("lava", "glowing embers", "mud"), GROUND, MOTIONS["creep"]),
-    "waves": Look(("ocean waves", "the sea", "a flood"), WATER, MOTIONS["surge"]),
-    "falls": Look(("a waterfall",), WATER, MOTIONS["fall"]),
-    "stream": Look(("a river", "rapids", "a brook"), WATER, MOTIONS["flow"]),
-    "pond": Look(("a pond", "rain falling on puddles", "a swamp"), WATER, MOTIONS["ripple"]),
+    "waves": Look(("ocean waves", "the sea", "a flood"), WATER, MOTIONS["surge"], picture="water"),
+    "falls": Look(("a waterfall",), WATER, MOTIONS["fall"], picture="water"),
+    "stream": Look(("a river", "rapids", "a brook"), WATER, MOTIONS["flow"], picture="water"),
+    "pond": Look(
+        ("a pond", "rain falling on puddles", "a swamp"), WATER, MOTIONS["ripple"], picture="water"
+    ),
     "plants": Look(("a meadow", "flowers", "grass", "a field"), GROUND, MOTIONS["sway"]),
     "soil": Look(
         ("snow", "sand", "fallen leaves", "stones", "moss", "a carpet"), GROUND, MOTIONS["still"]
@@ -51,16 +56,16 @@ _STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
 
 
 def is_water(look: Look) -> bool:
-    return "water" in look.parts
+    return look.picture in ("water", "puddles")
 
 
 def is_rain(look: Look) -> bool:
-    return isinstance(look, SoundClass) and look.effect == "rain"
+    return look.picture in ("puddles", "drops")
 
 
 def floods(look: Look) -> bool:
     """Return whether it is water in which figures wade."""
-    return is_water(look) and not is_rain(look)
+    return look.picture == "water"
 
 
 def is_sky(look: Look) -> bool:
@@ -88,6 +93,14 @@ class ShownLooks:
 
     looks: Mapping[str, Look]
     shares: np.ndarray
+
+    def __getitem__(self, rows: np.ndarray) -> ShownLooks:
+        return ShownLooks(self.looks, self.shares[rows])
+
+    @property
+    def by_frame(self) -> np.ndarray:
+        """The look that each frame has most of."""
+        return np.array(list(self.looks.values()), object)[self.shares.argmax(1)]
 
     def main_look(self, strength: np.ndarray) -> str:
         """Name the look that the frames have most of, each counting by its strength."""
@@ -122,8 +135,12 @@ def stands(look: Look) -> bool:
 
 
 def blazes(look: Look) -> bool:
-    return look.motion is MOTIONS["blaze"]
+    return look.picture in ("fire", "explosion")
 
 
 def lies(look: Look) -> bool:
     return not {"ground", "water"}.isdisjoint(look.parts[:2]) and not stands(look)
+
+
+def pictures_of(looks: Iterable[Look]) -> np.ndarray:
+    return np.array([look.picture for look in looks])

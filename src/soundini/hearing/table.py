@@ -1,7 +1,8 @@
 """The table that says what each class of sound looks like."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import KW_ONLY, dataclass
 from difflib import get_close_matches
 from functools import lru_cache
 from pathlib import Path
@@ -9,13 +10,15 @@ from types import MappingProxyType
 
 import numpy as np
 
-from soundini.base.settings_files import parse_table
+from soundini.base.settings_files import parse_number, parse_table
 from soundini.config.section import suggest
 from soundini.errors import ConfigError, Message, message_of
 from soundini.hearing.listener import NO_EFFECT
 
 TABLE = Path(__file__).with_name("classes.csv")
-COLUMNS = ("class", "effect", "phrases", "parts", "motion", "thing")
+COLUMNS = ("class", "effect", "phrases", "parts", "motion", "thing", "picture", "colour")
+PICTURES = ("fire", "explosion", "thunderstorm", "water", "puddles", "drops", "underwater", "other")
+"""How a sampled sound is shown. The first three take the sites and the hits of the effects with their names."""
 SAMPLED = "sampled"
 """Stands for the effect of classes that have no drawn one."""
 PARTS = (
@@ -66,18 +69,28 @@ MOTIONS = {
 
 @dataclass(frozen=True)
 class Look:
-    """A kind of material.
+    """How a sound or a text is shown.
 
     Args:
         phrases: descriptions of a good shot, for CLIP, the best first.
         parts: parts of the scene that suit it, the best first. Without any of them it takes the background.
         thing: what a thing would be made of; if it is empty, the first phrase says so.
+        picture: one of :data:`PICTURES`.
+        colour: from which the pipeline starts, as RGB in [0, 1]. Without one, CLIP estimates it from the target.
     """
 
     phrases: tuple[str, ...]
     parts: tuple[str, ...]
     motion: MaterialMotion
-    thing: str = field(default="", kw_only=True)
+    _: KW_ONLY
+    thing: str = ""
+    picture: str = "other"
+    colour: tuple[float, ...] = ()
+
+    @property
+    def kind(self) -> str:
+        """What tells it from the look of another passage."""
+        return self.phrases[0]
 
 
 @dataclass(frozen=True)
@@ -161,14 +174,40 @@ def _parse(
     phrases = _split(cells.get("phrases", ""))
     look = shipped if shipped and not phrases else Look(phrases, ("ground",), MOTIONS["still"])
     effect = cells.get("effect", SAMPLED).lower()
-    motions = words("motion", MOTIONS)
+    effect = effect if effect in (SAMPLED, NO_EFFECT) else effect_named(effect)
+    parts = words("parts", PARTS) or look.parts
+    motion = next((MOTIONS[name] for name in words("motion", MOTIONS)), look.motion)
     return SoundClass(
         look.phrases,
-        words("parts", PARTS) or look.parts,
-        MOTIONS[motions[0]] if motions else look.motion,
+        parts,
+        motion,
         thing=cells.get("thing", look.thing),
+        picture=next(iter(words("picture", PICTURES)), default_picture(effect, parts, motion)),
+        colour=_parse_colour(line, cells["colour"]) if "colour" in cells else look.colour,
         name=cells["class"],
-        effect=effect if effect in (SAMPLED, NO_EFFECT) else effect_named(effect),
+        effect=effect,
+    )
+
+
+def default_picture(effect: str, parts: Sequence[str], motion: MaterialMotion) -> str:
+    """Choose the picture of a row that names none."""
+    if motion is MOTIONS["blaze"]:
+        return "explosion" if effect == "explosion" else "fire"
+    if effect == "rain":
+        return "puddles" if "water" in parts else "drops"
+    if effect in ("thunderstorm", "underwater"):
+        return effect
+    return "water" if "water" in parts else "other"
+
+
+def _parse_colour(line: int, cell: str) -> tuple[float, ...]:
+    with suppress(ValueError):
+        rgb = tuple(map(parse_number, cell.split()))
+        if len(rgb) == 3 and all(0 <= each <= 1 for each in rgb):
+            return rgb
+    why = {"line": line, "cell": cell}
+    raise ValueError(
+        Message("line {line}: the colour {cell!r} is not three numbers from 0 to 1", why)
     )
 
 

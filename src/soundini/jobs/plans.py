@@ -11,7 +11,7 @@ from soundini.base.sealed import read_sealed, write_sealed
 from soundini.editing.passes import Pass
 from soundini.jobs.cues import pack_layouts, unpack_layouts
 from soundini.kit.layout import ShotLayout
-from soundini.sampling.windows.plan import Keyframe
+from soundini.sampling.windows.plan import PlanEntry
 
 _Sites = dict[str, list[ShotLayout]]
 
@@ -39,28 +39,28 @@ def with_stored_plan(one: Pass, folder: Path, number: int, release: str) -> Pass
         sites[name] = layouts
         _write(path, plan, sites)
 
-    for effect in sampler.imitated:
+    for effect in one.scene_sampler.imitated if one.scene_sampler else ():
         for shot in one.placements.shots:
             name = f"{effect.name} {shot.frames.start} {shot.frames.stop}"
             shot.keep_layouts(effect, sites.get(name), partial(add, name))
     return replace(one, sampler=replace(sampler, stored_plan=plan))
 
 
-def _read(path: Path, frames: int) -> tuple[list[Keyframe], _Sites]:
+def _read(path: Path, frames: int) -> tuple[list[PlanEntry], _Sites]:
     with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
         arrays, facts = read_sealed(path) or ({}, {})
-        plan = TypeAdapter(list[Keyframe]).validate_python(facts["plan"])
+        plan = TypeAdapter(list[PlanEntry]).validate_python(facts["plan"])
         layouts = unpack_layouts(arrays, facts)
         if plan[-1].window.stop == frames:
             return plan, {name: layouts[slice(*facts["sites"][name])] for name in facts["sites"]}
     return [], {}
 
 
-def _write(path: Path, plan: list[Keyframe], sites: _Sites) -> None:
+def _write(path: Path, plan: list[PlanEntry], sites: _Sites) -> None:
     layouts, spans = [], {}
     for name, own in sites.items():
         spans[name] = len(layouts), len(layouts) + len(own)
         layouts += own
     arrays, facts = pack_layouts(layouts)
-    facts |= {"sites": spans, "plan": TypeAdapter(list[Keyframe]).dump_python(plan, mode="json")}
+    facts |= {"sites": spans, "plan": TypeAdapter(list[PlanEntry]).dump_python(plan, mode="json")}
     write_sealed(path, arrays, facts)

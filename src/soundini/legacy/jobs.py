@@ -5,8 +5,8 @@ from dataclasses import replace
 from soundini.config.recipe import Recipe
 from soundini.masks.parts import BACKGROUND
 from soundini.placement.region import Region
-from soundini.sampling.keyframes.chain import ChainSampler
-from soundini.sampling.windows.plan import SHAPE_NOISE, Keyframe
+from soundini.sampling.keyframes.chain import KeyframeSampler
+from soundini.sampling.windows.plan import SHAPE_NOISE, PlanEntry
 from soundini.sampling.windows.sampler import Sampler
 
 _RELEASES = ("0.13.", "0.14.", "0.15.")
@@ -14,7 +14,7 @@ _RELEASES = ("0.13.", "0.14.", "0.15.")
 
 def as_begun_by(release: str, sampler: Sampler, recipe: Recipe, region: Region) -> Sampler:
     """Plan the windows of a job. In those releases a shot without ground or sky was overlaid, or spared if another had any."""
-    if not (isinstance(sampler, ChainSampler) and release.startswith(_RELEASES)):
+    if not (isinstance(sampler, KeyframeSampler) and release.startswith(_RELEASES)):
         return sampler.planned(recipe, region.bounds)
     kinds, bounds = list(sampler.kinds), list(region.bounds)
     has_better = bool({*region.suited} - {"", BACKGROUND})
@@ -26,7 +26,7 @@ def as_begun_by(release: str, sampler: Sampler, recipe: Recipe, region: Region) 
     return replace(sampler, kinds=kinds).planned(recipe, bounds)
 
 
-def as_planned_by(release: str, keyframe: Keyframe) -> Keyframe:
+def as_planned_by(release: str, keyframe: PlanEntry) -> PlanEntry:
     """Restore the noise and the guidance of those releases, so that a fire keeps its look when its job resumes."""
     if keyframe.kind != "fire" or not release.startswith(_RELEASES):
         return keyframe

@@ -13,7 +13,7 @@ import torch
 
 from soundini.base.boxes import MAX_ASPECT
 from soundini.baselines.filling import TIGHT_ASPECT, Filling, filling_settings
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import EffectConfig, Recipe
 from soundini.drawing.stream import Frame
 from soundini.hearing.looks import lies, stands
 from soundini.hearing.table import Look
@@ -22,20 +22,21 @@ from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.canvases.clouds import SampledCloud, cloud_size, draw_cloud
-from soundini.sampling.canvases.elements import Eddies, PlateFrame, key_black, lay_over, overexpose
-from soundini.sampling.canvases.fires import Cutouts
-from soundini.sampling.canvases.flames import LICKING, SampledFlames, char_ground
-from soundini.sampling.canvases.renderers import (
+from soundini.sampling.compositing.layers import CuedFrame, lay_over
+from soundini.sampling.compositing.sites import char_ground
+from soundini.sampling.compositing.sprites import Sprite, SpriteCompositor
+from soundini.sampling.compositing.window import composite_layer
+from soundini.sampling.keyframes.blending import Blend, Overlay
+from soundini.sampling.keyframes.canvases import (
     TileRenderer,
-    composite_layer,
     continue_canvas,
     morph_canvas,
     plate_inputs,
 )
-from soundini.sampling.canvases.sprites import Sprite, SpriteCompositor
-from soundini.sampling.keyframes.blending import Blend, Overlay
-from soundini.sampling.keyframes.chain import ChainSampler, Planner
+from soundini.sampling.keyframes.chain import KeyframeSampler, Planner
+from soundini.sampling.keyframes.clouds import SampledCloud, cloud_size, draw_cloud
+from soundini.sampling.keyframes.fires import Cutouts
+from soundini.sampling.keyframes.flames import LICKING, SampledFlames
 from soundini.sampling.keyframes.planner import (
     PLATE_START,
     add_common_settings,
@@ -44,8 +45,9 @@ from soundini.sampling.keyframes.planner import (
     split_windows,
     start_finer,
 )
+from soundini.sampling.keyframes.plates import Eddies, key_black, overexpose
 from soundini.sampling.keyframes.regions import RegionRenderer, choose_blend
-from soundini.sampling.windows.plan import DETAIL_NOISE, SHAPE_NOISE, Keyframe, Window
+from soundini.sampling.windows.plan import DETAIL_NOISE, SHAPE_NOISE, PlanEntry, Window
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
@@ -53,11 +55,11 @@ COOLED = 0.1
 """Share of smoke that an explosion gains, for which its shapes are resampled."""
 
 
-def earlier_planner(today: Planner, version: int) -> Planner:
-    if version == 4:
+def earlier_planner(today: Planner, effect: EffectConfig) -> Planner:
+    if effect.has("fires_in_frame"):
         return replace(today, imitates_effects=False)
     renderers = {
-        "frame": partial(RegionRenderer, choose=_choose_blend, calms=version > 2),
+        "frame": partial(RegionRenderer, choose=_choose_blend, calms=effect.has("tiles")),
         "tile": TileRenderer,
         "plate": _ShownPlate,
     }
@@ -75,27 +77,27 @@ def earlier_planner(today: Planner, version: int) -> Planner:
 
 def _choose_needs(pack: ModelPack, recipe: Recipe, has_terms: bool) -> frozenset[str]:
     needs = {"tile"} if pack.denoiser.is_latent else {"tile", "plate", "tint", "embers"}
-    is_own = recipe.method in ("auto", "soundini") and recipe.effect.look > 2
+    is_own = recipe.method in ("auto", "soundini") and recipe.effect.has("tiles")
     if not (is_own and pack.has_looks) or recipe.region.fill is False:
         needs -= {"tile", "plate"}
     return frozenset(needs if pack.has_looks else needs - {"embers"})
 
 
-def _fills(chain: ChainSampler, looks: Iterable[Look]) -> bool:
+def _fills(chain: KeyframeSampler, looks: Iterable[Look]) -> bool:
     if (fill := chain.recipe.region.fill) != "auto":
         return fill
     return not (chain.placements.region.is_object or any(map(stands, looks)))
 
 
-def _split(chain: ChainSampler) -> list[Window]:
-    if chain.recipe.effect.look > 2 and chain.pack.denoiser.is_latent:
+def _split(chain: KeyframeSampler) -> list[Window]:
+    if chain.recipe.effect.has("tiles") and chain.pack.denoiser.is_latent:
         return split_windows(chain)
     aspect = TIGHT_ASPECT if _fills(chain, chain.dynamics.look) else MAX_ASPECT
     return split_windows(chain, aspect)
 
 
-def _plan(chain: ChainSampler) -> list[Keyframe]:
-    plan: list[Keyframe] = []
+def _plan(chain: KeyframeSampler) -> list[PlanEntry]:
+    plan: list[PlanEntry] = []
     for each in plan_keyframes(chain):
         if each.is_draft:
             continue
@@ -105,7 +107,7 @@ def _plan(chain: ChainSampler) -> list[Keyframe]:
     return start_finer(chain.recipe, plan) if _fills(chain, chain.dynamics.look) else plan
 
 
-def _as_plate(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
+def _as_plate(chain: KeyframeSampler, keyframe: PlanEntry) -> PlanEntry:
     is_fire, depth = keyframe.kind == "fire", keyframe.depth - 1
     plate = replace(
         keyframe,
@@ -122,13 +124,13 @@ def _as_plate(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
     return replace(plate, noise_level=level, settings={})
 
 
-def _frame_settings(chain: ChainSampler, keyframe: Keyframe) -> dict[str, float]:
+def _frame_settings(chain: KeyframeSampler, keyframe: PlanEntry) -> dict[str, float]:
     is_overlay = chain.is_overlay(keyframe) and chain.recipe.region.fill is not True
     fills = not is_overlay and _fills(chain, [chain.dynamics.look[keyframe.window.stop - 1]])
     return (filling_settings if fills else frame_settings)(chain, keyframe)
 
 
-def _choose_blend(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
+def _choose_blend(chain: KeyframeSampler, frame: Frame, look: Look) -> Blend:
     usual = choose_blend(chain, frame, look)
     if isinstance(usual, Overlay) and chain.recipe.region.fill is not True:
         return replace(usual, tints=not stands(look))
@@ -139,11 +141,11 @@ def _choose_blend(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
 class _ShownPlate(Renderer):
     """Renders a plate whose copies are composited as they are."""
 
-    chain: ChainSampler
+    chain: KeyframeSampler
     batch: WindowFrames
 
     def prepare(self) -> WindowInputs:
-        keyframe, plates = self.batch.keyframe, self.batch.inherit(Cutouts)
+        keyframe, plates = self.batch.entry, self.batch.inherit(Cutouts)
         inputs = plate_inputs(self.chain, keyframe)
         inputs = replace(inputs, pairs=FlowPairs.still(0 * inputs.pairs.visible_fwd))
         if plates is not None:
@@ -154,23 +156,23 @@ class _ShownPlate(Renderer):
         chain, batch, window = self.chain, self.batch, self.batch.window
         sampled = torch.from_numpy(finished.result).float().to(chain.pack.device)
         element, hits = _FlameCopies(), []
-        if batch.keyframe.target == "cooling":
+        if batch.entry.target == "cooling":
             element = _CloudCopies()
             hits = np.flatnonzero(chain.dynamics.is_hit[window.start : window.stop]).tolist()
         first = sampled[:1]
         plates = batch.inherit(Cutouts) or Cutouts(SpriteCompositor(element, 1), first, first)
-        pictures, plates.last = morph_canvas(chain, batch.keyframe, plates.last, sampled, hits)
+        pictures, plates.last = morph_canvas(chain, batch.entry, plates.last, sampled, hits)
         return composite_layer(chain, batch, plates, pictures), plates
 
 
 class _CloudCopies(SampledCloud):
-    def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         return draw_cloud(layer, at, sprite, picture, sprite.spot_at(at), cloud_size(at, sprite))
 
 
 class _FlameCopies(SampledFlames):
-    def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer, spot = np.zeros((*at.scene.size, 4), np.float32), sprite.spot_at(at)
         layer[..., 3] = char_ground(at.scene, spot, sprite.size)
         plate = key_black(overexpose(picture, 1.15))

@@ -12,7 +12,6 @@ from soundini.base.boxes import Box, bounds
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.errors import MaskError, Message, Option
 from soundini.events import MaskMade
-from soundini.legacy.versions import has_first_effects
 from soundini.masks.clip import ClipToMask, NothingFoundError
 from soundini.masks.given import GivenMasks, Making, shapes_in
 from soundini.masks.objects import following_marks, parse_marks
@@ -262,7 +261,7 @@ def _around_kept(mask: np.ndarray, kept: np.ndarray, is_matte: bool) -> np.ndarr
 def takes_outlines(recipe: Recipe) -> bool:
     """Return whether a mask from a file or an array is an object, provided that it :func:`is_thing`."""
     region = recipe.region
-    return region.spread and not region.invert and not has_first_effects(recipe.effect.look)
+    return region.spread and not region.invert and recipe.effect.has("objects")
 
 
 def is_thing(covered: Iterable[Box | None], width: int) -> bool:

@@ -8,7 +8,7 @@ from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.hearing.looks import LOOKS, ShownLooks
 from soundini.materials.body import covers_figures
-from soundini.materials.course import MaterialCourse, class_shares
+from soundini.materials.course import MaterialCourse
 from soundini.materials.finishes import FINISHES
 from soundini.materials.painting import Painting
 from soundini.materials.shader import Material
@@ -16,6 +16,7 @@ from soundini.materials.texture import Texture
 from soundini.models.ready import ready_material
 from soundini.placement.placement import Placements
 from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.dynamics import class_shares
 from soundini.soundtrack.hearing import SoundTrack
 
 

@@ -32,7 +32,6 @@ from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
 from soundini.kit.subject import has_subject, light_subject
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
-from soundini.legacy.versions import has_earlier_plans
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
 from soundini.materials.foam import add_foam
 from soundini.placement.plane import CEILING, FLOOR, Facing, region_size
@@ -116,7 +115,7 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     facing, stand_in = placement.choose_facing(look.parts), placement.find_stand_in(look.parts)
     is_missing = bool(stand_in and stand_in.is_missing)
     render = partial(_render_solid, facing)
-    rains = is_rain(look) and not has_earlier_plans(placement.recipe.effect.look)
+    rains = is_rain(look) and placement.recipe.effect.has("drawn_rain")
     if facing is FLOOR and rains and not is_missing:
         render = _render_puddles
     elif facing is FLOOR and is_water(look):

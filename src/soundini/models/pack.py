@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     import torch
 
 WEIGHT_SUFFIXES = (".safetensors",)
-CLIP = "clip_vit_b32"
-"""Name of the CLIP weights that texts need."""
 JOINT = "joint"
 """Subfolder of a pack with its joint space."""
 VQGAN_FOLDER = "vqgan"

@@ -118,3 +118,10 @@ def ramp(x: Tensor, low: float, high: float) -> Tensor:
 
 def soften(pictures: Tensor, width: float) -> Tensor:
     return blurred(pictures, width * max(pictures.shape[-2:]))
+
+
+def extrapolate(pictures: Tensor, mask: Tensor) -> Tensor:
+    """Continue the values inside a mask over its outside."""
+    solid = mask.square().square()
+    around = soften(torch.cat([pictures * solid, solid], 1), 0.05)
+    return torch.lerp(around[:, :-1] / around[:, -1:].clamp_min(1e-12), pictures, solid)

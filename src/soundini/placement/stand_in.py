@@ -11,7 +11,6 @@ from soundini.base.pixels import blur, smoothstep
 from soundini.config.recipe import Recipe
 from soundini.errors import Message, Option
 from soundini.kit.scene import Scene
-from soundini.legacy.versions import has_earlier_plans
 from soundini.masks.parts import BACKGROUND
 
 Part = Literal["ground", "sky"]
@@ -30,7 +29,7 @@ _EDGES = {"ground": (0.66, 0.72), "sky": (0.5, 0.0)}
 
 
 def takes_stand_ins(recipe: Recipe) -> bool:
-    return not (recipe.region.invert or has_earlier_plans(recipe.effect.look))
+    return recipe.effect.has("shared_placement") and not recipe.region.invert
 
 
 def needed_part(parts: Sequence[str]) -> Part | None:

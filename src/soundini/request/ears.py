@@ -2,7 +2,6 @@
 
 from soundini.config.recipe import Recipe
 from soundini.errors import Message
-from soundini.legacy.versions import has_first_pipeline
 from soundini.models.store import (
     OWN_SOUND_ENCODER,
     SMALL_PACK,
@@ -35,7 +34,7 @@ def with_encoder(request: EditRequest, loaded: str, notes: list[Message]) -> Edi
     """Return a request that names the sound encoder of the pipeline, given that of the pack. The first recipe chooses for all."""
     recipe = request.recipe
     name = recipe.joint.sound_encoder
-    is_pipeline = recipe.window.is_pipeline and not has_first_pipeline(recipe.effect.look)
+    is_pipeline = recipe.window.is_pipeline and recipe.effect.has("sound_head")
     if (
         name == "auto"
         and is_pipeline

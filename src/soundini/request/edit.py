@@ -11,9 +11,10 @@ from typing import Any, Literal, Self
 from pydantic import ValidationInfo, field_validator, model_validator
 
 from soundini.config.presets import PIPELINE, differing, load_preset
-from soundini.config.recipe import Recipe, RegionConfig, SoundConfig, is_of_sampling
+from soundini.config.recipe import Recipe, RegionConfig, is_of_sampling
+from soundini.config.rendering import UNAIDED
 from soundini.config.section import Section, with_values
-from soundini.legacy.versions import has_first_effects
+from soundini.config.sound import SoundConfig
 from soundini.models.advice import advice, pipeline_advice
 from soundini.models.config import EMBEDDED, preset_changes
 from soundini.models.hub import is_pinned
@@ -58,7 +59,7 @@ _SMALL_PRESETS = {
     "fast": {},
     "quality": {**_QUALITY, "region.size": 304, "window.stride": 6},
 }
-_UNAIDED = {"effect.look": 7, "effect.tones": "own"}
+_UNAIDED = {"effect.look": UNAIDED, "effect.tones": "own"}
 
 
 SELF = "self"
@@ -345,8 +346,8 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
     )
     if is_open and theirs.joint.sound_encoder in OWN_ENCODERS:
         filled["joint"] = theirs.joint
-    if not (window.chained or has_first_effects(min(ours.effect.look, theirs.effect.look))):
-        filled["effect"] = ours.effect.model_copy(update={"look": theirs.effect.look})  # alike
+    if not window.chained and ours.effect.has("chains") and theirs.effect.has("chains"):
+        filled["effect"] = ours.effect.model_copy(update=theirs.effect.model_dump(include={"look"}))
     return ours.model_copy(update=filled)
 
 

@@ -13,7 +13,6 @@ from soundini.config.presets import (
 )
 from soundini.config.recipe import Recipe, is_of_sampling
 from soundini.config.section import with_values
-from soundini.legacy.versions import earlier_pipeline
 from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
@@ -22,6 +21,9 @@ from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK, UNETS
 from soundini.request.ears import with_open_encoder
 from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, drawing_preset, preset_for
 
+FIRST_PIPELINE = {"effect.look": 5, "effect.figures": "parsed", "guidance.min_change": 0.05}
+_EARLIER_PIPELINE = {"effect.look": 6, "compute.chunk": 0}
+"""Values that a stored recipe has from an earlier preset ``pipeline``, and not from its user."""
 PLAIN_PRESETS = ("fast", "quality")
 """Presets that each pack adapts to itself."""
 SUBJECTS = ("effect.name", "guidance.text", "sound.heard_as")
@@ -116,7 +118,7 @@ def carried_over(
     """
     name, changes = nearest_preset(with_open_encoder(recipe), old)
     if recipe.window.is_pipeline:
-        earlier = earlier_pipeline(recipe.effect.look)
+        earlier = _EARLIER_PIPELINE | ({} if recipe.effect.has("foam") else FIRST_PIPELINE)
         changes = {n: v for n, v in changes.items() if (n, v) not in earlier.items()}
     changes["region.explicit_feather"] = recipe.region.explicit_feather
     if recipe.region.explicit_feather:  # it may equal that of the old preset

@@ -21,7 +21,7 @@ from soundini.paper.loop.stages import stages_of
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.dispatch import method_of
 from soundini.sampling.windows.method import SOUNDINI
-from soundini.sampling.windows.plan import Keyframe, Window, place_keyframes
+from soundini.sampling.windows.plan import PlanEntry, Window, place_keyframes
 from soundini.sampling.windows.sampler import Sampler
 from soundini.sampling.windows.step_costs import chain_cost
 from soundini.sampling.windows.store import Progress
@@ -173,7 +173,7 @@ def _time_clip(pack: ModelPack) -> float:
 
 
 def _time_steps(
-    sampler: Sampler, first: Keyframe, read: Callable[[range], Sequence[Frame]]
+    sampler: Sampler, first: PlanEntry, read: Callable[[range], Sequence[Frame]]
 ) -> tuple[float, float]:
     """Time a few frames of an entry. Return the seconds of one unit of its step costs, and those of a step of the fit."""
     window = first.window

@@ -22,7 +22,7 @@ from soundini.paper.loop.window import WindowInputs
 from soundini.sampling.windows.coherence import warp_sums
 from soundini.sampling.windows.dispatch import takes_amount
 from soundini.sampling.windows.inbetween import SampledKeyframes, inbetween
-from soundini.sampling.windows.plan import Keyframe, Window, by_stride, plan_windows
+from soundini.sampling.windows.plan import PlanEntry, Window, by_stride, plan_windows
 from soundini.sampling.windows.sampler import Renderer, Sampler, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
@@ -53,15 +53,15 @@ class FrameSampler(Sampler):
         stride = self.pack.denoiser.stride
         return plan_windows(spans, self.bounds, self.frame_size, self.recipe.region, stride)
 
-    def make_plan(self) -> list[Keyframe]:
+    def make_plan(self) -> list[PlanEntry]:
         return [self._plan_window(window) for window in self.windows]
 
-    def _plan_window(self, window: Window) -> Keyframe:
+    def _plan_window(self, window: Window) -> PlanEntry:
         strength = self.strength(window)
         if window.box is None or not strength.any():
-            return Keyframe(window)
+            return PlanEntry(window)
         audible = int((strength[_loudest_served(window, strength)] > 0).sum())
-        return Keyframe(window, "frame", window.sampled_rows, audible)
+        return PlanEntry(window, "frame", window.sampled_rows, audible)
 
     def renderer(self, batch: WindowFrames) -> Renderer:
         return FrameWindow(self, batch)

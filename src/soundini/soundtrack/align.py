@@ -11,7 +11,7 @@ from typing import Protocol
 import numpy as np
 
 from soundini.config.pointing import parse_during, parse_times
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_points
 from soundini.effects.registry import all_effects
 from soundini.errors import UnheardError
@@ -108,6 +108,7 @@ class AlignedSound:
         duration: seconds until the end of the last frame.
         began: second of the video at which the first frame begins.
         shows_hits: whether the user has chosen an effect with hits. Then no bang is taken for a bump on the microphone.
+        after_silence: whether its beginning is an onset.
     """
 
     sound: Sound | None
@@ -117,6 +118,7 @@ class AlignedSound:
     load: Loader | None = None
     began: float = 0.0
     shows_hits: bool = False
+    after_silence: bool = True
 
     @cached_property
     def given_times(self) -> np.ndarray | None:

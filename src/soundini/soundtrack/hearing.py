@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT, Listener
@@ -157,7 +157,7 @@ def listen(
         ConfigError: ``said`` names an unknown class.
     """
     sound, strength = aligned.strength()
-    predicted_effects = predicted_classes = chosen_classes = Classes(
+    predicted_effects = predicted_classes = nothing = Classes(
         (), np.zeros((len(strength), 0), np.float32)
     )
     named: tuple[str, ...] = ()
@@ -180,7 +180,16 @@ def listen(
         predicted_effects = Classes(
             effects, shares @ (np.array(listener.effects)[:, None] == effects)
         )
-    chosen_effects = predicted_effects
+    predicted = predicted_effects, predicted_classes
+    track = SoundTrack(aligned, sound, strength, *predicted, nothing, nothing, named, table=table)
+    return choose_classes(track, said, parts)
+
+
+def choose_classes(track: SoundTrack, said: str, parts: Sequence[str]) -> SoundTrack:
+    """Decide what a track shows, without listening again. The arguments are those of :func:`listen`."""
+    predicted_effects, predicted_classes = track.predicted_effects, track.predicted_classes
+    aligned, chosen_effects, chosen_classes = track.aligned, predicted_effects, track.chosen_classes
+    table = {name: row for name, row in track.table.items() if name in predicted_classes.names}
     if table and said:
         table = with_effects(table, (*predicted_effects.names, *meanings(said, table).values()))
         shares = said_shares(
@@ -200,7 +209,7 @@ def listen(
             likeliest.tolist(),
             aligned.times,
             table,
-            () if named else parts,
+            () if track.named else parts,
         )
         table = with_effects(table, predicted_effects.names)
         is_shown = np.array([row.name for row in rows])[:, None] == list(table)
@@ -213,17 +222,12 @@ def listen(
     elif said:
         names = sayable(predicted_effects.names)
         chosen_effects = Classes(names, labelled_shares(said, aligned.moments.tolist(), names))
-    return SoundTrack(
-        aligned,
-        sound,
-        strength,
-        predicted_effects,
-        predicted_classes,
-        chosen_effects,
-        chosen_classes,
-        named,
-        bool(said),
-        table,
+    return replace(
+        track,
+        chosen_effects=chosen_effects,
+        chosen_classes=chosen_classes,
+        is_labelled=bool(said),
+        table=table,
     )
 
 

@@ -46,6 +46,8 @@ CHANGED_BY = {
     "diving": {"sky"},
 }
 """Words before a word for a kind that give it another meaning, as in "sine wave"."""
+_OTHER_MEANINGS = re.compile(r"rain forest|\bshower")
+"""Words for a sound that mean something else in the description of a picture."""
 
 
 def snowy_forms() -> dict[str, str]:
@@ -97,6 +99,13 @@ def named_classes(text: str, classes: Iterable[str]) -> list[str]:
     """
     named = _named(text, {name: (name, *synonyms(name)) for name in all_effects()})
     return [name for name in classes if name in named]
+
+
+def mentions(description: str, effect: str) -> bool:
+    """Return whether the description of a picture asks for an effect: "a rainy street" does, and "after the rain" does not."""
+    stems, absent = "|".join((effect, *synonyms(effect))), "|".join((*NEGATIONS, "after", "before"))
+    text = re.sub(rf"\b({absent}) ((the|an?) )?((heavy|light) )?\w+", "", plain_word(description))
+    return bool(re.search(rf"\b({stems})(s|y|drops?|storms?)?\b", _OTHER_MEANINGS.sub("", text)))
 
 
 def named_tags(text: str, tags: Iterable[str]) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, fields, replace
 
 from soundini.base.generators import finish
 from soundini.base.resize import size_within
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading

@@ -6,7 +6,6 @@ from pathlib import Path
 import numpy as np
 
 from soundini.config.recipe import Recipe
-from soundini.cues.strikes import without_attack
 from soundini.errors import UnheardError
 from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.said import short_name
@@ -16,6 +15,7 @@ from soundini.media.sound import Sound, load_sound
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import is_drawn, listen
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts
+from soundini.soundtrack.strikes import without_attack
 from soundini.soundtrack.timeline import plays_of
 from soundini.web.views import Heard
 

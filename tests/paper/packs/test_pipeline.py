@@ -309,7 +309,7 @@ def test_the_preset_gives_a_file_the_settings_of_the_pack_and_no_aid(light_pack,
     request = EditRequest(video=video, sound=sound, output=tmp_path / "out.mp4", **fields)
     prepared = prepare_edit(request, light_pack)
     sampler = prepared.passes[0].sampler
-    assert sampler._config.replace(size=256, num_inference_steps=100) == PipelineConfig.of(
+    assert sampler.config.replace(size=256, num_inference_steps=100) == PipelineConfig.of(
         light_pack
     )
     assert [each.kind for each in sampler.plan] == ["frame", "frame"]

@@ -6,11 +6,11 @@ import pytest
 import torch
 
 from paper_factory import paper_recipe
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
 from soundini.paper.loop.window import guidance_terms
+from soundini.paper.pipeline.targets import embed_track
 from soundini.sampling.packs import load_pack
-from soundini.sampling.sound.targets import embed_track
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import listen
 

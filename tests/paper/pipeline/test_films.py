@@ -9,6 +9,8 @@ import torch
 import media_factory as make
 from paper_factory import Blur
 from soundini import MediaError, Sound, SoundiniPipeline, WeightedTerm
+from soundini.hearing.looks import ShownLooks
+from soundini.hearing.table import MOTIONS, read_table
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.paper.flow.pairs import FlowPairs
@@ -16,8 +18,9 @@ from soundini.paper.loop.footprint import Footprint
 from soundini.paper.pipeline import memory, timeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
-from soundini.paper.pipeline.motion import add_own_motion, find_cuts
+from soundini.paper.pipeline.motion import SPEED, add_own_motion, find_cuts
 from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.sound import hear_audio, make_timeline
 from soundini.paper.pipeline.stages import plan_stages
 from soundini.paper.pipeline.temporal import TemporalAids
 from soundini.sampling.packs import load_pack
@@ -30,6 +33,7 @@ STILL = make.texture(64, 96, 0)
 BOX = np.pad(np.ones((48, 60)), ((10, 6), (18, 18)))
 DISC = np.hypot(*np.mgrid[-32:32, -48:48]) < 28
 Z = torch.eye(512)
+SHOWN = {row.picture: row for row in reversed(list(read_table().values()))}
 
 
 @pytest.fixture(scope="module")
@@ -42,10 +46,11 @@ def pack(installed):
 @pytest.fixture
 def hear(monkeypatch):
     def hear(kinds):
-        def shares(_, z, _explained):
-            return {name: np.ones(len(z)) * (np.array(kinds) == name) for name in timeline.KINDS}
+        def choose(track, *_):
+            rows = np.broadcast_to(kinds, len(track.strength))
+            return ShownLooks(SHOWN, 1.0 * (rows[:, None] == list(SHOWN)))
 
-        monkeypatch.setattr(timeline, "recognise", shares)
+        monkeypatch.setattr("soundini.paper.pipeline.sound.choose_looks", choose)
 
     hear("water")
     return hear
@@ -72,17 +77,20 @@ def film(pipe, sound=None, mask=DISC, **arguments):
     return pipe([STILL] * 6, sound or hiss(), mask, fps=12, **arguments).frames.astype(float)
 
 
+def timeline_of(pipe, sound, fps, frames):
+    track = hear_audio(pipe.pack, pipe.config, *read_audio(sound, None, fps, frames))
+    return make_timeline(pipe.pack, pipe.config, track, Z[:frames])
+
+
 def start_of(pipe, sound, fps, frames, mask=BOX):
     clip = MaskedVideo([STILL] * frames, mask, pipe.config.replace(size=96), 8)
-    heard = timeline.Timeline.of(
-        *read_audio(sound, None, fps, frames), Z[:frames], pipe.pack, pipe.config
-    )
+    heard = timeline_of(pipe, sound, fps, frames)
     return clip.make_start(clip.size, heard, pipe.pack, pipe.config), clip
 
 
 def test_clouds_lose_their_grain_but_neither_their_bolt_nor_water_its_ripples(pipe, hear):
-    hear(["storm", "water"])
-    heard = timeline.Timeline.of(*read_audio(hiss(), None, 8, 2), Z[:2], pipe.pack, pipe.config)
+    hear(["thunderstorm", "water"])
+    heard = timeline_of(pipe, hiss(), 2, 2)
     _, stage = plan_stages(Blur(), pipe.config, (16, 16), (32, 32))
     x = 0.01 * torch.randn(2, 3, 32, 32, generator=torch.Generator().manual_seed(0))
     x[..., 28] = 1
@@ -149,13 +157,14 @@ def test_the_stages_share_the_steps_and_a_users_code_sees_every_frame(pipe):
 
 
 @pytest.mark.parametrize(("event", "shared"), [("nothing", True), ("cut", False), ("onset", False)])
-def test_nothing_is_carried_back_across_a_cut_or_an_onset(pipe, monkeypatch, event, shared):
+def test_nothing_is_carried_back_across_a_cut_or_an_onset(pipe, hear, monkeypatch, event, shared):
+    hear("thunderstorm" if event == "onset" else "water")
     cuts = (torch.arange(5) == 2) & (event == "cut")
     monkeypatch.setattr("soundini.paper.pipeline.motion.find_cuts", lambda _: cuts)
     films = []
     for later in (1, 2):
         pipe.encode_audio = lambda *_, fps, later=later: Z[[0] * 3 + [later] * 3]
-        films.append(film(pipe, hiss(0.27 * (event == "onset"))))
+        films.append(film(pipe, hiss(0.245 * (event == "onset"))))
     assert (films[0][0] != STILL).any()
     assert (films[0] != films[1]).any((1, 2, 3)).tolist() == [shared] * 3 + [True] * 3
 
@@ -171,7 +180,7 @@ def test_a_cut_is_found_among_a_few_frames(step):
 
 @pytest.mark.parametrize("fps", [4, 12, 30])
 def test_a_bolt_comes_at_the_clap_and_goes_within_a_third_of_a_second(pipe, hear, fps):
-    hear("storm")
+    hear("thunderstorm")
     start, _ = start_of(pipe, hiss(0.5), fps, fps)
     lit = np.flatnonzero(start.streaks.amax((1, 2, 3)) > 0.3)
     assert lit[0] / fps == pytest.approx(0.5, abs=0.04)
@@ -184,28 +193,23 @@ def test_flames_rise_and_water_travels_alike_at_any_rate(pipe, hear, kind, sign)
     speeds = []
     for fps in (6, 24):
         start, _ = start_of(pipe, hiss(), fps, fps + 1)
-        travel = torch.tensor([0, 0.3 / fps]).expand(fps, 2)
-        motion = add_own_motion(
-            FlowPairs.still(start.matte[1:]), start.matte, start.timeline, travel
-        )
+        motion = add_own_motion(FlowPairs.still(start.matte[1:]), start.matte, start.timeline)
         speeds.append(sign * float(motion.flow_fwd[:, 1, 34, 48].sum()))
     assert speeds[0] == pytest.approx(speeds[1], rel=0.1)
-    assert speeds[0] > 0.5 * 0.3 * start.matte[0].sum() ** 0.5
+    assert speeds[0] > 0.5 * SPEED * MOTIONS["surge"].velocity[1] * start.matte[0].sum() ** 0.5
 
 
 def test_an_explosion_waits_for_its_bang_and_expands(pipe, hear):
     hear("explosion")
-    start, _ = start_of(pipe, hiss(0.27), 12, 8)
+    start, _ = start_of(pipe, hiss(0.245), 12, 8)
     areas = start.matte.sum((1, 2, 3))
     assert not areas[:3].any()
     assert (areas[2:].diff() > 0).all()
     assert areas[-1] > 2 * areas[3]
-    motion = add_own_motion(
-        FlowPairs.still(start.matte[1:]), start.matte, start.timeline, torch.zeros(7, 2)
-    )
+    motion = add_own_motion(FlowPairs.still(start.matte[1:]), start.matte, start.timeline)
     assert motion.flow_fwd[3, 0, 45, 38] < -1 < 1 < motion.flow_fwd[3, 0, 45, 58]
     hear(["water"] + ["explosion"] * 7)
-    assert torch.equal(start_of(pipe, hiss(0.27), 12, 8)[0].timeline.targets[:4], Z[[0, 0, 0, 3]])
+    assert torch.equal(start_of(pipe, hiss(0.245), 12, 8)[0].timeline.targets[:3], Z[[0, 0, 0]])
 
 
 @pytest.mark.parametrize("mask", [BOX, DISC, np.ones((64, 96))])
@@ -252,7 +256,7 @@ def test_the_edit_of_a_whole_frame_spares_figures(pipe, monkeypatch):
 
 def test_a_storm_over_a_whole_frame_leaves_a_face_readable(pipe):
     start, _ = start_of(pipe, hiss(), 12, 1, 1 + 0 * BOX)
-    shares = {name: np.array([float(name == "storm")]) for name in start.timeline.shares}
+    shares = {name: np.array([float(name == "thunderstorm")]) for name in start.timeline.shares}
     dark = torch.full_like(start.frames, -0.5)
     start = replace(start, frames=dark, timeline=replace(start.timeline, shares=shares))
     face = start.composite(dark - 0.2, torch.ones_like(start.matte))[0]

@@ -1,5 +1,7 @@
 """The matte by which the pipeline follows the loudness and hides a box."""
 
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 import torch
@@ -8,7 +10,7 @@ from soundini import Sound
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.mattes import uncover
-from soundini.paper.pipeline.timeline import levels_of
+from soundini.paper.pipeline.sound import hear_audio
 
 BOX = torch.zeros(64, 96)
 BOX[12:60, 20:80] = 1
@@ -28,7 +30,8 @@ def test_other_outlines_are_kept_at_the_full_level():
 @pytest.mark.parametrize("region", [BOX, BOX.tril(20), torch.ones(64, 96)])
 def test_a_sound_that_swells_uncovers_ever_more(region):
     swell = np.random.default_rng(0).normal(size=(1, 32_000)) * np.logspace(-24 / 20, 0, 32_000)
-    levels = levels_of(Sound(swell.astype(np.float32), 16_000), np.linspace(0.05, 1.95, 5))
+    sound, config = Sound(swell.astype(np.float32), 16_000), PipelineConfig(follow_loudness=True)
+    levels = hear_audio(Mock(has_looks=False), config, sound, np.linspace(0.05, 1.95, 5)).strength
     mattes = torch.stack([uncover(region, level, round_boxes=True) for level in levels.tolist()])
     assert (mattes.diff(dim=0) >= 0).all()
     assert mattes[-1].sum() > 2 * mattes[0].sum() > 0

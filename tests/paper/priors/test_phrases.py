@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from soundini.config.recipe import SoundConfig
+from soundini.config.sound import SoundConfig
 from soundini.hearing.tagger import embedded_tagger
 from soundini.media.synthetic.sounds import crackle
-from soundini.sampling.sound.phrases import phrases_of
+from soundini.sampling.phrases import phrases_of
 from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import hear
 

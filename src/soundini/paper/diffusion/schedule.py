@@ -68,6 +68,11 @@ class NoiseSchedule:
         """Return abar_t, which is 1 for :data:`CLEAN`."""
         return 1.0 if t == CLEAN else float(self.alphas_cumprod[t])
 
+    def span(self, level: float, last_level: float) -> tuple[int, int]:
+        """Return the timesteps at two shares of the schedule, the second below the first."""
+        start = max(1, round(level * self.num_timesteps))
+        return start, min(round(last_level * self.num_timesteps), start - 1)
+
     def nearest(self, abar: float, timesteps: list[int]) -> int:
         """Return the one of some timesteps whose mix of signal and noise is nearest to that of an abar."""
         distances = self.alphas_cumprod[timesteps].sqrt().acos() - math.acos(math.sqrt(abar))

@@ -4,11 +4,12 @@ from collections.abc import Iterable
 from functools import lru_cache
 from pathlib import Path
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.hearing.looks import LOOKS, ShownLooks
+from soundini.hearing.looks import LOOKS
 from soundini.paper.joint.protocol import EmbedsText
 from soundini.paper.state_files import read_state
 
@@ -76,10 +77,10 @@ class Looks:
         """Return the same of two sets of embeddings, ``[T, others]``."""
         return self.distinct(embeds) @ self.distinct(others).T
 
-    def shown(self, embeds: Tensor) -> ShownLooks:
-        """Give embeddings ``[T, D]`` those of :data:`~soundini.hearing.looks.LOOKS` that are nearest."""
+    def nearest(self, embeds: Tensor) -> np.ndarray:
+        """Return the share of each of :data:`~soundini.hearing.looks.LOOKS` in embeddings ``[T, D]``."""
         likeness = self.distinct(embeds) @ self._phrases.T
-        return ShownLooks(LOOKS, (torch.softmax(SHARPNESS * likeness, -1) @ self._members).numpy())
+        return (torch.softmax(SHARPNESS * likeness, -1) @ self._members).numpy()
 
     def embed_captions(self, phrases: Iterable[str]) -> Tensor:
         return self._embedded(*(TEMPLATES[0].format(text) for text in phrases))

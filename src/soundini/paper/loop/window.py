@@ -110,13 +110,6 @@ OwnTerm = WeightedTerm | Callable[[WindowInputs], WeightedTerm]
 """A guidance term of the caller: one for all windows, or a function that makes one for each window."""
 
 
-def timesteps_between(prior: Prior, steps: int, level: float, last_level: float) -> Sequence[int]:
-    """Spread steps from one noise level down to another."""
-    start = max(1, round(level * prior.schedule.num_timesteps))
-    last = min(round(last_level * prior.schedule.num_timesteps), start - 1)
-    return prior.timesteps(steps, start, last)
-
-
 def sampling_plan(recipe: Recipe, pack: ModelPack, last_level: float = 0.0) -> list[Transition]:
     """Return the sampling steps of a window.
 
@@ -128,7 +121,9 @@ def sampling_plan(recipe: Recipe, pack: ModelPack, last_level: float = 0.0) -> l
     config = recipe.sampling
     num_timesteps = pack.denoiser.schedule.num_timesteps
     return plan_transitions(
-        timesteps_between(pack.denoiser, config.steps, config.start, last_level),
+        pack.denoiser.timesteps(
+            config.steps, *pack.denoiser.schedule.span(config.start, last_level)
+        ),
         repeats=config.repeats,
         repeat_from=round(config.repeat_from * num_timesteps),
         repeat_to=round(config.repeat_to * num_timesteps),

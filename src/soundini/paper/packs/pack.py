@@ -13,8 +13,8 @@ from soundini.errors import ModelError, Option
 from soundini.hearing.listener import Listener
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import SLIM_FILE, embedded_folder
-from soundini.models.pack import CLIP, Pack
-from soundini.models.store import OWN_ENCODERS, SMALL_PACK, converted_file, models_folder
+from soundini.models.pack import Pack
+from soundini.models.store import CLIP, OWN_ENCODERS, SMALL_PACK, converted_file, models_folder
 from soundini.paper.diffusion.denoiser import CONDITION_FILE
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser

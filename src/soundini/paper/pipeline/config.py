@@ -119,7 +119,7 @@ class PipelineConfig(Section):
             perceptual=guidance.perceptual,
             views=AugmentConfig(**guidance.augment.model_dump(), shared=True),
             size=round(_WIDE * (sampling.coarse or recipe.region.size)),
-            segment_seconds=1,
+            segment_seconds=recipe.sound.window or None,
             colour_start=True,
             follow_loudness=recipe.sound.envelope != "off",
             round_boxes=True,

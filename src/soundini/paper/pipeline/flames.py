@@ -44,23 +44,17 @@ def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> T
     """Return a field that is 1 in the core of a fire and 0 where no flame reaches, for binary ``[N, 1, h, w]`` on the CPU."""
     heat = np.zeros(regions.shape, np.float32)
     noise = partial(read_lattice, gaussian(seed, 0, 0, (64, 64)).numpy().T)
-    grown = 1 - 0.75 * np.exp(-timeline.ages / _BURST) * moves
-    sizes = grown * timeline.peaks**0.5
+    grown = 1 - 0.75 * np.exp(-timeline.sound.age / _BURST) * moves
+    sizes = grown * timeline.sound.peak**0.5
     for i in np.flatnonzero(timeline.burns * timeline.levels).tolist():
         count, labels = cv2.connectedComponents(close_gaps(regions[i, 0].byte().numpy()))
         explodes = timeline.shares["explosion"][i] / timeline.burns[i]
         for label in range(1, count):
             part = labels == label
             across, up, aspect = _coordinates(part)
-            flames = _flames(
-                noise,
-                across,
-                up,
-                aspect,
-                timeline.levels[i],
-                moves * timeline.frames[i] * timeline.interval,
-            )
-            cloud = _cloud(noise, across, up, sizes[i], moves * timeline.ages[i])
+            seconds = moves * timeline.sound.times[i]
+            flames = _flames(noise, across, up, aspect, timeline.levels[i], seconds)
+            cloud = _cloud(noise, across, up, sizes[i], moves * timeline.sound.age[i])
             distance = cv2.distanceTransform(part.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5)
             rim = (distance - 1) / min(0.11 * part.sum() ** 0.5, 0.6 * distance.max())
             heat[i, 0] += np.minimum(flames + explodes * (cloud - flames), rim).clip(0, 1)
@@ -107,7 +101,7 @@ def kindle(heat: Tensor, timeline: Timeline) -> Tensor:
     dark, glow, smoke, ball = (
         heat.new_tensor(rgb).view(1, 3, 1, 1) for rgb in (_DARK, _GLOW, _SMOKE, _FIREBALL)
     )
-    cooled = per_frame(-np.expm1(-timeline.ages / _COOLING), heat)
+    cooled = per_frame(-np.expm1(-timeline.sound.age / _COOLING), heat)
     cloud = torch.lerp(
         smoke, ball + 0.4 * (1 - cooled) ** 8, ramp(heat - 1.15 * cooled, -0.03, 0.72)
     )
@@ -152,5 +146,7 @@ def key_fire(
     light = blurred(flame, 9 * unit) * ramp(heat, 0, 0.5) * heat.new_tensor(_LIGHT).view(1, 3, 1, 1)
     burning = torch.lerp((source + 1) * (1 + light) - 1, 2 * colours - 1, alpha).clamp(-1, 1)
     # An explosion does not shrink as its sound dies away, but thins.
-    faded = explodes * ramp(per_frame(timeline.levels / timeline.peaks.clip(1e-3), heat), 0.6, 0)
+    faded = explodes * ramp(
+        per_frame(timeline.levels / timeline.sound.peak.clip(1e-3), heat), 0.6, 0
+    )
     return torch.lerp(burning, source, faded), alpha * (1 - faded)

@@ -151,7 +151,8 @@ def read_audio(
         )
     if not 0 < sound.peak < math.inf:
         raise MediaError("the audio is silent or not finite; give another sound")
-    return Sound(sound.samples / sound.peak, sound.sample_rate), (np.arange(frames) + 0.5) / fps
+    normalised = Sound(sound.samples / sound.peak, sound.sample_rate, called=sound.called)
+    return normalised, (np.arange(frames) + 0.5) / fps
 
 
 def draw_seed(generator: object) -> int:

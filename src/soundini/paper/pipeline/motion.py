@@ -6,6 +6,7 @@ from torch import Tensor
 
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
+from soundini.paper.geometry import binary
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.flames import RISE
@@ -26,14 +27,11 @@ def find_motion(
     """Return the flow that the edit follows, or None if no aid needs it. At a cut, all pixels count as occluded."""
     if not config.follows_flow or len(start.source) < 2:
         return None
-    pairs = region_motion(estimate_pairs(start.source, pack.flow), start.source, start.matte)
+    pairs = region_motion(
+        estimate_pairs(start.source, pack.flow), start.source, binary(start.matte)
+    )
     if config.natural_motion and pack.has_looks:
-        timeline = start.timeline
-        flowing = pack.looks.shown(timeline.targets.cpu()).flowing(
-            timeline.interval * np.arange(len(start.source)), SPEED
-        )
-        travel = torch.tensor([each.travel for each in flowing]).diff(dim=0)
-        pairs = add_own_motion(pairs, start.matte, timeline, travel)
+        pairs = add_own_motion(pairs, start.matte, start.timeline)
     return pairs.cut(find_cuts(clip.frames))
 
 
@@ -45,14 +43,10 @@ def find_cuts(frames: np.ndarray) -> Tensor:
     return torch.from_numpy(np.isin(np.arange(1, len(frames)), camera.cuts))
 
 
-def add_own_motion(
-    scene: FlowPairs, matte: Tensor, timeline: Timeline, travel: Tensor
-) -> FlowPairs:
-    """Let a surface travel over the scene. What burns follows its matte instead, so it expands with an explosion.
-
-    Args:
-        travel: of a surface from each frame to the next (right, down), in sides of the region, ``[N - 1, 2]``.
-    """
+def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowPairs:
+    """Let a surface travel over the scene. What burns follows its matte instead, so it expands with an explosion."""
+    travel = SPEED * torch.from_numpy(timeline.sound.travel).diff(dim=0).float()
+    seconds = per_frame(timeline.sound.durations[:-1], matte)
     rows, columns = (torch.arange(length).to(matte) for length in matte.shape[-2:])
     grid = torch.stack(torch.meshgrid(columns, rows, indexing="xy"))
     area = matte.sum((2, 3), keepdim=True).clamp_min(1)
@@ -66,7 +60,7 @@ def add_own_motion(
     drift = (1 - fire - explosion) * nearness * area[1:].sqrt() * travel.to(matte)[..., None, None]
     # Flames speed up as they rise, and their foot stays on the ground.
     height = (12**0.5 * spread - 0.8 * offset)[1:, 1:].clamp_min(0)
-    drift[:, 1:] -= (fire + 0.2 * explosion) * RISE * timeline.interval * height
+    drift[:, 1:] -= (fire + 0.2 * explosion) * RISE * seconds * height
     # A fire from one side of the frame to the other stays on its ground while the camera pans.
     stands = (matte[1:, :, :, [0, -1]].amax((2, 3), keepdim=True) < 0.5).to(matte)
     follows = (explosion + fire * stands) * (area[1:].minimum(area[:-1]) > 1)

@@ -17,7 +17,6 @@ from torch import Tensor
 
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
 from soundini.errors import NotFiniteError
-from soundini.models.store import OWN_SOUND_ENCODER
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, ddpm_step
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
@@ -40,11 +39,10 @@ from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, make_terms, r
 from soundini.paper.pipeline.memory import BatchedPrior, fit_network
 from soundini.paper.pipeline.motion import find_motion
 from soundini.paper.pipeline.seam import Seam
-from soundini.paper.pipeline.sound import embed_heard, embed_said
+from soundini.paper.pipeline.sound import embed_audio, hear_audio, make_timeline
 from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids
-from soundini.paper.pipeline.timeline import Timeline
 
 
 @dataclass(frozen=True, eq=False)
@@ -100,7 +98,7 @@ class SoundiniPipeline(BasePipeline):
                 It starts with the first frame.
             mask: one image or array for all frames, or one for each. White or 1 is edited, 0 stays exactly as it is, and grey
                 is the opacity of the edit. In a segmentation map with colours or small object numbers, all objects are edited.
-            heard_as: what the sound is, if it is misheard: an effect or a class, such as ``sea`` or ``0s:fire,2s:waterfall``.
+            heard_as: what the sound is, if it is misheard: as in ``--heard-as``, such as ``sea`` or ``0s:fire,2s:waterfall``.
                 Their phrases take the place of the encoder. The loudness and the onsets remain the sound's.
             num_inference_steps: denoising steps of all stages together. A lower ``strength`` does not reduce their number,
                 unless too few timesteps remain.
@@ -132,13 +130,10 @@ class SoundiniPipeline(BasePipeline):
         stages = plan_stages(self.pack.denoiser, config, clip.size, fine)
         network = fit_network(self.pack, config, stages, len(clip.frames))
         sound, times = read_audio(audio, sample_rate, fps, len(clip.frames))
-        if heard_as:
-            config = config.replace(sound_encoder=OWN_SOUND_ENCODER)
-            z = embed_said(self.pack, heard_as, times)
-        else:
-            z = self.encode_audio(sound, len(times), fps=fps)
+        track = hear_audio(self.pack, config, sound, times, heard_as)
+        z = None if heard_as else self.encode_audio(sound, len(times), fps=fps)
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
-        timeline = Timeline.of(sound, times, z, self.pack, config)
+        timeline = make_timeline(self.pack, config, track, z)
         start = clip.make_start(stages[-1].size, timeline, self.pack, config, seed)
         motion = find_motion(clip, start, self.pack, config)
 
@@ -203,7 +198,8 @@ class SoundiniPipeline(BasePipeline):
         self, audio: SoundLike, frames: int, *, sample_rate: int | None = None, fps: SupportsFloat
     ) -> Tensor:
         """Embed the segment of sound around each frame, ``[frames, D]``."""
-        return embed_heard(self.pack, self.config, *read_audio(audio, sample_rate, fps, frames))
+        sound, times = read_audio(audio, sample_rate, fps, frames)
+        return embed_audio(self.pack, self.config, sound, times).to(self.device)
 
 
 @torch.no_grad()

@@ -1,70 +1,77 @@
-"""Compute z_i, the embedding of the sound at each frame: by an encoder, or from what a user says."""
+"""Hear the sound that :class:`~soundini.SoundiniPipeline` is given, as the preset ``pipeline`` hears a file."""
+
+from dataclasses import replace
 
 import numpy as np
-import torch
-import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.config.written import parse_heard_as
+from soundini.config.presets import PIPELINE, load_preset
 from soundini.errors import ConfigError
-from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.said import faded_shares, tag_of
-from soundini.hearing.table import SAMPLED, SoundClass, read_table
 from soundini.media.sound import Sound, resample
-from soundini.models.listeners import with_second_ear
-from soundini.paper.joint.head import HeadSpace
-from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
+from soundini.models.store import SOUND_HEAD
+from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.joint.samples import embed_samples
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, scale_to_reference
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_classes, embed_moments
+from soundini.paper.pipeline.timeline import Timeline
+from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.dynamics import Dynamics, last_heard, striking_effects, wait_for_bangs
+from soundini.soundtrack.hearing import SoundTrack, listen
+from soundini.soundtrack.strikes import NOT_YET, strikes_along, without_attack
+
+_PRESET = load_preset(PIPELINE)
+_LOUD = 0.7
+"""Strength from which the beginning of a sound counts as its first bang or clap."""
 
 
-def embed_heard(pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray) -> Tensor:
-    joint = pack.with_sound_encoder(config.sound_encoder).joint
+def hear_audio(
+    pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray, said: str = ""
+) -> SoundTrack:
+    """Measure and classify a sound at the middles of the frames. Only a pack with CLIP gets classes."""
+    if said and not pack.has_looks:
+        raise ConfigError("heard_as needs models with CLIP; use paper-small or paper-256")
+    settings = _PRESET.sound.model_copy(
+        update={
+            "heard_as": said,
+            "envelope": "loudness" if config.follow_loudness else "off",
+            "second_ear": config.second_ear or config.sound_encoder == SOUND_HEAD,
+            "window": config.segment_seconds or 0,
+        }
+    )
+    aligned = PlacedSound.alone(sound, settings).along(times, (0, max(sound.duration, times[-1])))
+    return listen(aligned, pack.listener if pack.has_looks else None, said)
+
+
+def embed_audio(pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray) -> Tensor:
+    pack = pack.with_sound_encoder(config.sound_encoder)
+    if isinstance(joint := pack.joint, PhraseSpace):
+        track = hear_audio(pack, config, sound, times)  # the tagger remembers what it has heard
+        return as_targets(pack, embed_moments(track, pack), choose_looks(track, pack, "").by_frame)
     waveform = resample(sound, joint.sample_rate).samples[0]
     if getattr(joint, "front_end", None) is PAPER_FRONT_END:
         waveform = scale_to_reference(waveform)
-    if type(joint) is PhraseSpace:
-        shares = with_second_ear(joint.tagger, config.second_ear)(
-            waveform, times, config.segment_seconds
-        )
-        z = joint.embed_classes(shares, joint.tagger.table)
-    else:
-        z = embed_samples(joint, waveform, times, config.segment_seconds)
-    if isinstance(joint, HeadSpace):
-        z = pack.looks.as_captions(z)
-    if isinstance(joint, PhraseSpace):  # words alone would lead to paintings
-        z = pack.looks.targets(z)
-    return z.to(pack.device)
+    return embed_samples(joint, waveform, times, config.segment_seconds)
 
 
-def embed_said(pack: ModelPack, said: str, times: np.ndarray) -> Tensor:
-    """Mix the phrases of some effects or classes, given in the notation of ``sound.heard_as``."""
-    if not pack.has_looks:
-        raise ConfigError("heard_as needs models with CLIP; use paper-small or paper-256")
-    words = sorted({word for part in parse_heard_as(said) for word in part.shares})
-    embeds = torch.stack(
-        [embed_phrases(pack.text_space, _class_named(word).phrases) for word in words]
-    )
-    shares = faded_shares(
-        said, times.tolist(), {word: i for i, word in enumerate(words)}, len(words)
-    )
-    return pack.looks.targets(F.normalize(torch.from_numpy(shares) @ embeds)).to(pack.device)
-
-
-def _class_named(word: str) -> SoundClass:
-    table = read_table()
-    effects = {
-        row.effect: row
-        for row in reversed(list(table.values()))
-        if row.effect not in (SAMPLED, NO_EFFECT)
-    }
-    named = {**table, **effects}
-    if (name := tag_of(word, named)) is None:
-        raise ConfigError(
-            "there is no sound {word!r}; use a class such as waterfall or dog, or one of {names}",
-            word=word,
-            names=", ".join(sorted(effects)),
-        )
-    return named[name]
+def make_timeline(
+    pack: ModelPack, config: PipelineConfig, track: SoundTrack, z: Tensor | None
+) -> Timeline:
+    """Follow a track through evenly spaced frames. Without ``z``, the phrases of its classes guide them."""
+    shown, rows = choose_looks(track, pack, ""), np.arange(len(track.strength))
+    if z is None:
+        z = as_targets(pack, embed_classes(track, pack.text_space), shown.by_frame)
+    edges = 2 * track.aligned.times[0] * np.arange(len(rows) + 1)
+    heard, strength, ages = rows, track.strength, None
+    if config.natural_motion:
+        heard, times = last_heard(strength), edges[:-1]
+        effects = striking_effects(shown[heard])
+        is_quiet = bool(effects) and without_attack(strength, times)[0] < _LOUD
+        driver = replace(track.aligned, after_silence=False) if is_quiet else track.aligned
+        strength, onsets, struck = strikes_along(driver, times, effects, _PRESET, 0 * times)
+        ages = times - struck + NOT_YET * (is_quiet and onsets.any()) * (onsets == 0)
+        heard = wait_for_bangs(shown, heard, ages)
+    sound = Dynamics.of(shown, heard, track.aligned, edges, strength, ages, speed=1)
+    timeline = Timeline.of(sound, rows, z[heard.tolist()], pack, config).cross_fade()
+    return timeline.with_lightning(pack) if config.natural_motion else timeline

@@ -69,8 +69,7 @@ def _plan_steps(prior: Prior, count: int, level: float, last_level: float) -> li
     cosine, total = NoiseSchedule.cosine(), prior.schedule.num_timesteps
     if (level, last_level) == (1, 0):
         return plan_transitions(prior.timesteps(count, total))
-    start = max(1, round(level * cosine.num_timesteps))
-    last = min(round(last_level * cosine.num_timesteps), start - 1)
+    start, last = cosine.span(level, last_level)
     wanted = (cosine.abar(last + t) for t in respace(start - last, min(count, start - last)))
     offered = prior.timesteps(total, total)
     return plan_transitions(sorted({prior.schedule.nearest(abar, offered) for abar in wanted}))

@@ -10,7 +10,6 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.paper.geometry import binary, blurred, ramp, resized, soften
-from soundini.paper.joint.palette import Palette
 from soundini.paper.loop.paste import detail_gain, enlarged, sharpened
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
@@ -20,15 +19,12 @@ from soundini.paper.pipeline.timeline import Timeline, per_frame
 
 _CONTRAST = 0.3
 """Share of the source's contrast that a region starts with."""
-_PALER = 0.4
-"""Share of their saturation that water and weather lose at the start. The prior takes a flat turquoise for a view under water."""
 _OVERLAY = (0.4, 0.7), (0.47, 0.14)
 """Weights of (source, sampled shapes) in the edit of a whole frame: first for the background, then for figures."""
 _AMBIENT = 0.6
 """Share of the broad sampled light in an overlay."""
 _BLACK = -0.88
-_STORM = (-0.4, -0.37, -0.3)
-"""The darkest value in water and clouds, and the colour from which a storm starts."""
+"""The darkest value in water and clouds."""
 _KEY_LIGHT = (0.74, 0.78, 0.83)
 """Share of their own light that figures keep in a storm over a whole frame. Its tint would veil a face."""
 _STREAK, _STREAK_WIDTH = 1.1, 0.006
@@ -86,7 +82,7 @@ class Start:
         if self.is_overlay:
             spared = 0 * self.matte if figures is None else figures
             edited = _overlay(
-                edited - self.frames, self.frames, source, spared, timeline.shares["storm"]
+                edited - self.frames, self.frames, source, spared, timeline.shares["thunderstorm"]
             )
         edited = torch.lerp(source, edited, self.matte)
         detail = detail_gain(edited, source)
@@ -102,7 +98,7 @@ class Start:
         timeline = self.timeline
         lifted = _BLACK + F.softplus(sampled - _BLACK, beta=8)
         sampled = sampled.lerp(
-            lifted, per_frame(timeline.shares["water"] + timeline.shares["storm"], lifted)
+            lifted, per_frame(timeline.shares["water"] + timeline.shares["thunderstorm"], lifted)
         )
         return sampled.lerp(
             sampled.mean(1, keepdim=True), per_frame(timeline.mix("greyer"), lifted)
@@ -132,7 +128,7 @@ def prepare_start(
     regions = F.pad(binary(mask).cpu(), edges)
     crop = ..., slice(top, top + mask.shape[-2]), slice(left, left + mask.shape[-1])
     # Clouds do not shrink between claps, but become lighter.
-    storm = timeline.shares["storm"]
+    storm = timeline.shares["thunderstorm"]
     sizes, opacities = timeline.levels ** (1 - storm), timeline.levels ** (0.4 * storm)
     each = zip(regions[:, 0], sizes.tolist(), strict=True)
     mattes = [uncover(region, level, round_boxes=config.round_boxes) for region, level in each]
@@ -142,7 +138,7 @@ def prepare_start(
         wider = bleed(matte, regions)[crop].to(source)
         is_overlay = bool(regions.all()) if is_overlay is None else is_overlay
         start = replace(start, matte=wider, is_overlay=is_overlay)
-        start = _tint(start, Palette.of(pack.looks, timeline.targets.cpu()))
+        start = _tint(start)
     if config.key_flames and timeline.burns.any():
         heat = heat_of(regions, timeline, seed, moves=config.natural_motion)[crop].to(source)
         burns, reach = per_frame(timeline.burns, source), ramp(heat, 0, 0.1)
@@ -171,15 +167,13 @@ def _overlay(
     return (behind + _AMBIENT * ambient).lerp(in_front, figures).clamp(-1, 1)
 
 
-def _tint(start: Start, palette: Palette) -> Start:
+def _tint(start: Start) -> Start:
     source = start.source
-    colours = palette.colours.to(source)[:, :, None, None]
-    storm = per_frame(start.timeline.shares["storm"], source)
-    colours = torch.lerp(colours, source.new_tensor(_STORM).view(1, 3, 1, 1), storm)
+    colours = source.new_tensor(start.timeline.colours.tolist())[:, :, None, None]
     deviations = source - source.mean((2, 3), keepdim=True)
     if start.is_overlay:
         return replace(start, frames=colours + _CONTRAST * deviations)
-    paleness = _PALER * palette.is_cold.to(source).view(-1, 1, 1, 1)
+    paleness = per_frame(start.timeline.mix("paler"), source)
     tinted = torch.lerp(colours, colours.mean(1, keepdim=True), paleness) + _CONTRAST * deviations
     # The rim keeps the scene's colours, so that the prior can draw an outline of its own there.
     return replace(start, frames=torch.lerp(source, tinted, start.matte**2))

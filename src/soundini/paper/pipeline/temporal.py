@@ -59,7 +59,8 @@ class TemporalAids:
         frames = tuple(timeline.frames.tolist())
         self._noise = FrameNoise(seed, frames, stage.size, kind, device=device)
         self._motion = self.pairs = None
-        self._stride = guided_stride(timeline.interval)
+        self._durations = timeline.sound.durations
+        self._stride = guided_stride(self._durations.mean())
         self._shots = np.zeros(len(frames))
         self._is_break = timeline.is_onset[1:] | np.diff(timeline.flashes > 0)
         if motion:
@@ -73,7 +74,7 @@ class TemporalAids:
         fresh = self._noise(stream)
         if not (self._motion and self._config.warped_noise):
             return fresh
-        correlations = np.exp(-self.timeline.interval / self.timeline.mix("lifetime")[1:])
+        correlations = np.exp(-self._durations[:-1] / self.timeline.mix("lifetime")[1:])
         first = self.seam.replay(name := f"noise {stream}", fresh)
         return self.seam.record(
             name, carry_noise(first, fresh, self._motion, correlations.tolist())
@@ -125,7 +126,7 @@ class TemporalAids:
         """Take a step of descent on L_flow: move each x̂ towards its warped neighbours, but never beyond them."""
         if not (self._motion and self._config.flow_on_xstart):
             return x_hat
-        reach = np.full(len(m), max(_FLOW_REACH, self.timeline.interval))
+        reach = np.maximum(_FLOW_REACH, self._durations)
         weights = self._weights(reach, list(range(len(m))))
         weights[:, : self.seam.shared] *= _SHARED_PULL
         neighbours = average_along(x_hat, self._motion, weights, m)
@@ -149,7 +150,7 @@ class TemporalAids:
 
     def smooth_clouds(self, x_hat: Tensor, step: int) -> Tensor:
         """Remove the grain that the second stage leaves in a storm. Bolts and edges stay sharp."""
-        stage, storm = self._stage, self.timeline.shares["storm"]
+        stage, storm = self._stage, self.timeline.shares["thunderstorm"]
         if not (stage.first and step == stage.stop - 1 and storm.any()):
             return x_hat
         mean = blurred(x_hat, _GRAIN_BLUR)
@@ -160,13 +161,13 @@ class TemporalAids:
     def _weights(self, reach: np.ndarray, givers: list[int]) -> Tensor:
         """Return how much frame i takes from frame j, ``[N, N]``: nothing from beyond the next onset, nor from a past bolt."""
         timeline, frames = self.timeline, np.arange(len(reach))
-        seconds = timeline.interval * np.abs(frames - frames[:, None])
+        times = self._durations.cumsum() - self._durations
+        seconds = np.abs(times - times[:, None]).round(9)
         onsets, has_bolt = timeline.is_onset.cumsum(), timeline.flashes > 0
         allowed = np.isin(frames, givers) & (onsets <= onsets[:, None])
         allowed &= ~has_bolt | (has_bolt[:, None] & (onsets == onsets[:, None]))
-        allowed &= seconds <= np.maximum(
-            2.5 * reach[:, None], (self._stride - 0.5) * timeline.interval
-        )
+        is_near = np.abs(frames - frames[:, None]) < self._stride
+        allowed &= is_near | (seconds <= 2.5 * reach[:, None])
         allowed &= self._shots == self._shots[:, None]
         weights = allowed * np.exp(-0.5 * (seconds / reach[:, None]) ** 2)
         return torch.from_numpy(weights / weights.max(1, keepdims=True).clip(1e-9)).float()

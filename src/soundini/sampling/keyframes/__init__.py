@@ -1,1 +1,1 @@
-"""Plan a chain of keyframes, and render those that are sampled in the frame."""
+"""Keyframes, with their tiles and plates. This package is frozen: it keeps working, and gets no new work."""

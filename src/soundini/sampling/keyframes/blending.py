@@ -9,12 +9,12 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
-from soundini.paper.geometry import soften
+from soundini.paper.geometry import extrapolate, soften
 from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.loop.paste import detail_gain
 from soundini.paper.loop.window import WindowInputs
+from soundini.sampling.compositing.sites import FLAME_GROWTH
 from soundini.sampling.keyframes.losses import StructureGuidance
-from soundini.sampling.sound.dynamics import GROWTH
 
 HAZE = (0.15, 0.45)
 """Salience of a change, relative to the highest of its frame, below which it is haze and above which it is kept in full."""
@@ -108,7 +108,7 @@ class Standing(Blend):
             return torch.lerp(crops.source, pictures, level.sqrt())
         gain = self.gain(pictures, crops.source)
         layers = torch.cat([pictures - gain * crops.source, 1 - gain], 1)
-        layers = _shrunk(layers, crops.mask, level**GROWTH)
+        layers = _shrunk(layers, crops.mask, level**FLAME_GROWTH)
         return layers[:, :3] + (1 - layers[:, 3:]) * crops.source
 
     def keyframes(self, sampled: Tensor, source: Tensor) -> Tensor:
@@ -169,10 +169,3 @@ def _shrunk(layers: Tensor, mask: Tensor, sizes: Tensor) -> Tensor:
     grid = torch.stack(torch.meshgrid(columns, rows, indexing="xy"), -1)
     grid = fixed + (grid - fixed) / sizes.clamp_min(1e-3)
     return F.grid_sample(layers * mask, grid, align_corners=True)
-
-
-def extrapolate(pictures: Tensor, mask: Tensor) -> Tensor:
-    """Continue the values inside a mask over its outside."""
-    solid = mask.square().square()
-    around = soften(torch.cat([pictures * solid, solid], 1), BROAD)
-    return torch.lerp(around[:, :-1] / around[:, -1:].clamp_min(1e-12), pictures, solid)

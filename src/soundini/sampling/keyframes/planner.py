@@ -1,41 +1,41 @@
 """Plan a chain: which keyframes are sampled, from what, and with which settings.
 
-:func:`choose_kind` says how each frame is shown, :func:`split_windows` where the keyframes lie, and :func:`plan_keyframes`
-returns the plan. Nothing here reads a picture or runs a network.
+:func:`split_windows` says where the keyframes lie, and :func:`plan_keyframes` returns the plan.
+Nothing here reads a picture or runs a network.
 """
 
 import math
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import pairwise
 
 import numpy as np
 
 from soundini.base.boxes import MAX_ASPECT
-from soundini.base.resize import shrink
 from soundini.base.seeds import stable_seed
-from soundini.config.recipe import MAX_GUIDANCE, Recipe
-from soundini.hearing.looks import blazes, is_water, lies, stands
-from soundini.hearing.table import MOTIONS, Look
+from soundini.config.recipe import MAX_GUIDANCE, Recipe, WindowConfig
+from soundini.hearing.looks import is_water, lies, stands
+from soundini.hearing.table import MOTIONS
 from soundini.paper.joint.looks import BOLT
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.packs.pack import ModelPack
-from soundini.placement.region import Region
 from soundini.sampling.keyframes.blending import surface_guidance
-from soundini.sampling.keyframes.chain import CALM_WATER, ChainSampler
+from soundini.sampling.keyframes.chain import CALM_WATER, KeyframeSampler
 from soundini.sampling.keyframes.warm_start import choose_noise_levels
 from soundini.sampling.windows.plan import (
     DETAIL_NOISE,
     SHAPE_NOISE,
-    Keyframe,
     Kind,
+    PlanEntry,
+    Span,
     Window,
-    at_hits,
-    at_intervals,
-    one_by_one,
+    place_keyframes,
     plan_windows,
-    with_passages,
+    spread_keyframes,
 )
-from soundini.scene.parts import FOREGROUND, total_share
 
+MISSED = 0.3
+"""Share of a peak of the strength below which a keyframe shows nothing of it."""
 TILE_STRIDE = 2
 """Factor on ``window.stride`` if there are only tiles. Their keyframes have no motion to keep up with."""
 FINER = 1.625
@@ -63,37 +63,17 @@ LATENT_OVERLAY = 0.75
 """Noise level from which Stable Diffusion edits a figure or a whole frame at most, so that their shapes stay."""
 
 
-def is_overlaid(parts: np.ndarray, mask: np.ndarray) -> bool:
-    """Return whether a mask is the whole frame or mostly figures, whose shapes have to stay."""
-    small = shrink(mask, (parts.shape[2], parts.shape[1]))
-    return bool(mask.min() > 0 or (total_share(parts, *FOREGROUND) * small).sum() > small.sum() / 2)
-
-
 def choose_needs(pack: ModelPack, recipe: Recipe, has_terms: bool) -> frozenset[str]:
     """Choose the help that a prior gets. A user's own loss has to see the video as it is."""
-    # The pipeline samples no canvas. There, these two only choose the compositors, which suit any prior.
-    needs = pack.denoiser.needs | ({"tile", "plate"} if recipe.window.is_pipeline else set())
-    needs -= {"tile", "tint"} if has_terms else set()
+    needs = pack.denoiser.needs - ({"tile", "tint"} if has_terms else set())
     if recipe.region.fill is False or recipe.method not in ("auto", "soundini"):
         return needs - {"tile", "plate"}
-    if not (recipe.window.warm or recipe.window.is_pipeline):
+    if not recipe.window.warm:
         needs -= {"plate"}
     return needs | {"tile"} if recipe.region.fill is True else needs
 
 
-def choose_kind(
-    category: str, look: Look, overlaid: bool, needs: frozenset[str], recipe: Recipe, region: Region
-) -> Kind:
-    """Choose how a frame is shown. A weak prior can make neither the perspective of a surface nor the outline of a fire."""
-    if "tile" in needs and recipe.region.fill is True:
-        return "tile"
-    has_site = not overlaid or (region.chosen and not region.is_object)
-    if "plate" in needs and blazes(look) and has_site:
-        return "explosion" if category == "explosion" else "fire"
-    return "tile" if "tile" in needs and not (overlaid or stands(look)) else "frame"
-
-
-def split_windows(chain: ChainSampler, aspect: float | None = None) -> list[Window]:
+def split_windows(chain: KeyframeSampler, aspect: float | None = None) -> list[Window]:
     """Put a keyframe at both ends of each shot, at its hits, and evenly between, at most ``window.stride`` frames apart.
 
     Tiles and fires get none at hits, because the compositor makes them follow the loudness.
@@ -121,16 +101,16 @@ def split_windows(chain: ChainSampler, aspect: float | None = None) -> list[Wind
     )
 
 
-def plan_keyframes(chain: ChainSampler) -> list[Keyframe]:
+def plan_keyframes(chain: KeyframeSampler) -> list[PlanEntry]:
     """Return the plan: an entry for each window, and a plate before the first of each fire or explosion."""
     dynamics, height = chain.dynamics, chain.frame_size[0]
-    levels = choose_noise_levels(chain.windows, dynamics, chain.bounds, chain.cues.times, height)
-    plan: list[Keyframe] = []
+    levels = choose_noise_levels(chain.windows, dynamics, chain.bounds, chain.cues.camera, height)
+    plan: list[PlanEntry] = []
     for window, level in zip(chain.windows, levels, strict=True):
         kind = chain.kinds[window.stop - 1]
         loudness = chain.cues.strength if kind == "frame" else dynamics.held
         if window.box is None or not loudness[window.start : window.stop].any():
-            plan.append(Keyframe(window))
+            plan.append(PlanEntry(window))
         elif kind == "frame":
             plan.append(_plan_frame(chain, window, plan, level if chain.is_warm else FULL_NOISE))
         elif kind == "tile":
@@ -147,43 +127,45 @@ def plan_keyframes(chain: ChainSampler) -> list[Keyframe]:
     return [add_common_settings(chain, each) for each in plan]
 
 
-def _overlapping(window: Window, plan: list[Keyframe]) -> Keyframe | None:
+def _overlapping(window: Window, plan: list[PlanEntry]) -> PlanEntry | None:
     """Return the last entry if it ends on the first frame of a window. At a cut it does not."""
     return plan[-1] if plan and plan[-1].window.stop > window.start else None
 
 
 def _plan_frame(
-    chain: ChainSampler, window: Window, plan: list[Keyframe], noise_level: float
-) -> Keyframe:
+    chain: KeyframeSampler, window: Window, plan: list[PlanEntry], noise_level: float
+) -> PlanEntry:
     """Plan a keyframe that is sampled in the box around its region."""
     rows, predecessor = window.sampled_rows, None
     if (before := _overlapping(window, plan)) and before.kind == "frame":
         rows, predecessor = rows[1:], len(plan) - 1
     audible = int(np.count_nonzero(chain.dynamics.level[rows]))
-    return Keyframe(window, "frame", rows, audible, predecessor, noise_level=noise_level)
+    return PlanEntry(window, "frame", rows, audible, predecessor, noise_level=noise_level)
 
 
-def frame_settings(chain: ChainSampler, keyframe: Keyframe) -> dict[str, float]:
+def frame_settings(chain: KeyframeSampler, keyframe: PlanEntry) -> dict[str, float]:
     starts_anew = keyframe.noise_level >= FULL_NOISE
     if chain.pack.denoiser.is_latent and starts_anew and chain.is_overlay(keyframe):
         return {"sampling__start": min(chain.recipe.sampling.start, LATENT_OVERLAY)}
     return {}
 
 
-def _link_layer(chain: ChainSampler, window: Window, kind: Kind, plan: list[Keyframe]) -> Keyframe:
+def _link_layer(
+    chain: KeyframeSampler, window: Window, kind: Kind, plan: list[PlanEntry]
+) -> PlanEntry:
     """Choose the rows and the predecessor of a tile, a fire or an explosion. A cut, a silence or another sound ends a chain."""
-    held, category = chain.dynamics.held, chain.dynamics.category
+    held, looks = chain.dynamics.held, chain.dynamics.look
     before = _overlapping(window, plan)
     rows = [row for row in window.sampled_rows[bool(before) :] if held[row]]
-    is_same_sound = held[window.start] and category[window.start] == category[window.stop - 1]
+    is_same_sound = held[window.start] and looks[window.start].kind == looks[window.stop - 1].kind
     if before and before.kind == kind and is_same_sound:
         rows = rows if _needs_new_picture(chain, window) else []
-        return Keyframe(window, kind, rows, len(rows), len(plan) - 1, before.depth + 1)
+        return PlanEntry(window, kind, rows, len(rows), len(plan) - 1, before.depth + 1)
     rows = rows or [window.start + int(held[window.start : window.stop].argmax())]
-    return Keyframe(window, kind, rows, len(rows), fades_in=bool(before and before.is_layer))
+    return PlanEntry(window, kind, rows, len(rows), fades_in=bool(before and before.is_layer))
 
 
-def _needs_new_picture(chain: ChainSampler, window: Window) -> bool:
+def _needs_new_picture(chain: KeyframeSampler, window: Window) -> bool:
     """Return whether a window shows something that changes by itself. Stones and flowers would only shimmer."""
     is_off_grid = len(window) <= TILE_STRIDE * chain.recipe.window.stride
     if chain.has_only_tiles and chain.planner.uses_grid and is_off_grid:
@@ -192,11 +174,11 @@ def _needs_new_picture(chain: ChainSampler, window: Window) -> bool:
     return is_water(look) or stands(look) or look.motion is MOTIONS["drift"] or not chain.is_warm
 
 
-def _plan_tile(chain: ChainSampler, keyframe: Keyframe, plan: list[Keyframe]) -> Keyframe:
+def _plan_tile(chain: KeyframeSampler, keyframe: PlanEntry, plan: list[PlanEntry]) -> PlanEntry:
     """Plan a surface. Its first tile comes with calm water or a bolt, and later ones only resample its detail."""
     recipe, is_first = chain.recipe, keyframe.predecessor is None
     row = (keyframe if is_first else plan[-keyframe.depth]).window.stop - 1
-    look, is_storm = chain.dynamics.look[row], chain.dynamics.category[row] == "thunderstorm"
+    look, is_storm = chain.dynamics.look[row], chain.dynamics.look[row].picture == "thunderstorm"
     settings = {
         **UNCONDITIONAL,
         "guidance__strength": surface_guidance(recipe, on_ground=lies(look)),
@@ -213,7 +195,7 @@ def _plan_tile(chain: ChainSampler, keyframe: Keyframe, plan: list[Keyframe]) ->
     return replace(keyframe, settings=settings)
 
 
-def _plan_plate(recipe: Recipe, first: Keyframe) -> Keyframe:
+def _plan_plate(recipe: Recipe, first: PlanEntry) -> PlanEntry:
     """Plan the small picture on black from which the keyframes of a fire or an explosion are drafted."""
     factor = FIREBALL_GUIDANCE if first.kind == "explosion" else FLAME_GUIDANCE
     settings = {
@@ -228,7 +210,7 @@ def _plan_plate(recipe: Recipe, first: Keyframe) -> Keyframe:
     return replace(first, kind="plate", target=target, settings=settings, is_draft=True)
 
 
-def _plan_in_crop(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
+def _plan_in_crop(chain: KeyframeSampler, keyframe: PlanEntry) -> PlanEntry:
     """Plan a keyframe of a fire or an explosion, with enough noise to resample its draft and too little to move it."""
     recipe = chain.recipe
     if keyframe.kind == "fire":
@@ -246,13 +228,13 @@ def _plan_in_crop(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
     return replace(keyframe, noise_level=EXPLOSION_NOISE, target="cooling", settings=settings)
 
 
-def start_finer(recipe: Recipe, plan: list[Keyframe]) -> list[Keyframe]:
+def start_finer(recipe: Recipe, plan: list[PlanEntry]) -> list[PlanEntry]:
     """Enlarge the first stage of each entry by :data:`FINER`."""
     coarse = min(round(FINER * recipe.sampling.coarse), recipe.region.size)
     return [replace(each, settings={**each.settings, "sampling__coarse": coarse}) for each in plan]
 
 
-def add_common_settings(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
+def add_common_settings(chain: KeyframeSampler, keyframe: PlanEntry) -> PlanEntry:
     recipe, settings = chain.recipe, {**keyframe.settings, "guidance__text": ""}
     if recipe.guidance.words:  # they are in the targets, so their weight is that of L_SG
         settings["guidance__lambda_sound"] = recipe.guidance.lambda_text
@@ -261,3 +243,40 @@ def add_common_settings(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
         number = keyframe.depth if keyframe.is_layer else frame
         settings["seed"] = stable_seed(recipe.seed, number) % 2**63
     return replace(keyframe, settings=settings)
+
+
+def at_hits(borders: Sequence[int], hits: Sequence[int], config: WindowConfig) -> Iterator[Span]:
+    """Yield windows that cross no cut, with a keyframe at each hit and as few as possible between."""
+    gaps = max(1, config.frames - 1)
+    for first, stop in pairwise(borders):
+        places = spread_keyframes(first, stop, hits, config.stride)
+        for i in range(0, max(1, len(places) - 1), gaps):
+            keyframes = places[i : i + gaps + 1]
+            yield keyframes[0], keyframes[-1] + 1, keyframes
+
+
+def at_intervals(borders: Sequence[int], stride: int) -> Iterator[Span]:
+    """Yield each shot with every ``stride``-th of its frames, and the last."""
+    for first, stop in pairwise(borders):
+        yield first, stop, [first + i for i in place_keyframes(stop - first, stride)]
+
+
+def with_passages(spans: Iterable[Span], strength: np.ndarray) -> Iterator[Span]:
+    """Add a keyframe at the peak of whatever is heard between two keyframes that show nothing of it."""
+    for start, stop, keyframes in spans:
+        peaks = []
+        for a, b in pairwise(keyframes):
+            peak = a + int(strength[a : b + 1].argmax())
+            if max(strength[a], strength[b]) < MISSED * strength[peak]:
+                peaks.append(peak)
+        yield start, stop, sorted([*keyframes, *peaks])
+
+
+def one_by_one(spans: Iterable[Span]) -> Iterator[Span]:
+    """Split windows that share keyframes, so that each has one new keyframe."""
+    last = None
+    for start, _, keyframes in spans:
+        if start != last:
+            yield start, start + 1, [start]
+        yield from ((a, b + 1, [a, b]) for a, b in pairwise(keyframes))
+        last = keyframes[-1]

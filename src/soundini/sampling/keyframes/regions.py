@@ -25,15 +25,15 @@ from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.loop.paste import paste_change, sharpened
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.loop.window import WindowInputs
+from soundini.sampling.compositing.window import FULL_FROM, figures_of
 from soundini.sampling.keyframes.blending import Blend, Crops, Overlay, Standing
-from soundini.sampling.keyframes.chain import FULL_FROM, ChainSampler
+from soundini.sampling.keyframes.chain import KeyframeSampler
 from soundini.sampling.keyframes.warm_start import match_colours, outline, refill, warp_and_fill
 from soundini.sampling.windows.coherence import warp_sums
 from soundini.sampling.windows.inbetween import SampledKeyframes, inbetween, keyframe_pairs, path
 from soundini.sampling.windows.plan import LAYOUT_NOISE
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
-from soundini.scene.parts import FOREGROUND, total_share
 
 OPAQUE_FROM = 0.3
 """Level below which an edit fades out if only guidance follows the loudness."""
@@ -59,13 +59,6 @@ class _LastKeyframe(Handover):
     blend: Blend
 
 
-def figures_of(frame: Frame) -> np.ndarray:
-    """Return the coarse share of people, animals and vehicles at the size of a frame, or zeros if it was not parsed."""
-    if frame.seen.mattes is None:
-        return np.zeros_like(frame.mask)
-    return frame.seen.in_frame(total_share(frame.seen.mattes.parts, *FOREGROUND))
-
-
 def core_of(mask: np.ndarray) -> np.ndarray:
     """Return 1 deep inside each spot of a region, falling to 0 at its edge and in its corners. A frame's border is no edge."""
     small = fit_within(mask, _CORE_SIDE)
@@ -77,7 +70,7 @@ def core_of(mask: np.ndarray) -> np.ndarray:
     return mask / max(mask.max(), 1e-6) * cv2.resize(core, mask.shape[::-1])
 
 
-def choose_blend(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
+def choose_blend(chain: KeyframeSampler, frame: Frame, look: Look) -> Blend:
     """Choose how a look joins the scene, by one frame of it."""
     is_whole = frame.mask.min() > 0
     is_figure = (figures_of(frame) * frame.mask).sum() > 0.5 * frame.mask.sum()
@@ -98,9 +91,9 @@ class RegionRenderer(Renderer):
 
     def __init__(
         self,
-        chain: ChainSampler,
+        chain: KeyframeSampler,
         batch: WindowFrames,
-        choose: Callable[[ChainSampler, Frame, Look], Blend] = choose_blend,
+        choose: Callable[[KeyframeSampler, Frame, Look], Blend] = choose_blend,
         *,
         calms: bool = True,
     ) -> None:
@@ -108,7 +101,7 @@ class RegionRenderer(Renderer):
         assert window.box is not None
         self._chain = chain
         self._frames = batch.frames
-        self._keyframe = batch.keyframe
+        self._keyframe = batch.entry
         self._window = window
         self._calms = calms
         self._edited: Tensor | None = None
@@ -120,7 +113,7 @@ class RegionRenderer(Renderer):
         self._size = max(1.0, float(self._mask.sum((1, 2, 3)).max().sqrt()))
         self._scene = estimate_pairs(self._source, chain.pack.flow)
         self._last = batch.inherit(_LastKeyframe)
-        self._noise_level = batch.keyframe.noise_level
+        self._noise_level = batch.entry.noise_level
         self._look: Look = self._dynamics.look[-1]
         if self._last and self._noise_level < FULL_NOISE:
             self._blend = self._last.blend

@@ -10,9 +10,9 @@ from soundini.base.boxes import Box
 from soundini.paper.flow.warp import inside, warp
 from soundini.paper.geometry import blurred
 from soundini.paper.loop.stages import FULL_NOISE
-from soundini.sampling.sound.dynamics import Dynamics
 from soundini.sampling.windows.inbetween import bands_of, contrast_of
 from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE, Window
+from soundini.soundtrack.dynamics import Dynamics
 
 UNCOVERED = 0.12
 """Share of a box that may come into view before shapes are resampled."""
@@ -34,7 +34,7 @@ def choose_noise_levels(
     windows: Sequence[Window],
     dynamics: Dynamics,
     bounds: Sequence[Box | None],
-    times: np.ndarray,
+    camera: np.ndarray,
     frame_height: int,
 ) -> list[float]:
     """Choose the noise level at which the last keyframe of each window starts, by what has changed since the one before.
@@ -44,13 +44,13 @@ def choose_noise_levels(
     """
     areas = np.array([box.width * box.height if box else 0 for box in bounds])
     is_shown = (dynamics.level > 0) & (areas > 0)
-    levels = []
+    levels, times = [], dynamics.times
     laid_out = shaped = 0
     uncovered = 0.0
     for before, window in zip([None, *windows], windows, strict=False):
         first, last = window.start, window.stop - 1
         is_linked = before is not None and before.stop > first and is_shown[first]
-        if not is_linked or dynamics.category[first] != dynamics.category[last]:
+        if not is_linked or dynamics.look[first].kind != dynamics.look[last].kind:
             level = FULL_NOISE
         elif (
             dynamics.is_hit[last]
@@ -60,7 +60,7 @@ def choose_noise_levels(
             level = LAYOUT_NOISE
         else:
             assert before is not None
-            shift = frame_height * (dynamics.camera[last] - dynamics.camera[first])
+            shift = frame_height * (camera[last] - camera[first])
             uncovered += _uncovered(before, window, shift)
             is_due = uncovered >= UNCOVERED or times[last] - times[shaped] >= LONGEST_CALM
             level = SHAPE_NOISE if is_due else DETAIL_NOISE

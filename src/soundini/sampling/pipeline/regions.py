@@ -13,21 +13,18 @@ from soundini.drawing.stream import Frame
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look
-from soundini.legacy.versions import has_first_pipeline
 from soundini.materials.canvas import Projection
 from soundini.materials.surface import CALM, Tiling, begin_surface
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
-from soundini.paper.geometry import binary, mask_to_model, ramp, soften, to_model
+from soundini.paper.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
 from soundini.paper.loop.paste import paste_change
 from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.timeline import per_frame
 from soundini.placement.placement import Placement
 from soundini.placement.plane import FLOOR
-from soundini.sampling.canvases.elements import BOLT, PlateFrame
-from soundini.sampling.canvases.renderers import backdrop_of, cover_of, to_array
-from soundini.sampling.keyframes.blending import extrapolate
-from soundini.sampling.keyframes.regions import figures_of
+from soundini.sampling.compositing.layers import BOLT_DECAY, CuedFrame
+from soundini.sampling.compositing.window import cover_of, cue_frame, figures_of, to_array
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 
 _MARGIN = 0.03
@@ -46,13 +43,13 @@ _FLASH = 0.6
 class _Region(TakeLayer):
     box: Box
 
-    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
         """Paste a premultiplied layer, whose last channel is the share of the source that shows through it."""
         frame, (colours, gain) = at.frame, picture[0].split(3)
         size = gain.shape[1], gain.shape[2]
         source = to_model([frame.source], self.box, size, device=gain.device)[0]
         edited = colours + gain * source
-        return replace(
+        return lambda: replace(
             frame, edited=paste_change(frame.source, edited, source, frame.mask, self.box, gain)
         )
 
@@ -69,7 +66,7 @@ class RegionWindow(PipelineWindow):
         return _Region(self.box)
 
     def make_start(self) -> tuple[Start, FlowPairs]:
-        pack, frames = self.chain.pack, self.batch.frames
+        pack, frames = self.sampler.pack, self.batch.frames
         sources = (frame.source for frame in frames)
         source = to_model(sources, self.box, self.batch.window.size, device=pack.device)
         mask = self._cropped(frame.mask for frame in frames)
@@ -77,22 +74,24 @@ class RegionWindow(PipelineWindow):
         return self.start_from(source, mask), motion
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
-        chain, edges = self.chain, self.box.inner_edges(self.chain.frame_size)
-        is_overlay = bool(chain.is_overlay(self.batch.keyframe))
-        aids = self.timeline, chain.pack, self.config, chain.recipe.seed
+        sampler, edges = self.sampler, self.box.inner_edges(self.sampler.frame_size)
+        is_overlay = bool(sampler.is_overlay(self.batch.entry))
+        aids = self.timeline, sampler.pack, self.config, sampler.recipe.seed
         return prepare_start(source, mask, *aids, edges=edges, is_overlay=is_overlay)
 
     def pictures(self, sampled: Tensor) -> Tensor:
         """Interpolate only what sampling has changed, so that no other moment of the scene shows as a ghost."""
         start, figures = self.start, None
-        if start.is_overlay and not self.chain.placements.has_edge:
+        if start.is_overlay and not self.sampler.placements.has_edge:
             figures = self._cropped(map(figures_of, self.batch.frames))
         frames = start.frames + self.interpolate(sampled - start.frames[self.rows])
         edited, gain = start.composite(frames.clamp(-1, 1), figures)
         return torch.cat([edited - gain * start.source, gain], 1)
 
     def _cropped(self, masks: Iterable[np.ndarray]) -> Tensor:
-        return mask_to_model(masks, self.box, self.batch.window.size, device=self.chain.pack.device)
+        return mask_to_model(
+            masks, self.box, self.batch.window.size, device=self.sampler.pack.device
+        )
 
 
 @dataclass
@@ -102,12 +101,9 @@ class _Surface(TakeLayer):
     is_storm: bool
     foams: bool
 
-    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
-        return self.begin(at, row, picture)()
-
-    def begin(self, at: PlateFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
         # A storm is dark between claps, and a bolt lights it.
-        flash = self.is_storm * at.peak * math.exp(-at.age / BOLT)
+        flash = self.is_storm * at.peak * math.exp(-at.age / BOLT_DECAY)
         level = at.held - _FLASH * flash if self.is_storm else at.level
         stand_in = at.placement.find_stand_in(self.look.parts)
         box = stand_in.box(at.frame.mask.shape) if stand_in else self.box
@@ -122,11 +118,11 @@ class SurfaceWindow(RegionWindow):
 
     @property
     def _look(self) -> Look:
-        return self.chain.dynamics.look[self.batch.window.start]
+        return self.sampler.dynamics.look[self.batch.window.start]
 
     @property
     def _placement(self) -> Placement:
-        return self.chain.placements.of_frame(int(self.timeline.frames[0]))
+        return self.sampler.placements.of_frame(int(self.timeline.frames[0]))
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         """Take the motion of a road from the placement. Dense flow sees a smooth one stand still."""
@@ -146,17 +142,13 @@ class SurfaceWindow(RegionWindow):
         return _Surface(
             self.box,
             self._look,
-            bool(shares["storm"][0]),
-            bool(shares["water"][0]) and not self._is_plain,
+            bool(shares["thunderstorm"][0]),
+            bool(shares["water"][0]) and self.sampler.recipe.effect.has("foam"),
         )
-
-    @property
-    def _is_plain(self) -> bool:
-        return has_first_pipeline(self.chain.recipe.effect.look)
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
         """Start all of the surface, however quiet the sound, and without what stands on it."""
-        chain = self.chain
+        sampler = self.sampler
         mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
         cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
         bare = source.lerp(extrapolate(source, mask), cover)
@@ -164,7 +156,7 @@ class SurfaceWindow(RegionWindow):
             # It is shown elsewhere, so the shapes of its crop mean nothing.
             bare, cover = torch.zeros_like(source), torch.ones_like(cover)
         loud = replace(self.timeline, levels=np.ones(len(mask)))
-        aids = loud, chain.pack, self.config.replace(round_boxes=False), chain.recipe.seed
+        aids = loud, sampler.pack, self.config.replace(round_boxes=False), sampler.recipe.seed
         return prepare_start(bare, cover, *aids, is_overlay=False, bolts=self._aim_bolts())
 
     def pictures(self, sampled: Tensor) -> Tensor:
@@ -180,7 +172,7 @@ class SurfaceWindow(RegionWindow):
         light = frames.mean(1, keepdim=True)
         deep, waves = soften(light, 0.08), soften(light, 0.01)
         rough = ramp(per_frame(self.timeline.levels, frames), *CALM)
-        distant, crisp = (1, 1) if self._is_plain else (_DISTANT, _CRISP)
+        distant, crisp = (_DISTANT, _CRISP) if self.sampler.recipe.effect.has("foam") else (1, 1)
         near = torch.linspace(distant, 1, light.shape[2]).to(light)[:, None]
         for band, gain, (calm, loud) in (
             (waves - deep, near, _WAVES),
@@ -193,8 +185,8 @@ class SurfaceWindow(RegionWindow):
         """Return where the drawn storm would strike, unless the user's region is the place."""
         bolts, box = {}, self.box
         for i in np.flatnonzero(self.timeline.flashes).tolist():
-            at = backdrop_of(self.chain, self.batch.frames[i], self.batch.window.start + i)
+            at = cue_frame(self.sampler, self.batch.frames[i], self.batch.window.start + i)
             if not at.placement.is_given:
                 site, *_ = at.find_sites(thunderstorm)
-                bolts[i] = (site.x * self.chain.frame_size[1] - box.x) / box.width
+                bolts[i] = (site.x * self.sampler.frame_size[1] - box.x) / box.width
         return bolts

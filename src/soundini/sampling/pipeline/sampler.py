@@ -3,37 +3,28 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
-from itertools import groupby
-from typing import Self
 
 import numpy as np
 
 from soundini.base.boxes import Box, area_size, roi_box
 from soundini.config.recipe import Recipe
-from soundini.cues.strikes import NOT_YET
-from soundini.errors import ConfigError, Option
-from soundini.hearing.looks import blazes, is_sky, is_water
-from soundini.hearing.table import Look
-from soundini.legacy.versions import aids_every_pack
-from soundini.models.store import SMALL_PACK, UNETS
+from soundini.hearing.looks import is_sky
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.loop.setup import set_up_models
 from soundini.paper.loop.window import WindowInputs
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.base import check_pixel_model
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
 from soundini.paper.pipeline.stages import PipelineStage, gradient_share, plan_stages
 from soundini.paper.pipeline.temporal import guided_stride
-from soundini.paper.pipeline.timeline import KINDS, Timeline
-from soundini.sampling.keyframes.chain import ChainSampler
+from soundini.paper.pipeline.timeline import Timeline, kinds_of
+from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.pipeline.fires import FireWindow
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pipeline.window import PipelineInputs
 from soundini.sampling.windows.plan import (
-    Keyframe,
+    PlanEntry,
     Window,
     split_frames,
     spread_keyframes,
@@ -41,14 +32,12 @@ from soundini.sampling.windows.plan import (
 )
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.step_costs import pipeline_step_costs
-from soundini.sampling.windows.store import FinishedWindow, RunningWindow
+from soundini.soundtrack.deciding import runs_of
 
 _ASPECT = 3.0
 """Largest ratio of the sides of a crop."""
 _GLANCE, _STRAY = 12, 0.02
 """Frames between the masks by which a surface is cropped, and the share of each that may lie above its box, or below."""
-_MIXED = 0.5
-"""Seconds on each side of a change of sound in which the targets are mixed."""
 _WINDOWS = {
     "frame": RegionWindow,
     "surface": SurfaceWindow,
@@ -58,36 +47,18 @@ _WINDOWS = {
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
-class PipelineSampler(ChainSampler):
-    """Runs the pipeline's loop on overlapping windows, with the same targets and placement as keyframes."""
+class PipelineSampler(SceneSampler):
+    """Runs the pipeline's loop on overlapping windows."""
+
+    config: PipelineConfig
 
     @cached_property
     def stride(self) -> int:
-        return stride_at(self.recipe.window, 1 / self._interval)
+        return round(float(self._strides.mean()))
 
     @property
     def counts_keyframes(self) -> bool:
         return False
-
-    def with_separate_sounds(self) -> Self:
-        """Let the sound before an explosion go on until its bang, and mix no target with that of another take."""
-        dynamics, rows = self.dynamics, np.arange(len(self.cues))
-        waits = (self._pictures == "explosion") & (dynamics.age >= NOT_YET)
-        margin = round(_MIXED / self._interval)
-        for run in np.split(
-            rows.copy(), np.flatnonzero(self._pictures[1:] != self._pictures[:-1]) + 1
-        ):
-            first, last, most = run[0], run[-1], min(margin, (len(run) - 1) // 2)
-            rows[run] = run.clip(first + most * (first > 0), last - most * (last < len(rows) - 1))
-        shown = np.maximum.accumulate(np.arange(len(rows)) * ~waits)
-        return replace(
-            self,
-            kinds=[self.kinds[row] for row in shown],
-            steady=self.steady[rows[shown]],
-            dynamics=replace(
-                dynamics, look=dynamics.look[shown], category=dynamics.category[shown]
-            ),
-        )
 
     def split(self) -> list[Window]:
         """Cut each take into windows that share one sampled frame. All of them have the same crop."""
@@ -102,25 +73,24 @@ class PipelineSampler(ChainSampler):
                     self._bounds_of(take), self.frame_size, pad=region.pad, aspect=_ASPECT
                 )
             size = area_size(box or Box(0, 0, 1, 1), region.size, stride)
-            rows = spread_keyframes(take.start, take.stop, hits, self.stride)
+            rows = spread_keyframes(take.start, take.stop, hits, self._strides)
             for first, stop in split_frames(len(rows), config):
                 start, end = rows[first], rows[stop - 1] + 1
                 sampled = tuple(row - start for row in rows[first:stop])
                 windows.append(Window(len(windows), start, end, box, size, sampled))
         return windows
 
-    def make_plan(self) -> list[Keyframe]:
-        plan: list[Keyframe] = []
+    def make_plan(self) -> list[PlanEntry]:
+        plan: list[PlanEntry] = []
         cuts = set(self.cues.shot_borders)
         for window in self.windows:
             start = window.start
             if window.box is None or not self._is_shown(start):
-                plan.append(Keyframe(window))
+                plan.append(PlanEntry(window))
                 continue
-            kind = "surface" if self.kinds[start] == "tile" else self.kinds[start]
-            shared = bool(plan) and plan[-1].window.stop > start
+            kind, shared = self.kinds[start], bool(plan) and plan[-1].window.stop > start
             rows = window.sampled_rows[shared:]
-            entry = Keyframe(window, kind, rows, len(rows), len(plan) - 1 if shared else None)
+            entry = PlanEntry(window, kind, rows, len(rows), len(plan) - 1 if shared else None)
             follows = bool(plan and plan[-1].rows) and not shared and start not in cuts
             is_sudden = len(window) == 1 or self._timeline.is_onset[window.sampled_rows[:2]].any()
             plan.append(replace(entry, fades_in=follows and not is_sudden))
@@ -129,10 +99,7 @@ class PipelineSampler(ChainSampler):
     def renderer(self, batch: WindowFrames) -> Renderer:
         window = batch.window
         timeline = self._timeline.select(list(range(window.start, window.stop)))
-        return _WINDOWS[batch.keyframe.kind](self, batch, timeline, self._config)
-
-    def fits(self, keyframe: Keyframe, stored: FinishedWindow | RunningWindow) -> bool:
-        return True
+        return _WINDOWS[batch.entry.kind](self, batch, timeline, self.config)
 
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
@@ -145,17 +112,17 @@ class PipelineSampler(ChainSampler):
             BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or count),
             self._stages((height, width)),
             inputs.start,
-            inputs.pairs if self._config.follows_flow else None,
+            inputs.pairs if self.config.follows_flow else None,
             recipe.seed,
             self.terms,
             inputs.seam,
             state,
         )
 
-    def step_costs(self, keyframe: Keyframe) -> np.ndarray:
-        if not keyframe.rows:
+    def step_costs(self, entry: PlanEntry) -> np.ndarray:
+        if not entry.rows:
             return np.zeros(0)
-        size, frames = self.size_of(keyframe), keyframe.pictures
+        size, frames = self.size_of(entry), entry.pictures
         if (key := repr((size, frames))) not in self._costs:
             work = frames, self.guided_of(frames), self.pack.joint.image_size
             is_slim = isinstance(self.pack.denoiser, SlimDenoiser)
@@ -164,9 +131,9 @@ class PipelineSampler(ChainSampler):
         return self._costs[key]
 
     def guided_of(self, frames: int) -> int:
-        if self.terms or not self._config.share_gradient:
+        if self.terms or not self.config.share_gradient:
             return frames
-        return max(1, round(frames / guided_stride(self.stride * self._interval)))
+        return max(1, round(frames / guided_stride(self.stride * self.cues.durations.mean())))
 
     def gradient_share(self, size: tuple[int, int]) -> float:
         return gradient_share(self._stages(size))
@@ -176,24 +143,27 @@ class PipelineSampler(ChainSampler):
         coarse = size
         if 0 < side < self.recipe.region.size:
             coarse = area_size(Box(0, 0, size[1], size[0]), side, prior.stride)
-        return plan_stages(prior, self._config, coarse, size)
+        return plan_stages(prior, self.config, coarse, size)
 
     def _takes(self) -> Iterator[range]:
         """Yield the runs of frames that show one moving picture, or none. A cut, a silence or another kind of sound ends one."""
         shots = np.searchsorted(self.cues.shot_borders, range(len(self.cues)), "right")
+        kinds = kinds_of(self.dynamics, self.config)
 
         def shown(row: int) -> object:
-            what = shots[row], self.kinds[row], self._pictures[row], is_sky(self.dynamics.look[row])
-            return self._is_shown(row) and what
+            look, surface = self.dynamics.look[row], None
+            if self.kinds[row] == "surface":  # its compositor keeps the first look of a take
+                placement = self.placements.of_frame(int(self.cues.frames[row]))
+                surface = look.picture, placement.find_stand_in(look.parts)
+            return shots[row], self.kinds[row], kinds[row], is_sky(look), surface
 
-        for _, group in groupby(range(len(self.cues)), shown):
-            rows = list(group)
+        for rows in runs_of(self._is_shown(row) and shown(row) for row in range(len(self.cues))):
             yield range(rows[0], rows[-1] + 1)
 
     def _bounds_of(self, take: range) -> Box:
         """Return the box around a take's masks. A surface goes on beyond its crop, so stray specks of it do not count."""
         whole = reduce(Box.union, filter(None, self.bounds[take.start : take.stop]))
-        if self.kinds[take.start] != "tile":
+        if self.kinds[take.start] != "surface":
             return whole
         masks, first = self.placements.region.masks, self.placements.footage.frames.start
         ends = []
@@ -207,62 +177,13 @@ class PipelineSampler(ChainSampler):
         return bool(self.bounds[row] and self.dynamics.held[row])
 
     @cached_property
-    def _config(self) -> PipelineConfig:
-        config = PipelineConfig.from_recipe(self.recipe)
-        return config.as_published() if is_unaided(self.pack, self.recipe) else config
-
-    @cached_property
-    def _interval(self) -> float:
-        return float(self.cues.durations.mean())
-
-    @cached_property
-    def _pictures(self) -> np.ndarray:
-        if not (self._config.natural_motion or self._config.key_flames):
-            return np.full(len(self.cues), "other")
-        return np.array(list(map(_picture_of, self.dynamics.category, self.dynamics.look)))
+    def _strides(self) -> np.ndarray:
+        """The stride that suits the duration of each frame."""
+        rates = (1 / self.cues.durations.clip(1e-3)).round(3)
+        return np.array([stride_at(self.recipe.window, rate) for rate in rates])
 
     @cached_property
     def _timeline(self) -> Timeline:
-        """The sound at every frame, from the cue sheet, so that all settings of the sound count."""
-        dynamics, pictures = self.dynamics, self._pictures
-        is_hit = dynamics.is_hit.copy()
-        is_hit[0] |= dynamics.age[0] < self._interval
-        targets = self.steady.clone()
-        if bursts := np.flatnonzero(pictures == "explosion").tolist():
-            targets[bursts] = self.embed("cooling", bursts)
-        timeline = Timeline(
-            interval=self._interval,
-            frames=self.cues.frames,
-            targets=targets.to(self.pack.device),
-            levels=(dynamics.level + dynamics.held) / 2,
-            peaks=dynamics.peak,
-            shares={name: 1.0 * (pictures == name) for name in KINDS},
-            ages=dynamics.age,
-            is_onset=is_hit & np.isin(pictures, ("explosion", "storm")),
-            flashes=np.zeros(len(pictures)),
-        )
+        timeline = Timeline.of(self.dynamics, self.cues.frames, self.embeds, self.pack, self.config)
         # A bolt fades until the next sampled frame. In a pan, a second one would show beside it.
-        return timeline.with_lightning(self.pack.looks, 0) if self.pack.has_looks else timeline
-
-
-def is_unaided(pack: ModelPack, recipe: Recipe) -> bool:
-    """Return whether the pipeline runs the paper's own networks, which get none of our aids."""
-    is_new = not aids_every_pack(recipe.effect.look)
-    return recipe.window.is_pipeline and pack.name in UNETS and is_new
-
-
-def check_pipeline(pack: ModelPack, recipe: Recipe) -> None:
-    check_pixel_model(pack)
-    if recipe.method not in ("auto", "soundini"):
-        raise ConfigError(
-            "the preset pipeline runs only the paper's method; for {method}, use {option}",
-            method=recipe.method,
-            option=Option("preset", SMALL_PACK),
-        )
-
-
-def _picture_of(category: str, look: Look) -> str:
-    """Return the key of :data:`KINDS` for a sound."""
-    if blazes(look):
-        return "explosion" if category == "explosion" else "fire"
-    return "storm" if category == "thunderstorm" else "water" if is_water(look) else "other"
+        return timeline.with_lightning(self.pack, 0)

@@ -15,12 +15,12 @@ from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import binary, resized
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.motion import SPEED, add_own_motion
+from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.sampling.canvases.renderers import SampledLayer, composite_layer
-from soundini.sampling.keyframes.chain import ChainSampler
+from soundini.sampling.compositing.sampler import SceneSampler
+from soundini.sampling.compositing.window import SampledLayer, composite_layer
 from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
@@ -52,9 +52,9 @@ class PipelineWindow(Renderer):
     """
 
     def __init__(
-        self, chain: ChainSampler, batch: WindowFrames, timeline: Timeline, config: PipelineConfig
+        self, sampler: SceneSampler, batch: WindowFrames, timeline: Timeline, config: PipelineConfig
     ) -> None:
-        self.chain, self.batch, self.timeline, self.config = chain, batch, timeline, config
+        self.sampler, self.batch, self.timeline, self.config = sampler, batch, timeline, config
         self.rows = list(batch.window.sampled)
         self.layer = batch.inherit(TakeLayer) or self.make_layer()
         self._recorded = dict(batch.stored.seam if batch.stored else {})
@@ -109,7 +109,7 @@ class PipelineWindow(Renderer):
             sampled = self.start.select(self.rows).sharpen(sampled)
         pictures = self.pictures(sampled).split(1)
         layer.last = pictures[-1]
-        return composite_layer(self.chain, self.batch, layer, pictures), layer
+        return composite_layer(self.sampler, self.batch, layer, pictures), layer
 
     def interpolate(self, sampled: Tensor) -> Tensor:
         """Morph pictures of the sampled frames along the flow, ``[K, 3, h, w]`` -> ``[T, 3, h, w]``."""
@@ -118,7 +118,7 @@ class PipelineWindow(Renderer):
         keys, onsets = torch.cat([sampled, cover, cover], 1), np.flatnonzero(self.timeline.is_onset)
         frames = torch.empty_like(start.source)
         frames[self.rows] = sampled
-        for i, layer in morph_layers(keys, self.rows, onsets, motion, self.chain.pack.flow):
+        for i, layer in morph_layers(keys, self.rows, onsets, motion, self.sampler.pack.flow):
             frames[i] = layer[0, :3]
         return frames
 
@@ -126,8 +126,5 @@ class PipelineWindow(Renderer):
     def _prepared(self) -> tuple[Start, FlowPairs]:
         start, motion = self.make_start()
         if self.config.natural_motion and len(motion):
-            window = self.batch.window
-            travel = torch.from_numpy(self.chain.dynamics.travel[window.start : window.stop])
-            steps = SPEED * travel.diff(dim=0).float()
-            motion = add_own_motion(motion, start.matte, self.timeline, steps)
+            motion = add_own_motion(motion, start.matte, self.timeline)
         return replace(start, timeline=self.timeline), motion

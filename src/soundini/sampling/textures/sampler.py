@@ -25,10 +25,10 @@ from soundini.paper.joint.looks import Looks
 from soundini.paper.loop.stages import MAX_VIEWS
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.targets import choose_looks, embed_passages
 from soundini.placement.placement import Placements
-from soundini.sampling.sound.targets import embed_looks
 from soundini.sampling.textures.latent import sample_textures
-from soundini.sampling.windows.plan import Keyframe, Window, plan_windows, within_shots
+from soundini.sampling.windows.plan import PlanEntry, Window, plan_windows, within_shots
 from soundini.sampling.windows.sampler import Renderer, Sampler, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow, RunningWindow
 from soundini.soundtrack.align import AlignedSound
@@ -65,23 +65,23 @@ class TextureSampler(Sampler):
     def at_strength(self, strength: np.ndarray) -> Self:
         return replace(self, course=replace(self.course, strength=strength))
 
-    def make_plan(self) -> list[Keyframe]:
+    def make_plan(self) -> list[PlanEntry]:
         return [self._plan_window(window) for window in self.windows]
 
-    def _plan_window(self, window: Window) -> Keyframe:
+    def _plan_window(self, window: Window) -> PlanEntry:
         if not (count := len(self.new_materials.get(window.index, ()))):
-            return Keyframe(window)
+            return PlanEntry(window)
         views = self.recipe.guidance.augment.views * max(1, self.recipe.window.frames // count)
         settings = {"guidance__augment__views": min(views, MAX_VIEWS)}
-        return Keyframe(window, "texture", window.sampled_rows[:count], count, settings=settings)
+        return PlanEntry(window, "texture", window.sampled_rows[:count], count, settings=settings)
 
     def renderer(self, batch: WindowFrames) -> Renderer:
         return _TextureRenderer(self, batch, self.new_materials[batch.window.index])
 
-    def fits(self, keyframe: Keyframe, stored: FinishedWindow | RunningWindow) -> bool:
+    def fits(self, entry: PlanEntry, stored: FinishedWindow | RunningWindow) -> bool:
         if isinstance(stored, FinishedWindow):
             return stored.result.size > 0
-        return len(stored.x) == keyframe.pictures  # older jobs sampled other latents
+        return len(stored.x) == entry.pictures  # older jobs sampled other latents
 
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
@@ -153,10 +153,9 @@ def plan_textures(
     call for new materials, so that a sound that wavers does not take many.
     """
     looks, words = pack.looks, recipe.guidance.words
-    embeds, shown = embed_looks(track, pack, words)
+    embeds, shown = embed_passages(track, pack, words), choose_looks(track, pack, words)
     is_shaded = placements.first.is_a(outlines_thing)
-    substances = [words or look.thing or look.phrases[0] for look in shown.looks.values()]
-    substances = [substances[column] for column in shown.shares.argmax(1)]
+    substances = [words or look.thing or look.phrases[0] for look in shown.by_frame]
     spans = within_shots(cues.shot_borders, recipe.window)
     heard = [row for *_, keyframes in spans for row in keyframes if cues.strength[row]]
     candidates = [int(cues.strength.argmax()), *heard]

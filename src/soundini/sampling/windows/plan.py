@@ -1,5 +1,6 @@
 """The entries of a sampling plan, and the ways to split a video into their windows. This needs no torch."""
 
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import reduce
@@ -10,9 +11,6 @@ import numpy as np
 
 from soundini.base.boxes import MAX_ASPECT, Box, area_size, edit_size, roi_box
 from soundini.config.recipe import RegionConfig, WindowConfig
-
-MISSED = 0.3
-"""Share of a peak of the strength below which a keyframe shows nothing of it."""
 
 Span = tuple[int, int, list[int]]
 """The start, the stop and the keyframes of a window."""
@@ -62,7 +60,7 @@ class Window:
 
 
 @dataclass(frozen=True)
-class Keyframe:
+class PlanEntry:
     """One entry of a plan: one run of the denoising loop, and the frames that are made from it.
 
     Args:
@@ -73,7 +71,7 @@ class Keyframe:
         predecessor: the position in the plan of the entry that it continues, which is the one before.
         depth: the number of its predecessors. It seeds the noise of a tile, which can then serve any video.
         noise_level: at which sampling starts from the predecessor, or 1 to start from noise.
-        target: what guidance aims at, see :meth:`~soundini.sampling.keyframes.chain.ChainSampler.embed`.
+        target: what guidance aims at, see :meth:`~soundini.sampling.keyframes.chain.KeyframeSampler.embed`.
         extra: the phrase of one more picture that is sampled with it, such as the bolt of a storm.
         settings: those that differ from the recipe, as arguments of its ``replace``.
         is_draft: whether it is not shown, and only starts the next entry.
@@ -197,50 +195,20 @@ def stride_at(config: WindowConfig, frame_rate: float) -> int:
     return max(1, round(min(frame_rate / config.rate, config.stride)))
 
 
-def spread_keyframes(first: int, stop: int, hits: Sequence[int], stride: int) -> list[int]:
-    """Return both ends of some frames, their hits, and frames evenly between that are at most ``stride`` apart."""
-    places = [first]
+def spread_keyframes(
+    first: int, stop: int, hits: Sequence[int], stride: int | np.ndarray
+) -> list[int]:
+    """Return both ends of some frames, their hits, and frames evenly between that are at most a stride apart.
+
+    Args:
+        stride: one for all frames, or one for each if their durations differ.
+    """
+    places, steps = [first], 1 / np.resize(stride, stop)
     for a, b in pairwise(sorted({first, stop - 1, *(i for i in hits if first < i < stop)})):
-        count = -(-(b - a) // stride)
-        places += [a + round(i * (b - a) / count) for i in range(1, count + 1)]
-    return places
-
-
-def at_hits(borders: Sequence[int], hits: Sequence[int], config: WindowConfig) -> Iterator[Span]:
-    """Yield windows like :func:`within_shots`, with a keyframe at each hit and as few as possible between."""
-    gaps = max(1, config.frames - 1)
-    for first, stop in pairwise(borders):
-        places = spread_keyframes(first, stop, hits, config.stride)
-        for i in range(0, max(1, len(places) - 1), gaps):
-            keyframes = places[i : i + gaps + 1]
-            yield keyframes[0], keyframes[-1] + 1, keyframes
-
-
-def at_intervals(borders: Sequence[int], stride: int) -> Iterator[Span]:
-    """Yield each shot with every ``stride``-th of its frames, and the last."""
-    for first, stop in pairwise(borders):
-        yield first, stop, [first + i for i in place_keyframes(stop - first, stride)]
-
-
-def with_passages(spans: Iterable[Span], strength: np.ndarray) -> Iterator[Span]:
-    """Add a keyframe at the peak of whatever is heard between two keyframes that show nothing of it."""
-    for start, stop, keyframes in spans:
-        peaks = []
-        for a, b in pairwise(keyframes):
-            peak = a + int(strength[a : b + 1].argmax())
-            if max(strength[a], strength[b]) < MISSED * strength[peak]:
-                peaks.append(peak)
-        yield start, stop, sorted([*keyframes, *peaks])
-
-
-def one_by_one(spans: Iterable[Span]) -> Iterator[Span]:
-    """Split windows that share keyframes, so that each has one new keyframe."""
-    last = None
-    for start, _, keyframes in spans:
-        if start != last:
-            yield start, start + 1, [start]
-        yield from ((a, b + 1, [a, b]) for a, b in pairwise(keyframes))
-        last = keyframes[-1]
+        way = np.append(0, steps[a:b].cumsum())
+        even = np.linspace(0, way[-1], 1 + math.ceil(round(way[-1], 6)))
+        places += [a + round(x) for x in np.interp(even, way, range(len(way))).round(6)]
+    return sorted({*places})
 
 
 def _union(boxes: Sequence[Box | None]) -> Box | None:

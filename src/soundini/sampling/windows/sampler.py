@@ -19,17 +19,14 @@ from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.events import EditEvent, FitStepDone, StepDone
-from soundini.hearing.table import Look
-from soundini.kit.effect import Effect
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.loop.window import OwnTerm, WindowInputs, count_steps
 from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.windows.canvas_store import StoredCanvas
 from soundini.sampling.windows.dispatch import applied, edit_window, method_of
 from soundini.sampling.windows.method import FitStep, check_steps
-from soundini.sampling.windows.plan import Keyframe, Window
+from soundini.sampling.windows.plan import PlanEntry, Window
 from soundini.sampling.windows.step_costs import step_costs
-from soundini.sampling.windows.store import FinishedWindow, Progress, RunningWindow
+from soundini.sampling.windows.store import FinishedWindow, Progress, RunningWindow, WindowCache
 
 TIDY_PIXELS = 50_000_000
 """Number of edited pixels between two calls of :func:`return_memory`. A call after every small window is slow."""
@@ -56,7 +53,7 @@ class WindowFrames:
         stored: what a resumed job holds of this entry.
     """
 
-    keyframe: Keyframe
+    entry: PlanEntry
     frames: Sequence[Frame]
     shared: int
     before: Frame | None
@@ -66,7 +63,7 @@ class WindowFrames:
 
     @property
     def window(self) -> Window:
-        return self.keyframe.window
+        return self.entry.window
 
     def inherit(self, kind: type[State]) -> State | None:
         assert self.inherited is None or isinstance(self.inherited, kind)
@@ -115,42 +112,10 @@ class Sampler(ABC):
     frame_size: tuple[int, int]
     windows: Sequence[Window] = ()
     bounds: Sequence[Box | None] = ()
-    stored_plan: Sequence[Keyframe] = ()
+    stored_plan: Sequence[PlanEntry] = ()
     terms: tuple[OwnTerm, ...] = ()
     phrases: Mapping[int, Mapping[str, float]] = field(default_factory=dict)
     _costs: dict[str, np.ndarray] = field(default_factory=dict, init=False)
-
-    @property
-    def label(self) -> str:
-        """The kind of sound or material that is shown, if that has a name."""
-        return ""
-
-    @property
-    def needs_mattes(self) -> bool:
-        return False
-
-    @property
-    def imitated(self) -> list[Effect]:
-        """The effects at whose sites, and with whose hits, it shows what it samples."""
-        return []
-
-    @property
-    def surfaces(self) -> Sequence[Look | None]:
-        """The look of the water, sky or ground in each frame, or None where no such surface is sampled."""
-        return [None] * len(self.cues)
-
-    @property
-    def needs_drawn_rain(self) -> bool:
-        return False
-
-    @property
-    def shows_water(self) -> bool:
-        """Whether it lays water in which figures wade."""
-        return False
-
-    @property
-    def shows_hits(self) -> bool:
-        return False
 
     @cached_property
     def stride(self) -> int:
@@ -175,15 +140,19 @@ class Sampler(ABC):
         """Split the frames into windows."""
 
     @abstractmethod
-    def make_plan(self) -> list[Keyframe]:
+    def make_plan(self) -> list[PlanEntry]:
         """Decide what is sampled in each window."""
 
     @abstractmethod
     def renderer(self, batch: WindowFrames) -> Renderer: ...
 
-    def fits(self, keyframe: Keyframe, stored: FinishedWindow | RunningWindow) -> bool:
+    def fits(self, entry: PlanEntry, stored: FinishedWindow | RunningWindow) -> bool:
         """Return whether a stored window serves an entry. An earlier release may have planned another."""
         return True
+
+    def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> WindowCache | None:
+        """Return where an entry is kept for later edits, if it depends on no video."""
+        return None
 
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
@@ -191,7 +160,7 @@ class Sampler(ABC):
         return edit_window(self.pack, inputs, recipe, state)
 
     @cached_property
-    def plan(self) -> Sequence[Keyframe]:
+    def plan(self) -> Sequence[PlanEntry]:
         return self.stored_plan or self.make_plan()
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
@@ -219,13 +188,13 @@ class Sampler(ABC):
         """Return the sampling of the same frames by a sound of another strength, and without hits, for an estimate."""
         return replace(self, cues=replace(self.cues, strength=strength))
 
-    def recipe_of(self, keyframe: Keyframe) -> Recipe:
-        return self.recipe.replace(**keyframe.settings) if keyframe.settings else self.recipe
+    def recipe_of(self, entry: PlanEntry) -> Recipe:
+        return self.recipe.replace(**entry.settings) if entry.settings else self.recipe
 
-    def size_of(self, keyframe: Keyframe) -> tuple[int, int]:
+    def size_of(self, entry: PlanEntry) -> tuple[int, int]:
         """Return the size at which an entry is sampled. A fire or an explosion has that area, in the shape of its site."""
-        side = round_side(self.recipe_of(keyframe).region.size, self.pack.denoiser.stride)
-        return (side, side) if keyframe.is_layer else keyframe.window.size
+        side = round_side(self.recipe_of(entry).region.size, self.pack.denoiser.stride)
+        return (side, side) if entry.is_layer else entry.window.size
 
     @property
     def size(self) -> tuple[int, int]:
@@ -237,8 +206,8 @@ class Sampler(ABC):
         """Network evaluations of a window that starts from noise, each over its frames."""
         return method_of(self.recipe).evaluations(self.recipe, self.pack)
 
-    def steps_of(self, keyframe: Keyframe) -> int:
-        return len(self.step_costs(keyframe))
+    def steps_of(self, entry: PlanEntry) -> int:
+        return len(self.step_costs(entry))
 
     @cached_property
     def steps(self) -> int:
@@ -250,21 +219,21 @@ class Sampler(ABC):
         pictures = method_of(self.recipe).pictures
         return sum(self.steps_of(each) * pictures(each.pictures) for each in self.plan)
 
-    def step_costs(self, keyframe: Keyframe) -> np.ndarray:
+    def step_costs(self, entry: PlanEntry) -> np.ndarray:
         """Return the time of each step of an entry, in the units of :func:`~soundini.sampling.windows.step_costs.step_costs`."""
-        if not keyframe.rows:
+        if not entry.rows:
             return np.zeros(0)
-        method, level = method_of(self.recipe), keyframe.noise_level
+        method, level = method_of(self.recipe), entry.noise_level
         # Planning stages is too slow to repeat for entries that differ only in their seeds.
-        key = repr((keyframe.kind, level, {**keyframe.settings, "seed": 0}))
+        key = repr((entry.kind, level, {**entry.settings, "seed": 0}))
         if key not in self._costs:
-            recipe, pack = self.recipe_of(keyframe), self.pack
+            recipe, pack = self.recipe_of(entry), self.pack
             steps = (
                 count_steps(recipe, pack, level) if level < 1 else method.evaluations(recipe, pack)
             )
-            each = step_costs(recipe, self.size_of(keyframe), noise_level=level)
+            each = step_costs(recipe, self.size_of(entry), noise_level=level)
             self._costs[key] = each[np.linspace(0, len(each), steps, endpoint=False).astype(int)]
-        return method.pictures(max(1, keyframe.pictures) + bool(keyframe.extra)) * self._costs[key]
+        return method.pictures(max(1, entry.pictures) + bool(entry.extra)) * self._costs[key]
 
     def run(self, stream: Stream, progress: Progress, first_window: int = 0) -> Stream:
         """Edit the frames, one entry of the plan after the other.
@@ -276,20 +245,20 @@ class Sampler(ABC):
         frames: list[Frame] = []
         last = early = inherited = outgoing = None
         edited_until = pixels = 0
-        for index, (keyframe, following) in enumerate(
+        for index, (entry, following) in enumerate(
             zip(self.plan, [*self.plan[1:], None], strict=True)
         ):
-            window = keyframe.window
+            window = entry.window
             frames += yield from take(stream, len(window) - len(frames))
-            if keyframe.predecessor is None:
+            if entry.predecessor is None:
                 inherited, outgoing = None, inherited
-            if keyframe.kind != "copy":
+            if entry.kind != "copy":
                 shared, stored = max(0, edited_until - window.start), steps.load(index)
-                batch = WindowFrames(keyframe, frames, shared, last, inherited, outgoing, stored)
+                batch = WindowFrames(entry, frames, shared, last, inherited, outgoing, stored)
                 renderer = self.renderer(batch)
                 finished = yield from steps.sample_unless_stored(index, renderer, stored)
                 frames, inherited = renderer.composite(finished)
-                edited_until = edited_until if keyframe.is_draft else window.stop
+                edited_until = edited_until if entry.is_draft else window.stop
                 del batch, renderer  # they hold native frames, which are large
             done = window.stop if following is None else following.window.start
             for _ in range(window.start, done):
@@ -325,31 +294,27 @@ class _Steps:
     def sample_unless_stored(
         self, index: int, renderer: Renderer, stored: FinishedWindow | RunningWindow | None
     ) -> Generator[EditEvent, None, FinishedWindow]:
-        progress, keyframe = self.progress, self.sampler.plan[index]
+        progress, entry = self.progress, self.sampler.plan[index]
         if isinstance(stored, FinishedWindow):
             finished = stored
-        elif keyframe.rows:
+        elif entry.rows:
             finished = yield from self._sample(index, renderer, stored)
         else:
             finished = replace(renderer.finish(torch.empty(0)), losses=self._losses)
         if finished is not stored and progress.store is not None:
             progress.store.save(self.first_window + index, finished)
-        progress.add(self.first_window, finished, self.sampler.steps_of(keyframe), keyframe.canvas)
+        progress.add(self.first_window, finished, self.sampler.steps_of(entry), entry.canvas)
         return finished
 
     def _sample(
         self, index: int, renderer: Renderer, running: RunningWindow | None
     ) -> Generator[EditEvent, None, FinishedWindow]:
-        """Sample an entry, unless an earlier edit has sampled the same tile or plate."""
-        sampler, pack = self.sampler, self.sampler.pack
+        """Sample an entry, unless an earlier edit has sampled the same."""
+        sampler = self.sampler
         inputs, recipe = renderer.prepare(), sampler.recipe_of(sampler.plan[index])
-        cache = None
-        if sampler.plan[index].kind in ("tile", "plate") and not (
-            sampler.terms or pack.has_objects
-        ):
-            cache = StoredCanvas(pack, inputs, recipe)
-            if finished := cache.load_window():
-                return finished
+        cache = sampler.cache_of(sampler.plan[index], inputs)
+        if cache and (finished := cache.load_window()):
+            return finished
         began = time.perf_counter() - (running.seconds if running else 0.0)
         x, losses = yield from self._denoise(index, inputs, recipe, running, began, renderer.seam)
         finished = replace(renderer.finish(x), losses=losses, seconds=time.perf_counter() - began)

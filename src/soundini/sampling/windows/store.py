@@ -90,6 +90,12 @@ class WindowStore(Protocol):
         ...
 
 
+class WindowCache(Protocol):
+    def load_window(self) -> FinishedWindow | None: ...
+
+    def save_window(self, window: FinishedWindow) -> None: ...
+
+
 @dataclass
 class Progress:
     """What the passes of a running edit share, so that their steps count as those of one.

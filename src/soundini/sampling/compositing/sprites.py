@@ -16,7 +16,7 @@ from soundini.drawing.stream import Frame
 from soundini.effects.explosion import OUTLASTS
 from soundini.kit.layout import Spot
 from soundini.placement.sites import Site
-from soundini.sampling.canvases.elements import PlateFrame, add_layer
+from soundini.sampling.compositing.layers import CuedFrame, add_layer
 
 KINDLING = 0.05
 """Seconds in which a sprite gets two thirds of the way to a new size."""
@@ -61,7 +61,7 @@ class Sprites:
     count: int = 0
     headroom: float | None = None
 
-    def carry(self, at: PlateFrame) -> Sprites:
+    def carry(self, at: CuedFrame) -> Sprites:
         """Return the state in the next frame: older, moved with the ground, and without what has faded."""
         seconds = float(at.cue.durations[0])
 
@@ -81,7 +81,7 @@ class Sprites:
         self.active.append(Sprite(site, age, size, number=self.count))
         self.count += 1
 
-    def grow(self, at: PlateFrame, size: float) -> None:
+    def grow(self, at: CuedFrame, size: float) -> None:
         for each in self.active:
             each.size += (size - each.size) * -math.expm1(-float(at.cue.durations[0]) / KINDLING)
 
@@ -89,29 +89,17 @@ class Sprites:
 class Element(Protocol):
     """How one kind of sprite moves and is drawn. Layers are premultiplied RGBA."""
 
-    def update(self, at: PlateFrame, sprites: Sprites) -> None:
+    def update(self, at: CuedFrame, sprites: Sprites) -> None:
         """Match the sprites to the sites and the sound of a frame."""
         ...
 
-    def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
+    def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         """Return the rectangle around a sprite, by the middle of its lower edge."""
         ...
 
-    def draft(self, at: PlateFrame, sprite: Sprite, plate: np.ndarray, rows: int) -> np.ndarray:
-        """Arrange copies of a plate in a layer of some height that spans the extent."""
-        ...
-
-    def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         """Return a layer of the whole scene, with a cut-out in the extent."""
         ...
-
-
-def blank_draft(spot: Spot, extent: Spot, rows: int) -> tuple[np.ndarray, Spot]:
-    """Return an empty layer that spans an extent, and a spot in heights of that layer."""
-    unit = max(extent.height, 1e-3)
-    layer = np.zeros((rows, max(1, round(rows * extent.width / unit)), 4), np.float32)
-    row, column = 1 + (spot.row - extent.row) / unit, extent.width / 2 / unit
-    return layer, Spot(row, column, spot.height / unit, spot.width / unit)
 
 
 _STATES = TypeAdapter(list[Sprites])
@@ -127,7 +115,7 @@ class SpriteCompositor:
         self._pictures: dict[int, np.ndarray] = {}
 
     def track(
-        self, frames: Sequence[PlateFrame], stored: Sequence[object] = ()
+        self, frames: Sequence[CuedFrame], stored: Sequence[object] = ()
     ) -> list[dict[str, object]]:
         """Track the next frames before they are rendered, and return their states as JSON values.
 
@@ -142,16 +130,12 @@ class SpriteCompositor:
             self._ahead[at.number] = self._latest = state
         return [asdict(self._ahead[at.number]) for at in frames]
 
-    def main_sprite(self, at: PlateFrame) -> Sprite | None:
+    def main_sprite(self, at: CuedFrame) -> Sprite | None:
         """Return the first active sprite of a frame that is tracked and not yet rendered."""
         return next(iter(self._ahead.get(at.number, Sprites()).active), None)
 
-    def render(self, at: PlateFrame, cutout: np.ndarray) -> Frame:
-        """Return the next frame with a cut-out at each active sprite. One that fades keeps its last."""
-        return self.begin(at, cutout)()
-
-    def begin(self, at: PlateFrame, cutout: np.ndarray) -> Callable[[], Frame]:
-        """Make the layers of the next frame, and return a function that composites them in any thread."""
+    def begin(self, at: CuedFrame, cutout: np.ndarray) -> Callable[[], Frame]:
+        """Put a cut-out at each sprite of the next frame, and return a function that composites them in any thread."""
         if at.number not in self._ahead:
             self.track([at])
         scene, state = at.scene, self._ahead.pop(at.number)

@@ -229,7 +229,9 @@ def _onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
     if not driver.follows_beat or not len(beats := driver.beats()):
         sound, envelope = driver.without_noise, driver.strength()[1]
         begins = [begin for begin, _ in driver.during if 0 <= begin < driver.duration]
-        onsets = np.array(onset_times(sound) if sound else begins)
+        onsets = np.array(
+            onset_times(sound, after_silence=driver.after_silence) if sound else begins
+        )
         return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]
     piece = driver.piece
     counts = piece.counts[np.isin(piece.beats + driver.config.offset, beats)]

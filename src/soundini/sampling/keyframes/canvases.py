@@ -3,35 +3,33 @@
 A canvas knows nothing of the camera and the loudness; the compositor adds both. Pictures are ``[1, 3, side, side]`` in [-1, 1].
 """
 
-from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
-import cv2
 import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.threads import thread_count
 from soundini.cues.sheet import MARK_STEP
-from soundini.drawing.stream import Frame, edit_in_threads
-from soundini.hearing.looks import is_sky, is_water
+from soundini.drawing.stream import Frame
 from soundini.hearing.table import Look
 from soundini.kit.compose import FULL_MASK
-from soundini.materials.course import COVERED
 from soundini.materials.surface import Tiling, render_surface
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.joint.looks import BOLT
 from soundini.paper.loop.paste import sharpened
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.loop.window import WindowInputs
-from soundini.sampling.canvases.elements import PlateFrame, add_bolt
-from soundini.sampling.canvases.tiles import make_ripples, make_tile
+from soundini.paper.pipeline.targets import CLOUDS
+from soundini.sampling.compositing.layers import CuedFrame
+from soundini.sampling.compositing.window import SampledLayer, composite_layer, cover_of, to_array
 from soundini.sampling.keyframes.blending import BACKDROP_GUIDANCE
-from soundini.sampling.keyframes.chain import CALM_WATER, CLOUDS, FULL_FROM, ChainSampler
+from soundini.sampling.keyframes.chain import CALM_WATER, KeyframeSampler
+from soundini.sampling.keyframes.plates import add_bolt
+from soundini.sampling.keyframes.tiles import make_ripples, make_tile
 from soundini.sampling.keyframes.warm_start import match_colours
 from soundini.sampling.windows.inbetween import SampledKeyframes, inbetween
-from soundini.sampling.windows.plan import Keyframe
+from soundini.sampling.windows.plan import PlanEntry
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
@@ -45,26 +43,8 @@ _BOLT = (0.5, 0.7, 0.02)
 _AROUND_BOLT = (0.5, 0.8, 0.4)
 """Ellipses on a plate: the row of the middle and the half axes, down and across. Flames stand on the lower edge."""
 _BLACK = -0.96
-_MOST_THREADS = 4
-"""Each holds the fields of a whole frame."""
-_FADING = 4
-"""Most sampled frames over which one sound takes the place of another."""
 _GRID = 2048
 """Targets are rounded to multiples of 1 / _GRID, so that floating-point noise does not change their key in the store."""
-
-
-class SampledLayer(Handover, ABC):
-    """A surface or a fire that is being shown, with its last keyframe. The next sound fades in over it."""
-
-    last: Tensor
-
-    @abstractmethod
-    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame: ...
-
-    def begin(self, at: PlateFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
-        """Do the part of :meth:`render` that needs the frames in their order, and return the rest for any thread."""
-        frame = self.render(at, row, picture)
-        return lambda: frame
 
 
 @dataclass(frozen=True)
@@ -74,11 +54,11 @@ class Plate(Handover):
 
 @dataclass(frozen=True)
 class TileRenderer(Renderer):
-    chain: ChainSampler
+    chain: KeyframeSampler
     batch: WindowFrames
 
     def prepare(self) -> WindowInputs:
-        chain, keyframe, tiles = self.chain, self.batch.keyframe, self.batch.inherit(_Tiles)
+        chain, keyframe, tiles = self.chain, self.batch.entry, self.batch.inherit(_Tiles)
         inputs = _plain_inputs(chain, keyframe)
         if tiles is not None:
             inputs = continue_canvas(keyframe, inputs, tiles.first, tiles.last)
@@ -87,13 +67,13 @@ class TileRenderer(Renderer):
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], "_Tiles"]:
         chain, batch = self.chain, self.batch
         sampled = torch.from_numpy(finished.result).float().to(chain.pack.device)
-        tiles = batch.inherit(_Tiles) or _Tiles(chain, batch.keyframe, sampled)
-        pictures, tiles.last = morph_canvas(chain, batch.keyframe, tiles.last, sampled)
+        tiles = batch.inherit(_Tiles) or _Tiles(chain, batch.entry, sampled)
+        pictures, tiles.last = morph_canvas(chain, batch.entry, tiles.last, sampled)
         return composite_layer(chain, batch, tiles, pictures), tiles
 
     def _add_extra(self, inputs: WindowInputs) -> WindowInputs:
         """Add calm water or a bolt to the first keyframes of a tile."""
-        rows, phrase = self.batch.keyframe.rows, self.batch.keyframe.extra
+        rows, phrase = self.batch.entry.rows, self.batch.entry.extra
         source, focus, drafts, strength = inputs.source[:1], inputs.mask[:1], None, 1.0
         if phrase == BOLT:  # it starts as a line on a plate, with all the guidance
             source, focus = torch.full_like(source, _BLACK), _ellipse(source, *_AROUND_BOLT)
@@ -119,7 +99,7 @@ class TileRenderer(Renderer):
 class _Tiles(SampledLayer):
     """What a surface keeps from its first keyframe on."""
 
-    def __init__(self, chain: ChainSampler, keyframe: Keyframe, sampled: Tensor) -> None:
+    def __init__(self, chain: KeyframeSampler, keyframe: PlanEntry, sampled: Tensor) -> None:
         row, extra = keyframe.window.stop - 1, to_array(sampled[-1:])
         self.first = self.last = sampled[:1]
         self._chain = chain
@@ -131,13 +111,15 @@ class _Tiles(SampledLayer):
             0 if keyframe.extra else TINT * (colour - sampled[0].mean((1, 2), keepdim=True))
         )
 
-    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
         if "tint" in self._chain.needs:
             picture = sharpened(picture[0] + self._tint, torch.full_like(picture[0], -1))[None]
         edited = render_surface(at, self._tiling(at, row, to_array(picture)))
-        return edited if self._bolt is None else add_bolt(at, edited, self._bolt)
+        if self._bolt is not None:
+            edited = add_bolt(at, edited, self._bolt)
+        return lambda: edited
 
-    def _tiling(self, at: PlateFrame, row: int, picture: np.ndarray) -> Tiling:
+    def _tiling(self, at: CuedFrame, row: int, picture: np.ndarray) -> Tiling:
         """Follow the loudness: quiet water is calm and a quiet sky light, while other surfaces cover less."""
         look, flowing = self._look, self._chain.dynamics.flowing[row]
         if self._calm is None:
@@ -146,28 +128,22 @@ class _Tiles(SampledLayer):
         return Tiling(tile, look, flowing, cover_of(at, look), at.level, calm=self._calm)
 
 
-def cover_of(at: PlateFrame, look: Look) -> float:
-    """Return the share of its region that a surface covers. Water and skies cover all of it unless their sound ends."""
-    is_fluid = is_water(look) or is_sky(look)
-    return min(at.held / FULL_FROM if is_fluid else (0.6 * at.held + 0.4 * at.level) / COVERED, 1)
-
-
 @dataclass(frozen=True)
 class PlateRenderer(Renderer):
     """Samples flames or a fireball on black, from a spot of their colour. The next entry inherits the picture."""
 
-    chain: ChainSampler
+    chain: KeyframeSampler
     batch: WindowFrames
 
     def prepare(self) -> WindowInputs:
-        return replace(plate_inputs(self.chain, self.batch.keyframe), own_terms=())
+        return replace(plate_inputs(self.chain, self.batch.entry), own_terms=())
 
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Plate]:
         picture = torch.from_numpy(finished.result).to(self.chain.pack.device)
         return list(self.batch.frames), Plate(picture)
 
 
-def _plain_inputs(chain: ChainSampler, keyframe: Keyframe) -> WindowInputs:
+def _plain_inputs(chain: KeyframeSampler, keyframe: PlanEntry) -> WindowInputs:
     """Return a square in the colour of its target for each row of an entry."""
     recipe, rows = chain.recipe, keyframe.rows
     mask = torch.ones(len(rows), 1, *chain.size_of(keyframe), device=chain.pack.device)
@@ -193,7 +169,7 @@ def _plain_inputs(chain: ChainSampler, keyframe: Keyframe) -> WindowInputs:
     )
 
 
-def plate_inputs(chain: ChainSampler, keyframe: Keyframe) -> WindowInputs:
+def plate_inputs(chain: KeyframeSampler, keyframe: PlanEntry) -> WindowInputs:
     plain = _plain_inputs(chain, keyframe)
     # A brighter start leaves no gaps between flames.
     shape, brightness = (_FLAMES, 0.6) if keyframe.target == "steady" else (_CLOUD, 1.0)
@@ -205,7 +181,7 @@ def plate_inputs(chain: ChainSampler, keyframe: Keyframe) -> WindowInputs:
 
 
 def continue_canvas(
-    keyframe: Keyframe, inputs: WindowInputs, first: Tensor, last: Tensor
+    keyframe: PlanEntry, inputs: WindowInputs, first: Tensor, last: Tensor
 ) -> WindowInputs:
     """Tie a canvas to its last keyframe, and start from that one unless it starts from noise."""
     if keyframe.noise_level >= FULL_NOISE:
@@ -215,7 +191,11 @@ def continue_canvas(
 
 
 def morph_canvas(
-    chain: ChainSampler, keyframe: Keyframe, last: Tensor, sampled: Tensor, hits: Sequence[int] = ()
+    chain: KeyframeSampler,
+    keyframe: PlanEntry,
+    last: Tensor,
+    sampled: Tensor,
+    hits: Sequence[int] = (),
 ) -> tuple[Sequence[Tensor], Tensor]:
     """Return the picture of each frame of a window, and its last keyframe."""
     window = keyframe.window
@@ -232,42 +212,6 @@ def morph_canvas(
     return (inbetween(keyframes, black, still, chain.pack.flow) - 1).split(1), sampled[-1:]
 
 
-def composite_layer(
-    chain: ChainSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
-) -> list[Frame]:
-    """Render each new frame of a window with its picture, and fade out the last picture of the sound before."""
-    first, fade = batch.window.start, batch.window.sampled[:_FADING][-1]
-    is_new = [
-        i >= batch.shared and chain.dynamics.held[first + i] for i in range(len(batch.frames))
-    ]
-
-    def begin(frame: Frame, i: int) -> Callable[[], Frame]:
-        if not is_new[i]:
-            return lambda: frame
-        return layer.begin(backdrop_of(chain, frame, first + i), first + i, pictures[i])
-
-    threads = min(thread_count(), _MOST_THREADS)
-    rendered = edit_in_threads(iter(batch.frames), len(is_new), begin, threads)
-    frames = [each for each in rendered if isinstance(each, Frame)]
-    for i in range(fade + 1) if batch.keyframe.fades_in else ():
-        if is_new[i]:
-            frame, new, row = batch.frames[i], frames[i], first + i
-            assert isinstance(batch.outgoing, SampledLayer)
-            at = backdrop_of(chain, frame, row)
-            old = batch.outgoing.render(at, row, batch.outgoing.last).edited
-            share = i / fade
-            frames[i] = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
-    return frames
-
-
-def backdrop_of(chain: ChainSampler, frame: Frame, row: int) -> PlateFrame:
-    """Return a frame with its placement and the state of its sound, for a compositor."""
-    now, cue = chain.dynamics[[row]], chain.cues[[row]]
-    seconds = chain.recipe.sampling.drift.speed * float(cue.times[0])
-    sound = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
-    return PlateFrame(frame, cue, chain.placements.of_frame(int(cue.frames[0])), seconds, *sound)
-
-
 def _ellipse(canvas: Tensor, row: float, high: float, wide: float) -> Tensor:
     places = torch.linspace(0, 1, canvas.shape[-1]).to(canvas)
     away = torch.hypot((places[:, None] - row) / high, (places - 0.5) / wide)
@@ -276,7 +220,3 @@ def _ellipse(canvas: Tensor, row: float, high: float, wide: float) -> Tensor:
 
 def _round(values: Tensor) -> Tensor:
     return (values * _GRID).round() / _GRID + 0.0  # which turns -0 into 0
-
-
-def to_array(picture: Tensor) -> np.ndarray:
-    return ((picture[0] + 1) / 2).clamp(0, 1).permute(1, 2, 0).float().contiguous().cpu().numpy()

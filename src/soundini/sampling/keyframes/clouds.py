@@ -1,15 +1,15 @@
-"""Track, draft and draw the cloud of a sampled explosion."""
+"""Draft and draw the cloud of a sampled explosion."""
 
 import math
-from functools import partial
 
 import numpy as np
 
 from soundini.base.pixels import blend, blur, grey, scale, smoothstep, tint
-from soundini.effects.explosion import explosion
 from soundini.kit.layout import Spot
-from soundini.sampling.canvases.elements import Eddies, PlateFrame, lay_over, overexpose
-from soundini.sampling.canvases.sprites import Sprite, Sprites, blank_draft
+from soundini.sampling.compositing.layers import CuedFrame, lay_over
+from soundini.sampling.compositing.sites import track_explosions
+from soundini.sampling.compositing.sprites import Sprite
+from soundini.sampling.keyframes.plates import Eddies, blank_draft, overexpose
 
 BURSTING = 0.08
 """Seconds in which an explosion gets two thirds of the way to its first size."""
@@ -23,34 +23,22 @@ SMOKE = np.array([0.66, 0.62, 0.58], np.float32)
 
 
 class SampledCloud:
-    """The :class:`~soundini.sampling.canvases.sprites.Element` of an explosion, which bursts, swells and thins."""
+    """The :class:`~soundini.sampling.compositing.sprites.Element` of an explosion, which bursts, swells and thins."""
 
-    def update(self, at: PlateFrame, sprites: Sprites) -> None:
-        """Burst at every hit, at one site after the other."""
-        cloud, size = next(iter(sprites.active), None), at.peak**0.5
-        is_hit = cloud is None or at.age < cloud.age - 2 * float(at.cue.durations[0])
-        if (is_hit or not at.placement.spills) and (sites := at.find_sites(explosion)):
-            if cloud and not is_hit:
-                cloud.site = cloud.site.approach(min(sites, key=partial(cloud.distance, at)))
-            else:
-                sprites.fading, sprites.active = sprites.fading + sprites.active, []
-                sprites.spawn(sites[sprites.count % len(sites)], at.age, size)
-        sprites.grow(at, size)
-        for each in sprites.active:
-            each.opacity = float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
+    update = staticmethod(track_explosions)
 
-    def extent(self, at: PlateFrame, sprite: Sprite) -> Spot:
+    def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         spot, size = sprite.spot_at(at), cloud_size(at, sprite)
         height = size * (1 + RISING * sprite.age)
         return Spot(spot.row + 0.2 * size, spot.column, height, 1.2 * size)
 
-    def draft(self, at: PlateFrame, sprite: Sprite, plate: np.ndarray, rows: int) -> np.ndarray:
+    def draft(self, at: CuedFrame, sprite: Sprite, plate: np.ndarray, rows: int) -> np.ndarray:
         extent = self.extent(at, sprite)
         layer, spot = blank_draft(sprite.spot_at(at), extent, rows)
         size = cloud_size(at, sprite) / max(extent.height, 1e-3)
         return draw_cloud(layer, at, sprite, plate, spot, size)
 
-    def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         eddies = Eddies(at.seed, 0.5 * math.sqrt(sprite.age) + 0.1 * sprite.age, 0.05)
         colours = overexpose(picture[..., :3], 1.02 + math.exp(-sprite.age / 0.08))
@@ -58,7 +46,7 @@ class SampledCloud:
         return sprite.opacity * layer
 
 
-def cloud_size(at: PlateFrame, sprite: Sprite) -> float:
+def cloud_size(at: CuedFrame, sprite: Sprite) -> float:
     """Return the height of an explosion, which bursts and then swells."""
     spot = sprite.spot_at(at)
     age = sprite.age + float(at.cue.durations[0]) / 2
@@ -67,7 +55,7 @@ def cloud_size(at: PlateFrame, sprite: Sprite) -> float:
 
 
 def draw_cloud(
-    layer: np.ndarray, at: PlateFrame, sprite: Sprite, plate: np.ndarray, spot: Spot, size: float
+    layer: np.ndarray, at: CuedFrame, sprite: Sprite, plate: np.ndarray, spot: Spot, size: float
 ) -> np.ndarray:
     """Draw an explosion into premultiplied RGBA, and return that. Its head rises from its base."""
     age = sprite.age + float(at.cue.durations[0]) / 2

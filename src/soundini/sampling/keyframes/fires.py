@@ -5,41 +5,33 @@ loudness of every frame, let it lick, light the scene by it, and put it behind n
 """
 
 from abc import abstractmethod
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import count
 
-import cv2
 import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.base.boxes import Box, area_size
 from soundini.drawing.stream import Frame
 from soundini.kit.compose import FULL_MASK
-from soundini.kit.layout import Spot
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.flow.warp import warp
-from soundini.paper.geometry import blurred, ramp, resized, to_model
+from soundini.paper.geometry import blurred, ramp, resized
 from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.loop.paste import sharpened
 from soundini.paper.loop.window import OwnTerm, WindowInputs
-from soundini.paper.packs.pack import ModelPack
-from soundini.placement.sites import Site
-from soundini.sampling.canvases.clouds import SampledCloud
-from soundini.sampling.canvases.elements import PlateFrame
-from soundini.sampling.canvases.flames import SampledFlames
-from soundini.sampling.canvases.keying import difference_matte, key_cloud, key_flames
-from soundini.sampling.canvases.renderers import (
-    Plate,
-    SampledLayer,
-    backdrop_of,
-    composite_layer,
-    to_array,
-)
-from soundini.sampling.canvases.sprites import Element, Sprite, SpriteCompositor
-from soundini.sampling.keyframes.chain import ChainSampler
+from soundini.sampling.compositing.layers import CuedFrame
+from soundini.sampling.compositing.sites import STAND_IN, crop_around
+from soundini.sampling.compositing.sprites import Sprite, SpriteCompositor
+from soundini.sampling.compositing.window import SampledLayer, composite_layer, cue_frame, to_array
+from soundini.sampling.keyframes.canvases import Plate
+from soundini.sampling.keyframes.chain import KeyframeSampler
+from soundini.sampling.keyframes.clouds import SampledCloud
+from soundini.sampling.keyframes.flames import SampledFlames
+from soundini.sampling.keyframes.keying import difference_matte, key_cloud, key_flames
 from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
@@ -54,8 +46,6 @@ CLOUD_RISE = 0.1
 """Upward speed of the texture within flames, and within a cloud, in crop heights a second."""
 MOST_RISE = 0.25
 """Farthest that it moves between two keyframes, in crop heights."""
-STAND_IN = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
-"""Is sampled if a keyframe has no site, because the frames after it may have one."""
 
 
 @dataclass
@@ -70,8 +60,8 @@ class Cutouts(SampledLayer):
     plate: Tensor
     last: Tensor
 
-    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
-        return self.compositor.render(at, to_array(picture))
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+        return self.compositor.begin(at, to_array(picture))
 
 
 class _SiteRenderer(Renderer):
@@ -88,16 +78,16 @@ class _SiteRenderer(Renderer):
 
     def __init__(
         self,
-        chain: ChainSampler,
+        chain: KeyframeSampler,
         batch: WindowFrames,
-        element: Element,
+        element: SampledFlames | SampledCloud,
         rise: float,
         *,
         grey: float = 0.0,
         is_hit: bool = False,
     ) -> None:
         self._chain, self._batch = chain, batch
-        self._is_first = batch.keyframe.depth == 1
+        self._is_first = batch.entry.depth == 1
         stored = batch.stored.track if isinstance(batch.stored, FinishedWindow) else []
         if self._is_first and (first := batch.inherit(Plate)):
             # A job without tracks sampled every fire at its full height.
@@ -108,12 +98,12 @@ class _SiteRenderer(Renderer):
             assert cutouts is not None
         self._cutouts = cutouts
         self.is_sudden = self._is_first or is_hit
-        backdrops = list(map(partial(backdrop_of, chain), batch.frames, count(batch.window.start)))
+        backdrops = list(map(partial(cue_frame, chain), batch.frames, count(batch.window.start)))
         shown = [at for at in backdrops[batch.shared :] if at.held]
         self._track = cutouts.compositor.track(shown, stored or ())
-        if not batch.keyframe.rows:
+        if not batch.entry.rows:
             return
-        at = backdrops[batch.keyframe.rows[0] - batch.window.start]
+        at = backdrops[batch.entry.rows[0] - batch.window.start]
         plate = torch.lerp(cutouts.plate, cutouts.plate.mean(1, keepdim=True), grey)
         self._source, self.draft = self._crop(at, element, to_array(plate))
         self.before = self.draft
@@ -122,11 +112,13 @@ class _SiteRenderer(Renderer):
             self.before = F.interpolate(last, _size_of(self.draft), mode="bicubic").clamp(0, 1)
         self._motion = self._rising(rise)
 
-    def _crop(self, at: PlateFrame, element: Element, plate: np.ndarray) -> tuple[Tensor, Tensor]:
+    def _crop(
+        self, at: CuedFrame, element: SampledFlames | SampledCloud, plate: np.ndarray
+    ) -> tuple[Tensor, Tensor]:
         """Return the frame around the main sprite at the model's size, and its draft."""
         sprite = self._cutouts.compositor.main_sprite(at) or STAND_IN
         sprite = Sprite(sprite.site, max(sprite.age, YOUNGEST), max(sprite.size, SMALLEST))
-        planned = self._chain.recipe_of(self._batch.keyframe).region.size
+        planned = self._chain.recipe_of(self._batch.entry).region.size
         source = crop_around(at, element.extent(at, sprite), planned, self._chain.pack)
         size = _size_of(source)
         draft = torch.from_numpy(element.draft(at, sprite, plate, size[0])).permute(2, 0, 1)[None]
@@ -150,7 +142,7 @@ class _SiteRenderer(Renderer):
 
     def inputs(self, start: Tensor) -> WindowInputs:
         """Prepare to sample the crop with a cut-out laid over it."""
-        chain, keyframe, source = self._chain, self._batch.keyframe, self._source
+        chain, keyframe, source = self._chain, self._batch.entry, self._source
         embeds = chain.embed(keyframe.target, [keyframe.window.start, *keyframe.rows]).to(source)
         focus = (1.6 * blurred(self.draft[:, 3:], 0.06 * min(_size_of(source)))).clamp(max=1)
         level = torch.from_numpy(chain.dynamics.level[keyframe.rows]).to(source)
@@ -180,7 +172,7 @@ class _SiteRenderer(Renderer):
         """Key out the keyframe, morph the last one into it, and render the frames."""
         cutouts, length = self._cutouts, len(self._batch.frames)
         pictures = [cutouts.last] * length
-        if self._batch.keyframe.rows:
+        if self._batch.entry.rows:
             draft = self.draft
             sampled = resized(torch.from_numpy(finished.result).to(draft), _size_of(draft))
             if self._chain.terms:  # a user's loss may ask for another hue
@@ -201,7 +193,7 @@ class _SiteRenderer(Renderer):
 class FireRenderer(_SiteRenderer):
     """Samples flames from copies of their plate, mixed with the previous keyframe after moving it upwards."""
 
-    def __init__(self, chain: ChainSampler, batch: WindowFrames) -> None:
+    def __init__(self, chain: KeyframeSampler, batch: WindowFrames) -> None:
         super().__init__(chain, batch, SampledFlames(), FLAME_RISE)
 
     def prepare(self) -> WindowInputs:
@@ -217,8 +209,8 @@ class FireRenderer(_SiteRenderer):
 class ExplosionRenderer(_SiteRenderer):
     """Samples a cloud from copies of its plate alone, which lose their colour as it cools. A hit appears at once."""
 
-    def __init__(self, chain: ChainSampler, batch: WindowFrames) -> None:
-        now = chain.dynamics[batch.keyframe.rows]
+    def __init__(self, chain: KeyframeSampler, batch: WindowFrames) -> None:
+        now = chain.dynamics[batch.entry.rows]
         smoke, is_hit = float(now.smoke.sum()), bool(now.is_hit.any())
         super().__init__(chain, batch, SampledCloud(), CLOUD_RISE, grey=smoke, is_hit=is_hit)
 
@@ -227,21 +219,6 @@ class ExplosionRenderer(_SiteRenderer):
 
     def key(self, picture: Tensor, changed: Tensor) -> Tensor:
         return key_cloud(picture, changed, self.draft)
-
-
-def crop_around(
-    at: PlateFrame, extent: Spot, size: int | tuple[int, int], pack: ModelPack
-) -> Tensor:
-    """Cut an extent out of a frame, at a size or with the area of a square: ``[1, 3, h, w]``."""
-    picture = at.stage.inside(at.frame.source)
-    height, width = (max(1, round(len(picture) * x)) for x in (extent.height, extent.width))
-    foot, middle = (round(len(picture) * x) for x in (extent.row, extent.column))
-    # Beyond its border the frame is mirrored, because the prior would continue streaks.
-    shift = np.array([[1, 0, width // 2 - middle], [0, 1, height - foot]], np.float32)
-    crop = cv2.warpAffine(picture, shift, (width, height), borderMode=cv2.BORDER_REFLECT)
-    box = Box(0, 0, width, height)
-    size = area_size(box, size, pack.denoiser.stride) if isinstance(size, int) else size
-    return to_model([crop], box, size, device=pack.device)
 
 
 def _at_level(term: OwnTerm, level: Tensor, inputs: WindowInputs) -> WeightedTerm:

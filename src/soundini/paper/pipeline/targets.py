@@ -1,7 +1,8 @@
-"""The embedding that each frame is guided towards."""
+"""Choose what each frame is to show of its sound, and z_i, the embedding that it is guided towards."""
 
 from collections.abc import Iterable
 from dataclasses import replace
+from itertools import compress
 
 import numpy as np
 import torch
@@ -12,18 +13,22 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import LOOKS, ShownLooks, blazes, is_sky, is_water
 from soundini.hearing.table import SAMPLED, Look, SoundClass, read_table
 from soundini.hearing.tagger import MOMENT_SECONDS, Tagger
-from soundini.materials.course import class_shares, steadied
 from soundini.models.listeners import with_second_ear
 from soundini.paper.geometry import ramp
 from soundini.paper.joint.head import HeadSpace
 from soundini.paper.joint.looks import TEMPLATES, Looks
 from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
-from soundini.paper.joint.protocol import JointSpace, KnowsSoundClasses, KnowsTypicalSounds
+from soundini.paper.joint.protocol import (
+    EmbedsText,
+    JointSpace,
+    KnowsSoundClasses,
+    KnowsTypicalSounds,
+)
 from soundini.paper.joint.samples import embed_samples
 from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.sound.dynamics import Dynamics
+from soundini.soundtrack.dynamics import Dynamics, class_shares, steadied
 from soundini.soundtrack.hearing import Classes, SoundTrack
-from soundini.soundtrack.names import no_classes
+from soundini.soundtrack.names import mentions, no_classes
 
 ENCODER_WINDOW = 3.0
 """Seconds of sound around a frame that a published encoder gets, unless ``sound.window`` says otherwise."""
@@ -48,6 +53,60 @@ OPEN_SKY = ("the sky", "clouds seen from below")
 NO_LAND = 0.3
 """Distance by which the target of a sky moves from the first of these to the second."""
 
+CLOUDS = "dark storm clouds"
+FIREBALL = "billowing orange flames and black smoke of a huge explosion"
+SMOKE = "a cloud of thick billowing grey smoke"
+_EVENTS = {"flames": "Explosion", "clouds": "Thunderstorm"}
+"""The class whose picture the look of a text takes, if the text mentions its effect."""
+
+
+def choose_looks(track: SoundTrack, pack: ModelPack, words: str) -> ShownLooks:
+    """Choose the row of the table that each frame shows. Words, and sounds without classes, get the nearest look."""
+    if track.table and not words:
+        is_sudden = pack.has_looks and not pack.samples_materials
+        shares = track.chosen_classes.shares if is_sudden else class_shares(track)
+        return ShownLooks(track.table, shares)
+    if not pack.has_looks:
+        return ShownLooks({"": LOOKS["soil"]}, np.ones((len(track.strength), 1)))
+    looks = dict(LOOKS)
+    for name, event in _EVENTS.items():
+        if mentions(words, (row := read_table()[event]).effect):
+            looks[name] = replace(looks[name], picture=row.picture, colour=row.colour)
+    return ShownLooks(looks, pack.looks.nearest(embed_passages(track, pack, words)))
+
+
+def embed_moments(track: SoundTrack, pack: ModelPack, words: str = "") -> Tensor:
+    """Embed like :func:`embed_passages`, but let our own encoders follow the sound within a passage."""
+    if words or not isinstance(pack.joint, PhraseSpace):
+        return embed_passages(track, pack, words)
+    return with_trained_encoder(embed_track(follow_moments(track, pack), pack.joint), track, pack)
+
+
+def embed_passages(track: SoundTrack, pack: ModelPack, words: str) -> Tensor:
+    """Embed what each frame is to show, ``[T, D]``. Words take the place of the sound."""
+    if words:
+        embed = (
+            pack.looks.embed_words(words) if pack.has_looks else pack.text_space.embed_text([words])
+        )
+        return embed.cpu().expand(len(track.strength), -1)
+    is_published = pack.has_looks and not isinstance(pack.joint, PhraseSpace)
+    if is_published and not track.aligned.config.window:
+        config = track.aligned.config.model_copy(update={"window": ENCODER_WINDOW})
+        track = replace(track, aligned=replace(track.aligned, config=config))
+    embeds = embed_track(track, pack.joint, inside=True)
+    if pack.has_looks and (pack.samples_materials or not track.table):
+        return F.normalize(torch.from_numpy(steadied(embeds.numpy(), track)), dim=-1)
+    return embeds
+
+
+def embed_classes(track: SoundTrack, space: EmbedsText) -> Tensor:
+    """Mix the phrases of the chosen classes, ``[T, D]``."""
+    shares = track.chosen_classes.shares
+    used = shares.max(0) > 0
+    rows = compress(track.table.values(), used)
+    embeds = F.normalize(torch.stack([embed_phrases(space, row.phrases) for row in rows]))
+    return F.normalize(torch.from_numpy(shares[:, used]) @ embeds, dim=-1)
+
 
 def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -> Tensor:
     """Embed the sound around each frame, or what it is said to be: ``[T, D]``.
@@ -60,10 +119,7 @@ def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -
             torch.from_numpy(_shares_of(track.chosen_effects, joint.sound_classes))
         )
     if isinstance(joint, PhraseSpace) and track.table:
-        shares = track.chosen_classes.shares
-        used = shares.any(0)
-        embeds = joint.embed_classes(np.eye(len(track.table), dtype=np.float32)[used], track.table)
-        return F.normalize(torch.from_numpy(shares[:, used]) @ embeds, dim=-1)
+        return embed_classes(track, joint)
     if track.is_labelled and not track.table:
         raise no_classes()
     around = track.aligned.for_network(joint.sample_rate, joint.window_seconds, inside=inside)
@@ -83,9 +139,15 @@ def with_trained_encoder(phrases: Tensor, track: SoundTrack, pack: ModelPack) ->
     z = embed_samples(joint, *track.aligned.for_network(joint.sample_rate, joint.window_seconds))
     shipped = read_table()
     is_shipped = np.array([row == shipped.get(name) for name, row in track.table.items()])
-    is_open = torch.from_numpy(is_shipped[track.chosen_classes.shares.argmax(1), None])
+    classes, times = track.chosen_classes.shares.argmax(1), track.aligned.times
+    is_open = torch.from_numpy(is_shipped[classes, None])
     # The region and the compositor go by the class, so the picture must not contradict it.
-    agreement = (pack.looks.distinct(z) * pack.looks.distinct(phrases)).sum(1, keepdim=True)
+    # The encoder times a change more exactly, so near one it may show either class.
+    near = np.searchsorted(times[:-1], times + MOMENT_SECONDS * np.array([[-1], [0], [1]]))
+    near = torch.from_numpy(np.where(classes[near] == classes, near[1], near))
+    agreement = (
+        (pack.looks.distinct(z) * pack.looks.distinct(phrases)[near]).sum(2, keepdim=True).amax(0)
+    )
     return F.normalize(
         phrases.lerp(pack.looks.as_captions(z), is_open * ramp(agreement, *AGREEMENT))
     )
@@ -140,47 +202,32 @@ def without_land(looks: Looks, targets: Tensor, shown: Iterable[Look]) -> Tensor
     return F.normalize(targets - NO_LAND * torch.tensor([*map(is_sky, shown)])[:, None] * land)
 
 
-def shipped_targets(pack: ModelPack, dynamics: Dynamics) -> Tensor:
-    """Return the targets that some frames would have by the shipped table alone, ``[T, D]``. Words count as their kind."""
-    table = read_table()
-    first = {row.effect: row for row in reversed(list(table.values()))}
-    rows = [
-        table.get(getattr(look, "name", "")) or first.get(kind, first["sea"])
-        for look, kind in zip(dynamics.look, dynamics.category, strict=True)
-    ]
-    embeds = torch.stack([embed_phrases(pack.text_space, row.phrases) for row in rows])
-    return without_land(pack.looks, pack.looks.targets(embeds), dynamics.look)
+def as_targets(pack: ModelPack, embeds: Tensor, shown: Iterable[Look]) -> Tensor:
+    """Move CLIP's embeddings towards photographs of their looks. Those of another encoder stay as they are."""
+    return without_land(pack.looks, pack.looks.targets(embeds), shown) if pack.has_looks else embeds
 
 
-def embed_looks(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor, ShownLooks]:
-    """Embed what each frame is to show, ``[T, D]``, and choose its look. Words take the place of the sound."""
+def shift_targets(pack: ModelPack, targets: Tensor, shown: np.ndarray, phrase: str) -> Tensor:
+    """Shift targets to another state of their looks, such as from surf to calm water.
+
+    A phrase stands for that state of the shipped look. Whatever words, a table or an encoder add to that look is kept.
+    """
     if not pack.has_looks:
-        return _plain(track, pack, words)
-    if words:
-        embeds = pack.looks.embed_words(words).expand(len(track.strength), -1)
-        return embeds, pack.looks.shown(embeds)
-    if not isinstance(pack.joint, PhraseSpace) and not track.aligned.config.window:
-        config = track.aligned.config.model_copy(update={"window": ENCODER_WINDOW})
-        track = replace(track, aligned=replace(track.aligned, config=config))
-    embeds = embed_track(track, pack.joint, inside=True)
-    # Keyframes morph, and show nothing of the sound before.
-    if track.table and not pack.samples_materials:
-        return embeds, ShownLooks(track.table, track.chosen_classes.shares)
-    embeds = F.normalize(torch.from_numpy(steadied(embeds.numpy(), track)), dim=-1)
-    if not track.table:
-        return embeds, pack.looks.shown(embeds)
-    return embeds, ShownLooks(track.table, class_shares(track))
+        return targets
+    looks, table = pack.looks, read_table()
+    wanted = looks.targets(looks.embed_words(phrase).expand(len(targets), -1))
+    if phrase == CLOUDS:
+        wanted = without_land(looks, wanted, shown)
+    first = {row.picture: row for row in reversed(list(table.values()))}
+    rows = (table.get(getattr(look, "name", "")) or first[look.picture] for look in shown)
+    shipped = torch.stack([embed_phrases(pack.text_space, row.phrases) for row in rows])
+    return F.normalize(wanted + (targets - as_targets(pack, shipped, shown)))
 
 
-def _plain(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor, ShownLooks]:
-    """Return the targets of an encoder that is not CLIP as they are. Without a table of classes, the picture stands still."""
-    if words:
-        embeds = pack.text_space.embed_text([words]).cpu().expand(len(track.strength), -1)
-    else:
-        embeds = embed_track(track, pack.joint, inside=True)
-    if track.table and not words:
-        return embeds, ShownLooks(track.table, class_shares(track))
-    return embeds, ShownLooks({"": LOOKS["soil"]}, np.ones((len(embeds), 1)))
+def cool_targets(pack: ModelPack, targets: Tensor, dynamics: Dynamics) -> Tensor:
+    """Shift the targets of an explosion from a fireball to smoke as it cools."""
+    hot, cold = (shift_targets(pack, targets, dynamics.look, x) for x in (FIREBALL, SMOKE))
+    return F.normalize(torch.lerp(hot, cold, torch.from_numpy(dynamics.smoke).float()[:, None]))
 
 
 def typical_targets(embeds: Tensor, joint: JointSpace, typical: float) -> Tensor:

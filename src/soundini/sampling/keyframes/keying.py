@@ -8,10 +8,10 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.paper.geometry import blurred, ramp
+from soundini.sampling.compositing.layers import GAMMA
 
 SOOT = 0.6
-GAMMA = 1.25
-"""Opacity of the soot between flames, and the exponent that gives them back the contrast which sampling takes."""
+"""Opacity of the soot between flames."""
 
 
 def difference_matte(picture: Tensor, source: Tensor) -> Tensor:

@@ -2,11 +2,11 @@
 
 from soundini.base.resize import shrink
 from soundini.hearing.looks import stands
-from soundini.materials.course import class_shares
 from soundini.paper.diffusion.prior import Phrases
 from soundini.paper.joint.phrases import SMALLEST_SHARE
 from soundini.placement.placement import Placement
 from soundini.scene.parts import PARTS
+from soundini.soundtrack.dynamics import class_shares
 from soundini.soundtrack.hearing import SoundTrack
 
 _SUBJECTS = {"person": "a person", "animal": "an animal", "vehicle": "a vehicle"}

@@ -1,0 +1,35 @@
+"""What each rendering version added. Stored recipes and jobs keep theirs in ``effect.look``."""
+
+from typing import Literal
+
+Feature = Literal[
+    "objects",
+    "chains",
+    "effects_without_props",
+    "tiles",
+    "tagger",
+    "fires_in_frame",
+    "shared_placement",
+    "drawn_rain",
+    "foam",
+    "close_ups",
+    "sound_head",
+    "unaided_packs",
+    "any_sound",
+]
+ADDED: dict[int, tuple[Feature, ...]] = {
+    2: ("objects", "chains", "effects_without_props"),
+    3: ("tiles",),
+    4: ("tagger", "fires_in_frame"),
+    5: ("shared_placement", "drawn_rain"),
+    6: ("foam", "close_ups", "sound_head"),
+    8: ("any_sound",),
+}
+UNAIDED = 7
+"""The version of the pipeline's settings for the paper's own packs. No other has ``unaided_packs``."""
+
+
+def has_feature(version: int, feature: Feature) -> bool:
+    if feature == "unaided_packs":
+        return version == UNAIDED
+    return any(feature in added for since, added in ADDED.items() if since <= version)

@@ -1,0 +1,1 @@
+"""Composite sampled pictures into their scene. The pipeline and keyframes share this."""

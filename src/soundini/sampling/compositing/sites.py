@@ -1,0 +1,90 @@
+"""Follow the sites of fires and explosions, and crop the frame around them."""
+
+from dataclasses import replace
+from functools import partial
+
+import cv2
+import numpy as np
+from torch import Tensor
+
+from soundini.base.boxes import Box, area_size
+from soundini.base.pixels import smoothstep
+from soundini.effects.explosion import explosion
+from soundini.effects.fire import fire
+from soundini.kit.layout import Spot
+from soundini.kit.scene import Scene
+from soundini.paper.geometry import to_model
+from soundini.paper.packs.pack import ModelPack
+from soundini.placement.sites import Site
+from soundini.sampling.compositing.layers import CuedFrame
+from soundini.sampling.compositing.sprites import Sprite, Sprites
+
+FLAME_GROWTH = 0.75
+"""Exponent of the level in the height of flames."""
+ELSEWHERE = 0.3
+"""Leap of a fire's place, in frame heights, from which it is another fire."""
+CHAR = 0.6
+"""Share of its light that the ground loses below flames."""
+STAND_IN = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
+"""Is sampled if a frame has no site, because the frames after it may have one."""
+
+
+def track_fires(at: CuedFrame, sprites: Sprites) -> None:
+    """Move each fire to the site that is nearest to it. A site without one kindles, and a fire without one fades."""
+    size = at.level**FLAME_GROWTH
+    if sites := at.find_sites(fire):
+        # Sampled flames are opaque up to their tips, where drawn ones thin out.
+        sprites.headroom = scale = sprites.headroom or at.placement.find_headroom(fire)
+        own, *others = sites
+        own = replace(own, height=scale * own.height, width=scale**0.5 * own.width)
+        unmatched, sprites.active = sprites.active, []
+        first_size = 0.0 if unmatched else size
+        for site in (own, *others):
+            nearest = min(unmatched, key=lambda each: each.distance(at, site), default=None)
+            if nearest and nearest.distance(at, site) <= ELSEWHERE:
+                unmatched.remove(nearest)
+                nearest.site = nearest.site.approach(site)
+                sprites.active.append(nearest)
+            else:
+                sprites.spawn(site, at.age, first_size)
+        sprites.fading += unmatched
+    sprites.grow(at, size)
+
+
+def track_explosions(at: CuedFrame, sprites: Sprites) -> None:
+    """Burst at every hit, at one site after the other."""
+    cloud, size = next(iter(sprites.active), None), at.peak**0.5
+    is_hit = cloud is None or at.age < cloud.age - 2 * float(at.cue.durations[0])
+    if (is_hit or not at.placement.spills) and (sites := at.find_sites(explosion)):
+        if cloud and not is_hit:
+            cloud.site = cloud.site.approach(min(sites, key=partial(cloud.distance, at)))
+        else:
+            sprites.fading, sprites.active = sprites.fading + sprites.active, []
+            sprites.spawn(sites[sprites.count % len(sites)], at.age, size)
+    sprites.grow(at, size)
+    for each in sprites.active:
+        each.opacity = float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
+
+
+def crop_around(
+    at: CuedFrame, extent: Spot, size: int | tuple[int, int], pack: ModelPack
+) -> Tensor:
+    """Cut an extent out of a frame, at a size or with the area of a square: ``[1, 3, h, w]``."""
+    picture = at.stage.inside(at.frame.source)
+    height, width = (max(1, round(len(picture) * x)) for x in (extent.height, extent.width))
+    foot, middle = (round(len(picture) * x) for x in (extent.row, extent.column))
+    # Beyond its border the frame is mirrored, because the prior would continue streaks.
+    shift = np.array([[1, 0, width // 2 - middle], [0, 1, height - foot]], np.float32)
+    crop = cv2.warpAffine(picture, shift, (width, height), borderMode=cv2.BORDER_REFLECT)
+    box = Box(0, 0, width, height)
+    size = area_size(box, size, pack.denoiser.stride) if isinstance(size, int) else size
+    return to_model([crop], box, size, device=pack.device)
+
+
+def char_ground(scene: Scene, spot: Spot, size: float) -> np.ndarray:
+    """Return the alpha of the burnt ground below flames."""
+    grid = scene.grid(3)
+    below, aside = grid[0] / scene.size[0] - spot.row, grid[1] / scene.size[0] - spot.column
+    away = (below / (0.1 * spot.height) + 0.3) ** 2 + (aside / (0.65 * spot.width + 0.01)) ** 2
+    mottled = scene.noise("burnt", (5 * scene.unit, 16 * scene.unit), grid)
+    return scene.enlarged(CHAR * smoothstep(mottled - away / max(size, 0.01), -0.5, 0.7))

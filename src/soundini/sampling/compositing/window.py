@@ -1,0 +1,89 @@
+"""Composite the pictures of a window into its frames, and fade from one sound to the next."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+import cv2
+import numpy as np
+from torch import Tensor
+
+from soundini.base.threads import thread_count
+from soundini.drawing.stream import Frame, edit_in_threads
+from soundini.hearing.looks import is_sky, is_water
+from soundini.hearing.table import Look
+from soundini.materials.course import COVERED
+from soundini.sampling.compositing.layers import CuedFrame
+from soundini.sampling.compositing.sampler import SceneSampler
+from soundini.sampling.windows.sampler import Handover, WindowFrames
+from soundini.scene.parts import FOREGROUND, total_share
+
+FULL_FROM = 0.1
+"""Level below which an edit fades out."""
+_MOST_THREADS = 4
+"""Each holds the fields of a whole frame."""
+_FADING = 4
+"""Most sampled frames over which one sound takes the place of another."""
+
+
+class SampledLayer(Handover, ABC):
+    """A surface or a fire that is being shown, with its last picture. The next sound fades in over it."""
+
+    last: Tensor
+
+    @abstractmethod
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+        """Do the part of compositing that needs the frames in their order, and return the rest for any thread."""
+
+
+def composite_layer(
+    sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
+) -> list[Frame]:
+    """Render each new frame of a window with its picture, and fade out the last picture of the sound before."""
+    first, fade = batch.window.start, batch.window.sampled[:_FADING][-1]
+    is_new = [
+        i >= batch.shared and sampler.dynamics.held[first + i] for i in range(len(batch.frames))
+    ]
+
+    def begin(frame: Frame, i: int) -> Callable[[], Frame]:
+        if not is_new[i]:
+            return lambda: frame
+        return layer.begin(cue_frame(sampler, frame, first + i), first + i, pictures[i])
+
+    threads = min(thread_count(), _MOST_THREADS)
+    rendered = edit_in_threads(iter(batch.frames), len(is_new), begin, threads)
+    frames = [each for each in rendered if isinstance(each, Frame)]
+    for i in range(fade + 1) if batch.entry.fades_in else ():
+        if is_new[i]:
+            frame, new, row = batch.frames[i], frames[i], first + i
+            assert isinstance(batch.outgoing, SampledLayer)
+            at = cue_frame(sampler, frame, row)
+            old = batch.outgoing.begin(at, row, batch.outgoing.last)().edited
+            share = i / fade
+            frames[i] = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
+    return frames
+
+
+def cue_frame(sampler: SceneSampler, frame: Frame, row: int) -> CuedFrame:
+    """Return a frame with its placement and the state of its sound, for a compositor."""
+    now, cue = sampler.dynamics[[row]], sampler.cues[[row]]
+    seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
+    sound = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
+    return CuedFrame(frame, cue, sampler.placements.of_frame(int(cue.frames[0])), seconds, *sound)
+
+
+def cover_of(at: CuedFrame, look: Look) -> float:
+    """Return the share of its region that a surface covers. Water and skies cover all of it unless their sound ends."""
+    is_fluid = is_water(look) or is_sky(look)
+    return min(at.held / FULL_FROM if is_fluid else (0.6 * at.held + 0.4 * at.level) / COVERED, 1)
+
+
+def to_array(picture: Tensor) -> np.ndarray:
+    return ((picture[0] + 1) / 2).clamp(0, 1).permute(1, 2, 0).float().contiguous().cpu().numpy()
+
+
+def figures_of(frame: Frame) -> np.ndarray:
+    """Return the coarse share of people, animals and vehicles at the size of a frame, or zeros if it was not parsed."""
+    if frame.seen.mattes is None:
+        return np.zeros_like(frame.mask)
+    return frame.seen.in_frame(total_share(frame.seen.mattes.parts, *FOREGROUND))

@@ -1,0 +1,94 @@
+"""Decide what each frame of an edit by the pipeline shows, and which compositor shows it."""
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import numpy as np
+
+from soundini.config.recipe import Recipe
+from soundini.cues.sheet import Cues
+from soundini.errors import ConfigError, Option
+from soundini.kit.effect import Effect
+from soundini.models.store import SMALL_PACK, UNETS
+from soundini.paper.joint.phrases import PhraseSpace
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.base import check_pixel_model
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
+from soundini.paper.pipeline.timeline import kinds_of
+from soundini.placement.placement import Placements
+from soundini.sampling.compositing.sampler import choose_compositor, is_overlaid
+from soundini.sampling.pipeline.sampler import PipelineSampler
+from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.deciding import runs_of
+from soundini.soundtrack.dynamics import Dynamics, last_heard, striking_effects, wait_for_bangs
+from soundini.soundtrack.hearing import SoundTrack
+
+_MIXED = 0.5
+"""Seconds on each side of a change of sound in which the targets are mixed."""
+
+
+def check_pipeline(pack: ModelPack, recipe: Recipe) -> None:
+    check_pixel_model(pack)
+    if recipe.method not in ("auto", "soundini"):
+        raise ConfigError(
+            "the preset pipeline runs only the paper's method; for {method}, use {option}",
+            method=recipe.method,
+            option=Option("preset", SMALL_PACK),
+        )
+
+
+def plan_pipeline(
+    track: SoundTrack,
+    placements: Placements,
+    driver: AlignedSound,
+    write_cues: Callable[[Sequence[Effect]], Cues],
+    *,
+    pack: ModelPack,
+    recipe: Recipe,
+    cues: Cues,
+    **common: Any,
+) -> PipelineSampler:
+    # For an encoder that reads no words, they have chosen the class of the track.
+    words = recipe.guidance.words if pack.reads_texts else ""
+    shown, config = choose_looks(track, pack, words), PipelineConfig.from_recipe(recipe)
+    heard = np.arange(len(cues)) if recipe.region.fill is False else last_heard(cues.strength)
+    if effects := striking_effects(shown[heard]):
+        cues = write_cues(effects)
+        heard = wait_for_bangs(shown, heard, cues.ages)
+    speed = recipe.sampling.drift.speed
+    dynamics = Dynamics.of(shown, heard, driver, cues.edges, cues.strength, cues.ages, speed)
+    if is_unaided := pack.name in UNETS and recipe.effect.has("unaided_packs"):
+        config = config.as_published()
+    if is_unaided and not (words or isinstance(pack.joint, PhraseSpace)):
+        z = embed_track(track, pack.joint)
+    else:
+        z = embed_moments(track, pack, words)[_unmixed(dynamics, kinds_of(dynamics, config))]
+        z = as_targets(pack, z, dynamics.look)
+    shots = [*map(placements.of_frame, cues.frames.tolist())]
+    overlaid = [each.is_a(is_overlaid) for each in shots]
+    return PipelineSampler(
+        config=config,
+        kinds=[*map(choose_compositor, dynamics.look, shots, overlaid)],
+        overlaid=np.array(overlaid),
+        pack=pack,
+        recipe=recipe,
+        cues=cues,
+        embeds=z,
+        dynamics=dynamics,
+        label="" if words else shown[heard].main_look(cues.strength),
+        placements=placements,
+        **common,
+    )
+
+
+def _unmixed(dynamics: Dynamics, kinds: np.ndarray) -> np.ndarray:
+    """Return for each frame one whose embedding holds nothing of another kind of picture."""
+    times, rows = dynamics.times, dynamics.heard.copy()
+    for run in runs_of(kinds):
+        begin, end = times[rows[[run[0], run[-1]]]]
+        margin = min(_MIXED, (end - begin) / 2)
+        inner = begin + margin * (run[0] > 0), end - margin * (run[-1] < len(rows) - 1)
+        first, last = np.interp(inner, times, range(len(times))).round()
+        rows[run] = rows[run].clip(first, last)
+    return dynamics.heard[rows]

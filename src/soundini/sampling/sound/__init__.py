@@ -1,1 +1,0 @@
-"""What each frame is to show of its sound."""

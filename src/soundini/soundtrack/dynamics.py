@@ -1,0 +1,190 @@
+"""How sampled frames follow a sound through time: its loudness, its hits, and the motion of what it shows."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import smoothstep
+from soundini.base.runs import runs
+from soundini.config.written import parse_envelope
+from soundini.effects.registry import builtin_effects
+from soundini.hearing.looks import ShownLooks, normalised, pictures_of
+from soundini.kit.effect import Effect
+from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.strikes import (
+    FAINT,
+    FULL_AFTER,
+    NOT_YET,
+    hit_ages,
+    lingering,
+    without_attack,
+)
+from soundini.soundtrack.timeline import presence
+
+LEAST_RISE = 0.2
+RISE_TIME = 0.3
+"""Of a sound that does not strike, an onset counts if the strength rises so much in so many seconds. Crackles do not."""
+COOLING = (0.1, 1.1)
+"""Seconds after a hit between which an explosion turns to smoke, while the sound is at about half of its peak."""
+
+
+LINGERS = 1.5
+"""Seconds for which a picture outlasts its sound before it fades."""
+QUIET = 0.15
+"""Fraction of the highest strength below which a frame keeps the picture of the sound before."""
+STEADIED = 1.5
+"""Seconds over which the sound is averaged for a picture."""
+FORESIGHT = 1.5
+"""Seconds by which the classifier hears a bang before it happens."""
+STRIKING = ("explosion", "thunderstorm")
+"""Pictures that take the hits of their effects."""
+
+
+@dataclass(frozen=True, eq=False)
+class Dynamics:
+    """The time, class, level and onset of each of ``T`` frames. A frame is the same in every slice of it.
+
+    Args:
+        times: second of the video at which a frame begins, and ``durations`` the seconds that it lasts.
+        look: its :class:`~soundini.hearing.table.Look`, which is a row of the table unless words replace the sound.
+        heard: the frame in which that was heard. In a pause, it is an earlier one.
+        level: the strength, in [0, 1]. At a hit, and at the beginning, it takes no time to rise.
+        held: the same, held through pauses.
+        is_hit: whether a hit falls into a frame.
+        age: seconds since the last hit, or since the sound began.
+        peak: the highest level since then.
+        smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
+        flowing: the :class:`~soundini.hearing.looks.Flowing` of a surface.
+    """
+
+    times: np.ndarray
+    durations: np.ndarray
+    look: np.ndarray
+    heard: np.ndarray
+    level: np.ndarray
+    held: np.ndarray
+    is_hit: np.ndarray
+    age: np.ndarray
+    peak: np.ndarray
+    smoke: np.ndarray
+    flowing: np.ndarray
+
+    @classmethod
+    def of(
+        cls,
+        shown: ShownLooks,
+        heard: np.ndarray,
+        driver: AlignedSound,
+        edges: np.ndarray,
+        strength: np.ndarray,
+        ages: np.ndarray | None,
+        speed: float,
+    ) -> Dynamics:
+        """Follow a sound.
+
+        Args:
+            edges: the times of the frames, and the end of the last.
+            ages: seconds since the last strike of the :func:`striking_effects`, or None to find hits as in any other sound.
+        """
+        shown, times = shown[heard], edges[:-1]
+        starts, pictures = times - times[0], pictures_of(shown.by_frame)
+        ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
+        peaks = np.array([strength[i:end].max() for i, end in enumerate(ends)])
+        is_hit = np.diff(hit_ages(driver, times), prepend=0) < 0
+        if driver.given_times is None and not driver.follows_beat:
+            is_hit &= peaks - np.interp(starts - RISE_TIME, starts, strength) >= LEAST_RISE
+        first = int(np.argmax(strength > FAINT))
+        is_hit[first] |= 0 < starts[first] <= FULL_AFTER  # too early for an onset
+        strikes = np.isin(pictures, STRIKING) & (ages is not None)
+        ages = np.zeros(len(starts)) if ages is None else ages
+        is_hit = np.where(strikes, np.diff(ages, prepend=0) < 0, is_hit)
+        level = without_attack(strength, times, np.flatnonzero(is_hit).tolist())
+        level *= (ages < NOT_YET) | (pictures != "explosion")
+        held = held_strength(level, times, driver)
+        begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)
+        spans = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
+        age, peak, smoke = np.concatenate([_since_hit(*span) for span in spans], 1)
+        return cls(
+            times,
+            np.diff(edges),
+            shown.by_frame,
+            heard,
+            level,
+            held,
+            is_hit,
+            np.where(strikes, ages, age),
+            peak,
+            smoke,
+            np.fromiter(shown.flowing(starts, speed), object),
+        )
+
+    def __getitem__(self, rows: slice | list[int]) -> Dynamics:
+        return Dynamics(*(getattr(self, field.name)[rows] for field in fields(self)))
+
+    @property
+    def travel(self) -> np.ndarray:
+        """How far the picture has moved by itself (right, down), in sizes of the region, ``[T, 2]``."""
+        return np.array([each.travel for each in self.flowing])
+
+    @property
+    def intensity(self) -> np.ndarray:
+        """From -1 in silence to 0 at full strength, and up to 1 at a hit."""
+        return self.level * (1 + self.is_hit) - 1
+
+
+def striking_effects(shown: ShownLooks) -> list[Effect]:
+    return [builtin_effects()[name] for name in STRIKING if name in pictures_of(shown.by_frame)]
+
+
+def wait_for_bangs(shown: ShownLooks, heard: np.ndarray, ages: np.ndarray) -> np.ndarray:
+    """Return :attr:`Dynamics.heard` with the sound before an explosion going on until its bang."""
+    heard = heard.copy()
+    for first, stop in runs(pictures_of(shown.by_frame[heard]) == "explosion"):
+        bang = next((row for row in range(first, stop) if ages[row] < ages[row - 1]), stop)
+        is_due = bang < stop and ages[bang - 1] - ages[first] < min(FORESIGHT, ages[first])
+        if first and (is_due or ages[first] >= NOT_YET):
+            heard[first:bang] = heard[first - 1]
+    return heard
+
+
+def _since_hit(times: np.ndarray, level: np.ndarray) -> np.ndarray:
+    """Return the age, the peak and the smoke of the frames from one hit to the next."""
+    peak = np.maximum.accumulate(level)
+    cooled = np.cumsum(np.diff(times, prepend=times[0]) * (1.6 - level / np.maximum(peak, 1e-3)))
+    return np.array([times - times[0], peak, smoothstep(cooled, *COOLING)])
+
+
+def last_heard(strength: np.ndarray) -> np.ndarray:
+    """Return for each frame the last one that is loud enough to say what the sound is, or else the first such."""
+    heard = np.flatnonzero(strength >= QUIET * strength.max())
+    return heard[(np.searchsorted(heard, np.arange(len(strength)), "right") - 1).clip(0)]
+
+
+def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound) -> np.ndarray:
+    """Hold a strength through pauses, unless the user drew it or tied it to the beat."""
+    if not may_linger(driver):
+        return strength
+    held = lingering(strength, times, np.full(len(times), LINGERS))
+    return np.minimum(held, presence(driver.during, driver.times))
+
+
+def may_linger(driver: AlignedSound) -> bool:
+    config = driver.config
+    return parse_envelope(config.envelope) == ("loudness", ()) and not config.envelope_points
+
+
+def class_shares(track: SoundTrack) -> np.ndarray:
+    """Return how much each frame of a material is to show each class of the table, ``[T, classes]``."""
+    return normalised(steadied(track.chosen_classes.shares, track))
+
+
+def steadied(rows: np.ndarray, track: SoundTrack) -> np.ndarray:
+    """Average rows over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound."""
+    count = len(rows)
+    reach = min(round(STEADIED / 2 * count / max(track.aligned.duration, 1e-3)), count)
+    weighted = (rows * (track.strength[:, None] ** 2 + 1e-3)).astype(np.float32)
+    return cv2.blur(weighted, (1, 2 * reach + 1), borderType=cv2.BORDER_CONSTANT)

@@ -250,11 +250,11 @@ def sync_folder(folder: Path) -> None:
 
 
 @contextlib.contextmanager
-def writing(path: Path) -> Iterator[None]:
-    """Turn an ``OSError`` into the :func:`write_error` of a path."""
+def writing(path: Path, *others: type[Exception]) -> Iterator[None]:
+    """Turn an ``OSError``, or one of other errors, into the :func:`write_error` of a path."""
     try:
         yield
-    except OSError as error:
+    except (OSError, *others) as error:
         raise write_error(path, error) from None
 
 

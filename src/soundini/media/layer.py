@@ -28,7 +28,7 @@ from soundini.base.files import (
     files_in,
     partial_path,
     replace_folder,
-    write_error,
+    writing,
 )
 from soundini.errors import MediaError, Message
 from soundini.media.color import SDR, ColorTags, frame_of
@@ -203,10 +203,8 @@ def writing_pictures(
         else _png_folder(path, like, first, token)
     )
     try:
-        with kind as write:
+        with writing(path, av.error.FFmpegError), kind as write:
             yield write
-    except (av.error.FFmpegError, OSError) as error:
-        raise write_error(path, error) from None
     finally:
         drop_unfinished(path, token)
 

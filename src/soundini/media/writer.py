@@ -18,7 +18,7 @@ import numpy as np
 from av.video.frame import PictureType
 from av.video.frame import VideoFrame as AvFrame
 
-from soundini.base.files import PartialFile, check_output, write_error
+from soundini.base.files import PartialFile, check_output, writing
 from soundini.errors import MediaError, Message
 from soundini.media.color import COMMON, RGB, ColorConverter, ColorTags
 from soundini.media.output_sound import AudioMode, OutputSound, chapters_between
@@ -160,10 +160,11 @@ class VideoWriter:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind is not None:
+        try:
+            if kind is None:
+                self._finish()
+        finally:
             self._abandon()
-        else:
-            self._finish()
 
     def write(
         self,
@@ -213,15 +214,13 @@ class VideoWriter:
 
     def _encode(self, converted: Future[AvFrame]) -> None:
         frame = converted.result()
-        try:
+        with writing(self.path, av.error.FFmpegError):
             self._mux(self._stream.encode(frame if self._mark is None else self._mark(frame)))
             if self._sound is not None:
                 self._container.mux(list(self._sound.until((frame.pts or 0) * self._time_base)))
-        except (av.error.FFmpegError, OSError) as error:
-            raise write_error(self.path, error) from None
 
     def _finish(self) -> None:
-        try:
+        with writing(self.path, av.error.FFmpegError):
             if self._last is None:
                 raise MediaError(
                     "{file}: no frame was written; check the range of frames", file=self.path
@@ -240,10 +239,6 @@ class VideoWriter:
                 self._container.mux(list(self._sound.finish(sum(self._last) * self._time_base)))
             self._container.close()
             self._file.commit()
-        except (av.error.FFmpegError, OSError) as error:
-            raise write_error(self.path, error) from None
-        finally:
-            self._abandon()
 
     def _abandon(self) -> None:
         self._encoder.shutdown(cancel_futures=True)

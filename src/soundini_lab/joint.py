@@ -31,7 +31,7 @@ from soundini.paper.packs.pack import ModelPack
 from soundini_lab.data import CLASSES, IMAGE_CLASS, IMAGE_WEIGHTS
 from soundini_lab.judge import Judge
 from soundini_lab.loop import Trainer, TrainEvent, Workers, adamw, lr_factor, unet_of
-from soundini_lab.photographs import LabelledImages, plain_crops
+from soundini_lab.photographs import LabelledImages, even_probabilities, plain_crops
 from soundini_lab.probe import class_directions, class_importance, fit_probe, mean_shares
 from soundini_lab.recipes import JointRecipe
 from soundini_lab.recordings import WindowSampler, load_recordings, sound_features
@@ -280,7 +280,7 @@ def train_image_tower(
     face_directions(tower.out, basis)
     rng = np.random.default_rng(recipe.seed)
     common = mean_shares(lambda: draw_mixtures(images, recipe.batch, 16, rng)[1])
-    balanced = _even_probabilities(sounds[1])
+    balanced = even_probabilities(sounds[1].argmax(1).tolist())
     trainer = Trainer(tower, adamw([(tower, recipe.lr)]), recipe, folder, recipe.steps, workers)
     for step in range(trainer.done, recipe.steps):
         rng = np.random.default_rng((recipe.seed, step))
@@ -312,14 +312,6 @@ def contrastive_loss(
     rows = -(overlap / overlap.sum(1, keepdim=True) * logits.log_softmax(1)).sum(1).mean()
     columns = -(overlap / overlap.sum(0, keepdim=True) * logits.log_softmax(0)).sum(0).mean()
     return rows + columns
-
-
-def _even_probabilities(targets: Tensor) -> np.ndarray:
-    """Return a probability for each sound, so that classes are balanced."""
-    kinds = targets.argmax(1)
-    weight = 1.0 / torch.bincount(kinds, minlength=len(CLASSES)).clamp_min(1).double()
-    share = weight[kinds].numpy()
-    return share / share.sum()
 
 
 def draw_seen(

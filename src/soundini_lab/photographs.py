@@ -67,7 +67,7 @@ class LabelledImages:
                 continue
             self.by_label.setdefault(row["label"], []).append(pixels)
             sources.setdefault(row["label"], []).append(row.get("source", ""))
-        self.chances = {k: _probabilities(names, evenness) for k, names in sources.items()}
+        self.chances = {k: even_probabilities(names, evenness) for k, names in sources.items()}
         self.sources = sources
 
     def crops(
@@ -157,9 +157,10 @@ def _random_square(picture: np.ndarray, side: int, generator: np.random.Generato
     return (square[:, ::-1] if generator.random() < 0.5 else square).copy()
 
 
-def _probabilities(sources: list[str], evenness: float) -> np.ndarray:
-    _, source, counts = np.unique(sources, return_inverse=True, return_counts=True)
-    weight = counts[source] ** -float(evenness)
+def even_probabilities(groups: list[str] | list[int], evenness: float = 1.0) -> np.ndarray:
+    """Return a probability for each item, given its group. With an evenness of 1, all groups are equally likely."""
+    _, group, counts = np.unique(groups, return_inverse=True, return_counts=True)
+    weight = counts[group] ** -float(evenness)
     return weight / weight.sum()
 
 

@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import bounds
-from soundini.base.files import write_error
+from soundini.base.files import writing
 from soundini.base.pixels import box_above, flow_ends
 from soundini.base.resize import size_within
 from soundini.scene.flow import estimate_flow, inverse_flow
@@ -147,10 +147,8 @@ class Reel:
 
     def append(self, picture: np.ndarray) -> None:
         _, data = cv2.imencode(self._suffix, picture[..., ::-1])
-        try:
+        with writing(Path(tempfile.gettempdir())):
             self._ends.append(self._file.seek(self._ends[-1]) + self._file.write(data.tobytes()))
-        except OSError as error:
-            raise write_error(Path(tempfile.gettempdir()), error) from None
 
     def __getitem__(self, frame: int) -> np.ndarray:
         self._file.seek(self._ends[frame])

@@ -248,12 +248,8 @@ def _is_seen(proposal: Proposal) -> bool:
 def _is_cut_off(proposal: Proposal, window: Box, shape: tuple[int, ...]) -> bool:
     """Check whether a mask touches a side of its window that is not the frame's."""
     mask = proposal.logits > 0
-    sides = (
-        (mask[0], window.y > 0),
-        (mask[-1], window.bottom < shape[0]),
-        (mask[:, 0], window.x > 0),
-        (mask[:, -1], window.right < shape[1]),
-    )
+    edges = mask[:, 0], mask[:, -1], mask[0], mask[-1]
+    sides = zip(edges, window.inner_edges((shape[0], shape[1])), strict=True)
     return any(is_inner and side.mean() > _CUT_OFF for side, is_inner in sides)
 
 

@@ -29,7 +29,7 @@ from soundini.hearing.tagger import Tagger
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack, sound_classes
 from soundini.models.ready import find_ready
-from soundini.models.store import LIGHT_PACK, OBJECTS, entries
+from soundini.models.store import CLIP, OBJECTS
 from soundini.request import mattes
 from soundini.request.edit import SELF, EditRequest, is_sampled, preset_for
 from soundini.request.part import FootageKey, key_of
@@ -98,8 +98,7 @@ class EditService(JobResults):
             )
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
-            clip = next(entry.name for entry in entries() if LIGHT_PACK in entry.packs)
-            self.clip = SharedModel(clip, limits, self._loading)
+            self.clip = SharedModel(CLIP, limits, self._loading)
             self.sam = SharedModel(OBJECTS, limits, self._loading)
             self._pace = Pace(models)
             self._models = ModelCache()

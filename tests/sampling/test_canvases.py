@@ -10,9 +10,9 @@ from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
 from soundini.paper.joint.looks import BOLT
 from soundini.paper.loop.stages import FULL_NOISE
+from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.keyframes.chain import CALM_WATER
 from soundini.sampling.keyframes.planner import FLAME_NOISE
-from soundini.sampling.keyframes.tiles import remove_seam
 from soundini.sampling.windows.plan import DETAIL_NOISE
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS

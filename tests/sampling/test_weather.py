@@ -12,7 +12,7 @@ from paper_factory import paint_instead_of_sampling
 from soundini import Recipe, __version__, load_preset
 from soundini.base.pixels import blur
 from soundini.editing import files
-from soundini.editing.rainfall import share_of_rain
+from soundini.editing.overlay import find_drawn
 from soundini.events import FrameDone
 from soundini.legacy.jobs import as_begun_by
 from soundini.request.edit import EditRequest
@@ -155,9 +155,9 @@ def test_an_inverted_choice_spares_the_background(edit):
 
 def test_only_words_for_rain_bring_drops():
     def rains(text):
-        return share_of_rain(
+        return find_drawn(
             SimpleNamespace(strength=[1]), Recipe().replace(guidance__text=text)
-        ).any()
+        ).names == ("rain",)
 
     assert all(
         map(rains, ("Rain", "a rainy street", "a rainstorm", "raindrops", "no sun, heavy rain"))

@@ -1,5 +1,6 @@
 """Draw the effects of a cue sheet into a stream of frames."""
 
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -111,13 +112,20 @@ class Drawing:
 
     def run_over(self, stream: Stream, cues: Cues, *, everywhere: bool) -> Stream:
         """Draw into frames that their pass has already edited, inside their masks or beyond them too."""
+        given: deque[Frame] = deque()
+
+        def below(frame: Frame) -> Frame:
+            given.append(frame)
+            mask = np.full_like(frame.mask, frame.mask.any()) if everywhere else frame.mask
+            return replace(frame.passed_on(mask), front=frame.front)
+
+        # No thread draws ahead, because the frames are being sampled meanwhile.
         rows = count()
-        for item in stream:
-            if isinstance(item, Frame):
-                mask = np.full_like(item.mask, item.mask.any()) if everywhere else item.mask
-                below = replace(item.passed_on(mask), front=item.front)
-                item = replace(item, edited=self._begin(cues, below, next(rows))().edited)
-            yield item
+        drawn = (
+            self._begin(cues, below(x), next(rows))() if isinstance(x, Frame) else x for x in stream
+        )
+        for item in self._guarded(drawn, cues) if self.recipe.effect.limit_flashes else drawn:
+            yield replace(given.popleft(), edited=item.edited) if isinstance(item, Frame) else item
 
     def _guarded(self, drawn: Stream, cues: Cues) -> Stream:
         guard = None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, closing
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -21,7 +21,6 @@ from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import WrittenSound, written_sound
 from soundini.errors import Message, Option, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
-from soundini.hearing.listener import Listener
 from soundini.media.layer import check_layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
@@ -59,13 +58,13 @@ def preparing_edit(
     new_folder: bool = False,
     reading: Reading | None = None,
     terms: tuple[OwnTerm, ...] = (),
-    listener: Listener | None = None,
+    adapt: Callable[[Pack], Pack] = lambda pack: pack,
 ) -> Generator[MaskMade, None, FileEdit]:
     """Prepare an edit and yield the progress. Stop iterating to cancel.
 
     Args:
         new_folder: whether the folder of the output may be missing, because it is created before the edit runs.
-        listener: hears in place of the pack's.
+        adapt: changes the models once they are loaded.
     """
     if new_folder and not request.output.parent.is_dir():
         check_new_folder(request.output)
@@ -74,7 +73,7 @@ def preparing_edit(
 
     def load() -> Pack:
         loaded = pack if pack is not None and suffices(pack, request) else load_models(request)
-        return replace(loaded, own_listener=listener) if listener else loaded
+        return adapt(loaded)
 
     began = time.perf_counter()
     edit = yield from reading_edit(request, load, reading, terms)

@@ -20,7 +20,7 @@ from soundini.drawing.draw import Drawing, region_size, velocities_of
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
 from soundini.editing.method import PassMethod, choose_method
-from soundini.editing.rainfall import add_rain, share_of_rain
+from soundini.editing.overlay import as_only_drawn, cue_overlay, draw_overlay, find_drawn
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
@@ -64,6 +64,8 @@ class Pass:
 
     Args:
         painting: with ready materials, or with those that the sampler makes.
+        overlay: the cue sheet of what is drawn over its sampled frames.
+        unsampled: the effects that are drawn, although sampling was asked for.
         placements: in all that was read, even if the pass is over a few of its frames.
         driver: the sound that sets its strength and its hits, along all frames that were read.
         is_driven: whether that is another sound.
@@ -80,6 +82,8 @@ class Pass:
     drawing: Drawing | None
     sampler: Sampler | None
     painting: Painting | None = None
+    overlay: Cues | None = None
+    unsampled: tuple[str, ...] = ()
     driver: AlignedSound
     is_driven: bool = False
     replaces_material: bool = False
@@ -167,16 +171,6 @@ class Pass:
         return bool(is_drawn or (self.scene_sampler and self.scene_sampler.shows_water))
 
     @cached_property
-    def drawn_rain(self) -> np.ndarray:
-        """The share of rain in each frame, where its drops are drawn over what is sampled."""
-        is_needed = (self.sampler and self.painting) or (
-            self.scene_sampler and self.scene_sampler.needs_drawn_rain
-        )
-        if not is_needed or self.region.is_object or not self.recipe.effect.has("drawn_rain"):
-            return np.zeros(len(self.cues))
-        return share_of_rain(self.track, self.recipe) * (self.cues.strength > 0)
-
-    @cached_property
     def missing_parts(self) -> set[str]:
         """The ground and the sky, if a surface needs them in a shot that has none."""
         if self.painting:
@@ -217,11 +211,12 @@ class Pass:
     def needs_mattes(self) -> np.ndarray:
         """Whether it reads the mattes of each frame."""
         is_masked = np.array([box is not None for box in self.region.bounds])
+        is_drawn = self.overlay.strength > 0 if self.overlay else np.zeros_like(is_masked)
         if self.painting is not None:
-            return self.painting.needs_mattes(self.cues, is_masked) | (self.drawn_rain > 0)
+            return self.painting.needs_mattes(self.cues, is_masked) | is_drawn
         are_read = bool(self.scene_sampler and self.scene_sampler.needs_mattes)
         if are_read or self.method == "sampled":
-            return (self.drawn_rain > 0) | are_read
+            return is_drawn | are_read
         return (self.cues.strength > 0) & is_masked
 
     def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
@@ -262,8 +257,8 @@ class Pass:
         # The published method and its baselines are measured as they are sampled.
         is_filmed = self.painting is not None or self.recipe.window.chained
         frames = composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
-        if self.drawn_rain.any():
-            frames = add_rain(frames, self.drawn_rain, self.cues, self.placements)
+        if self.overlay:
+            frames = draw_overlay(frames, self.overlay, self.placements)
         return frames
 
     def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
@@ -282,7 +277,9 @@ class Pass:
     def with_ready_material(self) -> Pass:
         """Return the same pass with the ready material that its text names, in place of one that it would sample."""
         painting = plan_ready(self.recipe, self.track, self.cues, self.driver, self.placements)
-        return replace(self, method="painted", sampler=None, painting=painting)
+        return replace(
+            self, method="painted", sampler=None, painting=painting, overlay=None, unsampled=()
+        )
 
     def planned(self, recipe: Recipe) -> Pass:
         """Return the same pass with its windows planned by other settings."""
@@ -306,6 +303,7 @@ class Pass:
             cues=cues,
             region=region,
             sampler=sampler,
+            overlay=self.overlay and self.overlay[frames],
             painting=self.painting and self.painting.select(frames, neighbours=neighbours),
         )
         return few.planned(self.recipe) if neighbours else few
@@ -337,6 +335,9 @@ def plan_pass(
     track = with_wind(track, footage, recipe)
     driving = track.aligned if driver is None else driver.along(*moments_of(footage.times))
     method = choose_method(pack, recipe, track, has_terms=bool(terms), is_object=region.is_object)
+    unsampled = ()
+    if method == "sampled" and not terms and (only_drawn := as_only_drawn(track, recipe)):
+        method, track, unsampled = "drawn", only_drawn, find_drawn(track, recipe).names
     is_drawn = method in ("drawn", "refined")
     classes, is_heard = track.chosen_effects, _followed(track)
     if not is_drawn and (pack.reads_texts or recipe.window.chained):  # no effect is shown
@@ -365,7 +366,8 @@ def plan_pass(
         fades = {int(cues.frames[row]): float(shown[row]) for row in np.flatnonzero(shown < 1)}
         speeds = velocities_of(region.bounds, region.frame_size, cues) if region.is_object else {}
         drawing = Drawing(recipe, settings, region.frame_size, size, speeds, fades, placements)
-    return Pass(
+    one = Pass(
+        unsampled=unsampled,
         method=method,
         recipe=recipe,
         placements=placements,
@@ -379,6 +381,23 @@ def plan_pass(
         is_driven=driver is not None,
         replaces_material=method == "drawn" and _asks_for_material(pack, recipe),
     )
+    return _with_overlay(one)
+
+
+def _with_overlay(one: Pass) -> Pass:
+    """Add the effects that are drawn over a sampled pass. No rain falls on a followed object."""
+    is_needed = (
+        one.scene_sampler.needs_overlay if one.scene_sampler else one.sampler and one.painting
+    )
+    if not (is_needed and one.recipe.effect.has("drawn_rain")):
+        return one
+    drawn = find_drawn(one.track, one.recipe)
+    if not (one.cues.strength @ drawn.shares).any() or (
+        one.region.is_object and drawn.names == ("rain",)
+    ):
+        return one
+    overlay = cue_overlay(drawn, one.placements, one.driver, one.cues.strength)
+    return replace(one, overlay=overlay, unsampled=drawn.names)
 
 
 def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
@@ -404,7 +423,9 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
         described = described_kind(
             recipe.guidance.words, cast("Encoders", pack).text_space.embed_text
         )
-    track = replace(listen(sound, listener, said or described), described=described)
+    track = replace(
+        listen(sound, listener, said or described, rows=pack.earlier_rows), described=described
+    )
     return replace(track, strength=track.strength * _followed(track))
 
 

@@ -9,10 +9,11 @@ import numpy as np
 
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
+from soundini.editing.overlay import as_only_drawn
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import ShownLooks
+from soundini.hearing.looks import ShownLooks, pictures_of
 from soundini.hearing.table import SAMPLED
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
@@ -106,9 +107,14 @@ def suited_regions(
         return SuitedRegions()
     track, shots = hear(), reader.read(FLOW_SIDE).camera.shots
     ranks, regions, parts, words = [], [], (), recipe.guidance.words
+    if as_only_drawn(track, recipe):
+        return SuitedRegions()
     if pack.has_prior:
         shown = looks_of(track, pack, words)
-        parts = shown.looks[shown.main_look(track.strength)].parts
+        is_sampled = (
+            pictures_of(shown.by_frame) != "drawn" if recipe.effect.has("any_sound") else True
+        )
+        parts = shown.looks[shown.main_look(track.strength * is_sampled)].parts
         pictures = {look.picture for look in shown.by_frame if look.kind != NO_EFFECT}
         may_surround = recipe.window.is_pipeline and recipe.effect.has("close_ups")
         if may_surround and pictures == {"underwater"} and not any(x.is_card for x in shots):

@@ -11,8 +11,8 @@ from soundini.config.presets import PIPELINE, differing, load_preset
 from soundini.config.recipe import Recipe
 from soundini.cues.hits import hits_along
 from soundini.drawing.film import keeps_tones
+from soundini.editing.overlay import note_drawn
 from soundini.editing.passes import SHORTER_BY, Pass
-from soundini.editing.rainfall import DRAWN_RAIN
 from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option, first_few
 from soundini.hearing.listener import NO_EFFECT
@@ -104,8 +104,7 @@ def _idle_gpu(recipe: Recipe) -> Iterator[Message]:
 def _stand_ins(one: Pass) -> Iterator[Message]:
     """Say what takes the place of something that the scene lacks, or that the prior cannot sample."""
     yield from (MISSING[part] for part in sorted(one.missing_parts))
-    if one.drawn_rain.any():
-        yield DRAWN_RAIN
+    yield from map(note_drawn, one.unsampled)
 
 
 def _followed_rumble(driver: AlignedSound) -> Iterator[Message]:

@@ -38,6 +38,7 @@ LOOKS = {
         ("storm clouds", "lightning", "a sunset", "northern lights", "fireworks"),
         SKY,
         MOTIONS["drift"],
+        picture="soft",
     ),
     "stars": Look(("stars in the night sky", "a galaxy"), SKY, MOTIONS["turn"]),
     "coating": Look(
@@ -46,10 +47,12 @@ LOOKS = {
         MOTIONS["still"],
     ),
     "wall": Look(("ivy", "graffiti", "bricks"), ("building",), MOTIONS["still"]),
-    "underwater": Look(("underwater", "bubbles", "a coral reef"), (), MOTIONS["float"]),
-    "rain": Look(("falling rain", "a blizzard"), (), MOTIONS["pour"]),
-    "drops": Look(("raindrops on a window",), (), MOTIONS["trickle"]),
-    "mist": Look(("fog", "smoke", "a dust storm"), (), MOTIONS["waft"]),
+    "underwater": Look(
+        ("underwater", "bubbles", "a coral reef"), (), MOTIONS["float"], picture="soft"
+    ),
+    "rain": Look(("falling rain", "a blizzard"), (), MOTIONS["pour"], picture="other"),
+    "drops": Look(("raindrops on a window",), (), MOTIONS["trickle"], picture="other"),
+    "mist": Look(("fog", "smoke", "a dust storm"), (), MOTIONS["waft"], picture="soft"),
 }
 """The looks of texts and of the embeddings of published sound encoders, by the name under which a command reports them."""
 _STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))

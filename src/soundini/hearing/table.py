@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, replace
 from difflib import get_close_matches
 from functools import lru_cache
 from pathlib import Path
@@ -17,8 +17,15 @@ from soundini.hearing.listener import NO_EFFECT
 
 TABLE = Path(__file__).with_name("classes.csv")
 COLUMNS = ("class", "effect", "phrases", "parts", "motion", "thing", "picture", "colour")
-PICTURES = ("fire", "explosion", "thunderstorm", "water", "puddles", "drops", "underwater", "other")
-"""How a sampled sound is shown. The first three take the sites and the hits of the effects with their names."""
+PICTURES = (
+    *("fire", "explosion", "thunderstorm", "water", "puddles", "drops", "underwater"),
+    *("still", "soft", "drawn", "other"),
+)
+"""How a sampled sound is shown. The first three take the sites and the hits of the effects with their names.
+
+Only the pipeline tells the last four apart. Flowers and stones are ``still``, and clouds and mist are ``soft``. What it cannot
+sample is ``drawn`` by the effect of its row.
+"""
 SAMPLED = "sampled"
 """Stands for the effect of classes that have no drawn one."""
 PARTS = (
@@ -37,11 +44,13 @@ class MaterialMotion:
         velocity: right and down, in tiles a second.
         ripple: amplitude in tiles and frequency in Hz of the waves that stir it.
         rises: how far it reaches above a region that lets it spread, as a fraction of the region's size.
+        is_upright: whether it stands on the ground, as plants and heaps do, and does not lie flat.
     """
 
     velocity: tuple[float, float] = (0.0, 0.0)
     ripple: tuple[float, float] = (0.0, 0.0)
     rises: float = 0.0
+    is_upright: bool = False
 
 
 MOTIONS = {
@@ -52,13 +61,14 @@ MOTIONS = {
     "fall": MaterialMotion((0.0, 0.3), (0.003, 1.5)),
     "float": MaterialMotion((0.0, -0.05), (0.004, 0.5)),
     "flow": MaterialMotion((0.22, 0.08), (0.004, 1.2)),
-    "gale": MaterialMotion((0.3, 0.0), (0.005, 1.0)),
+    "gale": MaterialMotion((0.3, 0.0), (0.005, 1.0), is_upright=True),
+    "heap": MaterialMotion(is_upright=True),
     "pour": MaterialMotion((0.1, 0.8)),
     "pulse": MaterialMotion(ripple=(0.002, 2.0)),
     "ripple": MaterialMotion((0.004, 0.0), (0.002, 0.8)),
     "rise": MaterialMotion((0.02, -0.15), (0.005, 0.4)),
     "surge": MaterialMotion((0.02, 0.1), (0.006, 0.7)),
-    "sway": MaterialMotion(ripple=(0.0015, 0.5)),
+    "sway": MaterialMotion(ripple=(0.0015, 0.5), is_upright=True),
     "swirl": MaterialMotion((0.03, 0.0), (0.012, 0.4)),
     "tremble": MaterialMotion(ripple=(0.001, 6.0)),
     "trickle": MaterialMotion((0.0, 0.02), (0.001, 0.6)),
@@ -84,7 +94,7 @@ class Look:
     motion: MaterialMotion
     _: KW_ONLY
     thing: str = ""
-    picture: str = "other"
+    picture: str = "still"
     colour: tuple[float, ...] = ()
 
     @property
@@ -177,19 +187,27 @@ def _parse(
     effect = effect if effect in (SAMPLED, NO_EFFECT) else effect_named(effect)
     parts = words("parts", PARTS) or look.parts
     motion = next((MOTIONS[name] for name in words("motion", MOTIONS)), look.motion)
+    picture = _default_picture(effect, parts, motion)
+    if shipped and (shipped.phrases, shipped.parts, shipped.motion, shipped.effect) == (
+        look.phrases,
+        parts,
+        motion,
+        effect,
+    ):
+        picture, look = shipped.picture, replace(look, colour=shipped.colour)
     return SoundClass(
         look.phrases,
         parts,
         motion,
         thing=cells.get("thing", look.thing),
-        picture=next(iter(words("picture", PICTURES)), default_picture(effect, parts, motion)),
+        picture=next(iter(words("picture", PICTURES)), picture),
         colour=_parse_colour(line, cells["colour"]) if "colour" in cells else look.colour,
         name=cells["class"],
         effect=effect,
     )
 
 
-def default_picture(effect: str, parts: Sequence[str], motion: MaterialMotion) -> str:
+def _default_picture(effect: str, parts: Sequence[str], motion: MaterialMotion) -> str:
     """Choose the picture of a row that names none."""
     if motion is MOTIONS["blaze"]:
         return "explosion" if effect == "explosion" else "fire"
@@ -197,7 +215,9 @@ def default_picture(effect: str, parts: Sequence[str], motion: MaterialMotion) -
         return "puddles" if "water" in parts else "drops"
     if effect in ("thunderstorm", "underwater"):
         return effect
-    return "water" if "water" in parts else "other"
+    if "water" in parts:
+        return "water"
+    return "soft" if parts[0] in ("sky", "background") else "still"
 
 
 def _parse_colour(line: int, cell: str) -> tuple[float, ...]:

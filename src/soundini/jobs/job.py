@@ -9,6 +9,7 @@ from collections.abc import Generator
 from contextlib import closing
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Literal
 
@@ -30,10 +31,9 @@ from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
 from soundini.jobs.moved import Moves
 from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
-from soundini.legacy.hearing import tagger_of
+from soundini.legacy.hearing import hear_as
 from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
-from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.store import WHISPER, ready_weights
 from soundini.request.edit import EditRequest, preset_for
@@ -319,8 +319,7 @@ class Job:
             layer = request.layer if request.has_film else place
             request = request.model_copy(update={"output": place, "layer": layer})
         self._refuse(differences(inputs, hash_inputs(request)))
-        tagger = tagger_of(self._release) if request.models == EMBEDDED else None
-        edit = yield from preparing_edit(request, pack, listener=tagger)
+        edit = yield from preparing_edit(request, pack, adapt=partial(hear_as, self._release))
         with on_failure(edit.close):
             weights = weight_hashes(edit.pack, *edit.request.recipes)
             notes = [*moves.notes, *edit.notes]

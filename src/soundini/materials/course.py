@@ -11,13 +11,17 @@ import numpy as np
 from soundini.cues.sheet import Cues
 from soundini.hearing.looks import ShownLooks
 from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.dynamics import held_strength, last_heard, may_linger
+from soundini.soundtrack.dynamics import (
+    SPREADING,
+    held_strength,
+    last_heard,
+    limit_rise,
+    may_linger,
+)
 from soundini.soundtrack.strikes import hit_ages
 
 COVERED = 0.7
 """Strength at which a material covers all of a thing."""
-SPREADING = 0.8
-"""Seconds that it takes for that at least."""
 
 
 class Turn(NamedTuple):
@@ -62,8 +66,7 @@ class MaterialCourse:
         strength = held_strength(cues.strength, cues.times, driver)
         cover = np.minimum(strength / COVERED, 1)
         if may_linger(driver):
-            spread = (cues.times - cues.times[0]) / SPREADING
-            cover = np.minimum(cover, np.minimum.accumulate(cover - spread) + spread + 1e-9)
+            cover = limit_rise(cover, cues.times)
         turns = turns_of([names[int(row)] for row in before], cover, cues.times)
         flowing = shown[before].flowing(cues.times, speed)
         return cls(

@@ -67,6 +67,10 @@ WET = 0.62
 GLINT = (0.3, 0.6)
 RIPPLE_SIDE = 25
 """Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
+SUNK, CONTACT = (0.008, 0.07), 0.45
+"""How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
+SATURATION = (0.7, 1.0)
+"""Share of their colour that sampled things keep in a grey scene, and in a colourful one."""
 HAZE = 0.3
 """Opacity of the air at the far edge of the ground."""
 SHADING = 0.5
@@ -116,11 +120,14 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     is_missing = bool(stand_in and stand_in.is_missing)
     render = partial(_render_solid, facing)
     rains = is_rain(look) and placement.recipe.effect.has("drawn_rain")
-    if facing is FLOOR and rains and not is_missing:
+    is_overhead = facing is CEILING and is_sky(look)
+    if look.picture == "still" and isinstance(tiling.tile, Projection) and not is_overhead:
+        render = partial(_render_things, facing, in_front=is_missing)
+    elif facing is FLOOR and rains and not is_missing:
         render = _render_puddles
     elif facing is FLOOR and is_water(look):
         render = partial(_render_water, in_front=is_missing)
-    elif facing is CEILING and is_sky(look):
+    elif is_overhead:
         render = partial(_render_sky, is_missing=is_missing)
     plane = placement.find_plane(facing, at.number, stand_in)
     if stand_in is None:
@@ -161,6 +168,50 @@ def _render_solid(
         mixed = blend(painted[box].astype(np.float32), scale(colours, shade), alpha)
         cv2.convertScaleAbs(mixed, painted[box])
     return at.with_opaque(painted, () if placement.is_outlined else occluders)
+
+
+def _render_things(
+    facing: Facing,
+    at: Backdrop,
+    tiling: Tiling,
+    plane: np.ndarray,
+    occluders: tuple[str, ...],
+    *,
+    in_front: bool,
+) -> Frame:
+    """Composite things that were sampled in place. They take the scene's light, give it none, and hide the feet among them."""
+    scene, lies = at.scene, facing is FLOOR
+    reach = _below_figures(scene) if lies and at.placement.spills and not in_front else scene.matte
+    things, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
+    near = _nearness(plane, at)
+    # Whole things appear in patches, and make the outline. Half-transparent ones would look like ghosts.
+    clumps = scene.enlarged(blur(scene.coarse(order), 2.5)) - 0.5
+    rank = (0.15 + 0.35 * near + 0.25 * order + 1.5 * clumps).clip(0.05, 0.95)
+    alpha = smoothstep(rank + tiling.cover, 0.95, 1.05) * smoothstep(
+        reach + 0.6 * (order - 0.5), 0.3, 0.7
+    )
+    front = scene.layers.hiding(0, occluders)
+    if lies and not in_front:
+        depth = near * SUNK[tiling.look.motion.is_upright] * 2 * order
+        alpha = _wade(scene, Basin(0, near[:, 0]), alpha, front, depth)
+        things = scale(things, 1 - CONTACT * _contact_shadow(scene, front))
+    else:
+        alpha *= 1 - front
+    chroma = float(np.quantile(np.ptp(scene.coarse(scene.picture), axis=2), 0.9))
+    things = lerp(grey(things)[..., None], things, lerp(*SATURATION, min(3 * chroma, 1)))
+    things = _relight(
+        scene, things, near, sunlight(daylight(scene)), facing.shading * (not in_front)
+    )
+    picture = scene.picture.copy()
+    decontaminate(picture, front, alpha)
+    return at.with_scene(blend(picture, things, alpha), reach)
+
+
+def _contact_shadow(scene: Scene, figures: np.ndarray) -> np.ndarray:
+    """Return the shade on the ground just below figures, from 0 to 1."""
+    coarse = scene.coarse(figures)
+    soles = (-np.diff(coarse, axis=0, append=coarse[-1:])).clip(0)
+    return scene.enlarged(np.tanh(12 * blur(soles, 0.02 * len(coarse))))
 
 
 def _render_sky(
@@ -232,7 +283,7 @@ def _render_water(
     water = _mirror(
         scene,
         basin,
-        _light_water(scene, water, near, sunlight(sky), SHADING * (not in_front)),
+        _relight(scene, water, near, sunlight(sky), SHADING * (not in_front)),
         alpha,
         sky,
         rough,
@@ -370,10 +421,10 @@ def _mirror(
     return water
 
 
-def _light_water(
-    scene: Scene, water: np.ndarray, near: np.ndarray, light: np.ndarray, shading: float
+def _relight(
+    scene: Scene, surface: np.ndarray, near: np.ndarray, light: np.ndarray, shading: float
 ) -> np.ndarray:
-    """Give water the light and the shadows of the old ground, and haze in the distance."""
+    """Give a new surface the light and the shadows of the old one, and haze in the distance."""
     brightness = min(DIMMEST + scene.brightness, 1)
     own = scene.coarse(scene.matte) ** 4 * (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
     levels = np.log(grey(scene.coarse(scene.picture)) + 0.06)
@@ -382,9 +433,9 @@ def _light_water(
     haze = cv2.resize(HAZE * smoothstep(near, 0.8, 0.1) ** 2, shade.shape[::-1])
     kept = tint(shade * (1 - haze), light / (light.max() + 1e-6))
     kept, added = (
-        scene.enlarged(x)[-len(water) :] for x in (kept, tint(haze, 0.8 * brightness * light))
+        scene.enlarged(x)[-len(surface) :] for x in (kept, tint(haze, 0.8 * brightness * light))
     )
-    return cv2.accumulateProduct(water, kept, added)
+    return cv2.accumulateProduct(surface, kept, added)
 
 
 def _spread(values: np.ndarray, weight: np.ndarray) -> np.ndarray:

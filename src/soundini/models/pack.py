@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -12,6 +12,7 @@ from safetensors import SafetensorError, safe_open
 from soundini.base.files import file_hash, is_of_system
 from soundini.errors import Message, ModelError
 from soundini.hearing.listener import Listener
+from soundini.hearing.table import SoundClass
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import EMBEDDED, embedded_folder
 from soundini.models.ready import READY_PACK, TABLE
@@ -37,6 +38,7 @@ class Pack:
         folder: None for a pack made in memory or from several folders.
         hashed: cache of :meth:`hash_of`, by path.
         own_listener: what hears in place of the pack's usual listener, or None.
+        earlier_rows: what the table of sounds said when a job began, where it says something else now.
         is_described: whether words can replace the sound, and it chooses a region by itself.
     """
 
@@ -44,6 +46,7 @@ class Pack:
     folder: Path | None
     hashed: dict[Path, str] = field(default_factory=dict, repr=False, compare=False, kw_only=True)
     own_listener: Listener | None = field(default=None, kw_only=True)
+    earlier_rows: Mapping[str, SoundClass] = field(default_factory=dict, kw_only=True)
     is_described: bool = field(default=False, kw_only=True)
 
     sound_encoder = ""

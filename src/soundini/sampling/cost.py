@@ -116,16 +116,21 @@ def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
 
 def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
     """Return a function that counts, for some settings, the bytes of a step and the native frames that its window holds."""
-    size = sampler.windows[0].size
+    largest = max(sampler.plan, key=lambda each: math.prod(each.window.size))
+    size = largest.window.size
     taken = footprint(
         sampler.pack, sampler.recipe, size, recompute=sampler.recipe.compute.recomputes
-    ).with_gradient_at(sampler.gradient_share(size))
+    ).with_gradient_at(sampler.gradient_share(largest))
 
     def need(recipe: Recipe) -> tuple[int, int]:
         window = method_of(sampler.recipe).settings(recipe).window
         together = min(window.frames, len(sampler.cues))
         exact = recipe.guidance.gradient == "exact" or window.is_pipeline
-        sampled = 1 if window.chained and window.warm else sampler.guided_of(together)
+        sampled = (
+            1
+            if window.chained and window.warm
+            else sampler.guided_of(together, largest.window.start)
+        )
         step = taken.need(sampled, recipe.compute, exact=exact)
         after_last = 1 if window.overlap else window.stride
         native = min((together - 1) * sampler.stride + after_last, len(sampler.cues))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 
 import cv2
 import numpy as np
@@ -38,6 +38,8 @@ QUIET = 0.15
 """Fraction of the highest strength below which a frame keeps the picture of the sound before."""
 STEADIED = 1.5
 """Seconds over which the sound is averaged for a picture."""
+SPREADING = 0.8
+"""Seconds that a picture takes at least to cover its region."""
 FORESIGHT = 1.5
 """Seconds by which the classifier hears a bang before it happens."""
 STRIKING = ("explosion", "thunderstorm")
@@ -125,6 +127,13 @@ class Dynamics:
     def __getitem__(self, rows: slice | list[int]) -> Dynamics:
         return Dynamics(*(getattr(self, field.name)[rows] for field in fields(self)))
 
+    def ease_lasting(self, driver: AlignedSound) -> Dynamics:
+        """Let still and soft pictures last through pauses, and grow slowly. A curve that the user drew stays as it is."""
+        lasts = np.isin(pictures_of(self.look), ("still", "soft")) & may_linger(driver)
+        eased = limit_rise(self.held, self.times).astype(self.held.dtype)
+        level, held = (np.where(lasts, eased, each) for each in (self.level, self.held))
+        return replace(self, level=level, held=held)
+
     @property
     def travel(self) -> np.ndarray:
         """How far the picture has moved by itself (right, down), in sizes of the region, ``[T, 2]``."""
@@ -170,6 +179,12 @@ def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound)
         return strength
     held = lingering(strength, times, np.full(len(times), LINGERS))
     return np.minimum(held, presence(driver.during, driver.times))
+
+
+def limit_rise(values: np.ndarray, times: np.ndarray) -> np.ndarray:
+    """Let values take at least :data:`SPREADING` seconds to rise by 1."""
+    spread = (times - times[0]) / SPREADING
+    return np.minimum(values, np.minimum.accumulate(values - spread) + spread + 1e-9)
 
 
 def may_linger(driver: AlignedSound) -> bool:

@@ -17,7 +17,7 @@ from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
 from soundini.models.listeners import with_second_ear
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.deciding import decided, meanings, said_shares, with_effects
+from soundini.soundtrack.deciding import Table, decided, meanings, said_shares, with_effects
 from soundini.soundtrack.names import (
     labelled_shares,
     named_classes,
@@ -142,7 +142,11 @@ class SoundTrack:
 
 
 def listen(
-    aligned: AlignedSound, listener: Listener | None, said: str = "", parts: Sequence[str] = ()
+    aligned: AlignedSound,
+    listener: Listener | None,
+    said: str = "",
+    parts: Sequence[str] = (),
+    rows: Table | None = None,
 ) -> SoundTrack:
     """Measure and classify a sound along some frames.
 
@@ -150,6 +154,7 @@ def listen(
         listener: None leaves the sound unclassified.
         said: what the sound is, in the notation of ``sound.heard_as``.
         parts: the parts of the scene of which the region consists. They decide between close guesses.
+        rows: replace those of the shipped table, but not a user's.
 
     Raises:
         MediaError: the sound is silent.
@@ -167,6 +172,10 @@ def listen(
             listener = with_second_ear(listener, aligned.config.second_ear)
             listener = listener.with_table(aligned.config.table, _effect_named)
             table = listener.table
+            table = {
+                **table,
+                **{n: x for n, x in (rows or {}).items() if table[n] == read_table()[n]},
+            }
         once = aligned.for_tagger() if table else aligned
         shares = listener(*once.for_network(listener.sample_rate, listener.window_seconds))
         effects = effects_of(listener)

@@ -46,8 +46,20 @@ CHANGED_BY = {
     "diving": {"sky"},
 }
 """Words before a word for a kind that give it another meaning, as in "sine wave"."""
-_OTHER_MEANINGS = re.compile(r"rain forest|\bshower")
-"""Words for a sound that mean something else in the description of a picture."""
+DRAWN_WORDS = {
+    "fireworks": "firework|firecracker",
+    "applause": "confetti",
+    "snow_wind": "falling snow(flake)?|snow ?(fall|falling|storm)|snowing|blizzard",
+    "siren": "(flashing|police|emergency) (\\w+ )?light",
+    "music": "(disco|stage|strobe) light",
+}
+_MENTIONS = {
+    "explosion": "explosion|blast|boom|bang|bomb|detonation",
+    "thunderstorm": "(thunder)?stormy?|thunder|lightning",
+    "rain": "rain(?! forest)(y|ing|fall|drop|storm)?|drizzle|downpour",
+    **DRAWN_WORDS,
+}
+"""Patterns by which a description asks for an effect. An effect's own words name sounds, such as a shower or snow."""
 
 
 def snowy_forms() -> dict[str, str]:
@@ -103,9 +115,9 @@ def named_classes(text: str, classes: Iterable[str]) -> list[str]:
 
 def mentions(description: str, effect: str) -> bool:
     """Return whether the description of a picture asks for an effect: "a rainy street" does, and "after the rain" does not."""
-    stems, absent = "|".join((effect, *synonyms(effect))), "|".join((*NEGATIONS, "after", "before"))
+    absent = "|".join((*NEGATIONS, "after", "before"))
     text = re.sub(rf"\b({absent}) ((the|an?) )?((heavy|light) )?\w+", "", plain_word(description))
-    return bool(re.search(rf"\b({stems})(s|y|drops?|storms?)?\b", _OTHER_MEANINGS.sub("", text)))
+    return bool(re.search(rf"\b({_MENTIONS[effect]})s?\b", text))
 
 
 def named_tags(text: str, tags: Iterable[str]) -> tuple[str, ...]:

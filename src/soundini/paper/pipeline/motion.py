@@ -53,11 +53,17 @@ def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowP
     centre = (matte * grid).sum((2, 3), keepdim=True) / area
     offset = grid - centre
     spread = ((matte * offset**2).sum((2, 3), keepdim=True) / area).sqrt().clamp_min(1)
-    water, fire, explosion = (
-        per_frame(timeline.shares[name][1:], matte) for name in ("water", "fire", "explosion")
+    water, fire, explosion, still = (
+        per_frame(timeline.shares[name][1:], matte)
+        for name in ("water", "fire", "explosion", "still")
     )
     nearness = (1 + _PERSPECTIVE * water * (offset / spread)[1:, 1:]).clamp_min(0.2)
-    drift = (1 - fire - explosion) * nearness * area[1:].sqrt() * travel.to(matte)[..., None, None]
+    drift = (
+        (1 - fire - explosion - still)
+        * nearness
+        * area[1:].sqrt()
+        * travel.to(matte)[..., None, None]
+    )
     # Flames speed up as they rise, and their foot stays on the ground.
     height = (12**0.5 * spread - 0.8 * offset)[1:, 1:].clamp_min(0)
     drift[:, 1:] -= (fire + 0.2 * explosion) * RISE * seconds * height

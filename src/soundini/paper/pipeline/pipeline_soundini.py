@@ -40,7 +40,7 @@ from soundini.paper.pipeline.memory import BatchedPrior, fit_network
 from soundini.paper.pipeline.motion import find_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.sound import embed_audio, hear_audio, make_timeline
-from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages
+from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages, with_steps_for
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids
 
@@ -126,14 +126,15 @@ class SoundiniPipeline(BasePipeline):
 
         # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
         clip = MaskedVideo(video, mask, config, self.pack.denoiser.stride, output_type)
-        fine = clip.size_for(round(GROWTH * config.size))
-        stages = plan_stages(self.pack.denoiser, config, clip.size, fine)
-        network = fit_network(self.pack, config, stages, len(clip.frames))
         sound, times = read_audio(audio, sample_rate, fps, len(clip.frames))
         track = hear_audio(self.pack, config, sound, times, heard_as)
         z = None if heard_as else self.encode_audio(sound, len(times), fps=fps)
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
         timeline = make_timeline(self.pack, config, track, z)
+        config = config if num_inference_steps else with_steps_for(timeline.kind, config)
+        fine = clip.size_for(round(timeline.kind.enlarged * GROWTH * config.size))
+        stages = plan_stages(self.pack.denoiser, config, clip.size, fine, timeline.kind)
+        network = fit_network(self.pack, config, stages, len(clip.frames))
         start = clip.make_start(stages[-1].size, timeline, self.pack, config, seed)
         motion = find_motion(clip, start, self.pack, config)
 
@@ -237,7 +238,7 @@ def denoise(
             with torch.set_grad_enabled(gain > 0):
                 x = x.detach().contiguous().requires_grad_()
                 # x̂ = (x_t − √(1 − ᾱ_t) ε_θ(x_t, t)) / √ᾱ_t
-                seen = x.detach() if stage.first else x  # a second stage takes ε_θ as constant
+                seen = x if stage.is_exact else x.detach()
                 output = network(seen, t, seed, None if own_terms else guided, seam.shared)
                 prediction = prior.interpret(x, t, output)
                 x_hat = aids.join_windows(prediction.pred_xstart, i)

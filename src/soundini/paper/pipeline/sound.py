@@ -72,6 +72,8 @@ def make_timeline(
         strength, onsets, struck = strikes_along(driver, times, effects, _PRESET, 0 * times)
         ages = times - struck + NOT_YET * (is_quiet and onsets.any()) * (onsets == 0)
         heard = wait_for_bangs(shown, heard, ages)
-    sound = Dynamics.of(shown, heard, track.aligned, edges, strength, ages, speed=1)
+    sound = Dynamics.of(shown, heard, track.aligned, edges, strength, ages, speed=1).ease_lasting(
+        track.aligned
+    )
     timeline = Timeline.of(sound, rows, z[heard.tolist()], pack, config).cross_fade()
     return timeline.with_lightning(pack) if config.natural_motion else timeline

@@ -52,6 +52,13 @@ class Start:
     heat: Tensor | None = None
     streaks: Tensor | float = 0.0
 
+    @classmethod
+    def plain(cls, timeline: Timeline, size: tuple[int, int]) -> Start:
+        """Start whole pictures from the colours of a timeline, without a scene."""
+        matte = timeline.targets.new_ones(len(timeline.frames), 1, *size)
+        frames = matte.new_tensor(timeline.colours.tolist())[..., None, None] * matte
+        return cls(frames, frames, matte, timeline)
+
     def resized(self, size: tuple[int, int], coarse: Tensor | None) -> Start:
         """Return the start of a stage, given the result of the stage before if there is one."""
         source, frames, matte = self.source, self.frames, self.matte

@@ -8,12 +8,11 @@ from torch import Tensor
 from soundini.paper.diffusion.noise import FrameNoise
 from soundini.paper.flow.pairs import FlowPairs, average_along, carry_noise
 from soundini.paper.geometry import blurred
+from soundini.paper.pipeline.kinds import PictureKind
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.stages import PipelineStage
 from soundini.paper.pipeline.timeline import Timeline, per_frame
 
-_SKIPPED = 0.2
-"""Seconds of frames that lie between two whose gradient a step computes."""
 _SMALL_REGION = 0.25
 """Share of the crop below which a gradient is scaled down. All of it falls on few pixels there, and would turn them to noise."""
 _FLOW_REACH = 1 / 12
@@ -24,14 +23,16 @@ _SHARED_PULL = 3
 """Factor on the pull of a frame that the window before has sampled, since it cannot meet its neighbour halfway."""
 _PATCH, _PEAK, _CHROMA = 0.05, 3.0, 0.4
 """For :func:`_even_out`: the size of a patch as a share of the side, the limit in deviations, and the colour that stays."""
+_WIDE_PATCH, _RICH_CHROMA = 0.12, 0.6
+"""The same for kinds with stages of their own. A whole flower or stone has to fit into a patch."""
 _RIPPLE_BLUR = 0.6
 _GRAIN, _GRAIN_BLUR = 0.025, 1.8
 """For clouds: the deviation of their grain, and its size in pixels."""
 
 
-def guided_stride(interval: float) -> int:
+def guided_stride(kind: PictureKind, interval: float) -> int:
     """Return the stride of the frames whose gradient a step computes, given the seconds from one frame to the next."""
-    return 1 + round(_SKIPPED / interval)
+    return 1 + round(kind.skipped / interval)
 
 
 class TemporalAids:
@@ -60,7 +61,7 @@ class TemporalAids:
         self._noise = FrameNoise(seed, frames, stage.size, kind, device=device)
         self._motion = self.pairs = None
         self._durations = timeline.sound.durations
-        self._stride = guided_stride(self._durations.mean())
+        self._stride = guided_stride(timeline.kind, self._durations.mean())
         self._shots = np.zeros(len(frames))
         self._is_break = timeline.is_onset[1:] | np.diff(timeline.flashes > 0)
         if motion:
@@ -118,8 +119,12 @@ class TemporalAids:
             gradient = self.seam.record(
                 name, average_along(gradient, self._motion, weights, m, norm=2)
             )
+        if self._stage.is_exact and self._config.second_stage and self.timeline.kind.stages:
+            return _even_out(gradient, m, _WIDE_PATCH, _RICH_CHROMA)
         if self._stage.first:
-            gradient = _even_out(gradient, m) * per_frame(self.timeline.mix("detail"), gradient)
+            gradient = _even_out(gradient, m, _PATCH, _CHROMA) * per_frame(
+                self.timeline.mix("detail"), gradient
+            )
         return gradient
 
     def descend_flow(self, x_hat: Tensor, m: Tensor, ramp: float) -> Tensor:
@@ -149,14 +154,17 @@ class TemporalAids:
         return x_hat + share * per_frame(amounts, grey) * grey / grey.std((2, 3), keepdim=True)
 
     def smooth_clouds(self, x_hat: Tensor, step: int) -> Tensor:
-        """Remove the grain that the second stage leaves in a storm. Bolts and edges stay sharp."""
-        stage, storm = self._stage, self.timeline.shares["thunderstorm"]
-        if not (stage.first and step == stage.stop - 1 and storm.any()):
+        """Remove the grain that the second stage leaves in a sky. Bolts, stars and edges stay sharp."""
+        stage, sky = (
+            self._stage,
+            self.timeline.shares["thunderstorm"] + self.timeline.shares["soft"],
+        )
+        if not (stage.first and step == stage.stop - 1 and sky.any()):
             return x_hat
         mean = blurred(x_hat, _GRAIN_BLUR)
         variance = blurred((x_hat - mean).square().mean(1, keepdim=True), _GRAIN_BLUR)
         smooth = mean.lerp(x_hat, variance / (variance + _GRAIN**2))
-        return x_hat.lerp(smooth, per_frame(storm, x_hat))
+        return x_hat.lerp(smooth, per_frame(sky, x_hat))
 
     def _weights(self, reach: np.ndarray, givers: list[int]) -> Tensor:
         """Return how much frame i takes from frame j, ``[N, N]``: nothing from beyond the next onset, nor from a past bolt."""
@@ -173,10 +181,10 @@ class TemporalAids:
         return torch.from_numpy(weights / weights.max(1, keepdims=True).clip(1e-9)).float()
 
 
-def _even_out(gradient: Tensor, m: Tensor) -> Tensor:
+def _even_out(gradient: Tensor, m: Tensor, patch: float, chroma: float) -> Tensor:
     """Spread a gradient's energy over the region. A few small views would burn coloured spots into it, and miss the rest."""
-    gradient = m * gradient.mean(1, keepdim=True).lerp(gradient, _CHROMA)
+    gradient = m * gradient.mean(1, keepdim=True).lerp(gradient, chroma)
     energy = gradient.square().mean(1, keepdim=True) + 1e-20
     usual = energy.sum((2, 3), keepdim=True) / m.sum((2, 3), keepdim=True).clamp_min(1)
-    local = blurred(energy, _PATCH * m[0].numel() ** 0.5) + 0.1 * usual
+    local = blurred(energy, patch * m[0].numel() ** 0.5) + 0.1 * usual
     return usual.sqrt() * (gradient / local.sqrt()).clamp(-_PEAK, _PEAK)

@@ -9,50 +9,15 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.hearing.looks import is_water, pictures_of
 from soundini.hearing.said import CROSS_FADE
 from soundini.paper.joint.looks import BOLT
 from soundini.paper.joint.palette import Palette
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.kinds import KINDS, PictureKind, kinds_of
 from soundini.paper.pipeline.targets import cool_targets
 from soundini.soundtrack.dynamics import STRIKING, Dynamics
 
-
-@dataclass(frozen=True)
-class PictureKind:
-    """How one kind of picture is sampled.
-
-    Args:
-        lifetime: seconds in which the correlation of its noise falls to 1/e.
-        reach: deviation in seconds of the Gaussian over which its frames share a gradient.
-        steadiness: factor on λ_flow, if that acts on x̂.
-        calmer: share by which the result of the first stage returns to its start. The prior makes clouds too harsh.
-        detail: factor on the guidance of the second stage.
-        ripples: deviation of the noise that the second stage adds to x̂.
-        greyer: share of its saturation that the result loses. The prior paints water and skies too blue.
-        paler: the same for its start. The prior takes a flat turquoise for a view under water.
-    """
-
-    lifetime: float = 4.0
-    reach: float = 0.25
-    steadiness: float = 1.0
-    detail: float = 1.0
-    ripples: float = 0.0
-    greyer: float = 0.0
-    calmer: float = 0.0
-    paler: float = 0.0
-
-
-KINDS = {
-    "fire": PictureKind(lifetime=0.65, reach=0.1, steadiness=0.5, detail=1.7, ripples=0.1),
-    "explosion": PictureKind(lifetime=1.0, reach=0.12, steadiness=0.6, ripples=0.06),
-    "thunderstorm": PictureKind(detail=0.55, greyer=0.62, calmer=0.3, paler=0.4),
-    "water": PictureKind(
-        lifetime=1.5, reach=0.2, steadiness=0.7, detail=1.3, ripples=0.1, greyer=0.1, paler=0.4
-    ),
-    "other": PictureKind(),
-}
 _STORM, _CLOUDS = "dark storm clouds with lightning", "heavy dark grey rain clouds"
 _NO_BOLT = 0.25
 """How far the target of clouds moves away from that of a bolt. CLIP would add lasting bolts to any dark sky."""
@@ -99,6 +64,10 @@ class Timeline:
                 colours[row] = 2 * np.array(look.colour) - 1
         is_hit = sound.is_hit.copy()
         is_hit[0] |= sound.age[0] < sound.durations[0]
+        emphasis = np.array([KINDS[kind].emphasis for kind in kinds], np.float32)
+        if pack.has_looks and (rows := emphasis > 0).any():
+            shifts = torch.from_numpy(emphasis[rows, None]) * pack.looks.distinct(targets[rows])
+            targets[rows] = F.normalize(targets[rows] + shifts)
         return cls(
             sound=sound,
             frames=frames,
@@ -113,6 +82,11 @@ class Timeline:
     def mix(self, setting: str) -> np.ndarray:
         """Return a field of :class:`PictureKind` for each frame."""
         return np.sum([self.shares[n] * getattr(kind, setting) for n, kind in KINDS.items()], 0)
+
+    @property
+    def kind(self) -> PictureKind:
+        """The kind that most frames show."""
+        return KINDS[max(KINDS, key=lambda name: self.shares[name].sum())]
 
     @property
     def burns(self) -> np.ndarray:
@@ -152,13 +126,6 @@ class Timeline:
         shift = torch.from_numpy(storm).float()[:, None] * (wanted - usual)
         targets = F.normalize(self.targets + shift.to(self.targets))
         return replace(self, targets=targets, flashes=flashes)
-
-
-def kinds_of(sound: Dynamics, config: PipelineConfig) -> np.ndarray:
-    """Return the key of :data:`KINDS` for each frame."""
-    pictures = np.where([*map(is_water, sound.look)], "water", pictures_of(sound.look))
-    is_aided = config.natural_motion or config.key_flames
-    return np.where(np.isin(pictures, list(KINDS)) & is_aided, pictures, "other")
 
 
 def per_frame(values: np.ndarray, like: Tensor) -> Tensor:

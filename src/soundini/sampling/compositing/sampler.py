@@ -40,6 +40,9 @@ class SceneSampler(Sampler):
         """Whether the region ends where something in the scene does. Otherwise guidance fades towards its rim."""
         return self.placements.shots[0].spills or not self.recipe.region.feather
 
+    def placement_of(self, row: int) -> Placement:
+        return self.placements.of_frame(int(self.cues.frames[row]))
+
     def is_overlay(self, entry: PlanEntry) -> bool:
         """Return whether an entry keeps the shapes of its source. A box that happens to hold a figure does not."""
         follows_scene = self.is_outlined or not self.placements.has_edge
@@ -59,7 +62,7 @@ class SceneSampler(Sampler):
         return [builtin_effects()[name] for name in sorted(names)]
 
     @property
-    def needs_drawn_rain(self) -> bool:
+    def needs_overlay(self) -> bool:
         return self.recipe.region.fill is not False
 
     @property
@@ -72,7 +75,9 @@ class SceneSampler(Sampler):
     def surfaces(self) -> Sequence[Look | None]:
         """The look of the water, sky or ground in each frame, or None where no such surface is sampled."""
         looks: list[Look | None] = [None] * len(self.cues)
-        for window in (each.window for each in self.plan if each.kind in ("tile", "surface")):
+        for window in (
+            each.window for each in self.plan if each.kind in ("tile", "surface", "still")
+        ):
             looks[window.start : window.stop] = self.dynamics.look[window.start : window.stop]
         return looks
 

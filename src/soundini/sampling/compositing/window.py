@@ -69,7 +69,7 @@ def cue_frame(sampler: SceneSampler, frame: Frame, row: int) -> CuedFrame:
     now, cue = sampler.dynamics[[row]], sampler.cues[[row]]
     seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
     sound = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
-    return CuedFrame(frame, cue, sampler.placements.of_frame(int(cue.frames[0])), seconds, *sound)
+    return CuedFrame(frame, cue, sampler.placement_of(row), seconds, *sound)
 
 
 def cover_of(at: CuedFrame, look: Look) -> float:

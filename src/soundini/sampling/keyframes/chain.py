@@ -106,7 +106,7 @@ class KeyframeSampler(SceneSampler):
         return self.is_warm and set(self.kinds) == {"tile"}
 
     @property
-    def needs_drawn_rain(self) -> bool:
+    def needs_overlay(self) -> bool:
         return "tile" in self.needs and self.recipe.method in ("auto", "soundini")
 
     def select(self, frames: list[int]) -> Self:

@@ -1,6 +1,7 @@
 """Decide what each frame of an edit by the pipeline shows, and which compositor shows it."""
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -14,8 +15,8 @@ from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.base import check_pixel_model
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.kinds import kinds_of
 from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
-from soundini.paper.pipeline.timeline import kinds_of
 from soundini.placement.placement import Placements
 from soundini.sampling.compositing.sampler import choose_compositor, is_overlaid
 from soundini.sampling.pipeline.sampler import PipelineSampler
@@ -52,12 +53,22 @@ def plan_pipeline(
     # For an encoder that reads no words, they have chosen the class of the track.
     words = recipe.guidance.words if pack.reads_texts else ""
     shown, config = choose_looks(track, pack, words), PipelineConfig.from_recipe(recipe)
+    plain = () if recipe.effect.has("any_sound") else ("still", "soft", "drawn")
+    if recipe.region.fill is False or common["terms"]:  # nothing is drawn in place of these edits
+        plain = (*plain, "drawn")
+    looks = {
+        n: replace(x, picture="other", colour=()) if x.picture in plain else x
+        for n, x in shown.looks.items()
+    }
+    shown = replace(shown, looks=looks)
     heard = np.arange(len(cues)) if recipe.region.fill is False else last_heard(cues.strength)
     if effects := striking_effects(shown[heard]):
         cues = write_cues(effects)
         heard = wait_for_bangs(shown, heard, cues.ages)
     speed = recipe.sampling.drift.speed
-    dynamics = Dynamics.of(shown, heard, driver, cues.edges, cues.strength, cues.ages, speed)
+    dynamics = Dynamics.of(
+        shown, heard, driver, cues.edges, cues.strength, cues.ages, speed
+    ).ease_lasting(driver)
     if is_unaided := pack.name in UNETS and recipe.effect.has("unaided_packs"):
         config = config.as_published()
     if is_unaided and not (words or isinstance(pack.joint, PhraseSpace)):

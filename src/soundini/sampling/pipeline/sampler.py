@@ -1,12 +1,13 @@
 """Plan the windows that the pipeline's loop denoises, and run it on them."""
 
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 
 import numpy as np
 
-from soundini.base.boxes import Box, area_size, roi_box
+from soundini.base.boxes import Box, area_size, roi_box, round_side
 from soundini.config.recipe import Recipe
 from soundini.hearing.looks import is_sky
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
@@ -14,14 +15,22 @@ from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.loop.setup import set_up_models
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.kinds import FROM_SWATCH, KINDS, PictureKind, kinds_of
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
-from soundini.paper.pipeline.stages import PipelineStage, gradient_share, plan_stages
+from soundini.paper.pipeline.stages import (
+    PipelineStage,
+    gradient_share,
+    plan_refinements,
+    plan_stages,
+    with_steps_for,
+)
 from soundini.paper.pipeline.temporal import guided_stride
-from soundini.paper.pipeline.timeline import Timeline, kinds_of
+from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.pipeline.fires import FireWindow
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
+from soundini.sampling.pipeline.swatches import StillWindow, SwatchRenderer
 from soundini.sampling.pipeline.window import PipelineInputs
 from soundini.sampling.windows.plan import (
     PlanEntry,
@@ -39,6 +48,8 @@ _ASPECT = 3.0
 _GLANCE, _STRAY = 12, 0.02
 """Frames between the masks by which a surface is cropped, and the share of each that may lie above its box, or below."""
 _WINDOWS = {
+    "swatch": SwatchRenderer,
+    "still": StillWindow,
     "frame": RegionWindow,
     "surface": SurfaceWindow,
     "fire": FireWindow,
@@ -63,16 +74,18 @@ class PipelineSampler(SceneSampler):
     def split(self) -> list[Window]:
         """Cut each take into windows that share one sampled frame. All of them have the same crop."""
         region, stride = self.recipe.region, self.pack.denoiser.stride
-        config = self.recipe.window.replace(frames=max(2, self.recipe.window.frames), overlap=1)
         hits = np.flatnonzero(self._timeline.is_onset).tolist()
         windows: list[Window] = []
         for take in self._takes():
-            box = None
+            box, kind = None, self._kinds[take.start]
+            frames = 1 + math.ceil(max(1, self.recipe.window.frames - 1) / kind.sparser)
+            config = self.recipe.window.replace(frames=frames, overlap=1)
             if self._is_shown(take.start):
                 box = roi_box(
                     self._bounds_of(take), self.frame_size, pad=region.pad, aspect=_ASPECT
                 )
-            size = area_size(box or Box(0, 0, 1, 1), region.size, stride)
+            side = (FROM_SWATCH if self._has_swatch(take.start) else kind).enlarged * region.size
+            size = area_size(box or Box(0, 0, 1, 1), round(side), stride)
             rows = spread_keyframes(take.start, take.stop, hits, self._strides)
             for first, stop in split_frames(len(rows), config):
                 start, end = rows[first], rows[stop - 1] + 1
@@ -93,6 +106,9 @@ class PipelineSampler(SceneSampler):
             entry = PlanEntry(window, kind, rows, len(rows), len(plan) - 1 if shared else None)
             follows = bool(plan and plan[-1].rows) and not shared and start not in cuts
             is_sudden = len(window) == 1 or self._timeline.is_onset[window.sampled_rows[:2]].any()
+            if self._has_swatch(start):
+                plan += [] if shared else [self._plan_swatch(window)]
+                entry = replace(entry, kind="still", predecessor=len(plan) - 1)
             plan.append(replace(entry, fades_in=follows and not is_sudden))
         return plan
 
@@ -110,7 +126,7 @@ class PipelineSampler(SceneSampler):
         return denoise(
             SoundiniPipeline(self.pack),
             BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or count),
-            self._stages((height, width)),
+            self._stages((height, width), inputs.entry),
             inputs.start,
             inputs.pairs if self.config.follows_flow else None,
             recipe.seed,
@@ -122,40 +138,59 @@ class PipelineSampler(SceneSampler):
     def step_costs(self, entry: PlanEntry) -> np.ndarray:
         if not entry.rows:
             return np.zeros(0)
-        size, frames = self.size_of(entry), entry.pictures
-        if (key := repr((size, frames))) not in self._costs:
-            work = frames, self.guided_of(frames), self.pack.joint.image_size
+        size, frames, row = self.size_of(entry), entry.pictures, entry.window.start
+        if (key := repr((size, frames, entry.kind, self._kinds[row]))) not in self._costs:
+            work = frames, self.guided_of(frames, row), self.pack.joint.image_size
             is_slim = isinstance(self.pack.denoiser, SlimDenoiser)
-            costs = [pipeline_step_costs(x, *work, is_slim=is_slim) for x in self._stages(size)]
+            costs = [
+                pipeline_step_costs(x, *work, is_slim=is_slim) for x in self._stages(size, entry)
+            ]
             self._costs[key] = np.concatenate(costs)
         return self._costs[key]
 
-    def guided_of(self, frames: int) -> int:
+    def guided_of(self, frames: int, row: int) -> int:
         if self.terms or not self.config.share_gradient:
             return frames
-        return max(1, round(frames / guided_stride(self.stride * self.cues.durations.mean())))
+        interval = self._strides[row] * self.cues.durations[row]
+        return max(1, round(frames / guided_stride(self._kinds[row], interval)))
 
-    def gradient_share(self, size: tuple[int, int]) -> float:
-        return gradient_share(self._stages(size))
+    def gradient_share(self, entry: PlanEntry) -> float:
+        return gradient_share(self._stages(entry.window.size, entry))
 
-    def _stages(self, size: tuple[int, int]) -> list[PipelineStage]:
-        prior, side = self.pack.denoiser, self.recipe.sampling.coarse
-        coarse = size
+    def _stages(self, size: tuple[int, int], entry: PlanEntry) -> list[PipelineStage]:
+        prior, side, kind = (
+            self.pack.denoiser,
+            self.recipe.sampling.coarse,
+            self._kinds[entry.window.start],
+        )
+        coarse, config = size, with_steps_for(kind, self.config)
         if 0 < side < self.recipe.region.size:
             coarse = area_size(Box(0, 0, size[1], size[0]), side, prior.stride)
-        return plan_stages(prior, self.config, coarse, size)
+        if entry.kind == "still":
+            return plan_refinements(prior, config, size, FROM_SWATCH.stages)
+        return plan_stages(prior, config, coarse, size, kind)
+
+    def _has_swatch(self, row: int) -> bool:
+        is_still = self.kinds[row] == "surface" and self._kinds[row] is KINDS["still"]
+        return is_still and self.config.second_stage
+
+    def _plan_swatch(self, first: Window) -> PlanEntry:
+        side = round_side(
+            KINDS["still"].enlarged * self.recipe.region.size, self.pack.denoiser.stride
+        )
+        window = replace(first, stop=first.start + 1, size=(side, side), keyframes=None)
+        return PlanEntry(window, "swatch", [first.start], 1, is_draft=True)
 
     def _takes(self) -> Iterator[range]:
         """Yield the runs of frames that show one moving picture, or none. A cut, a silence or another kind of sound ends one."""
         shots = np.searchsorted(self.cues.shot_borders, range(len(self.cues)), "right")
-        kinds = kinds_of(self.dynamics, self.config)
 
         def shown(row: int) -> object:
             look, surface = self.dynamics.look[row], None
             if self.kinds[row] == "surface":  # its compositor keeps the first look of a take
-                placement = self.placements.of_frame(int(self.cues.frames[row]))
-                surface = look.picture, placement.find_stand_in(look.parts)
-            return shots[row], self.kinds[row], kinds[row], is_sky(look), surface
+                surface = look.picture, self.placement_of(row).find_stand_in(look.parts)
+            swatch = self._has_swatch(row) and look.phrases[0]
+            return shots[row], self.kinds[row], self._kinds[row], is_sky(look), surface, swatch
 
         for rows in runs_of(self._is_shown(row) and shown(row) for row in range(len(self.cues))):
             yield range(rows[0], rows[-1] + 1)
@@ -174,12 +209,17 @@ class PipelineSampler(SceneSampler):
         return replace(whole, y=top, height=bottom + 1 - top)
 
     def _is_shown(self, row: int) -> bool:
-        return bool(self.bounds[row] and self.dynamics.held[row])
+        is_drawn = self.dynamics.look[row].picture == "drawn"
+        return bool(self.bounds[row] and self.dynamics.held[row]) and not is_drawn
+
+    @cached_property
+    def _kinds(self) -> list[PictureKind]:
+        return [KINDS[name] for name in kinds_of(self.dynamics, self.config)]
 
     @cached_property
     def _strides(self) -> np.ndarray:
         """The stride that suits the duration of each frame."""
-        rates = (1 / self.cues.durations.clip(1e-3)).round(3)
+        rates = ([kind.sparser for kind in self._kinds] / self.cues.durations.clip(1e-3)).round(3)
         return np.array([stride_at(self.recipe.window, rate) for rate in rates])
 
     @cached_property

@@ -4,6 +4,7 @@ from abc import abstractmethod
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from typing import Self
 
 import numpy as np
 import torch
@@ -22,14 +23,31 @@ from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.compositing.window import SampledLayer, composite_layer
 from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
+from soundini.sampling.windows.plan import PlanEntry
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
 
 @dataclass(frozen=True, kw_only=True)
 class PipelineInputs(WindowInputs):
+    entry: PlanEntry
     start: Start
     seam: Seam
+
+    @classmethod
+    def of(cls, entry: PlanEntry, start: Start, pairs: FlowPairs, seam: Seam) -> Self:
+        timeline = start.timeline
+        return cls(
+            indices=tuple(timeline.frames.tolist()),
+            source=start.source,
+            mask=start.matte,
+            sound_embeds=timeline.targets,
+            strength=torch.from_numpy(timeline.levels),
+            pairs=pairs,
+            entry=entry,
+            start=start,
+            seam=seam,
+        )
 
 
 @dataclass
@@ -38,9 +56,11 @@ class TakeLayer(SampledLayer):
 
     Attributes:
         sample: that frame as it was sampled, and ``seam`` its steps.
+        swatch: from which the frames start, if the take has one.
     """
 
     sample: Tensor = field(init=False)
+    swatch: np.ndarray = field(init=False)
     seam: Mapping[str, np.ndarray] = field(default_factory=dict, init=False)
 
 
@@ -56,7 +76,9 @@ class PipelineWindow(Renderer):
     ) -> None:
         self.sampler, self.batch, self.timeline, self.config = sampler, batch, timeline, config
         self.rows = list(batch.window.sampled)
-        self.layer = batch.inherit(TakeLayer) or self.make_layer()
+        self.layer = (
+            batch.inherited if isinstance(batch.inherited, TakeLayer) else self.make_layer()
+        )
         self._recorded = dict(batch.stored.seam if batch.stored else {})
 
     @abstractmethod
@@ -79,18 +101,10 @@ class PipelineWindow(Renderer):
         return self._prepared[0]
 
     def prepare(self) -> PipelineInputs:
-        start = self.start.select(self.rows)
-        timeline = start.timeline
+        start, pairs = self.start.select(self.rows), keyframe_pairs(self._prepared[1], self.rows)
         return_memory()  # what the threads of mattes and compositing have freed
-        return PipelineInputs(
-            indices=tuple(timeline.frames.tolist()),
-            source=start.source,
-            mask=start.matte,
-            sound_embeds=timeline.targets,
-            strength=torch.from_numpy(timeline.levels),
-            pairs=keyframe_pairs(self._prepared[1], self.rows),
-            start=start,
-            seam=Seam(self.layer.seam, self._recorded),
+        return PipelineInputs.of(
+            self.batch.entry, start, pairs, Seam(self.layer.seam, self._recorded)
         )
 
     def finish(self, x: Tensor) -> FinishedWindow:
@@ -125,6 +139,6 @@ class PipelineWindow(Renderer):
     @cached_property
     def _prepared(self) -> tuple[Start, FlowPairs]:
         start, motion = self.make_start()
-        if self.config.natural_motion and len(motion):
+        if self.config.natural_motion and len(motion) and not self.timeline.shares["still"].all():
             motion = add_own_motion(motion, start.matte, self.timeline)
         return replace(start, timeline=self.timeline), motion

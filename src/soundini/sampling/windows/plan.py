@@ -14,7 +14,9 @@ from soundini.config.recipe import RegionConfig, WindowConfig
 
 Span = tuple[int, int, list[int]]
 """The start, the stop and the keyframes of a window."""
-Kind = Literal["copy", "frame", "surface", "texture", "tile", "plate", "fire", "explosion"]
+Kind = Literal[
+    "copy", "frame", "surface", "swatch", "still", "texture", "tile", "plate", "fire", "explosion"
+]
 Target = Literal["sound", "steady", "clouds", "fireball", "cooling"]
 DETAIL_NOISE = 0.28
 SHAPE_NOISE = 0.46
@@ -94,7 +96,9 @@ class PlanEntry:
     @property
     def canvas(self) -> str:
         """What the losses see: the ``frame``, a ``tile`` or a ``plate``."""
-        return {"texture": "tile", "tile": "tile", "plate": "plate"}.get(self.kind, "frame")
+        return {"texture": "tile", "swatch": "tile", "tile": "tile", "plate": "plate"}.get(
+            self.kind, "frame"
+        )
 
     @property
     def is_layer(self) -> bool:

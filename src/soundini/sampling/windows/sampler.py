@@ -127,11 +127,11 @@ class Sampler(ABC):
         """Whether progress is told in keyframes."""
         return self.stride > 1
 
-    def guided_of(self, frames: int) -> int:
-        """Return how many sampled frames of a window need their gradient in one step."""
+    def guided_of(self, frames: int, row: int) -> int:
+        """Return how many sampled frames of a window at some row need their gradient in one step."""
         return frames
 
-    def gradient_share(self, size: tuple[int, int]) -> float:
+    def gradient_share(self, entry: PlanEntry) -> float:
         """Return the share of a window's pixels at which the gradient passes the network."""
         return 1.0
 

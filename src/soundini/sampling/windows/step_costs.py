@@ -47,7 +47,7 @@ def pipeline_step_costs(
     views = stage.config.views
     seen = views.views * (views.size or view) ** 2
     prior = (_SLIM_PRIOR_COST if is_slim else _SHARED_PRIOR_COST) * math.prod(stage.size)
-    guidance = _STEP_COST + guided * (2 * seen + prior * (not stage.first))
+    guidance = _STEP_COST + guided * (2 * seen + prior * stage.is_exact)
     return (frames * prior + np.sign(stage.gains) * guidance) / 2
 
 

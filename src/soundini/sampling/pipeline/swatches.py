@@ -1,0 +1,114 @@
+"""Start the frames of a still surface from a swatch, which is sampled flat and laid on the plane of the scene.
+
+The small prior knows no perspective, and guidance over a whole lawn is too thin to form each flower.
+"""
+
+from dataclasses import dataclass
+from functools import partial
+from itertools import pairwise
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.drawing.stream import Frame
+from soundini.hearing.looks import Flowing
+from soundini.materials.canvas import Tile, lay_tiles
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.start import Start
+from soundini.paper.pipeline.timeline import Timeline
+from soundini.placement.plane import FLOOR
+from soundini.sampling.compositing.sampler import SceneSampler
+from soundini.sampling.compositing.tiling import remove_seam
+from soundini.sampling.compositing.window import to_array
+from soundini.sampling.pipeline.billboards import Billboards
+from soundini.sampling.pipeline.regions import SurfaceWindow
+from soundini.sampling.pipeline.window import PipelineInputs, TakeLayer
+from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
+from soundini.sampling.windows.store import FinishedWindow
+
+_SWATCH = 1.3
+"""Side of the nearest swatch, as a multiple of the size of its region."""
+
+
+@dataclass(frozen=True)
+class _Swatch(Handover):
+    picture: np.ndarray
+
+
+@dataclass(frozen=True)
+class SwatchRenderer(Renderer):
+    """Samples one square picture from the colour of its sound. The first window of its take inherits it."""
+
+    sampler: SceneSampler
+    batch: WindowFrames
+    timeline: Timeline
+    config: PipelineConfig
+
+    def prepare(self) -> PipelineInputs:
+        start = Start.plain(self.timeline.select([0]), self.batch.window.size)
+        return PipelineInputs.of(self.batch.entry, start, FlowPairs.still(start.matte[1:]), Seam())
+
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], _Swatch]:
+        picture = to_array(torch.from_numpy(finished.result))
+        return list(self.batch.frames), _Swatch(picture)
+
+
+class StillWindow(SurfaceWindow):
+    """Edits flowers, stones and the like. Their start and their flow both come from the plane, so they stay where they are."""
+
+    def make_layer(self) -> TakeLayer:
+        layer, swatch = super().make_layer(), self.batch.inherit(_Swatch)
+        assert swatch is not None
+        layer.swatch = swatch.picture
+        return layer
+
+    def make_start(self) -> tuple[Start, FlowPairs]:
+        size, device = self.batch.window.size, self.sampler.pack.device
+        planes = [self._find_plane(frame) for frame in self.timeline.frames.tolist()]
+        swatch, look = self.layer.swatch, self._look
+        if look.motion.is_upright and self._placement.choose_facing(look.parts) is FLOOR:
+            lay = Billboards(swatch).render
+        else:
+            lay = partial(_lay_flat, Tile.of(remove_seam(swatch).clip(0, 1).transpose(2, 0, 1)))
+        laid = [lay(plane, size) for plane in planes]
+        frames = 2 * torch.from_numpy(np.stack(laid)).movedim(3, 1).to(device) - 1
+        flows = torch.zeros(2, len(planes) - 1, 2, *size)
+        for i, (here, there) in enumerate(pairwise(planes)):
+            flows[0, i], flows[1, i] = (
+                _flow_between(here, there, size),
+                _flow_between(there, here, size),
+            )
+        start = Start(frames, frames, torch.ones_like(frames[:, :1]), self.timeline)
+        return start, FlowPairs.unoccluded(*flows.to(device))
+
+    def pictures(self, sampled: Tensor) -> Tensor:
+        start = self.start
+        return start.grade(start.frames + self.interpolate(sampled - start.frames[self.rows]))
+
+    def _find_plane(self, frame: int) -> np.ndarray:
+        """Return the homography from pixels of the crop to swatches."""
+        placement, look, (height, width) = self._placement, self._look, self.sampler.frame_size
+        facing, stand_in = placement.choose_facing(look.parts), placement.find_stand_in(look.parts)
+        box = stand_in.box((height, width)) if stand_in else self.box
+        rows, columns = self.batch.window.size
+        crop = np.array([(box.width / columns, 0, box.x), (0, box.height / rows, box.y), (0, 0, 1)])
+        plane = placement.find_plane(facing, frame, stand_in) / (width, height, 1)
+        return np.diag([1, 1, _SWATCH / facing.tile]) @ plane @ crop
+
+
+def _lay_flat(tile: Tile, plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    picture, whole = np.empty((*size, 3), np.float32), np.ones(size, np.float32)
+    for box, colours, _ in lay_tiles(tile, plane * (size[1], size[0], 1), Flowing(), whole):
+        picture[box] = colours
+    return picture
+
+
+def _flow_between(here: np.ndarray, there: np.ndarray, size: tuple[int, int]) -> Tensor:
+    """Return the flow of a plane from one crop to another, given its homographies: ``[2, h, w]``."""
+    points = np.dstack([*np.indices(size, np.float32)[::-1]])
+    moves = cv2.perspectiveTransform(points, np.linalg.solve(there, here)) - points
+    return torch.from_numpy(moves.clip(-max(size), max(size))).movedim(2, 0)

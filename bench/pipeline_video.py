@@ -44,7 +44,9 @@ def measure(clip: Path, output: Path, plan: Sequence[PlanEntry]) -> None:
         )
     shown = {i for k in plan if k.rows for i in range(k.window.start, k.window.stop - 1)}
     sampled = {row for each in plan for row in each.rows} & shown
-    seams = [range(k.window.start, k.rows[0]) for k in plan if k.predecessor is not None]
+    seams = [
+        range(k.window.start, k.rows[0]) for k in plan if k.rows and k.window.start < k.rows[0]
+    ]
     usual = np.median([errors[i] for i in shown.difference(*seams)])
     ratios = [f"{np.mean([errors[i] for i in seam]) / usual:.2f}" for seam in seams]
     print("warp error at each seam, to the median of the other steps:", *ratios)

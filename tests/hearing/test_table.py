@@ -73,3 +73,17 @@ def test_an_effect_gains_nothing_from_having_many_classes():
     effects = EffectShares(["none", "rain", *[SAMPLED] * 50])
     shares = effects.shares(np.array([[30.0, *[0] * 51]]))[0]
     assert shares[effects.names.index("rain")] == shares[effects.names.index(SAMPLED)]
+
+
+@pytest.mark.parametrize(
+    ("row", "said"),
+    [
+        ("Dog,wet,", "none of"),
+        ("Dog,,red", "three numbers"),
+        ("Dog,,0 0 9", "three numbers"),
+        ("Dog,drawn,", "no effect"),
+    ],
+)
+def test_a_bad_picture_or_colour_is_refused(row, said):
+    with pytest.raises(ConfigError, match=said):
+        read_table(f"class,picture,colour\n{row}\n")

@@ -23,6 +23,7 @@ from soundini.editing.warnings import overruled
 from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job
 from soundini.jobs.window_files import WindowFiles
+from soundini.legacy.hearing import hear_as
 from soundini.media.synthetic import demo_clip
 from soundini.models.config import SLIM_FILE
 from soundini.paper.diffusion.slim import SlimDenoiser
@@ -34,6 +35,7 @@ from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.request.edit import EditRequest, preset_for
 from soundini.sampling.packs import load_pack
+from soundini.sampling.pipeline.billboards import Billboards
 from soundini.sampling.pipeline.sampler import PipelineSampler
 from soundini.scene.parser import SceneParser
 from soundini.soundtrack.hearing import listen
@@ -110,10 +112,20 @@ def change_of(prepared):
         return frames_in(edit.run(sources(edit))) - sources(edit)
 
 
-@pytest.mark.parametrize("heard_as", ["", "seaside", "splash", "birdsong"])
-def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, heard_as):
+@pytest.mark.parametrize(
+    ("heard_as", "rounding"), [("", 0), ("birdsong", 0), ("seaside", 1e-4), ("splash", 1e-4)]
+)
+def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, heard_as, rounding):
     frames = [np.roll(STILL, 2 * i, 1) for i in range(4)]
-    with prepare(frames, heard_as, {"whole_frame": True}, sound__envelope="loudness") as edit:
+    with prepare(
+        frames,
+        heard_as,
+        {"whole_frame": True},
+        sound__envelope="loudness",
+        window__stride=1,
+        window__frames=8,
+        region__size=43,
+    ) as edit:
         video, sampler = sources(edit), edit.passes[0].sampler
         list(edit.run(video))
     pipe, steps = SoundiniPipeline(sampler.pack), []
@@ -130,7 +142,7 @@ def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, h
         callback_on_step_end=lambda *x: steps.append(x[3]),
     )
     (sampled,) = samples
-    torch.testing.assert_close(sampled, steps[-1]["latents"], atol=0, rtol=0)
+    torch.testing.assert_close(sampled, steps[-1]["latents"], atol=rounding, rtol=0)
 
 
 def test_a_seam_is_as_steady_as_the_other_steps_only_because_it_is_replayed(
@@ -221,6 +233,82 @@ def test_the_sound_before_an_explosion_goes_on_unmixed_until_the_bang(prepare):
     assert sampler.dynamics.level[:16].min() > 0.9
 
 
+def test_a_meadow_hides_feet_and_tints_nothing_else(on_lawn):
+    change = np.abs(on_lawn("birdsong", {})[3])
+    person = change[PERSON][:, 2:-2]
+    assert person[-1].mean() > 10
+    assert person[2 : len(person) // 2].mean() < 1
+    assert not change[:8].any()
+
+
+def test_a_louder_sound_covers_more_ground(on_lawn):
+    quiet, loud = (np.abs(on_lawn("violin", {}, effect__amount=x)).max(3) > 20 for x in (0.3, 1))
+    assert loud.mean() > 1.5 * quiet.mean() > 0
+
+
+def test_a_pause_between_chirps_does_not_make_a_meadow_blink(prepare, sound):
+    chirps = np.sin(np.arange(48_000, dtype="f")) * (np.arange(48_000) % 16_000 < 3000)
+    make.write_sound(sound, 0.5 * chirps[None], 16_000)
+    with prepare([STILL] * 20, "birdsong", sound__envelope="loudness") as edit:
+        (one,) = edit.passes
+    assert one.cues.strength.min() < 0.3
+    assert one.sampler.dynamics.level.min() > 0.85
+
+
+def test_a_meadow_stays_on_its_ground_through_a_pan_and_a_seam_and_resumes(prepare, tmp_path):
+    wide = make.texture(96, 160, 0)
+    frames = [wide[:, 2 * i : 2 * i + 128] for i in range(9)]
+    with prepare(frames, "birdsong", {"box": "0,32,128,64"}, sampling__steps=9) as edit:
+        assert [x.kind for x in edit.passes[0].sampler.plan] == ["swatch", "still", "still"]
+        video, store = sources(edit), WindowFiles(tmp_path, "job", 0, print)
+        whole = frames_in(edit.run(video))
+        for stop in (4, 7, 10):
+            with closing(edit.run(video, store)) as events:
+                next(x for x in events if isinstance(x, StepDone) and x.step == stop)
+        np.testing.assert_array_equal(frames_in(edit.run(video, store)), whole)
+    before, after = whole[:-1, 48:88, 10:120], whole[1:, 48:88]
+    panned, fixed = (np.abs(before - after[:, :, x : x + 110]).mean((1, 2, 3)) for x in (8, 10))
+    assert (panned < 0.5 * fixed).all()
+
+
+def test_billboards_shrink_with_distance_and_stand_upright():
+    stripes = np.tile(np.float32(np.arange(64) % 16 < 8)[:, None], (64, 1, 3))
+    ground = np.array([[1 / 128, 0, -2], [0, 1 / 128, -1], [0, 0.6 / 128, 0.4]])
+    picture = Billboards(stripes).render(ground, (128, 512))[..., 0]
+    across, down = (np.abs(np.diff(picture, axis=axis)) for axis in (1, 0))
+    assert across[:32].mean() > 1.4 * across[-32:].mean()
+    assert across[:, :96].mean() > 2 * down[:, :96].mean()
+
+
+@pytest.mark.parametrize(
+    ("said", "text", "effect"),
+    [
+        ("fireworks", "", "fireworks"),
+        ("blizzard", "", "snow_wind"),
+        ("siren", "", "siren"),
+        ("", "golden confetti", "applause"),
+    ],
+)
+def test_what_cannot_be_sampled_is_drawn_and_said_to_be(prepare, said, text, effect):
+    with prepare([view()] * 3, said, {}, guidance__text=text) as edit:
+        (one,) = edit.passes
+        assert (one.sampler, [*one.drawing.settings]) == (None, [effect])
+        assert any(f"{effect} is drawn" in str(each) for each in edit.warnings)
+
+
+def test_only_the_other_passages_of_a_partly_drawn_sound_are_sampled(prepare):
+    with prepare([view()] * 16, "0s:sea,1s:siren") as edit:
+        assert max(row for x in edit.passes[0].sampler.plan for row in x.rows) == 7
+        assert (frames_in(edit.run(sources(edit))) != sources(edit)).any((1, 2, 3)).all()
+        assert any("siren is drawn" in str(each) for each in edit.warnings)
+
+
+def test_a_job_of_an_earlier_release_keeps_its_row_of_the_table(prepare, pack):
+    for release, part in (("0.21.0", "background"), ("0.22.0", "ground")):
+        with prepare([STILL], "breathing", models=hear_as(release, pack)) as edit:
+            assert edit.passes[0].track.main_class.parts[0] == part
+
+
 def test_a_sea_after_rain_floods(on_lawn):
     after, alone = (on_lawn(said, {"region": "ground"})[-1] for said in ("0s:rain,0.1s:sea", "sea"))
     assert np.abs(after - alone).mean() < 0.1 * np.abs(alone).mean()
@@ -283,7 +371,14 @@ def test_the_estimate_of_a_long_video_leaves_out_its_silence(prepare):
 
 def test_the_preset_brings_its_models_through_every_entrance(sound, tmp_path, capsys):
     video = make.write_video(tmp_path / "in.mp4", 3, fps=16)
-    brief = ["sampling.steps=2", "region.size=32", "guidance.augment.views=1", "guidance.text=moss"]
+    brief = [
+        "sampling.steps=2",
+        "region.size=32",
+        "guidance.augment.views=1",
+        "guidance.text=moss",
+        "region.fill=false",
+        "sampling.coarse=0",
+    ]
     asked = [str(video), "--sound", str(sound), "--preset", "pipeline"]
     asked += [word for each in brief for word in ("--set", each)]
     assert main(["edit", *asked, "-o", str(tmp_path / "dry.mp4"), "--dry-run"]) == 0

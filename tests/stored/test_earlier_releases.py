@@ -146,9 +146,10 @@ def test_a_job_of_the_pipeline_keeps_its_first_window_and_goes_on_from_its_seam(
     assert [(x.window, x.step) for x in events if isinstance(x, StepDone)] == [
         (1, step) for step in range(7, 13)
     ]
-    first, *_, last = (x.rgb.astype(int) for x in events if isinstance(x, FrameDone))
+    first, _, last = (x.rgb.astype(int) for x in events if isinstance(x, FrameDone))
     assert np.abs(first - Image.open(DATA / "pipeline/first.png")).mean() < 0.5
-    assert np.abs((last - first).mean((0, 1))).max() < 5
+    with Video(DATA / "inputs/street.mp4") as source:
+        assert np.abs(last - next(source.frames(2, 3)).rgb).mean() > 5
 
 
 def test_a_sampled_fire_goes_on_within_its_last_keyframe(tmp_path, resume, monkeypatch):

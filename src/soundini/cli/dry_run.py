@@ -155,26 +155,31 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     if sampler.stride > 1:
         count, drafts = len({row for x in plan for row in x.rows}), sum(x.is_draft for x in plan)
         counted = f"{count} of {len(frames)} frames"
-        counted = f"{count + drafts}: {drafts} on a plate, and {counted}" if drafts else counted
+        draft = next((x.kind for x in plan if x.is_draft), "")
+        counted = f"{count + drafts}: {drafts} on a {draft}, and {counted}" if drafts else counted
         name = "keyframes" if sampler.counts_keyframes else "sampled"
         print(f"{name:13}{counted}; the others are interpolated")
     for each in busy if boxes else ():
         first, last = frames[each.window.start], frames[each.window.stop - 1]
         print(f"  frames {first} to {last}: {'; '.join(_describe_entry(sampler, each))}")
-    steps = sampler.window_steps
+    steps = max(sampler.window_steps, *map(sampler.steps_of, plan))
     passes = sampler.evaluations
     print(f"evaluations  {steps} steps from noise, {passes} passes of the network in all")
 
 
 def _describe_entry(sampler: "Sampler", entry: PlanEntry) -> Iterator[str]:
-    if (box := entry.window.box) and not entry.is_layer:
+    if (box := entry.window.box) and not (entry.is_layer or entry.is_draft):
         yield f"{box.width}x{box.height} pixels at {box.x},{box.y}"
     if not entry.rows:
         yield "nothing is sampled"
     elif sampler.recipe.window.chained:
         level = min(entry.noise_level, sampler.recipe_of(entry).sampling.start)
         start = "noise" if level >= 1 else f"noise level {level}"
-        if entry.predecessor is not None and entry.noise_level < 1:
+        if (
+            entry.predecessor is not None
+            and entry.noise_level < 1
+            and not sampler.recipe.window.is_pipeline
+        ):
             start = f"the {sampler.plan[entry.predecessor].kind} before, at {start}"
         at = ", ".join(map(str, sampler.cues.frames[entry.rows]))
         yield f"{entry.kind} at {at} from {start}, {sampler.steps_of(entry)} steps"

@@ -13,14 +13,15 @@ from soundini.editing.overlay import as_only_drawn
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import ShownLooks, pictures_of
-from soundini.hearing.table import SAMPLED
+from soundini.hearing.looks import LOOKS, ShownLooks, is_sky, pictures_of
+from soundini.hearing.table import SAMPLED, Look
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
 from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
 from soundini.masks.spool import MaskSpool
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
+from soundini.placement.placement import CLOSE_UP
 from soundini.placement.region import Region
 from soundini.placement.stand_in import needed_part, takes_stand_ins
 from soundini.request.edit import MaskRequest
@@ -106,7 +107,7 @@ def suited_regions(
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
         return SuitedRegions()
     track, shots = hear(), reader.read(FLOW_SIDE).camera.shots
-    ranks, regions, parts, words = [], [], (), recipe.guidance.words
+    ranks, regions, look, words = [], [], LOOKS["soil"], recipe.guidance.words
     if as_only_drawn(track, recipe):
         return SuitedRegions()
     if pack.has_prior:
@@ -114,15 +115,15 @@ def suited_regions(
         is_sampled = (
             pictures_of(shown.by_frame) != "drawn" if recipe.effect.has("any_sound") else True
         )
-        parts = shown.looks[shown.main_look(track.strength * is_sampled)].parts
+        look = shown.looks[shown.main_look(track.strength * is_sampled)]
         pictures = {look.picture for look in shown.by_frame if look.kind != NO_EFFECT}
         may_surround = recipe.window.is_pipeline and recipe.effect.has("close_ups")
         if may_surround and pictures == {"underwater"} and not any(x.is_card for x in shots):
             return SuitedRegions()  # water lies in front of the figures too
-    has_stand_in = needed_part(parts) and takes_stand_ins(recipe)
+    has_stand_in = pack.has_prior and needed_part(look.parts) and takes_stand_ins(recipe)
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
-        region = _suited(track, pack, words, parts, dict(zip(PARTS, shares, strict=True)))
+        region = _suited(track, pack, recipe, look, dict(zip(PARTS, shares, strict=True)))
         regions.append(region)
     for shot, region in zip(shots, regions, strict=True):
         is_suited = region != BACKGROUND or (has_stand_in and SUBJECT not in regions)
@@ -171,11 +172,12 @@ def _free_shares(
 
 
 def _suited(
-    track: SoundTrack, pack: Pack, words: str, parts: Sequence[str], shares: dict[str, float]
+    track: SoundTrack, pack: Pack, recipe: Recipe, look: Look, shares: dict[str, float]
 ) -> str:
     """Name those of a shot's parts that suit an edit's text, or else its sound, given the share of each.
 
-    A sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.
+    A sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground. The pipeline would hide
+    a face, so it puts still things behind a close-up instead.
     """
 
     def first_seen(regions: Sequence[str], least: float = LEAST_CHOSEN) -> str | None:
@@ -185,9 +187,15 @@ def _suited(
     if isinstance(pack, ReadyPack):
         figures = first_seen(["person,animal", "vehicle"], LEAST_FIGURE)
         return figures or first_seen(["ground,water"]) or BACKGROUND
-    is_undrawn = not words and (heard := track.main_class) and heard.effect == SAMPLED
-    if is_undrawn and first_seen(FOREGROUND) and not first_seen(["ground,water"], LITTLE_GROUND):
-        return SUBJECT
-    suited = takewhile(BACKGROUND.__ne__, parts)
+    heard = None if recipe.guidance.words else track.main_class
+    spares_subject = recipe.window.is_pipeline and recipe.effect.has("any_sound")
+    is_pattern = spares_subject and look.picture == "still" and not is_sky(look)
+    if not first_seen(["ground,water"], LITTLE_GROUND):
+        if is_pattern and first_seen(["person,animal"], CLOSE_UP):
+            return BACKGROUND
+        if not spares_subject and heard and heard.effect == SAMPLED and first_seen(FOREGROUND):
+            return SUBJECT
+    suited = takewhile(BACKGROUND.__ne__, look.parts)
     regions = ["ground,water" if part == "ground" else part for part in suited]
-    return first_seen(regions) or BACKGROUND
+    # A pattern needs room to be recognised.
+    return (is_pattern and first_seen(regions, LITTLE_GROUND)) or first_seen(regions) or BACKGROUND

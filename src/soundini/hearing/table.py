@@ -188,19 +188,20 @@ def _parse(
     parts = words("parts", PARTS) or look.parts
     motion = next((MOTIONS[name] for name in words("motion", MOTIONS)), look.motion)
     picture = _default_picture(effect, parts, motion)
-    if shipped and (shipped.phrases, shipped.parts, shipped.motion, shipped.effect) == (
-        look.phrases,
-        parts,
-        motion,
-        effect,
-    ):
-        picture, look = shipped.picture, replace(look, colour=shipped.colour)
+    if shipped and look.phrases == shipped.phrases:
+        look = replace(look, colour=shipped.colour)
+        is_alike = picture == _default_picture(shipped.effect, shipped.parts, shipped.motion)
+        if is_alike and (shipped.picture != "drawn" or effect != SAMPLED):
+            picture = shipped.picture
+    picture = next(iter(words("picture", PICTURES)), picture)
+    if picture == "drawn" and effect == SAMPLED:
+        raise ValueError(Message("line {line} has no {column}", {"line": line, "column": "effect"}))
     return SoundClass(
         look.phrases,
         parts,
         motion,
         thing=cells.get("thing", look.thing),
-        picture=next(iter(words("picture", PICTURES)), picture),
+        picture=picture,
         colour=_parse_colour(line, cells["colour"]) if "colour" in cells else look.colour,
         name=cells["class"],
         effect=effect,

@@ -34,9 +34,10 @@ from soundini.kit.subject import has_subject, light_subject
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
 from soundini.materials.foam import add_foam
-from soundini.placement.plane import CEILING, FLOOR, Facing, region_size
+from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, Facing, region_size
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.stock import exposure_of
+from soundini.soundtrack.dynamics import LASTING
 
 SPILL = 0.22
 """Distance over which light spills from a region, as a fraction of the frame's longer side."""
@@ -105,6 +106,11 @@ class Tiling:
     foams: bool = False
     flash: float = 0.0
 
+    @property
+    def is_lasting(self) -> bool:
+        """Whether it is a still or a soft picture of the pipeline."""
+        return isinstance(self.tile, Projection) and self.look.picture in LASTING
+
 
 def render_surface(at: Backdrop, tiling: Tiling) -> Frame:
     """Return a frame with tiles on the plane of its region."""
@@ -121,7 +127,7 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     render = partial(_render_solid, facing)
     rains = is_rain(look) and placement.recipe.effect.has("drawn_rain")
     is_overhead = facing is CEILING and is_sky(look)
-    if look.picture == "still" and isinstance(tiling.tile, Projection) and not is_overhead:
+    if look.picture == "still" and tiling.is_lasting and not is_overhead:
         render = partial(_render_things, facing, in_front=is_missing)
     elif facing is FLOOR and rains and not is_missing:
         render = _render_puddles
@@ -135,6 +141,10 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
 
     def render_elsewhere() -> Frame:
         matte, added = stand_in.matte(at.scene, tiling.cover), at.frame.added
+        if (
+            is_missing and tiling.is_lasting
+        ):  # even over the ground, since its light alone would show nothing
+            matte = stand_in.band(at.scene.size, tiling.cover)
         mask = at.frame.seen.in_frame(matte if added is None else np.maximum(matte, added))
         if not mask.any():
             return at.frame
@@ -197,6 +207,14 @@ def _render_things(
         things = scale(things, 1 - CONTACT * _contact_shadow(scene, front))
     else:
         alpha *= 1 - front
+    if (
+        facing is UPRIGHT and tiling.look.parts[0] != "background"
+    ):  # windows and branches show through
+        light = grey(scene.picture) + 0.06
+        things = scale(
+            things,
+            (light / scene.enlarged(blur(scene.coarse(light), 2))).clip(0, 1.3) ** facing.shading,
+        )
     chroma = float(np.quantile(np.ptp(scene.coarse(scene.picture), axis=2), 0.9))
     things = lerp(grey(things)[..., None], things, lerp(*SATURATION, min(3 * chroma, 1)))
     things = _relight(
@@ -222,7 +240,7 @@ def _render_sky(
     sky, order = _lay(at, tiling.tile, plane, tiling.flowing, scene.matte)
     exposure = min(DIMMEST + scene.brightness, 1)
     sky = sky * np.float32(exposure * lerp(*GLOOM, tiling.level))
-    sky = _paled(sky) if is_missing else sky
+    sky = _paled(sky) if is_missing and not tiling.is_lasting else sky
     picture = scene.picture.copy()
     if spills:
         weights = scene.coarse(scene.matte) + 1e-9

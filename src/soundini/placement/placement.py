@@ -60,6 +60,8 @@ BACKDROP_BORDER = 0.3
 """Fraction of the frame's border that a backdrop covers. A shape that is painted on a wall has a form of its own."""
 SMALL_HOLE = 0.2
 """Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
+CLOSE_UP = 0.12
+"""Fraction of the frame that people and animals fill in a close-up."""
 PLANE_ROWS = 90
 """Rows of the masks that a plane is fitted to."""
 HIDDEN = 0.35
@@ -122,6 +124,11 @@ class Placement:
     def only_leaves_out(self) -> bool:
         """Whether the region only spares something small, such as a logo or a subtitle."""
         return not self.recipe.region.spread and self._first_mask[1] > 1 - SMALL_HOLE
+
+    @property
+    def is_behind_close_up(self) -> bool:
+        """Whether the background of large figures was chosen as the region."""
+        return self._suited == [BACKGROUND] and self._first_mask[1] < 1 - CLOSE_UP
 
     @cached_property
     def _first_mask(self) -> tuple[float, float]:

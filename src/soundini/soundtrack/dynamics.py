@@ -42,6 +42,8 @@ SPREADING = 0.8
 """Seconds that a picture takes at least to cover its region."""
 FORESIGHT = 1.5
 """Seconds by which the classifier hears a bang before it happens."""
+LASTING = ("still", "soft")
+"""Pictures that do not follow quick changes of the loudness."""
 STRIKING = ("explosion", "thunderstorm")
 """Pictures that take the hits of their effects."""
 
@@ -129,7 +131,7 @@ class Dynamics:
 
     def ease_lasting(self, driver: AlignedSound) -> Dynamics:
         """Let still and soft pictures last through pauses, and grow slowly. A curve that the user drew stays as it is."""
-        lasts = np.isin(pictures_of(self.look), ("still", "soft")) & may_linger(driver)
+        lasts = np.isin(pictures_of(self.look), LASTING) & may_linger(driver)
         eased = limit_rise(self.held, self.times).astype(self.held.dtype)
         level, held = (np.where(lasts, eased, each) for each in (self.level, self.held))
         return replace(self, level=level, held=held)

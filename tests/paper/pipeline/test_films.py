@@ -91,7 +91,7 @@ def start_of(pipe, sound, fps, frames, mask=BOX):
 def test_clouds_lose_their_grain_but_neither_their_bolt_nor_water_its_ripples(pipe, hear):
     hear(["thunderstorm", "water"])
     heard = timeline_of(pipe, hiss(), 2, 2)
-    _, stage = plan_stages(Blur(), pipe.config, (16, 16), (32, 32))
+    _, stage = plan_stages(Blur(), pipe.config, (16, 16), (32, 32), heard.kind)
     x = 0.01 * torch.randn(2, 3, 32, 32, generator=torch.Generator().manual_seed(0))
     x[..., 28] = 1
     aids = TemporalAids(stage, heard, None, 0, x.device, Seam())
@@ -274,3 +274,22 @@ def test_a_crop_without_a_margin_is_no_whole_frame(pipe):
     change = np.abs(film(pipe, mask=BOX) - STILL)
     assert change[:, 10:13, 18:21].max() < 2
     assert change[:, 35:45, 40:55].mean() > 10
+
+
+@pytest.mark.parametrize(
+    ("kind", "given", "steps"), [("still", None, 56), ("soft", None, 28), ("still", 14, 14)]
+)
+def test_still_and_soft_pictures_take_more_steps_unless_they_are_given(
+    pipe, hear, kind, given, steps
+):
+    hear(kind)
+    pipe.config, widths = pipe.config.replace(num_inference_steps=14, views__views=1), []
+    pipe(
+        [STILL],
+        hiss(),
+        DISC,
+        fps=8,
+        num_inference_steps=given,
+        callback_on_step_end=lambda *x: widths.append(x[3]["latents"].shape[3]),
+    )
+    assert (len(widths), len(set(widths))) == (steps, 3)

@@ -23,6 +23,10 @@ from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.packs.networks import add_prior, load_encoders, with_small_prior
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.inputs import MaskedVideo
+from soundini.paper.pipeline.kinds import PictureKind
+from soundini.paper.pipeline.memory import BatchedPrior, fit_network
+from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages
 
 
 class BasePipeline:
@@ -108,6 +112,14 @@ class BasePipeline:
     def set_progress_bar_config(self, **kwargs: Any) -> None:
         """Set the arguments of tqdm, such as ``disable=True``."""
         self._progress_bar_config = kwargs
+
+    def _plan(
+        self, clip: MaskedVideo, config: PipelineConfig, kind: PictureKind
+    ) -> tuple[list[PipelineStage], BatchedPrior]:
+        """Choose the stages and the batches, or refuse frames that do not fit into memory."""
+        fine = clip.size_for(round(kind.enlarged * GROWTH * config.size))
+        stages = plan_stages(self.pack.denoiser, config, clip.size, fine, kind)
+        return stages, fit_network(self.pack, config, stages, len(clip.frames))
 
     def _take_steps(
         self,

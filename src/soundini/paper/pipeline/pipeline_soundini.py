@@ -36,11 +36,12 @@ from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.base import BasePipeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, make_terms, read_audio
-from soundini.paper.pipeline.memory import BatchedPrior, fit_network
+from soundini.paper.pipeline.kinds import KINDS
+from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.motion import find_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.sound import embed_audio, hear_audio, make_timeline
-from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages, with_steps_for
+from soundini.paper.pipeline.stages import PipelineStage, with_steps_for
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids
 
@@ -101,7 +102,7 @@ class SoundiniPipeline(BasePipeline):
             heard_as: what the sound is, if it is misheard: as in ``--heard-as``, such as ``sea`` or ``0s:fire,2s:waterfall``.
                 Their phrases take the place of the encoder. The loudness and the onsets remain the sound's.
             num_inference_steps: denoising steps of all stages together. A lower ``strength`` does not reduce their number,
-                unless too few timesteps remain.
+                unless too few timesteps remain. By default, still and soft pictures get more.
             strength: noise level at which sampling starts, up to 1. Higher values keep less of the source.
             generator: a generator or a seed, for the noise and the views. Without one, every call on a CPU gives the same frames.
             terms: losses of your own, which see every frame. A function that makes one is called for each stage.
@@ -126,15 +127,15 @@ class SoundiniPipeline(BasePipeline):
 
         # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
         clip = MaskedVideo(video, mask, config, self.pack.denoiser.stride, output_type)
+        stages, network = self._plan(clip, config, KINDS["other"])
         sound, times = read_audio(audio, sample_rate, fps, len(clip.frames))
         track = hear_audio(self.pack, config, sound, times, heard_as)
         z = None if heard_as else self.encode_audio(sound, len(times), fps=fps)
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
         timeline = make_timeline(self.pack, config, track, z)
-        config = config if num_inference_steps else with_steps_for(timeline.kind, config)
-        fine = clip.size_for(round(timeline.kind.enlarged * GROWTH * config.size))
-        stages = plan_stages(self.pack.denoiser, config, clip.size, fine, timeline.kind)
-        network = fit_network(self.pack, config, stages, len(clip.frames))
+        if (kind := timeline.kind).stages:
+            config = config if num_inference_steps else with_steps_for(kind, config)
+            stages, network = self._plan(clip, config, kind)
         start = clip.make_start(stages[-1].size, timeline, self.pack, config, seed)
         motion = find_motion(clip, start, self.pack, config)
 

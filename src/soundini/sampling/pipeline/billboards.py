@@ -8,7 +8,7 @@ import numpy as np
 from soundini.base.pixels import blur, grey, smoothstep
 from soundini.paper.diffusion.noise import stable_seed
 
-_SPACING, _SIDE = (0.38, 0.55), 0.8
+_SPACING, _SIDE = (0.36, 0.25), 0.8
 """Distance between billboards (across, in depth), and their side, in sides of the picture."""
 _FARTHEST = 0.15
 """Scale, relative to the nearest, below which only the mean colour is shown."""
@@ -49,13 +49,15 @@ class Billboards:
         middle = np.median(cells, 0)
         first, last = (
             np.clip(x, middle - _MOST, middle + _MOST).astype(int)
-            for x in (cells.min(0) - 2, cells.max(0) + 3)
+            for x in (cells.min(0) - 3, cells.max(0) + 3)
         )
         to_pixels = np.linalg.inv(plane)
-        for row, column in product(range(first[1], last[1]), range(first[0], last[0])):
+        # Even rows come first, and only fill gaps. In one order, the rows would cut each other to slivers.
+        rows = sorted(range(first[1], last[1]), key=lambda row: row % 2)
+        for row, column in product(rows, range(first[0], last[0])):
             draw = stable_seed(row, column)
             x, y, depth = to_pixels @ (
-                *steps * (column + draw % 97 / 300 + row % 2 / 2, row + draw % 89 / 400),
+                *steps * (column + draw % 97 / 300 + row % 4 / 4, row + draw % 89 / 400),
                 1,
             )
             if 0.5 < depth * nearest < 1 / _FARTHEST:

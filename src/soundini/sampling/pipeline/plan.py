@@ -6,10 +6,14 @@ from typing import Any
 
 import numpy as np
 
+from soundini.base.runs import runs
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.errors import ConfigError, Option
+from soundini.hearing.looks import is_sky, pictures_of
+from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
+from soundini.masks.parts import BACKGROUND
 from soundini.models.store import SMALL_PACK, UNETS
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
@@ -17,13 +21,14 @@ from soundini.paper.pipeline.base import check_pixel_model
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.kinds import kinds_of
 from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
-from soundini.placement.placement import Placements
+from soundini.placement.placement import Placement, Placements
 from soundini.sampling.compositing.sampler import choose_compositor, is_overlaid
 from soundini.sampling.pipeline.sampler import PipelineSampler
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.deciding import runs_of
 from soundini.soundtrack.dynamics import Dynamics, last_heard, striking_effects, wait_for_bangs
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.timeline import presence
 
 _MIXED = 0.5
 """Seconds on each side of a change of sound in which the targets are mixed."""
@@ -54,7 +59,7 @@ def plan_pipeline(
     words = recipe.guidance.words if pack.reads_texts else ""
     shown, config = choose_looks(track, pack, words), PipelineConfig.from_recipe(recipe)
     plain = () if recipe.effect.has("any_sound") else ("still", "soft", "drawn")
-    if recipe.region.fill is False or common["terms"]:  # nothing is drawn in place of these edits
+    if recipe.region.fill is False or common["terms"]:  # the user wants sampled frames
         plain = (*plain, "drawn")
     looks = {
         n: replace(x, picture="other", colour=()) if x.picture in plain else x
@@ -77,6 +82,8 @@ def plan_pipeline(
         z = embed_moments(track, pack, words)[_unmixed(dynamics, kinds_of(dynamics, config))]
         z = as_targets(pack, z, dynamics.look)
     shots = [*map(placements.of_frame, cues.frames.tolist())]
+    dynamics = replace(dynamics, look=np.array([*map(_place_look, dynamics.look, shots)]))
+    dynamics = _yield_to_drawn(dynamics)
     overlaid = [each.is_a(is_overlaid) for each in shots]
     return PipelineSampler(
         config=config,
@@ -91,6 +98,20 @@ def plan_pipeline(
         placements=placements,
         **common,
     )
+
+
+def _yield_to_drawn(dynamics: Dynamics) -> Dynamics:
+    """Fade the levels out before a passage that is drawn, and in after it. Nothing is sampled there."""
+    edges = [-np.inf, *dynamics.times[1:], np.inf]
+    spans = ((edges[a], edges[b]) for a, b in runs(pictures_of(dynamics.look) != "drawn"))
+    shown = presence(spans, dynamics.times)
+    return replace(dynamics, level=shown * dynamics.level, held=shown * dynamics.held)
+
+
+def _place_look(look: Look, placement: Placement) -> Look:
+    """Make still things the backdrop of a close-up. A strip of ground would mostly be hidden."""
+    is_backdrop = look.picture == "still" and not is_sky(look) and placement.is_behind_close_up
+    return replace(look, parts=(BACKGROUND,)) if is_backdrop else look
 
 
 def _unmixed(dynamics: Dynamics, kinds: np.ndarray) -> np.ndarray:

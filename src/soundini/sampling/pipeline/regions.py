@@ -14,6 +14,7 @@ from soundini.effects.thunderstorm import thunderstorm
 from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look
 from soundini.materials.canvas import Projection
+from soundini.materials.course import COVERED
 from soundini.materials.surface import CALM, Tiling, begin_surface
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
@@ -26,6 +27,7 @@ from soundini.placement.plane import FLOOR
 from soundini.sampling.compositing.layers import BOLT_DECAY, CuedFrame
 from soundini.sampling.compositing.window import cover_of, cue_frame, figures_of, to_array
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
+from soundini.soundtrack.dynamics import LASTING
 
 _MARGIN = 0.03
 """About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
@@ -35,6 +37,8 @@ _DISTANT, _CRISP = 0.35, 1.18
 """Further factors on large waves at the far edge of water, where they would look like hills, and on all ripples."""
 _SATURATION, _HUE_RETURN = 0.8, 0.6
 """Share of its colour that water keeps, and the share by which it returns to the colour of its start."""
+_UNDIMMED = 0.8
+"""Level at which a sky is as bright as it was sampled."""
 _FLASH = 0.6
 """By how much of its level a storm is lighter at a clap."""
 
@@ -108,6 +112,8 @@ class _Surface(TakeLayer):
         stand_in = at.placement.find_stand_in(self.look.parts)
         box = stand_in.box(at.frame.mask.shape) if stand_in else self.box
         shown, cover = Projection.of(to_array(picture), box), cover_of(at, self.look)
+        if self.look.picture in LASTING:  # a quiet sunrise is smaller, and no brighter
+            cover, level = min(at.held / COVERED, 1), _UNDIMMED
         return begin_surface(
             at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
         )

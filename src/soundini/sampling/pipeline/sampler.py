@@ -110,7 +110,7 @@ class PipelineSampler(SceneSampler):
                 plan += [] if shared else [self._plan_swatch(window)]
                 entry = replace(entry, kind="still", predecessor=len(plan) - 1)
             plan.append(replace(entry, fades_in=follows and not is_sudden))
-        return plan
+        return [self._with_noise_level(entry) for entry in plan]
 
     def renderer(self, batch: WindowFrames) -> Renderer:
         window = batch.window
@@ -170,6 +170,13 @@ class PipelineSampler(SceneSampler):
             return plan_refinements(prior, config, size, FROM_SWATCH.stages)
         return plan_stages(prior, config, coarse, size, kind)
 
+    def _with_noise_level(self, entry: PlanEntry) -> PlanEntry:
+        """Note where a kind with stages of its own starts, for a dry run."""
+        kind = FROM_SWATCH if entry.kind == "still" else self._kinds[entry.window.start]
+        if not (kind.stages and self.config.second_stage):
+            return entry
+        return replace(entry, noise_level=round(self.config.strength * kind.stages[0].levels[0], 2))
+
     def _has_swatch(self, row: int) -> bool:
         is_still = self.kinds[row] == "surface" and self._kinds[row] is KINDS["still"]
         return is_still and self.config.second_stage
@@ -209,8 +216,7 @@ class PipelineSampler(SceneSampler):
         return replace(whole, y=top, height=bottom + 1 - top)
 
     def _is_shown(self, row: int) -> bool:
-        is_drawn = self.dynamics.look[row].picture == "drawn"
-        return bool(self.bounds[row] and self.dynamics.held[row]) and not is_drawn
+        return bool(self.bounds[row] and self.dynamics.held[row])
 
     @cached_property
     def _kinds(self) -> list[PictureKind]:

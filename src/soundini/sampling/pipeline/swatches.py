@@ -12,15 +12,17 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.base.pixels import lerp, smoothstep
 from soundini.drawing.stream import Frame
 from soundini.hearing.looks import Flowing
 from soundini.materials.canvas import Tile, lay_tiles
 from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.geometry import blurred
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.placement.plane import FLOOR
+from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.compositing.window import to_array
@@ -30,8 +32,11 @@ from soundini.sampling.pipeline.window import PipelineInputs, TakeLayer
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
-_SWATCH = 1.3
+_SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
 """Side of the nearest swatch, as a multiple of the size of its region."""
+_SHARPENING = 0.7
+_COLOURFUL, _MUTED = (0.05, 0.08), 0.45
+"""Deviations from the main hue between which other colours are meant, and the share that stays of those that are not."""
 
 
 @dataclass(frozen=True)
@@ -54,7 +59,7 @@ class SwatchRenderer(Renderer):
 
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], _Swatch]:
         picture = to_array(torch.from_numpy(finished.result))
-        return list(self.batch.frames), _Swatch(picture)
+        return list(self.batch.frames), _Swatch(_mute_specks(picture))
 
 
 class StillWindow(SurfaceWindow):
@@ -70,12 +75,14 @@ class StillWindow(SurfaceWindow):
         size, device = self.batch.window.size, self.sampler.pack.device
         planes = [self._find_plane(frame) for frame in self.timeline.frames.tolist()]
         swatch, look = self.layer.swatch, self._look
-        if look.motion.is_upright and self._placement.choose_facing(look.parts) is FLOOR:
+        facing = self._placement.choose_facing(look.parts)
+        if facing is CEILING or (facing is FLOOR and look.motion.is_upright):
             lay = Billboards(swatch).render
         else:
             lay = partial(_lay_flat, Tile.of(remove_seam(swatch).clip(0, 1).transpose(2, 0, 1)))
-        laid = [lay(plane, size) for plane in planes]
-        frames = 2 * torch.from_numpy(np.stack(laid)).movedim(3, 1).to(device) - 1
+        frames = torch.empty(len(planes), 3, *size, device=device)
+        for frame, plane in zip(frames, planes, strict=True):
+            frame.copy_(torch.from_numpy(2 * lay(plane, size) - 1).movedim(2, 0))
         flows = torch.zeros(2, len(planes) - 1, 2, *size)
         for i, (here, there) in enumerate(pairwise(planes)):
             flows[0, i], flows[1, i] = (
@@ -87,7 +94,12 @@ class StillWindow(SurfaceWindow):
 
     def pictures(self, sampled: Tensor) -> Tensor:
         start = self.start
-        return start.grade(start.frames + self.interpolate(sampled - start.frames[self.rows]))
+        frames = self.interpolate(sampled - start.frames[self.rows]).add_(start.frames)
+        for frame in frames:  # in place, because they are large
+            light = frame.mean(0, keepdim=True)
+            frame.lerp_(light, self.timeline.kind.greyer)
+            frame += _SHARPENING * (light - blurred(light[None], 1)[0])
+        return frames
 
     def _find_plane(self, frame: int) -> np.ndarray:
         """Return the homography from pixels of the crop to swatches."""
@@ -97,7 +109,15 @@ class StillWindow(SurfaceWindow):
         rows, columns = self.batch.window.size
         crop = np.array([(box.width / columns, 0, box.x), (0, box.height / rows, box.y), (0, 0, 1)])
         plane = placement.find_plane(facing, frame, stand_in) / (width, height, 1)
-        return np.diag([1, 1, _SWATCH / facing.tile]) @ plane @ crop
+        return np.diag([1, 1, _SWATCH[facing] / facing.tile]) @ plane @ crop
+
+
+def _mute_specks(picture: np.ndarray) -> np.ndarray:
+    """Pull a picture of mostly one hue towards that hue. Guidance leaves a rainbow on wood and stone."""
+    light = picture.mean(2, keepdims=True)
+    plain = light * picture.mean((0, 1)) / (light.mean() + 1e-6)
+    variety = float(smoothstep((picture - plain).std(), *_COLOURFUL))
+    return lerp(plain, picture, lerp(_MUTED, 1, variety)).clip(0, 1)
 
 
 def _lay_flat(tile: Tile, plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:

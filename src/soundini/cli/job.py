@@ -287,6 +287,8 @@ def _print_timeline(one: Pass, rest: Pass | None) -> None:
             method = _way_of(rest)
         elif not each.weight or (one.drawing and not is_drawn(each.effect)):
             method = "unchanged"
+        elif each.effect in one.unsampled and each.effect != "rain":  # its puddles are sampled
+            method = "drawn"
         began = one.track.aligned.began
         span = f"{began + each.begin:.1f} to {began + each.end:.1f} s"
         print(f"  {span:>16}  {name + '?' * (not each.is_clear):<18} {method}")

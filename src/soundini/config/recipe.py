@@ -58,7 +58,8 @@ class SamplingConfig(Section):
     method: Literal["ddpm", "ddim", "dpmpp_2m", "lcm"] = "ddim"
     """Sampler; ``lcm`` is for consistency models."""
     steps: int = Field(default=1, ge=1, le=1000)
-    """Network evaluations from the first noise level (``draft`` or ``start``) down to the clean frame, before repeats."""
+    """Network evaluations from the first noise level (``draft`` or ``start``) down to the clean frame, before repeats. In the
+    preset ``pipeline``, 14 lets still and soft pictures take more."""
     start: Share = 0.98
     """Noise level at which sampling starts if no effect is drawn: 1 ignores the source, 0.3 keeps its structure."""
     draft: Share = 0.25

@@ -65,7 +65,7 @@ class Timeline:
         is_hit = sound.is_hit.copy()
         is_hit[0] |= sound.age[0] < sound.durations[0]
         emphasis = np.array([KINDS[kind].emphasis for kind in kinds], np.float32)
-        if pack.has_looks and (rows := emphasis > 0).any():
+        if pack.has_looks and (rows := np.flatnonzero(emphasis).tolist()):
             shifts = torch.from_numpy(emphasis[rows, None]) * pack.looks.distinct(targets[rows])
             targets[rows] = F.normalize(targets[rows] + shifts)
         return cls(

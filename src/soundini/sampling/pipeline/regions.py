@@ -120,7 +120,7 @@ class _Surface(TakeLayer):
 
 
 class SurfaceWindow(RegionWindow):
-    """Edits water, a sky or the ground. The compositor of surfaces gives it the scene's light, and lets figures wade."""
+    """Edits water or a sky. The compositor of surfaces gives it the scene's light, and lets figures wade."""
 
     @property
     def _look(self) -> Look:

@@ -241,6 +241,15 @@ def test_a_meadow_hides_feet_and_tints_nothing_else(on_lawn):
     assert not change[:8].any()
 
 
+def test_each_still_sound_gets_an_unmixed_swatch_and_fades_in(prepare):
+    with prepare([STILL] * 16, "0s:birdsong,1s:coin") as edit:
+        sampler = edit.passes[0].sampler
+        assert len(frames_in(edit.run(sources(edit)))) == 16
+    assert [x.window.start for x in sampler.plan if x.kind == "swatch"] == [0, 8]
+    assert [x.window.start for x in sampler.plan if x.fades_in] == [8]
+    assert torch.allclose(sampler.embeds[8], sampler.embeds[-1], atol=1e-4)
+
+
 def test_a_louder_sound_covers_more_ground(on_lawn):
     quiet, loud = (np.abs(on_lawn("violin", {}, effect__amount=x)).max(3) > 20 for x in (0.3, 1))
     assert loud.mean() > 1.5 * quiet.mean() > 0

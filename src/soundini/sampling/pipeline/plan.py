@@ -115,9 +115,10 @@ def _place_look(look: Look, placement: Placement) -> Look:
 
 
 def _unmixed(dynamics: Dynamics, kinds: np.ndarray) -> np.ndarray:
-    """Return for each frame one whose embedding holds nothing of another kind of picture."""
+    """Return for each frame one whose embedding holds nothing of another kind of picture, nor of another swatch."""
     times, rows = dynamics.times, dynamics.heard.copy()
-    for run in runs_of(kinds):
+    shown = zip(kinds, dynamics.look, strict=True)
+    for run in runs_of(look.phrases[0] if kind == "still" else kind for kind, look in shown):
         begin, end = times[rows[[run[0], run[-1]]]]
         margin = min(_MIXED, (end - begin) / 2)
         inner = begin + margin * (run[0] > 0), end - margin * (run[-1] < len(rows) - 1)

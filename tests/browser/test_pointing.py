@@ -233,7 +233,7 @@ def test_the_papers_method_needs_no_painting_and_is_downloaded(visit, server, me
         "region.size=32",
         "sampling.coarse=0",
         "window.rate=2",
-        "effect.amount=0.3",  # a random CLIP takes lava for white
+        "effect.amount=0.6",  # a random CLIP takes lava for white
     )
     page.get_by_label("What should appear?").fill("lava")
     visitor.click("Generate")

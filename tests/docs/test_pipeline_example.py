@@ -16,7 +16,10 @@ from .pages import ROOT, blocks_of
 def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, monkeypatch):
     paper_factory.import_tiny_clip(home)
     paper_factory.fake_whisper(monkeypatch)
-    brief = config.load_preset("pipeline").replace(sampling__steps=1, sampling__coarse=36)
+    # A random CLIP makes no flames, so little noise has to leave the glow from which they start.
+    brief = config.load_preset("pipeline").replace(
+        sampling__steps=1, sampling__start=0.1, sampling__coarse=36
+    )
     monkeypatch.setattr(config, "load_preset", lambda _: brief)
     monkeypatch.chdir(tmp_path)
     write_examples(tmp_path)

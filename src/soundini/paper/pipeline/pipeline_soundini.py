@@ -99,7 +99,7 @@ class SoundiniPipeline(BasePipeline):
                 It starts with the first frame.
             mask: one image or array for all frames, or one for each. White or 1 is edited, 0 stays exactly as it is, and grey
                 is the opacity of the edit. In a segmentation map with colours or small object numbers, all objects are edited.
-            heard_as: what the sound is, if it is misheard: as in ``--heard-as``, such as ``sea`` or ``0s:fire,2s:waterfall``.
+            heard_as: what the sound is, if it is misheard: as in ``sound.heard_as``, such as ``sea`` or ``0s:fire,2s:waterfall``.
                 Their phrases take the place of the encoder. The loudness and the onsets remain the sound's.
             num_inference_steps: denoising steps of all stages together. A lower ``strength`` does not reduce their number,
                 unless too few timesteps remain. By default, still and soft pictures get more.

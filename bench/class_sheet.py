@@ -34,7 +34,7 @@ def sample(pipe: SoundiniPipeline, row: SoundClass) -> Image.Image:
     track = replace(track, chosen_classes=Classes(tuple(track.table), shares))
     timeline = make_timeline(pack, config, track, None)
     stages = plan_refinements(pack.denoiser, config, (256, 256), timeline.kind.stages)[:-1]
-    start = Start.plain(timeline, stages[-1].size)
+    start = Start.plain(timeline, stages[-1].size).mottled(0)
     *_, last = denoise(pipe, BatchedPrior(pack.denoiser, 1), stages, start, None, 0, (), Seam())
     picture = Image.fromarray(np.uint8(255 * to_array(last.x))).resize((SIDE, SIDE))
     label = f"{short_name(row.name)}\n{row.phrases[0]}"

@@ -183,7 +183,7 @@ def _describe_entry(sampler: "Sampler", entry: PlanEntry) -> Iterator[str]:
             start = f"the {sampler.plan[entry.predecessor].kind} before, at {start}"
         at = ", ".join(map(str, sampler.cues.frames[entry.rows]))
         yield f"{entry.kind} at {at} from {start}, {sampler.steps_of(entry)} steps"
-        shape = " in the shape of its site" * (entry.kind in ("fire", "explosion"))
+        shape = " in the shape of its site" * (entry.kind in ("fire", "explosion", "burning"))
         yield "{1}x{0} pixels are sampled{2}".format(*sampler.size_of(entry), shape)
 
 

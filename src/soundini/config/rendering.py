@@ -16,6 +16,11 @@ Feature = Literal[
     "sound_head",
     "unaided_packs",
     "any_sound",
+    "backdrops",
+    "sampled_things",
+    "sampled_changes",
+    "depths",
+    "bursts",
 ]
 ADDED: dict[int, tuple[Feature, ...]] = {
     2: ("objects", "chains", "effects_without_props"),
@@ -24,6 +29,7 @@ ADDED: dict[int, tuple[Feature, ...]] = {
     5: ("shared_placement", "drawn_rain"),
     6: ("foam", "close_ups", "sound_head"),
     8: ("any_sound",),
+    9: ("backdrops", "sampled_things", "sampled_changes", "depths", "bursts"),
 }
 UNAIDED = 7
 """The version of the pipeline's settings for the paper's own packs. No other has ``unaided_packs``."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -12,17 +13,25 @@ from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Stream
 from soundini.effects.rain import RainSettings, rain
+from soundini.effects.underwater import UnderwaterSettings, underwater
 from soundini.errors import Message
 from soundini.hearing.listener import NO_EFFECT
 from soundini.placement.placement import Placements
+from soundini.sampling.windows.plan import Kind
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.dynamics import last_heard
 from soundini.soundtrack.hearing import Classes, SoundTrack, is_drawn
 from soundini.soundtrack.names import DRAWN_WORDS, mentions
 
-_RAIN_NOTE = Message(
-    "the raindrops and the grey light are drawn, because these models cannot sample falling rain"
-)
+_PARTLY_DRAWN = {
+    rain.name: Message(
+        "the raindrops and the grey light are drawn, because these models cannot sample falling rain"
+    ),
+    underwater.name: Message(
+        "the bubbles, caustics, sharp rays and distant haze are drawn over the sampled water"
+    ),
+}
+_OVER_SAMPLED = {rain.name: RainSettings(wetness=0), underwater.name: UnderwaterSettings(murk=0.3)}
 
 
 def find_drawn(track: SoundTrack, recipe: Recipe) -> Classes:
@@ -47,6 +56,16 @@ def find_drawn(track: SoundTrack, recipe: Recipe) -> Classes:
     return Classes(tuple(found), np.reshape([*found.values()], (-1, len(track.strength))).T)
 
 
+def with_bubbles(drawn: Classes, kinds: Sequence[Kind]) -> Classes:
+    """Add the effect ``underwater`` to the frames that a sampler puts under water."""
+    if "depths" not in kinds:
+        return drawn
+    return Classes(
+        (*drawn.names, underwater.name),
+        np.column_stack([drawn.shares, np.array(kinds) == "depths"]),
+    )
+
+
 def as_only_drawn(track: SoundTrack, recipe: Recipe) -> SoundTrack | None:
     """Return the track whose effects replace a sampled edit, or None if anything is left to sample."""
     drawn = find_drawn(track, recipe)
@@ -60,9 +79,7 @@ def as_only_drawn(track: SoundTrack, recipe: Recipe) -> SoundTrack | None:
 
 
 def note_drawn(effect: str) -> Message:
-    if effect == rain.name:
-        return _RAIN_NOTE
-    return Message(
+    return _PARTLY_DRAWN.get(effect) or Message(
         "the effect {name} is drawn, because these models cannot sample it", {"name": effect}
     )
 
@@ -80,6 +97,6 @@ def cue_overlay(
 def draw_overlay(stream: Stream, cues: Cues, placements: Placements) -> Stream:
     """Draw over the sampled frames. Rain leaves the ground as it is, since its puddles are sampled."""
     recipe, size = placements.first.recipe, placements.region.frame_size
-    settings = effect_settings(cues.effects.values(), {}) | {rain.name: RainSettings(wetness=0)}
+    settings = effect_settings(cues.effects.values(), {}) | _OVER_SAMPLED
     everywhere = placements.first.spills and not recipe.region.invert
     return Drawing(recipe, settings, size, size).run_over(stream, cues, everywhere=everywhere)

@@ -20,7 +20,13 @@ from soundini.drawing.draw import Drawing, region_size, velocities_of
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
 from soundini.editing.method import PassMethod, choose_method
-from soundini.editing.overlay import as_only_drawn, cue_overlay, draw_overlay, find_drawn
+from soundini.editing.overlay import (
+    as_only_drawn,
+    cue_overlay,
+    draw_overlay,
+    find_drawn,
+    with_bubbles,
+)
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
@@ -392,6 +398,8 @@ def _with_overlay(one: Pass) -> Pass:
     if not (is_needed and one.recipe.effect.has("drawn_rain")):
         return one
     drawn = find_drawn(one.track, one.recipe)
+    if one.scene_sampler:
+        drawn = with_bubbles(drawn, one.scene_sampler.kinds)
     if not (one.cues.strength @ drawn.shares).any() or (
         one.region.is_object and drawn.names == ("rain",)
     ):

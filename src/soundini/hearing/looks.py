@@ -71,6 +71,13 @@ def floods(look: Look) -> bool:
     return look.picture == "water"
 
 
+def submerges(look: Look) -> bool:
+    """Return whether it is a view under water."""
+    return look.picture == "underwater" or (
+        look.picture == "soft" and look.motion == MOTIONS["float"]
+    )
+
+
 def is_sky(look: Look) -> bool:
     return look.parts[:1] == SKY
 

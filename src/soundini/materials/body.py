@@ -75,6 +75,12 @@ class Square:
         matrix[:, 2] -= 0.5
         return _warped(shrink(picture, size), matrix, (pixels, pixels))
 
+    def paste(self, picture: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+        """Invert :meth:`cut` for a frame of some height and width. The picture's border goes on."""
+        matrix = len(picture) / self.side * np.array([(1, 0, 0.5 - self.x), (0, 1, 0.5 - self.y)])
+        matrix[:, 2] -= 0.5
+        return _warped(picture, matrix, (size[1], size[0]), cubic=True)
+
     def in_box(self, box: Box) -> Square:
         """Return the same square in a part of the frame."""
         return Square(self.x - box.x, self.y - box.y, self.side)

@@ -46,7 +46,7 @@ from soundini.placement.survey import Survey, Track, pick_views, survey_shot
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.layers import bystanders
 from soundini.scene.mattes import Mattes
-from soundini.scene.parts import FOREGROUND, LIVING, PARTS
+from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
 from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
 
@@ -128,7 +128,10 @@ class Placement:
     @property
     def is_behind_close_up(self) -> bool:
         """Whether the background of large figures was chosen as the region."""
-        return self._suited == [BACKGROUND] and self._first_mask[1] < 1 - CLOSE_UP
+        if self._suited != [BACKGROUND]:
+            return False
+        has_pet = self.recipe.effect.has("backdrops") and self.is_a(_shows_close_up)
+        return has_pet or self._first_mask[1] < 1 - CLOSE_UP
 
     @cached_property
     def _first_mask(self) -> tuple[float, float]:
@@ -467,6 +470,10 @@ class Placement:
         return Composition(
             staged, whole, [take], seed=self.recipe.seed, spread=False, layout=layouts[frame]
         ).scene
+
+
+def _shows_close_up(parts: np.ndarray, _mask: np.ndarray) -> bool:
+    return bool(total_share(parts, *LIVING).mean() > CLOSE_UP)
 
 
 def _find_vanishing_rows(survey: Survey, shot: ShotFootage) -> list[float] | None:

@@ -22,7 +22,7 @@ from soundini.request.ears import with_open_encoder
 from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, drawing_preset, preset_for
 
 FIRST_PIPELINE = {"effect.look": 5, "effect.figures": "parsed", "guidance.min_change": 0.05}
-_EARLIER_PIPELINE = {"effect.look": 6, "compute.chunk": 0}
+_EARLIER_PIPELINE = (("effect.look", 6), ("effect.look", 8), ("compute.chunk", 0))
 """Values that a stored recipe has from an earlier preset ``pipeline``, and not from its user."""
 PLAIN_PRESETS = ("fast", "quality")
 """Presets that each pack adapts to itself."""
@@ -118,8 +118,8 @@ def carried_over(
     """
     name, changes = nearest_preset(with_open_encoder(recipe), old)
     if recipe.window.is_pipeline:
-        earlier = _EARLIER_PIPELINE | ({} if recipe.effect.has("foam") else FIRST_PIPELINE)
-        changes = {n: v for n, v in changes.items() if (n, v) not in earlier.items()}
+        first = () if recipe.effect.has("foam") else FIRST_PIPELINE.items()
+        changes = {n: v for n, v in changes.items() if (n, v) not in (*_EARLIER_PIPELINE, *first)}
     changes["region.explicit_feather"] = recipe.region.explicit_feather
     if recipe.region.explicit_feather:  # it may equal that of the old preset
         changes["region.feather"] = recipe.region.feather

@@ -1,5 +1,6 @@
 """Fire: flames on what burns in the scene, with their light, sparks and smoke."""
 
+from dataclasses import replace
 from typing import Any
 
 import cv2
@@ -107,8 +108,7 @@ def _spot(scene: Scene[FireSettings]) -> Spot:
         shown = [s for s in sites if s.row < PASSED and 0 < s.left + s.right < 4 * middle]
         sites = [s for s in shown if all(s.height > BEHIND * x.height for x in shown)] or sites
         site = min(sites, key=lambda site: abs((site.left + site.right) / 2 - middle))
-        column = (site.left + site.right) / 2
-        return Spot(site.row, column, size * site.height, site.right - site.left, is_foot=True)
+        return replace(site.spot, height=size * site.height)
     flames = flames_of(scene, FLAMES)
     if not len(flames.feet):
         return Spot(1.0, middle, size * PLACED[1], PLACED_WIDTH * PLACED[1], is_foot=True)

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import smoothstep
-from soundini.kit.layout import GRID_ROWS, SceneMap, Shot, View
+from soundini.kit.layout import GRID_ROWS, SceneMap, Shot, Spot, View
 from soundini.kit.subject import portrait_share
 from soundini.scene.parts import LIVING
 
@@ -23,6 +23,7 @@ OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds
 NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
 ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
 FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
+IN_VIEW = (0.08, 0.33)  # fractions of the width from a side, between which a fire comes into view
 DISTANT = 0.15  # height below which a fire is far away, picture heights
 PASSED = 1.3  # row from which it has passed below the camera
 APART = (0.1, 0.35)  # rows or columns between two fires, at least, picture heights
@@ -52,6 +53,16 @@ class FireSite:
     right: float
     height: float
     bare: bool = False
+
+    @property
+    def spot(self) -> Spot:
+        return Spot(
+            self.row,
+            (self.left + self.right) / 2,
+            self.height,
+            self.right - self.left,
+            is_foot=True,
+        )
 
     @property
     def is_near(self) -> bool:
@@ -143,7 +154,23 @@ def _choose_sites(
             if _at(sites[n].seen, cell + shifts[n]) < 0.3 or not path[shot.views[n].frame].is_near
         ]
         open_views = [n for n in left_over if n != best]
-    return chosen
+    return _with_one_in_view(shot, sites, chosen) if chosen else []
+
+
+def _with_one_in_view(
+    shot: Shot, ratings: Sequence[_Ratings], paths: list[list[FireSite]]
+) -> list[list[FireSite]]:
+    """Add fires for the frames that a fast pan leaves without one. The nearest view says where one can stand."""
+    aspect = ratings[0].worth.shape[1] / GRID_ROWS
+    for frame in range(len(shot)):
+        asides = [abs(x[frame].spot.column / aspect - 0.5) for x in paths if x[frame].is_near]
+        if not asides or min(asides) < 0.5 - IN_VIEW[0] or len(paths) >= MAX_FIRES:
+            continue
+        rated = ratings[int(np.argmin([abs(view.frame - frame) for view in shot.views]))]
+        if rated.worth.max() >= MIN_WORTH:
+            site = rated.site(np.array(np.unravel_index(rated.worth.argmax(), rated.worth.shape)))
+            paths = [*paths, moved_site(shot.track(frame, site.row, site.spot.column), site)]
+    return paths
 
 
 @dataclass(frozen=True)
@@ -178,7 +205,7 @@ class _Ratings:
         heights = 0.3 + 0.42 * near
         seen = smoothstep(rows / heights, 0.5, 1.2) * smoothstep(1 - rows, 0.02, 0.12)
         aside = np.minimum(columns, columns[-1] + 0.5 / GRID_ROWS - columns)
-        seen = seen * smoothstep(aside, 0.05, 0.35)
+        seen = seen * smoothstep(aside / columns[-1], *IN_VIEW)
         # Flames would hide behind whoever stands where they rise.
         living = view.parts(*LIVING)
         body = (GRID_ROWS // 4 | 1, GRID_ROWS // 4 | 1)

@@ -121,5 +121,6 @@ FROM_SWATCH = replace(
 def kinds_of(sound: Dynamics, config: PipelineConfig) -> np.ndarray:
     """Return the key of :data:`KINDS` for each frame."""
     pictures = np.where([*map(is_water, sound.look)], "water", pictures_of(sound.look))
+    pictures = np.where(pictures == "underwater", "soft", pictures)
     is_aided = config.natural_motion or config.key_flames
     return np.where(np.isin(pictures, list(KINDS)) & is_aided, pictures, "other")

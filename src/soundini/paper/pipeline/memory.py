@@ -56,7 +56,7 @@ class BatchedPrior:
             size = min(self.kept, pixels // x[0, 0].numel()) if x.is_cpu else self.kept
             return [run(batch) for batch in frames.split(max(1, size)) if len(batch)]
 
-        tracked = tracked or list(range(skipped, len(x)))
+        tracked = [i for i in tracked or range(len(x)) if i >= skipped]
         if not (x.requires_grad and torch.is_grad_enabled()):
             tracked = []
         others = sorted(set(range(skipped, len(x))) - set(tracked))

@@ -9,7 +9,7 @@ from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.geometry import binary
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.flames import RISE
+from soundini.paper.pipeline.heat import RISE
 from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline, per_frame

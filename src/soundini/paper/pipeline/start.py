@@ -9,16 +9,20 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.geometry import binary, blurred, ramp, resized, soften
 from soundini.paper.loop.paste import detail_gain, enlarged, sharpened
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.flames import heat_of, key_fire, kindle
+from soundini.paper.pipeline.flames import key_fire, kindle
+from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.mattes import bleed, uncover
 from soundini.paper.pipeline.timeline import Timeline, per_frame
 
 _CONTRAST = 0.3
 """Share of the source's contrast that a region starts with."""
+_BLOTCH, _MOTTLING = 0.035, 0.26
+"""Size of the blotches in a swatch's start as a share of its side, and their contrast."""
 _OVERLAY = (0.4, 0.7), (0.47, 0.14)
 """Weights of (source, sampled shapes) in the edit of a whole frame: first for the background, then for figures."""
 _AMBIENT = 0.6
@@ -58,6 +62,24 @@ class Start:
         matte = timeline.targets.new_ones(len(timeline.frames), 1, *size)
         frames = matte.new_tensor(timeline.colours.tolist())[..., None, None] * matte
         return cls(frames, frames, matte, timeline)
+
+    @property
+    def size(self) -> tuple[int, int]:
+        return self.source.shape[2], self.source.shape[3]
+
+    def mottled(self, seed: int) -> Start:
+        """Add blotches of light and shade. From a flat colour, the prior often stays flat whatever the guidance."""
+        blotches = soften(gaussian(seed, 0, 0, (1, 1, *self.frames.shape[2:])), _BLOTCH).to(
+            self.frames
+        )
+        frames = (self.frames + 1) * (1 + _MOTTLING * blotches / blotches.std()) - 1
+        return replace(self, frames=frames.clamp(-1, 1))
+
+    def ignited(self, heat: Tensor) -> Start:
+        """Start the frames that burn from the glow of a field of heat."""
+        burns, reach = per_frame(self.timeline.burns, heat), ramp(heat, 0, 0.1)
+        frames = self.frames.lerp(self.source.lerp(kindle(heat, self.timeline), reach), burns)
+        return replace(self, frames=frames, matte=self.matte.lerp(reach, burns), heat=heat)
 
     def resized(self, size: tuple[int, int], coarse: Tensor | None) -> Start:
         """Return the start of a stage, given the result of the stage before if there is one."""
@@ -148,11 +170,7 @@ def prepare_start(
         start = _tint(start)
     if config.key_flames and timeline.burns.any():
         heat = heat_of(regions, timeline, seed, moves=config.natural_motion)[crop].to(source)
-        burns, reach = per_frame(timeline.burns, source), ramp(heat, 0, 0.1)
-        frames = torch.lerp(start.frames, torch.lerp(source, kindle(heat, timeline), reach), burns)
-        start = replace(
-            start, frames=frames, matte=torch.lerp(start.matte, reach, burns), heat=heat
-        )
+        start = start.ignited(heat)
     if timeline.flashes.any():
         start = replace(
             start, streaks=_streaks(matte[crop], timeline, seed, bolts or {}).to(source)

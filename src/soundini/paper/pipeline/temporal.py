@@ -68,7 +68,9 @@ class TemporalAids:
             self._motion = motion.resized(stage.size)
             self._shots = motion.shots().numpy(force=True)
             self._is_break |= np.diff(self._shots) > 0
-            self.pairs = self._motion.cut(torch.from_numpy(self._is_break))
+            # L_DSG has to see a fire turn into an explosion.
+            explodes = timeline.shares["fire"][:-1] * timeline.shares["explosion"][1:] > 0
+            self.pairs = self._motion.cut(torch.from_numpy(self._is_break & ~explodes))
 
     def noise(self, stream: int) -> Tensor:
         """Draw noise for all frames. In the authors' code they share stream 0, and no other."""
@@ -104,6 +106,8 @@ class TemporalAids:
             # At a high frame rate, the next frame would see almost the same.
             turn = step * max(1, round(stride / 3)) % stride
             guided += [i for i in run[turn::stride].tolist() if is_edited[i]]
+        if guided and self.seam.shared and (z[guided[0]] - z[0]).norm() > self._config.min_change:
+            guided.insert(0, 0)  # for L_DSG across the seam
         return guided or None
 
     def share_gradient(

@@ -37,6 +37,7 @@ class Timeline:
         shares: of each of :data:`KINDS`, which add up to 1.
         is_onset: whether a frame is the first after a bang or a clap.
         flashes: the brightness of lightning, from 0 to 1.
+        bursts: False in older jobs, whose explosions swell.
     """
 
     sound: Dynamics
@@ -47,6 +48,7 @@ class Timeline:
     shares: dict[str, np.ndarray]
     is_onset: np.ndarray
     flashes: np.ndarray
+    bursts: bool = True
 
     @classmethod
     def of(
@@ -105,9 +107,13 @@ class Timeline:
     def cross_fade(self) -> Timeline:
         """Let the kind and the colour of a picture turn gradually into the next, unless an onset lies between them."""
         times, onsets = self.sound.times, self.is_onset.cumsum()
-        near = np.tril(times[:, None] - times <= CROSS_FADE / 2) & (onsets == onsets[:, None])
-        shares = {name: near @ share / near.sum(1) for name, share in self.shares.items()}
-        return replace(self, shares=shares, colours=near @ self.colours / near.sum(1)[:, None])
+        firsts = np.maximum(times.searchsorted(times - CROSS_FADE / 2), onsets.searchsorted(onsets))
+
+        def faded(values: np.ndarray) -> np.ndarray:
+            return np.array([values[first : row + 1].mean(0) for row, first in enumerate(firsts)])
+
+        shares = {name: faded(share) for name, share in self.shares.items()}
+        return replace(self, shares=shares, colours=faded(self.colours))
 
     def with_lightning(self, pack: ModelPack, seconds: float = _FLASH) -> Timeline:
         """Move a storm's targets to a bolt at each clap and for some seconds after it, and to plain clouds otherwise."""

@@ -57,7 +57,7 @@ class SceneSampler(Sampler):
     @property
     def imitated(self) -> list[Effect]:
         """The effects at whose sites, and with whose hits, it shows what it samples."""
-        pictures = pictures_of(self.dynamics.look)[np.array(self.kinds) != "frame"]
+        pictures = pictures_of(self.dynamics.look)[~np.isin(self.kinds, ("frame", "coat"))]
         names = ({"fire", "explosion"} & {*self.kinds}) | ({"thunderstorm"} & {*pictures})
         return [builtin_effects()[name] for name in sorted(names)]
 
@@ -69,7 +69,7 @@ class SceneSampler(Sampler):
     def shows_water(self) -> bool:
         """Whether it lays water in which figures wade."""
         shown = zip(self.kinds, self.dynamics.look, strict=True)
-        return any(kind != "frame" and floods(look) for kind, look in shown)
+        return any(kind not in ("frame", "coat") and floods(look) for kind, look in shown)
 
     @property
     def surfaces(self) -> Sequence[Look | None]:

@@ -1,5 +1,6 @@
 """Follow the sites of fires and explosions, and crop the frame around them."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -29,17 +30,26 @@ STAND_IN = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
 """Is sampled if a frame has no site, because the frames after it may have one."""
 
 
-def track_fires(at: CuedFrame, sprites: Sprites) -> None:
-    """Move each fire to the site that is nearest to it. A site without one kindles, and a fire without one fades."""
+def track_fires(at: CuedFrame, sprites: Sprites, further: Sequence[Site] = ()) -> None:
+    """Move each fire to the site that is nearest to it. A site without one kindles, and a fire without one fades.
+
+    Args:
+        further: more of the effect's own sites than the foremost.
+    """
     size = at.level**FLAME_GROWTH
     if sites := at.find_sites(fire):
         # Sampled flames are opaque up to their tips, where drawn ones thin out.
         sprites.headroom = scale = sprites.headroom or at.placement.find_headroom(fire)
-        own, *others = sites
-        own = replace(own, height=scale * own.height, width=scale**0.5 * own.width)
+        first, *added = sites
+        apart = (
+            x for x in further if abs(at.spot_of(x).column - at.spot_of(first).column) > ELSEWHERE
+        )
+        own = [
+            replace(x, height=scale * x.height, width=scale**0.5 * x.width) for x in (first, *apart)
+        ]
         unmatched, sprites.active = sprites.active, []
         first_size = 0.0 if unmatched else size
-        for site in (own, *others):
+        for site in (*own, *added):
             nearest = min(unmatched, key=lambda each: each.distance(at, site), default=None)
             if nearest and nearest.distance(at, site) <= ELSEWHERE:
                 unmatched.remove(nearest)
@@ -63,7 +73,11 @@ def track_explosions(at: CuedFrame, sprites: Sprites) -> None:
             sprites.spawn(sites[sprites.count % len(sites)], at.age, size)
     sprites.grow(at, size)
     for each in sprites.active:
-        each.opacity = float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
+        each.opacity = cloud_opacity(at)
+
+
+def cloud_opacity(at: CuedFrame) -> float:
+    return float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
 
 
 def crop_around(

@@ -7,17 +7,21 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import Protocol
 
+import cv2
 import numpy as np
 from pydantic import TypeAdapter
 
-from soundini.base.pixels import add_scaled, scale
+from soundini.base.pixels import add_scaled, blur, scale, smoothstep
 from soundini.drawing.backdrop import Backdrop
 from soundini.drawing.stream import Frame
 from soundini.effects.explosion import OUTLASTS
 from soundini.kit.layout import Spot
+from soundini.placement.placement import CLOSE_UP
 from soundini.placement.sites import Site
 from soundini.sampling.compositing.layers import CuedFrame, add_layer
 
+_LARGEST_HOLE = 0.015
+"""Share of the picture from which a gap in a figure is taken to be real."""
 KINDLING = 0.05
 """Seconds in which a sprite gets two thirds of the way to a new size."""
 
@@ -150,10 +154,25 @@ class SpriteCompositor:
         def composite() -> Frame:
             picture = scene.picture
             for layer, site in layers:
-                picture = add_layer(scene, picture, layer, at.hiding(site))
+                picture = add_layer(scene, picture, layer, _without_holes(at.hiding(site)))
             if spills:
                 return at.with_scene(picture, None)
             picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)
             return at.with_scene(picture, scene.matte)
 
         return composite
+
+
+def _without_holes(figures: np.ndarray) -> np.ndarray:
+    """Close the holes in the matte of a close-up. Flames would show through a patterned shirt."""
+    if figures.mean() < CLOSE_UP:
+        return figures
+    solid = (figures > 0.3).astype(np.uint8)
+    edge = np.ones((1, len(solid) // 8 | 1), np.uint8)
+    solid[-1:] = cv2.morphologyEx(solid[-1:], cv2.MORPH_CLOSE, edge)
+    outlines = cv2.findContours(solid, cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)[0]
+    for hole in (x for x in outlines if cv2.contourArea(x) < _LARGEST_HOLE * solid.size):
+        cv2.fillPoly(solid, [hole], 1)
+    return np.maximum(
+        figures, smoothstep(blur(solid.astype(np.float32), 0.01 * len(solid)), 0.75, 0.95)
+    )

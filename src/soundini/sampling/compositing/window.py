@@ -39,8 +39,12 @@ class SampledLayer(Handover, ABC):
 def composite_layer(
     sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
 ) -> list[Frame]:
-    """Render each new frame of a window with its picture, and fade out the last picture of the sound before."""
-    first, fade = batch.window.start, batch.window.sampled[:_FADING][-1]
+    """Render each new frame of a window with its picture, and fade out the last picture of the sound before.
+
+    If the pictures grow out of that one, both layers show them, and only the ways of compositing are cross-faded.
+    """
+    first, grows = batch.window.start, batch.entry.grows
+    fade = batch.window.sampled[: None if grows else _FADING][-1]
     is_new = [
         i >= batch.shared and sampler.dynamics.held[first + i] for i in range(len(batch.frames))
     ]
@@ -58,7 +62,9 @@ def composite_layer(
             frame, new, row = batch.frames[i], frames[i], first + i
             assert isinstance(batch.outgoing, SampledLayer)
             at = cue_frame(sampler, frame, row)
-            old = batch.outgoing.begin(at, row, batch.outgoing.last)().edited
+            old = batch.outgoing.begin(
+                at, row, pictures[i] if grows else batch.outgoing.last
+            )().edited
             share = i / fade
             frames[i] = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
     return frames

@@ -10,10 +10,11 @@ from soundini.base.runs import runs
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.errors import ConfigError, Option
-from soundini.hearing.looks import is_sky, pictures_of
+from soundini.hearing.looks import ShownLooks, blazes, is_sky, pictures_of, submerges
 from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
-from soundini.masks.parts import BACKGROUND
+from soundini.masks.parts import BACKGROUND, names_in
+from soundini.materials.body import outlines_thing
 from soundini.models.store import SMALL_PACK, UNETS
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
@@ -24,6 +25,8 @@ from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_mome
 from soundini.placement.placement import Placement, Placements
 from soundini.sampling.compositing.sampler import choose_compositor, is_overlaid
 from soundini.sampling.pipeline.sampler import PipelineSampler
+from soundini.sampling.windows.plan import Kind
+from soundini.scene.parts import FOREGROUND
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.deciding import runs_of
 from soundini.soundtrack.dynamics import Dynamics, last_heard, striking_effects, wait_for_bangs
@@ -58,14 +61,7 @@ def plan_pipeline(
     # For an encoder that reads no words, they have chosen the class of the track.
     words = recipe.guidance.words if pack.reads_texts else ""
     shown, config = choose_looks(track, pack, words), PipelineConfig.from_recipe(recipe)
-    plain = () if recipe.effect.has("any_sound") else ("still", "soft", "drawn")
-    if recipe.region.fill is False or common["terms"]:  # the user wants sampled frames
-        plain = (*plain, "drawn")
-    looks = {
-        n: replace(x, picture="other", colour=()) if x.picture in plain else x
-        for n, x in shown.looks.items()
-    }
-    shown = replace(shown, looks=looks)
+    shown = _as_sampled(shown, recipe, has_terms=bool(common["terms"]))
     heard = np.arange(len(cues)) if recipe.region.fill is False else last_heard(cues.strength)
     if effects := striking_effects(shown[heard]):
         cues = write_cues(effects)
@@ -87,7 +83,7 @@ def plan_pipeline(
     overlaid = [each.is_a(is_overlaid) for each in shots]
     return PipelineSampler(
         config=config,
-        kinds=[*map(choose_compositor, dynamics.look, shots, overlaid)],
+        kinds=[*map(_choose_kind, dynamics.look, shots, overlaid)],
         overlaid=np.array(overlaid),
         pack=pack,
         recipe=recipe,
@@ -98,6 +94,38 @@ def plan_pipeline(
         placements=placements,
         **common,
     )
+
+
+def _as_sampled(shown: ShownLooks, recipe: Recipe, *, has_terms: bool) -> ShownLooks:
+    """Give the usual stages to the pictures that a recipe does not know, or must not draw."""
+    plain = [] if recipe.effect.has("any_sound") else ["still", "soft", "drawn"]
+    plain += [] if recipe.effect.has("depths") else ["underwater"]
+    plain += ["drawn"] if recipe.region.fill is False or has_terms else []
+    looks = {
+        n: replace(x, picture="other", colour=()) if x.picture in plain else x
+        for n, x in shown.looks.items()
+    }
+    return replace(shown, looks=looks)
+
+
+def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
+    """Choose like :func:`choose_compositor`, but also follow a thing, and let water surround a scene."""
+    has, is_open = placement.recipe.effect.has, placement.recipe.region.fill == "auto"
+    if is_open and has("depths") and submerges(look) and not placement.is_given:
+        return "depths"
+    if is_open and has("sampled_things") and overlaid and placement.is_given:
+        is_thing = placement.is_a(outlines_thing) or {*names_in(placement.region.named)} & {
+            *FOREGROUND
+        }
+        if look.picture == "fire" and (is_thing or placement.spills):
+            return "burning"
+        if look.picture == "explosion" and placement.spills:
+            return "explosion"
+        if is_thing and not blazes(look):
+            return "coat"
+    if is_open and has("backdrops") and look.picture == "still" and placement.is_behind_close_up:
+        return "surface"
+    return choose_compositor(look, placement, overlaid)
 
 
 def _yield_to_drawn(dynamics: Dynamics) -> Dynamics:

@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
+from itertools import accumulate
 
 import numpy as np
 
@@ -28,11 +29,16 @@ from soundini.paper.pipeline.stages import (
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.compositing.sampler import SceneSampler
+from soundini.sampling.pipeline.burning import BurningWindow
+from soundini.sampling.pipeline.coats import CoatWindow
+from soundini.sampling.pipeline.depths import DepthsWindow
 from soundini.sampling.pipeline.fires import FireWindow
+from soundini.sampling.pipeline.growth import grown_from
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pipeline.swatches import StillWindow, SwatchRenderer
 from soundini.sampling.pipeline.window import PipelineInputs
 from soundini.sampling.windows.plan import (
+    Kind,
     PlanEntry,
     Window,
     split_frames,
@@ -47,6 +53,8 @@ _ASPECT = 3.0
 """Largest ratio of the sides of a crop."""
 _GLANCE, _STRAY = 12, 0.02
 """Frames between the masks by which a surface is cropped, and the share of each that may lie above its box, or below."""
+_SLOW_CHANGE, _LEAST_STEP = 1.0, 0.1
+"""Seconds around a window in which a change of class counts, and the share of ``min_change`` that then remains."""
 _WINDOWS = {
     "swatch": SwatchRenderer,
     "still": StillWindow,
@@ -54,6 +62,9 @@ _WINDOWS = {
     "surface": SurfaceWindow,
     "fire": FireWindow,
     "explosion": FireWindow,
+    "burning": BurningWindow,
+    "coat": CoatWindow,
+    "depths": DepthsWindow,
 }
 
 
@@ -76,14 +87,10 @@ class PipelineSampler(SceneSampler):
         region, stride = self.recipe.region, self.pack.denoiser.stride
         hits = np.flatnonzero(self._timeline.is_onset).tolist()
         windows: list[Window] = []
-        for take in self._takes():
-            box, kind = None, self._kinds[take.start]
+        for take, box in self._cropped_takes():
+            kind = self._kinds[take.start]
             frames = 1 + math.ceil(max(1, self.recipe.window.frames - 1) / kind.sparser)
             config = self.recipe.window.replace(frames=frames, overlap=1)
-            if self._is_shown(take.start):
-                box = roi_box(
-                    self._bounds_of(take), self.frame_size, pad=region.pad, aspect=_ASPECT
-                )
             side = (FROM_SWATCH if self._has_swatch(take.start) else kind).enlarged * region.size
             size = area_size(box or Box(0, 0, 1, 1), round(side), stride)
             rows = spread_keyframes(take.start, take.stop, hits, self._strides)
@@ -101,20 +108,24 @@ class PipelineSampler(SceneSampler):
             if window.box is None or not self._is_shown(start):
                 plan.append(PlanEntry(window))
                 continue
-            kind, shared = self.kinds[start], bool(plan) and plan[-1].window.stop > start
+            kind, shared = self._kind_of(start), bool(plan) and plan[-1].window.stop > start
             rows = window.sampled_rows[shared:]
             entry = PlanEntry(window, kind, rows, len(rows), len(plan) - 1 if shared else None)
             follows = bool(plan and plan[-1].rows) and not shared and start not in cuts
             is_sudden = len(window) == 1 or self._timeline.is_onset[window.sampled_rows[:2]].any()
             if self._has_swatch(start):
                 plan += [] if shared else [self._plan_swatch(window)]
-                entry = replace(entry, kind="still", predecessor=len(plan) - 1)
-            plan.append(replace(entry, fades_in=follows and not is_sudden))
+                entry = replace(entry, predecessor=len(plan) - 1)
+            if follows and not is_sudden:
+                entry = replace(entry, fades_in=True, grows=self._shares_place(start))
+            plan.append(self._with_direction(entry))
         return [self._with_noise_level(entry) for entry in plan]
 
     def renderer(self, batch: WindowFrames) -> Renderer:
         window = batch.window
         timeline = self._timeline.select(list(range(window.start, window.stop)))
+        if batch.entry.grows:
+            timeline = grown_from(self._timeline.targets[window.start - 1], timeline)
         return _WINDOWS[batch.entry.kind](self, batch, timeline, self.config)
 
     def denoise(
@@ -163,22 +174,58 @@ class PipelineSampler(SceneSampler):
             self.recipe.sampling.coarse,
             self._kinds[entry.window.start],
         )
-        coarse, config = size, with_steps_for(kind, self.config)
+        config = self.config.replace(min_change=self.recipe_of(entry).guidance.min_change)
+        coarse, config = size, with_steps_for(kind, config)
         if 0 < side < self.recipe.region.size:
             coarse = area_size(Box(0, 0, size[1], size[0]), side, prior.stride)
-        if entry.kind == "still":
+        if self._starts_from_swatch(entry):
             return plan_refinements(prior, config, size, FROM_SWATCH.stages)
         return plan_stages(prior, config, coarse, size, kind)
 
     def _with_noise_level(self, entry: PlanEntry) -> PlanEntry:
         """Note where a kind with stages of its own starts, for a dry run."""
-        kind = FROM_SWATCH if entry.kind == "still" else self._kinds[entry.window.start]
+        kind = FROM_SWATCH if self._starts_from_swatch(entry) else self._kinds[entry.window.start]
         if not (kind.stages and self.config.second_stage):
             return entry
         return replace(entry, noise_level=round(self.config.strength * kind.stages[0].levels[0], 2))
 
+    def _with_direction(self, entry: PlanEntry) -> PlanEntry:
+        """Let L_DSG follow small steps near a change of class. Elsewhere they are the encoder's jitter."""
+        times, window = self.dynamics.times, entry.window
+        ends = times[window.start] - _SLOW_CHANGE, times[window.stop - 1] + _SLOW_CHANGE
+        near = self.dynamics.look[slice(*times.searchsorted(ends))]
+        if len({look.phrases for look in near}) < 2 or not self._samples_changes:
+            return entry
+        return replace(
+            entry, settings={"guidance__min_change": _LEAST_STEP * self.config.min_change}
+        )
+
+    @property
+    def _samples_changes(self) -> bool:
+        return self.recipe.effect.has("sampled_changes")
+
+    def _kind_of(self, row: int) -> Kind:
+        """Return the kind of the entries that show a frame. An explosion that adjoins a fire takes its site."""
+        if self.kinds[row] == "explosion" and row in self._fire_rows:
+            return "fire"
+        return (
+            "still" if self.kinds[row] == "surface" and self._has_swatch(row) else self.kinds[row]
+        )
+
+    @cached_property
+    def _fire_rows(self) -> set[int]:
+        return {
+            row
+            for take in self._takes
+            if "fire" in self.kinds[take.start : take.stop]
+            for row in take
+        }
+
+    def _starts_from_swatch(self, entry: PlanEntry) -> bool:
+        return not entry.is_draft and self._has_swatch(entry.window.start)
+
     def _has_swatch(self, row: int) -> bool:
-        is_still = self.kinds[row] == "surface" and self._kinds[row] is KINDS["still"]
+        is_still = self.kinds[row] in ("surface", "coat") and self._kinds[row] is KINDS["still"]
         return is_still and self.config.second_stage
 
     def _plan_swatch(self, first: Window) -> PlanEntry:
@@ -188,22 +235,51 @@ class PipelineSampler(SceneSampler):
         window = replace(first, stop=first.start + 1, size=(side, side), keyframes=None)
         return PlanEntry(window, "swatch", [first.start], 1, is_draft=True)
 
-    def _takes(self) -> Iterator[range]:
-        """Yield the runs of frames that show one moving picture, or none. A cut, a silence or another kind of sound ends one."""
+    @cached_property
+    def _takes(self) -> list[range]:
+        """The runs of frames that show one moving picture, or none. A cut, a silence or another kind of sound ends one."""
         shots = np.searchsorted(self.cues.shot_borders, range(len(self.cues)), "right")
 
         def shown(row: int) -> object:
+            if self._samples_changes and self.kinds[row] in ("fire", "explosion"):
+                return shots[row], "fire"
             look, surface = self.dynamics.look[row], None
             if self.kinds[row] == "surface":  # its compositor keeps the first look of a take
                 surface = look.picture, self.placement_of(row).find_stand_in(look.parts)
             swatch = self._has_swatch(row) and look.phrases[0]
             return shots[row], self.kinds[row], self._kinds[row], is_sky(look), surface, swatch
 
-        for rows in runs_of(self._is_shown(row) and shown(row) for row in range(len(self.cues))):
-            yield range(rows[0], rows[-1] + 1)
+        each = runs_of(self._is_shown(row) and shown(row) for row in range(len(self.cues)))
+        return [range(rows[0], rows[-1] + 1) for rows in each]
+
+    def _shares_place(self, row: int) -> bool:
+        """Return whether a frame covers the same surface or thing as the one before."""
+
+        def place(row: int) -> object:
+            parts, shot = self.dynamics.look[row].parts, self.placement_of(row)
+            return self.kinds[row], self._is_shown(row), shot, shot.find_stand_in(parts)
+
+        may_grow = row > 0 and self._samples_changes and self.kinds[row] in ("surface", "coat")
+        return may_grow and place(row) == place(row - 1)
+
+    def _cropped_takes(self) -> Iterator[tuple[range, Box | None]]:
+        """Yield each take with its crop, if it shows anything. Takes that grow into each other have the same."""
+        takes = self._takes
+        for run in runs_of(accumulate(not self._shares_place(take.start) for take in takes)):
+            rows, box = range(takes[run[0]].start, takes[run[-1]].stop), None
+            if self._is_shown(rows.start):
+                box = roi_box(
+                    self._bounds_of(rows),
+                    self.frame_size,
+                    pad=self.recipe.region.pad,
+                    aspect=_ASPECT,
+                )
+            yield from ((takes[i], box) for i in run)
 
     def _bounds_of(self, take: range) -> Box:
         """Return the box around a take's masks. A surface goes on beyond its crop, so stray specks of it do not count."""
+        if self.kinds[take.start] == "depths":
+            return Box(0, 0, *self.frame_size[::-1])
         whole = reduce(Box.union, filter(None, self.bounds[take.start : take.stop]))
         if self.kinds[take.start] != "surface":
             return whole
@@ -231,5 +307,9 @@ class PipelineSampler(SceneSampler):
     @cached_property
     def _timeline(self) -> Timeline:
         timeline = Timeline.of(self.dynamics, self.cues.frames, self.embeds, self.pack, self.config)
+        timeline = replace(timeline, bursts=self.recipe.effect.has("bursts"))
+        for take in (each for each in self._takes if each.start in self._fire_rows):
+            for name, share in timeline.select([*take]).cross_fade().shares.items():
+                timeline.shares[name][take.start : take.stop] = share
         # A bolt fades until the next sampled frame. In a pan, a second one would show beside it.
         return timeline.with_lightning(self.pack, 0)

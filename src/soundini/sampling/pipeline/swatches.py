@@ -28,20 +28,17 @@ from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.compositing.window import to_array
 from soundini.sampling.pipeline.billboards import Billboards
 from soundini.sampling.pipeline.regions import SurfaceWindow
-from soundini.sampling.pipeline.window import PipelineInputs, TakeLayer
-from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
+from soundini.sampling.pipeline.window import PipelineInputs, Swatch
+from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
 _SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
 """Side of the nearest swatch, as a multiple of the size of its region."""
+_BACKDROP = 1.35
+"""The same behind a close-up."""
 _SHARPENING = 0.7
 _COLOURFUL, _MUTED = (0.05, 0.08), 0.45
 """Deviations from the main hue between which other colours are meant, and the share that stays of those that are not."""
-
-
-@dataclass(frozen=True)
-class _Swatch(Handover):
-    picture: np.ndarray
 
 
 @dataclass(frozen=True)
@@ -54,27 +51,24 @@ class SwatchRenderer(Renderer):
     config: PipelineConfig
 
     def prepare(self) -> PipelineInputs:
-        start = Start.plain(self.timeline.select([0]), self.batch.window.size)
+        start = Start.plain(self.timeline.select([0]), self.batch.window.size).mottled(
+            self.sampler.recipe.seed
+        )
         return PipelineInputs.of(self.batch.entry, start, FlowPairs.still(start.matte[1:]), Seam())
 
-    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], _Swatch]:
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Swatch]:
         picture = to_array(torch.from_numpy(finished.result))
-        return list(self.batch.frames), _Swatch(_mute_specks(picture))
+        return list(self.batch.frames), Swatch(_mute_specks(picture))
 
 
 class StillWindow(SurfaceWindow):
     """Edits flowers, stones and the like. Their start and their flow both come from the plane, so they stay where they are."""
 
-    def make_layer(self) -> TakeLayer:
-        layer, swatch = super().make_layer(), self.batch.inherit(_Swatch)
-        assert swatch is not None
-        layer.swatch = swatch.picture
-        return layer
-
     def make_start(self) -> tuple[Start, FlowPairs]:
         size, device = self.batch.window.size, self.sampler.pack.device
         planes = [self._find_plane(frame) for frame in self.timeline.frames.tolist()]
         swatch, look = self.layer.swatch, self._look
+        assert swatch is not None
         facing = self._placement.choose_facing(look.parts)
         if facing is CEILING or (facing is FLOOR and look.motion.is_upright):
             lay = Billboards(swatch).render
@@ -109,7 +103,9 @@ class StillWindow(SurfaceWindow):
         rows, columns = self.batch.window.size
         crop = np.array([(box.width / columns, 0, box.x), (0, box.height / rows, box.y), (0, 0, 1)])
         plane = placement.find_plane(facing, frame, stand_in) / (width, height, 1)
-        return np.diag([1, 1, _SWATCH[facing] / facing.tile]) @ plane @ crop
+        is_backdrop = placement.is_behind_close_up and placement.recipe.effect.has("backdrops")
+        side = _BACKDROP if is_backdrop and not stand_in else _SWATCH[facing]
+        return np.diag([1, 1, side / facing.tile]) @ plane @ crop
 
 
 def _mute_specks(picture: np.ndarray) -> np.ndarray:

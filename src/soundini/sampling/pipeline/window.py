@@ -22,9 +22,10 @@ from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.compositing.window import SampledLayer, composite_layer
+from soundini.sampling.pipeline.growth import Growth
 from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
 from soundini.sampling.windows.plan import PlanEntry
-from soundini.sampling.windows.sampler import Renderer, WindowFrames
+from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
 
@@ -50,6 +51,11 @@ class PipelineInputs(WindowInputs):
         )
 
 
+@dataclass(frozen=True)
+class Swatch(Handover):
+    picture: np.ndarray
+
+
 @dataclass
 class TakeLayer(SampledLayer):
     """Shows the pictures of a take, and keeps the frame that its next window shares.
@@ -60,7 +66,7 @@ class TakeLayer(SampledLayer):
     """
 
     sample: Tensor = field(init=False)
-    swatch: np.ndarray = field(init=False)
+    swatch: np.ndarray | None = field(default=None, init=False)
     seam: Mapping[str, np.ndarray] = field(default_factory=dict, init=False)
 
 
@@ -79,6 +85,8 @@ class PipelineWindow(Renderer):
         self.layer = (
             batch.inherited if isinstance(batch.inherited, TakeLayer) else self.make_layer()
         )
+        if isinstance(batch.inherited, Swatch):
+            self.layer.swatch = batch.inherited.picture
         self._recorded = dict(batch.stored.seam if batch.stored else {})
 
     @abstractmethod
@@ -101,7 +109,8 @@ class PipelineWindow(Renderer):
         return self._prepared[0]
 
     def prepare(self) -> PipelineInputs:
-        start, pairs = self.start.select(self.rows), keyframe_pairs(self._prepared[1], self.rows)
+        start = growth.start_from(self.start) if (growth := self._prepared[2]) else self.start
+        start, pairs = start.select(self.rows), keyframe_pairs(self._prepared[1], self.rows)
         return_memory()  # what the threads of mattes and compositing have freed
         return PipelineInputs.of(
             self.batch.entry, start, pairs, Seam(self.layer.seam, self._recorded)
@@ -118,16 +127,17 @@ class PipelineWindow(Renderer):
         if self.batch.shared:
             sampled = torch.cat([layer.sample, sampled])
         layer.sample, layer.seam = sampled[-1:], finished.seam
-        sampled = resized(sampled, (source.shape[-2], source.shape[-1]))
+        sampled = resized(sampled, self.start.size)
         if self.config.colour_start or self.config.second_stage:  # not for the paper's networks
             sampled = self.start.select(self.rows).sharpen(sampled)
-        pictures = self.pictures(sampled).split(1)
+        shown, growth = self.pictures(sampled), self._prepared[2]
+        pictures = (growth.show(shown) if growth else shown).split(1)
         layer.last = pictures[-1]
         return composite_layer(self.sampler, self.batch, layer, pictures), layer
 
     def interpolate(self, sampled: Tensor) -> Tensor:
         """Morph pictures of the sampled frames along the flow, ``[K, 3, h, w]`` -> ``[T, 3, h, w]``."""
-        start, motion = self._prepared
+        start, motion, _ = self._prepared
         cover = binary(start.matte[self.rows])
         keys, onsets = torch.cat([sampled, cover, cover], 1), np.flatnonzero(self.timeline.is_onset)
         frames = torch.empty_like(start.source)
@@ -137,8 +147,11 @@ class PipelineWindow(Renderer):
         return frames
 
     @cached_property
-    def _prepared(self) -> tuple[Start, FlowPairs]:
-        start, motion = self.make_start()
+    def _prepared(self) -> tuple[Start, FlowPairs, Growth | None]:
+        (start, motion), growth = self.make_start(), None
+        if self.batch.entry.grows:
+            assert isinstance(self.batch.outgoing, TakeLayer)
+            growth = Growth.of(self.batch.outgoing.last, motion)
         if self.config.natural_motion and len(motion) and not self.timeline.shares["still"].all():
             motion = add_own_motion(motion, start.matte, self.timeline)
-        return replace(start, timeline=self.timeline), motion
+        return replace(start, timeline=self.timeline), motion, growth

@@ -15,7 +15,19 @@ from soundini.config.recipe import RegionConfig, WindowConfig
 Span = tuple[int, int, list[int]]
 """The start, the stop and the keyframes of a window."""
 Kind = Literal[
-    "copy", "frame", "surface", "swatch", "still", "texture", "tile", "plate", "fire", "explosion"
+    "copy",
+    "frame",
+    "surface",
+    "swatch",
+    "still",
+    "texture",
+    "tile",
+    "plate",
+    "fire",
+    "explosion",
+    "burning",
+    "coat",
+    "depths",
 ]
 Target = Literal["sound", "steady", "clouds", "fireball", "cooling"]
 DETAIL_NOISE = 0.28
@@ -78,6 +90,7 @@ class PlanEntry:
         settings: those that differ from the recipe, as arguments of its ``replace``.
         is_draft: whether it is not shown, and only starts the next entry.
         fades_in: whether its frames cross-fade from the sound before.
+        grows: whether they also start from the picture of that sound, which has the same place.
     """
 
     window: Window
@@ -92,6 +105,7 @@ class PlanEntry:
     settings: Mapping[str, Any] = field(default_factory=dict)
     is_draft: bool = False
     fades_in: bool = False
+    grows: bool = False
 
     @property
     def canvas(self) -> str:
@@ -103,7 +117,7 @@ class PlanEntry:
     @property
     def is_layer(self) -> bool:
         """Whether its picture is composited into each frame, and does not replace the window's box."""
-        return self.kind in ("tile", "plate", "fire", "explosion")
+        return self.kind in ("tile", "plate", "fire", "explosion", "burning", "coat")
 
 
 def place_keyframes(count: int, stride: int) -> list[int]:

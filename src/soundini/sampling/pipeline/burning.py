@@ -1,0 +1,109 @@
+"""Render windows of a thing that burns. Its flames are sampled in a plume that rises from its matte, and trails its motion."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.pixels import blur, lerp, smoothstep
+from soundini.drawing.draw import velocities_of
+from soundini.effects.fire import fire
+from soundini.kit.layout import Spot
+from soundini.kit.thing import Thing
+from soundini.materials.body import Follower
+from soundini.paper.pipeline.heat import heat_of_plumes
+from soundini.placement.sites import Site
+from soundini.sampling.compositing.layers import CuedFrame, lay_over
+from soundini.sampling.compositing.sprites import Element, Sprite, Sprites
+from soundini.sampling.compositing.window import FULL_FROM
+from soundini.sampling.pipeline.fires import Crop, FireWindow
+
+_REACH = 2.7
+"""Sides of a thing's site, in halves of the sides that its moments give. Limbs reach beyond those."""
+_FLAMES = (0.1, 0.5, 0.45)
+"""Height of its flames in frame heights: the least, more by the size of its site, and the most."""
+_TRAIL = 0.8
+"""Distance by which the flames of the fastest thing trail, for each unit that they rise."""
+_EMBERS = (0.02, 0.28)
+"""Levels of green between which flames appear beside it. Dull red ones would outline it."""
+_SINGED, _FACE = 0.2, 0.9
+"""Share of its light that a thing loses, and the share of the flames that its face is spared."""
+
+
+@dataclass(frozen=True)
+class _Burning:
+    velocities: Mapping[int, tuple[float, float]]
+    follower: Follower = field(default_factory=Follower)
+
+    def lean(self, at: CuedFrame) -> float:
+        return _TRAIL * Thing(at.frame.mask, self.velocities.get(at.number, (0, 0))).lean
+
+    def update(self, at: CuedFrame, sprites: Sprites) -> None:
+        thing, size = Thing(at.frame.mask), at.frame.mask.shape
+        y, x = np.divide(thing.centre, size).tolist()
+        height, width = (_REACH * np.divide(thing.reach, size)).tolist()
+        site = Site(x, y + height / 2, width, height, 1, occluders=())
+        if not sprites.active:
+            sprites.spawn(site, at.age, 1)
+        sprites.active[0].site = sprites.active[0].site.approach(site)
+
+    def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
+        spot, rise, lean = sprite.spot_at(at), _rise(at, sprite), self.lean(at)
+        width = spot.width + rise * (0.6 + abs(lean))
+        return Spot(spot.row + 0.1 * rise, spot.column + lean * rise / 2, spot.height + rise, width)
+
+    def plume(self, crop: Crop) -> np.ndarray:
+        """Return a field in a crop that is 1 on the thing, and falls to 0 at the tips of its flames."""
+        at, (height, width) = crop.at, crop.picture.shape[2:]
+        extent, lean = self.extent(at, crop.sprite), self.lean(at)
+        rise = _rise(at, crop.sprite) * (0.3 + 0.35 * (at.level + at.held))
+        matte = at.stage.inside(at.frame.mask)
+        fuel = smoothstep(blur(matte / max(matte.max(), 1e-6), 0.1 * rise * len(matte)), 0, 0.65)
+        plume = np.zeros((height, width), np.float32)
+        for share in np.linspace(0, 1, 16, endpoint=False).tolist():
+            left = extent.column - extent.width / 2 - lean * rise * share
+            top = extent.row - extent.height + rise * (0.08 + share)
+            to_scene = len(matte) * np.array(
+                [(extent.width / width, 0, left), (0, extent.height / height, top)]
+            )
+            risen = cv2.warpAffine(fuel, to_scene, (width, height), flags=cv2.WARP_INVERSE_MAP)
+            plume = np.maximum(plume, risen - share)
+        return plume
+
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+        """Leave only the brightest tongues in front of the thing, so that it can be recognised."""
+        frame, matte = at.frame, at.scene.matte
+        layer = np.zeros((*matte.shape, 4), np.float32)
+        if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
+            return layer
+        lay_over(layer, picture, self.extent(at, sprite))
+        face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
+        light = layer[..., 1]
+        dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
+        tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE * face)
+        layer *= lerp(smoothstep(light, *_EMBERS), tongues, matte)[..., None]
+        layer[..., 3] += _SINGED * matte * (1 - face) * (1 - layer[..., 3])
+        return layer * min(1, at.held / FULL_FROM)
+
+
+def _rise(at: CuedFrame, sprite: Sprite) -> float:
+    spot, (least, more, most) = sprite.spot_at(at), _FLAMES
+    size = fire.read_settings(at.placement.recipe.effect.settings).size
+    return size * min(least + more * (spot.height * spot.width) ** 0.5, most)
+
+
+class BurningWindow(FireWindow):
+    def make_element(self) -> Element:
+        return _Burning(
+            velocities_of(self.sampler.bounds, self.sampler.frame_size, self.sampler.cues)
+        )
+
+    def find_heat(self, crops: list[Crop]) -> Tensor:
+        burning = self.fire.element
+        assert isinstance(burning, _Burning)
+        plumes = torch.from_numpy(np.stack([*map(burning.plume, crops)]))[:, None]
+        leans, seed = [burning.lean(crop.at) for crop in crops], self.sampler.recipe.seed
+        return heat_of_plumes(plumes, leans, self.timeline, seed, moves=self.config.natural_motion)

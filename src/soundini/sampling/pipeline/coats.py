@@ -1,0 +1,95 @@
+"""Render windows of a thing that takes the look of a sound. Their crop follows it, and it keeps its shading and its face."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.pixels import blend, blur, grey, read, scale, wrap
+from soundini.base.resize import shrink
+from soundini.drawing.stream import Frame
+from soundini.materials.body import Follower, Pose
+from soundini.materials.canvas import reveal
+from soundini.materials.course import COVERED
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.paper.flow.smoothing import region_motion
+from soundini.paper.pipeline.start import Start
+from soundini.sampling.compositing.layers import CuedFrame
+from soundini.sampling.compositing.tiling import remove_seam
+from soundini.sampling.compositing.window import to_array
+from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
+from soundini.scene.stock import exposure_of
+
+_SWATCH = 1.3
+"""Side of a swatch, in sizes of the thing."""
+_SHADING, _ROUNDNESS = 0.55, 0.35
+"""Exponent of the thing's own brightness, and the weight of light from above on its inflated outline."""
+_FACE = 0.85
+"""Share of the coat that a face is spared."""
+
+
+@dataclass
+class _Coat(TakeLayer):
+    follower: Follower = field(default_factory=Follower)
+    poses: dict[int, Pose | None] = field(default_factory=dict)
+
+    def follow(self, frame: Frame, row: int) -> Pose | None:
+        if row not in self.poses:
+            self.poses[row] = self.follower(frame.seen, frame.source, frame.mask, is_clear=False)
+        return self.poses[row]
+
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+        pose = self.follow(at.frame, row)
+        self.poses.pop(row - 1, None)
+        return lambda: _cover(at, pose, to_array(picture)) if pose else at.frame
+
+
+def _cover(at: CuedFrame, pose: Pose, picture: np.ndarray) -> Frame:
+    scene = at.scene
+    coat, form, face = (
+        at.stage.inside(pose.square.paste(x, at.frame.mask.shape))
+        for x in (picture, pose.form, pose.face)
+    )
+    light = grey(scene.picture) + 0.08
+    shade = (light / np.average(light, weights=scene.matte + 1e-9)) ** _SHADING
+    shade = shade.clip(0, 1.4) * (1 - _ROUNDNESS * form[..., 1])
+    shade *= exposure_of(at.stage.inside(at.frame.source), scene.matte)
+    order = (0.8 - 0.8 * form[..., 3] + 0.4 * grey(coat)).clip(0, 1)
+    alpha = scene.matte * reveal(order, min(at.held / COVERED, 1)) * (1 - _FACE * face.clip(0, 1))
+    return at.with_scene(blend(scene.picture, scale(coat, shade), alpha), scene.matte)
+
+
+class CoatWindow(PipelineWindow):
+    def make_layer(self) -> TakeLayer:
+        return _Coat()
+
+    def make_start(self) -> tuple[Start, FlowPairs]:
+        """Start from a swatch that sticks to the thing, or from a colour that moves with it."""
+        coat, batch, size = self.layer, self.batch, self.sampler.size_of(self.batch.entry)
+        assert isinstance(coat, _Coat)
+        tile = None if coat.swatch is None else blur(remove_seam(coat.swatch), 0.6)
+        crops = np.zeros((len(batch.frames), *size, 4), np.float32)
+        for i, frame in enumerate(batch.frames):
+            if pose := coat.follow(frame, batch.window.start + i):
+                picture = (
+                    pose.square.cut(frame.source, size[0]) / 255
+                    if tile is None
+                    else _wrapped(tile, pose, size)
+                )
+                crops[i] = np.dstack([picture, pose.square.cut(frame.mask, size[0])])
+        start = Start.plain(self.timeline, size)
+        pictures, mask = torch.from_numpy(crops).movedim(3, 1).to(start.frames).split(3, 1)
+        pictures = 2 * pictures - 1
+        motion = region_motion(estimate_pairs(pictures, self.sampler.pack.flow), pictures, mask)
+        return start if tile is None else replace(start, source=pictures, frames=pictures), motion
+
+    def pictures(self, sampled: Tensor) -> Tensor:
+        start = self.start
+        return start.grade(start.frames + self.interpolate(sampled - start.frames[self.rows]))
+
+
+def _wrapped(tile: np.ndarray, pose: Pose, size: tuple[int, int]) -> np.ndarray:
+    places = wrap(shrink(pose.skin, size) * (len(tile) / _SWATCH), len(tile))
+    return read(tile, places[..., 1], places[..., 0], tiled=True)

@@ -1,0 +1,57 @@
+"""Render windows of a scene under water. The water behind the figures is sampled, and the effect is drawn over it."""
+
+from collections.abc import Callable
+from dataclasses import replace
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.pixels import blend, blur, lerp, tint
+from soundini.drawing.stream import Frame
+from soundini.paper.pipeline.start import Start
+from soundini.sampling.compositing.layers import CuedFrame
+from soundini.sampling.compositing.window import to_array
+from soundini.sampling.pipeline.regions import RegionWindow
+from soundini.sampling.pipeline.window import TakeLayer
+
+_LIGHT = (0.7, 0.1)
+"""What the start gains at its top and at its bottom. Rays then come from above."""
+_HAZE, _NEAR = (0.68, 0.3), 0.12
+"""Opacity of the water at the top and at the bottom of the frame, and the share of it that lies before a figure."""
+_LAMP = np.array([0.45, 0.2, 0.1], np.float32)
+"""Light that figures gain. The drawn water takes it again, so faces keep some of their colour."""
+
+
+class _Depths(TakeLayer):
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+        spills = at.placement.spills
+
+        def composite() -> Frame:
+            scene = at.scene
+            water = cv2.resize(
+                to_array(picture), at.frame.mask.shape[::-1], interpolation=cv2.INTER_CUBIC
+            )
+            front = blur(scene.layers.front, 0.004 * scene.size[0])
+            haze = np.linspace(*_HAZE, len(front), dtype=np.float32)[:, None] * lerp(
+                1, _NEAR, front
+            )
+            haze *= at.held**0.5 * (1 if spills else scene.matte)
+            lit = scene.picture * (1 + tint(front, at.held * _LAMP))
+            return at.with_scene(blend(lit, at.stage.inside(water), haze), haze)
+
+        return composite
+
+
+class DepthsWindow(RegionWindow):
+    def make_layer(self) -> TakeLayer:
+        return _Depths()
+
+    def start_from(self, source: Tensor, mask: Tensor) -> Start:
+        start = Start.plain(self.timeline, self.batch.window.size)
+        light = torch.linspace(*_LIGHT, source.shape[2]).to(source)[:, None]
+        return replace(start, frames=(start.frames + light).clamp(-1, 1))
+
+    def pictures(self, sampled: Tensor) -> Tensor:
+        return self.start.grade(self.interpolate(sampled))

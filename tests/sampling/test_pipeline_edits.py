@@ -9,9 +9,10 @@ from unittest.mock import Mock
 import numpy as np
 import pytest
 import torch
+from PIL import Image
 
 import media_factory as make
-from lawn import PERSON, parse_by_colour, view
+from lawn import LAWN, PERSON, SKY, cloth, parse_by_colour, view, with_person
 from paper_factory import Blur, paint_instead_of_sampling
 from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
 from soundini.base.generators import finish
@@ -31,6 +32,7 @@ from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
 from soundini.paper.packs.pack import PRIOR_FILES
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.request.edit import EditRequest, preset_for
@@ -171,7 +173,7 @@ def test_windows_share_a_frame_within_a_shot_and_sample_eight_a_second(prepare):
     assert not any(each.fades_in for each in plan)
 
 
-@pytest.mark.parametrize("heard_as", ["sea", "fire"])
+@pytest.mark.parametrize("heard_as", ["sea", "fire", "0s:river,0.3s:sea"])
 def test_it_resumes_in_each_stage_and_at_a_seam_with_the_same_frames(prepare, tmp_path, heard_as):
     frames = [np.roll(STILL, i, 1) for i in range(9)]
     with prepare(frames, heard_as, rate=16) as edit:
@@ -231,6 +233,126 @@ def test_the_sound_before_an_explosion_goes_on_unmixed_until_the_bang(prepare):
     assert takes == [("surface", 0, False), ("explosion", 16, False)]
     assert torch.allclose(sampler.embeds[:16], sampler.embeds[0], atol=1e-4)
     assert sampler.dynamics.level[:16].min() > 0.9
+
+
+def test_a_figure_burns_beyond_its_outline_and_lights_the_ground(on_lawn):
+    red = on_lawn("fire", {"region": "person"})[..., 0]
+    assert red[:, 5:11, 22:34].mean((1, 2)).min() > 40
+    assert red[:, 40:52, 44:50].mean() > 3 + red[:, 40:52, -6:].mean()
+
+
+def test_flames_trail_a_moving_figure(on_lawn, prepare):
+    frames = [view(column=20 + 4 * i) for i in range(9)]
+    red = change_of(prepare(frames, "fire", {"region": "person"}, 16))[4, 4:24, :, 0]
+    assert red[:, 24:34].mean() > 20 + red[:, 54:64].mean()
+
+
+@pytest.mark.parametrize("spread", [False, True])
+def test_flames_leave_a_mask_only_if_they_may_spread(on_lawn, tmp_path, spread):
+    mask = np.zeros(view().shape[:2], np.uint8)
+    mask[PERSON], mask[36:, 26:30] = 255, 0
+    Image.fromarray(mask).save(path := tmp_path / "mask.png")
+    change = np.abs(
+        on_lawn("fire", {"paths": [str(path)]}, region__spread=spread, region__feather=0)
+    )
+    assert change[:, mask > 0].mean() > 10
+    assert change[:, :10].any() == spread
+
+
+def test_a_texture_moves_with_its_figure_and_keeps_its_shading(on_lawn, prepare):
+    frames = [view(column=20 + 4 * i).copy() for i in range(5)]
+    for i, frame in enumerate(frames):
+        frame[42:52, 20 + 4 * i : 36 + 4 * i] //= 3
+    change = change_of(prepare(frames, "coin", {"region": "person"}, 16))
+    first, last = ((change + frames)[i, 30:50, 22 + 4 * i : 34 + 4 * i] for i in (0, 4))
+    assert np.abs(first - last).mean() < 0.3 * np.abs(change[0, 30:50, 22:34]).mean()
+    assert last[-6:].mean() < 0.85 * last[:10].mean()
+    assert not change[:, :, 64:].any()
+
+
+def test_water_grows_into_a_meadow_from_its_far_side(on_lawn):
+    frames = on_lawn("0s:violin,0.1s:sea", {"region": "ground"})[:, :, 50:]
+    far, near = (
+        np.abs(frames - frames[0])[:, rows].mean((1, 2, 3)) for rows in (np.s_[28:34], np.s_[-6:])
+    )
+    assert far[5] / far[-1] > 2 * near[5] / near[-1]
+
+
+@pytest.mark.parametrize(("said", "grows"), [("sea", True), ("crowing", False)])
+def test_only_sounds_with_one_place_grow_into_each_other(on_lawn, prepare, said, grows):
+    with prepare([view()] * 12, f"0s:birdsong,1s:{said}", {}) as edit:
+        assert [x.grows for x in edit.passes[0].sampler.plan if x.fades_in] == [grows]
+
+
+@pytest.mark.parametrize(
+    ("said", "frames", "acts"),
+    [
+        ("0s:fire,0.5s:explosion", 8, True),
+        ("0s:birdsong,0.5s:sea", 8, True),
+        ("0s:river,0.5s:sea", 2, True),  # every pair lies across a seam
+        ("sea", 2, False),
+    ],
+)
+def test_directional_guidance_acts_where_the_sound_changes(prepare, said, frames, acts):
+    settings = {"sound__times": "0.5", "window__frames": frames}
+    on, off = (
+        change_of(prepare([STILL] * 7, said, guidance__lambda_directional=x, **settings))
+        for x in (3000, 0)
+    )
+    assert (on != off).any() == acts
+
+
+def test_a_fire_and_its_explosion_share_a_window(prepare):
+    with prepare(
+        [STILL] * 8, "0s:fire,0.5s:explosion", sound__times="0.5", window__frames=8
+    ) as edit:
+        sampler = edit.passes[0].sampler
+    assert ({*sampler.kinds}, len(sampler.plan)) == ({"fire", "explosion"}, 1)
+
+
+@pytest.mark.parametrize("said", ["underwater", "whale", "0s:sea,0.3s:underwater"])
+def test_under_water_the_scene_fades_but_a_figure_stays_and_the_drawing_is_named(
+    on_lawn, prepare, said
+):
+    with prepare([view()] * 9, said, {}) as edit:
+        assert any("bubbles" in str(each) for each in edit.warnings)
+        change = np.abs(frames_in(edit.run(sources(edit)))[-1] - view())[14:24]
+    assert change[:, 60:].mean() > 1.5 * change[:, 24:32].mean() > 0
+
+
+def test_an_explosion_flashes_expands_at_once_and_rises_as_smoke(on_lawn, prepare):
+    change = change_of(prepare([view()] * 18, "explosion", {}, sound__times="0.125"))
+    assert change.mean((1, 2, 3)).argmax() == 1
+    assert change[-1].mean() < 0
+    with prepare([STILL] * 16, "explosion", sound__times="0") as edit:
+        timeline = edit.passes[0].sampler._timeline
+    rows = (heat_of(torch.ones(16, 1, 64, 64), timeline, 0, moves=True) > 0).sum((1, 3))
+    area, middle = rows.sum(1), (rows * torch.arange(64)).sum(1) / rows.sum(1)
+    assert 3 * area[0] < area[2] > 0.7 * area.max()
+    assert middle[-1] < middle[2] - 10
+
+
+def test_a_fire_stays_in_view_through_a_fast_pan(on_lawn, prepare):
+    wide = np.vstack([cloth(26, 400, SKY, 0), cloth(46, 400, LAWN, 1)])
+    frames = [wide[:, 8 * i : 8 * i + 128] for i in range(24)]
+    red = change_of(prepare(frames, "fire", {}, 16))[:, :, 12:-12, 0]
+    assert (red > 80).mean((1, 2)).min() > 0.02
+
+
+def test_flames_rise_on_both_sides_of_a_close_up_and_not_through_its_shirt(on_lawn, prepare):
+    frame = with_person(cloth(72, 128, (90, 90, 90), 0), 40, 48, np.s_[8:])
+    frame[50:58, 60:68] = 90
+    red = change_of(prepare([frame] * 2, "fire", {}))[0, 52:56, :, 0]
+    assert min(red[:, 4:36].mean(), red[:, 92:124].mean()) > 80 > 2 * red[:, 62:66].mean()
+
+
+@pytest.mark.parametrize("said", ["violin", "snoring"])
+def test_a_still_or_soft_picture_is_the_backdrop_of_a_close_up(on_lawn, prepare, said):
+    frame = with_person(cloth(72, 128, (190, 190, 190), 0), 40, 48, np.s_[8:])
+    with prepare([frame], said, {}) as edit:
+        assert not edit.passes[0].missing_parts
+        change = np.abs(frames_in(edit.run(sources(edit)))[0] - frame)[30:42]
+    assert change[:, :32].mean() > 3 * change[:, 52:76].mean()
 
 
 def test_a_meadow_hides_feet_and_tints_nothing_else(on_lawn):

@@ -21,6 +21,7 @@ Feature = Literal[
     "sampled_changes",
     "depths",
     "bursts",
+    "fires_in_view",
 ]
 ADDED: dict[int, tuple[Feature, ...]] = {
     2: ("objects", "chains", "effects_without_props"),
@@ -29,7 +30,7 @@ ADDED: dict[int, tuple[Feature, ...]] = {
     5: ("shared_placement", "drawn_rain"),
     6: ("foam", "close_ups", "sound_head"),
     8: ("any_sound",),
-    9: ("backdrops", "sampled_things", "sampled_changes", "depths", "bursts"),
+    9: ("backdrops", "sampled_things", "sampled_changes", "depths", "bursts", "fires_in_view"),
 }
 UNAIDED = 7
 """The version of the pipeline's settings for the paper's own packs. No other has ``unaided_packs``."""

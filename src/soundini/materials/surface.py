@@ -129,6 +129,8 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     is_overhead = facing is CEILING and is_sky(look)
     if look.picture == "still" and tiling.is_lasting and not is_overhead:
         render = partial(_render_things, facing, in_front=is_missing)
+    elif tiling.is_lasting and placement.is_behind_close_up and not stand_in:
+        render = _render_backdrop
     elif facing is FLOOR and rains and not is_missing:
         render = _render_puddles
     elif facing is FLOOR and is_water(look):
@@ -260,6 +262,22 @@ def _render_sky(
     alpha *= 1 - scene.layers.hiding(0, occluders)
     decontaminate(picture, scene.layers.front if is_missing else 1 - scene.matte, alpha)
     return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte)
+
+
+def _render_backdrop(
+    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...]
+) -> Frame:
+    """Composite clouds behind a close-up. They end above the floor, or whoever sits on it would float."""
+    scene = at.scene
+    rows = scene.coarse_grid[0] / scene.size[0]
+    floor = blur(scene.coarse_parts("ground", "water"), 4)
+    matte = at.frame.seen.in_frame(
+        scene.enlarged(smoothstep(rows + 0.5 * floor, 0.92, 0.6).astype(np.float32))
+    )
+    above = replace(at, frame=replace(at.frame, mask=at.frame.mask * matte))
+    return replace(
+        _render_sky(above, tiling, plane, occluders, is_missing=True), mask=at.frame.mask
+    )
 
 
 def _render_puddles(

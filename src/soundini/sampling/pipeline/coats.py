@@ -7,7 +7,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.pixels import blend, blur, grey, read, scale, wrap
+from soundini.base.pixels import blend, blur, grey, lerp, read, scale, wrap
 from soundini.base.resize import shrink
 from soundini.drawing.stream import Frame
 from soundini.materials.body import Follower, Pose
@@ -22,12 +22,12 @@ from soundini.sampling.compositing.window import to_array
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 from soundini.scene.stock import exposure_of
 
-_SWATCH = 1.3
+_SWATCH = 1.05
 """Side of a swatch, in sizes of the thing."""
-_SHADING, _ROUNDNESS = 0.55, 0.35
+_SHADING, _ROUNDNESS = 0.4, 0.35
 """Exponent of the thing's own brightness, and the weight of light from above on its inflated outline."""
 _FACE = 0.85
-"""Share of the coat that a face is spared."""
+"""Share of the pattern that a face is spared. It takes only the colour."""
 
 
 @dataclass
@@ -53,11 +53,13 @@ def _cover(at: CuedFrame, pose: Pose, picture: np.ndarray) -> Frame:
         for x in (picture, pose.form, pose.face)
     )
     light = grey(scene.picture) + 0.08
-    shade = (light / np.average(light, weights=scene.matte + 1e-9)) ** _SHADING
+    face, hue = _FACE * face.clip(0, 1), picture.mean((0, 1))
+    coat = blend(coat, hue + (0.5 - hue.mean()) / 2, face)
+    shade = (light / np.average(light, weights=scene.matte + 1e-9)) ** lerp(_SHADING, 1, face)
     shade = shade.clip(0, 1.4) * (1 - _ROUNDNESS * form[..., 1])
     shade *= exposure_of(at.stage.inside(at.frame.source), scene.matte)
     order = (0.8 - 0.8 * form[..., 3] + 0.4 * grey(coat)).clip(0, 1)
-    alpha = scene.matte * reveal(order, min(at.held / COVERED, 1)) * (1 - _FACE * face.clip(0, 1))
+    alpha = scene.matte * reveal(order, min(at.held / COVERED, 1)) * (1 - face / 3)
     return at.with_scene(blend(scene.picture, scale(coat, shade), alpha), scene.matte)
 
 
@@ -67,8 +69,9 @@ class CoatWindow(PipelineWindow):
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         """Start from a swatch that sticks to the thing, or from a colour that moves with it."""
-        coat, batch, size = self.layer, self.batch, self.sampler.size_of(self.batch.entry)
+        coat, batch, size = self.layer, self.batch, self.batch.window.size
         assert isinstance(coat, _Coat)
+        size = (max(size),) * 2  # a preview has the size of its first window, whatever that shows
         tile = None if coat.swatch is None else blur(remove_seam(coat.swatch), 0.6)
         crops = np.zeros((len(batch.frames), *size, 4), np.float32)
         for i, frame in enumerate(batch.frames):

@@ -29,7 +29,13 @@ from soundini.sampling.windows.plan import Kind
 from soundini.scene.parts import FOREGROUND
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.deciding import runs_of
-from soundini.soundtrack.dynamics import Dynamics, last_heard, striking_effects, wait_for_bangs
+from soundini.soundtrack.dynamics import (
+    LASTING,
+    Dynamics,
+    last_heard,
+    striking_effects,
+    wait_for_bangs,
+)
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.timeline import presence
 
@@ -123,7 +129,7 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
             return "explosion"
         if is_thing and not blazes(look):
             return "coat"
-    if is_open and has("backdrops") and look.picture == "still" and placement.is_behind_close_up:
+    if is_open and has("backdrops") and look.picture in LASTING and placement.is_behind_close_up:
         return "surface"
     return choose_compositor(look, placement, overlaid)
 
@@ -137,9 +143,10 @@ def _yield_to_drawn(dynamics: Dynamics) -> Dynamics:
 
 
 def _place_look(look: Look, placement: Placement) -> Look:
-    """Make still things the backdrop of a close-up. A strip of ground would mostly be hidden."""
-    is_backdrop = look.picture == "still" and not is_sky(look) and placement.is_behind_close_up
-    return replace(look, parts=(BACKGROUND,)) if is_backdrop else look
+    """Make a still or soft picture the backdrop of a close-up. A strip of ground or sky would mostly be hidden."""
+    suits = look.picture == "still" and not is_sky(look)
+    suits |= look.picture == "soft" and placement.recipe.effect.has("backdrops")
+    return replace(look, parts=(BACKGROUND,)) if suits and placement.is_behind_close_up else look
 
 
 def _unmixed(dynamics: Dynamics, kinds: np.ndarray) -> np.ndarray:

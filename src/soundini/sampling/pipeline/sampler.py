@@ -92,7 +92,8 @@ class PipelineSampler(SceneSampler):
             frames = 1 + math.ceil(max(1, self.recipe.window.frames - 1) / kind.sparser)
             config = self.recipe.window.replace(frames=frames, overlap=1)
             side = (FROM_SWATCH if self._has_swatch(take.start) else kind).enlarged * region.size
-            size = area_size(box or Box(0, 0, 1, 1), round(side), stride)
+            shape = box if box and self.kinds[take.start] != "coat" else Box(0, 0, 1, 1)
+            size = area_size(shape, round(side), stride)
             rows = spread_keyframes(take.start, take.stop, hits, self._strides)
             for first, stop in split_frames(len(rows), config):
                 start, end = rows[first], rows[stop - 1] + 1

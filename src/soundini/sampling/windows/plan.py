@@ -117,7 +117,7 @@ class PlanEntry:
     @property
     def is_layer(self) -> bool:
         """Whether its picture is composited into each frame, and does not replace the window's box."""
-        return self.kind in ("tile", "plate", "fire", "explosion", "burning", "coat")
+        return self.kind in ("tile", "plate", "fire", "explosion", "burning")
 
 
 def place_keyframes(count: int, stride: int) -> list[int]:

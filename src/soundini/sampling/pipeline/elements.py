@@ -1,0 +1,149 @@
+"""Where the pipeline's flames and explosions stand, and how their pictures are laid there."""
+
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+
+from soundini.base.pixels import blur, grey, lerp, tint
+from soundini.effects.fire import fire
+from soundini.effects.fire.fuel import FireSite
+from soundini.kit.layout import Spot
+from soundini.placement.sites import Site
+from soundini.sampling.compositing.layers import CuedFrame, lay_over
+from soundini.sampling.compositing.sites import (
+    char_ground,
+    cloud_opacity,
+    track_explosions,
+    track_fires,
+)
+from soundini.sampling.compositing.sprites import Sprite, Sprites
+from soundini.scene.stock import defocus_of
+
+FILLED = 0.87
+"""About the share of its crop's sides that a fire or an explosion fills. A larger one would show the edges."""
+_BLAST, _DRIFT = 1.5, 0.08
+"""Factor by which an explosion is higher than the fire that it comes from, and the share by which smoke grows in a second."""
+_FLASH, _GLARE = 0.09, np.array([1.3, 1.05, 0.7], np.float32)
+"""Seconds in which the flash of a bang falls to a third, and its colour."""
+
+
+@dataclass
+class Flames:
+    """Flames that were sampled at their size and with their motion, so the compositor adds neither.
+
+    Args:
+        explodes: the share of an explosion in each frame of the current window, by its number.
+    """
+
+    explodes: Mapping[int, float]
+
+    def update(self, at: CuedFrame, sprites: Sprites) -> None:
+        track_fires(at, sprites, _further_fires(at))
+
+    def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
+        flames, share = self._extent(at, sprite), self.explodes.get(at.number, 0)
+        if not (share and at.placement.spills):
+            return flames
+        height = max(flames.height, min(_BLAST * flames.height, flames.row + 0.2))
+        more, wider = share * (height - flames.height), share * max(0, 1.1 * height - flames.width)
+        return Spot(
+            flames.row + 0.1 * more, flames.column, flames.height + more, flames.width + wider
+        )
+
+    def _extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
+        spot = sprite.spot_at(at)
+        # The mask would cut a larger fire off.
+        if at.placement.is_given and not at.placement.spills:
+            return replace(spot, height=1.35 * spot.height, width=1.15 * spot.width)
+        if has_no_footing(at):  # a wall of flames, which no head can hide
+            aspect = at.scene.size[1] / at.scene.size[0]
+            size = fire.read_settings(at.placement.recipe.effect.settings).size
+            return Spot(1 + 0.1 * size, aspect / 2, 1.2 * size, 1.2 * aspect)
+        height = 1.45 * spot.height
+        foot, effect = spot.row + 0.07 * height, at.placement.recipe.effect
+        if effect.has("close_ups") and not (at.placement.is_given or effect.place):
+            # Without ground to stand on, flames come from below the picture.
+            lower = at.scene.close_up * max(0, 1 + 0.2 * height - foot)
+            foot, height = foot + lower, height + lower
+        return Spot(foot, spot.column, height, max(spot.width + 0.2 * height, 0.6 * height))
+
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+        layer = np.zeros((*at.scene.size, 4), np.float32)
+        layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size)
+        extent, explodes = self.extent(at, sprite), self.explodes.get(at.number, 0)
+        lay_over(layer, picture[:, :: -1 if sprite.number % 2 else 1].copy(), extent)
+        _add_flash(layer, at, extent, at.age if explodes else math.inf)
+        return sprite.opacity * float(lerp(1, cloud_opacity(at), explodes)) * _defocused(layer, at)
+
+
+class Cloud:
+    """An explosion whose growth was sampled, so the compositor does not scale it."""
+
+    update = staticmethod(track_explosions)
+
+    def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
+        spot = sprite.spot_at(at)
+        height = min(spot.height, 1.1 * spot.width, spot.row + 0.25) / FILLED
+        if (
+            at.placement.recipe.effect.has("bursts") and at.placement.spills
+        ):  # smoke needs room to rise
+            height = min(1.4 * max(spot.height, 0.7 * spot.width), spot.row + 0.4)
+            height *= 1 + _DRIFT * min(sprite.age, 4)
+        return Spot(spot.row + 0.1 * height, spot.column, height, 1.1 * height)
+
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+        layer = np.zeros((*at.scene.size, 4), np.float32)
+        lay_over(layer, picture, extent := self.extent(at, sprite))
+        _add_flash(layer, at, extent, sprite.age)
+        return sprite.opacity * _defocused(layer, at)
+
+
+def _keeps_in_view(at: CuedFrame) -> bool:
+    return at.placement.recipe.effect.has("fires_in_view") and not at.placement.is_given
+
+
+def _own_sites(at: CuedFrame) -> Mapping[str, Any]:
+    return at.placement.lay_out([fire])[at.placement.frames.index(at.number)].sites[fire.name]
+
+
+def has_no_footing(at: CuedFrame) -> bool:
+    """Return whether a fire has found neither ground nor a vehicle, and the user has given it no place."""
+    if not _keeps_in_view(at) or at.placement.region.added is not None:
+        return False
+    return not (_own_sites(at)["ground"] or _own_sites(at)["vehicle"])
+
+
+def _further_fires(at: CuedFrame) -> list[Site]:
+    """Return the sites on the ground that are in sight or near it. In a pan, the next fire enters as the last one leaves."""
+    if not _keeps_in_view(at):
+        return []
+    shot, frame = at.placement.shot.level, at.placement.frames.index(at.number)
+    spots = (
+        each.spot for each in (FireSite(**x) for x in _own_sites(at)["ground"]) if each.is_near
+    )
+    return [
+        Site.from_stage(shot, frame, x, x.row) for x in spots if -1 < x.column < shot.aspect + 1
+    ]
+
+
+def _add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> None:
+    """Draw the glare of a bang into a layer. It reaches far beyond the crop that is sampled."""
+    if age > 5 * _FLASH or not at.placement.recipe.effect.has("bursts"):
+        return
+    rows, columns = (each / len(layer) for each in at.scene.coarse_grid)
+    away = (
+        np.hypot(rows - extent.row + 0.22 * extent.height, columns - extent.column) / extent.height
+    )
+    glare = at.peak * math.exp(-age / _FLASH) / (1 + (away / 0.2) ** 2)
+    layer[..., :3] += tint(at.scene.enlarged(glare.astype(np.float32)), _GLARE)
+
+
+def _defocused(layer: np.ndarray, at: CuedFrame) -> np.ndarray:
+    """Blur a layer like the background, unless the user has put it somewhere else."""
+    if at.placement.is_given or not at.placement.recipe.effect.has("close_ups"):
+        return layer
+    sigma = defocus_of(grey(at.scene.picture), 1 - at.scene.layers.front)
+    return blur(layer, sigma) if sigma else layer

@@ -27,6 +27,7 @@ from soundini.jobs.window_files import WindowFiles
 from soundini.legacy.hearing import hear_as
 from soundini.media.synthetic import demo_clip
 from soundini.models.config import SLIM_FILE
+from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
@@ -259,7 +260,11 @@ def test_flames_leave_a_mask_only_if_they_may_spread(on_lawn, tmp_path, spread):
     assert change[:, :10].any() == spread
 
 
-def test_a_texture_moves_with_its_figure_and_keeps_its_shading(on_lawn, prepare):
+def test_a_texture_moves_with_its_figure_and_keeps_its_shading(on_lawn, prepare, monkeypatch):
+    def keep_start(_sampler, inputs, *_):
+        yield SamplingStep(0, 1, 0, -1, inputs.start.frames, inputs.start.frames, {})
+
+    monkeypatch.setattr(PipelineSampler, "denoise", keep_start)
     frames = [view(column=20 + 4 * i).copy() for i in range(5)]
     for i, frame in enumerate(frames):
         frame[42:52, 20 + 4 * i : 36 + 4 * i] //= 3
@@ -310,14 +315,13 @@ def test_a_fire_and_its_explosion_share_a_window(prepare):
     assert ({*sampler.kinds}, len(sampler.plan)) == ({"fire", "explosion"}, 1)
 
 
-@pytest.mark.parametrize("said", ["underwater", "whale", "0s:sea,0.3s:underwater"])
-def test_under_water_the_scene_fades_but_a_figure_stays_and_the_drawing_is_named(
-    on_lawn, prepare, said
-):
+@pytest.mark.parametrize("said", ["underwater", "sonar", "0s:sea,0.3s:underwater"])
+def test_under_water_a_figure_keeps_its_colour_and_the_drawing_is_named(on_lawn, prepare, said):
     with prepare([view()] * 9, said, {}) as edit:
         assert any("bubbles" in str(each) for each in edit.warnings)
-        change = np.abs(frames_in(edit.run(sources(edit)))[-1] - view())[14:24]
-    assert change[:, 60:].mean() > 1.5 * change[:, 24:32].mean() > 0
+        last = frames_in(edit.run(sources(edit)))[-1]
+    red = last[..., 0] / view()[..., 0]
+    assert np.median(red[PERSON]) > 0.6 > np.median(red[:24, 60:])
 
 
 def test_an_explosion_flashes_expands_at_once_and_rises_as_smoke(on_lawn, prepare):

@@ -64,6 +64,8 @@ def key_layer(sampled: Tensor, heat: Tensor, timeline: Timeline) -> tuple[Tensor
     billows = ramp(heat + 1.5 * (red - blurred(red, 3 * unit)), 0.03, 0.35) * ramp(heat, 0, 0.15)
     # Guidance leaves specks of other hues.
     green = green.minimum(red)
+    # Dim yellow in smoke looks olive.
+    green = green.minimum(red.lerp(blue.minimum(red), 0.7 * explodes * (1 - red**2)))
     colours = torch.cat([red, green, blue.minimum(green)], 1)
     alpha = torch.lerp(flame + (1 - flame) * soot, billows.maximum(flame), explodes)
     # A camera that is exposed for the scene overexposes the hottest parts.

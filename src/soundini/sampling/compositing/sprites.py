@@ -110,10 +110,14 @@ _STATES = TypeAdapter(list[Sprites])
 
 
 class SpriteCompositor:
-    """Composites the sprites of one element into successive frames. Each frame is tracked once."""
+    """Composites the sprites of one element into successive frames. Each frame is tracked once.
 
-    def __init__(self, element: Element, headroom: float | None = None) -> None:
-        self._element = element
+    Args:
+        leeway: by how many frame heights a figure's feet may be above a site, while it still counts as in front.
+    """
+
+    def __init__(self, element: Element, headroom: float | None = None, leeway: float = 0) -> None:
+        self._element, self._leeway = element, leeway
         self._latest = Sprites(headroom=headroom)
         self._ahead: dict[int, Sprites] = {}
         self._pictures: dict[int, np.ndarray] = {}
@@ -154,7 +158,8 @@ class SpriteCompositor:
         def composite() -> Frame:
             picture = scene.picture
             for layer, site in layers:
-                picture = add_layer(scene, picture, layer, _without_holes(at.hiding(site)))
+                hidden = at.hiding(replace(site, depth=site.depth - self._leeway))
+                picture = add_layer(scene, picture, layer, _without_holes(hidden))
             if spills:
                 return at.with_scene(picture, None)
             picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)

@@ -41,7 +41,9 @@ class Flames:
     explodes: Mapping[int, float]
 
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
-        track_fires(at, sprites, _further_fires(at))
+        track_fires(at, sprites, further := _further_fires(at))
+        if len(further) > 1:  # the first is laid over the others
+            sprites.active.sort(key=lambda each: -each.site.y)
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         flames, share = self._extent(at, sprite), self.explodes.get(at.number, 0)

@@ -27,6 +27,8 @@ from soundini.sampling.compositing.window import cue_frame, to_array
 from soundini.sampling.pipeline.elements import FILLED, Cloud, Flames, has_no_footing
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 
+_LEEWAY = 0.2
+"""For a site that the user has not chosen. Somebody who jumps beside a fire would vanish behind it."""
 _SMOKE, _THINNING = (0.09, 0.55), 0.33
 """Black level and contrast of smoke by day, and the heat by which its soft edge moves inwards in a second."""
 
@@ -63,7 +65,9 @@ class FireWindow(PipelineWindow):
         return Flames({})
 
     def make_layer(self) -> TakeLayer:
-        return _Fire(element := self.make_element(), SpriteCompositor(element))
+        element, placement = self.make_element(), self.sampler.placement_of(self.batch.window.start)
+        is_free = not (placement.is_given or placement.recipe.effect.place)
+        return _Fire(element, SpriteCompositor(element, leeway=_LEEWAY * is_free))
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         crops = self._track()
@@ -93,7 +97,7 @@ class FireWindow(PipelineWindow):
         ages = per_frame(self.timeline.shares["explosion"] * self.timeline.sound.age, alpha)
         alpha = alpha * (start.heat / (0.2 + _THINNING * ages)).clamp(max=1)
         daylight = ramp(start.source.mean((1, 2, 3), keepdim=True), -0.8, -0.2)
-        smoke = daylight * ramp(ages, 0, 1) * ramp(colours[:, :1] - colours[:, 2:], 0.4, 0.1)
+        smoke = daylight * ramp(ages, 0, 0.3) * ramp(colours[:, :1] - colours[:, 2:], 0.4, 0.1)
         colours = torch.lerp(colours**GAMMA, _SMOKE[0] + _SMOKE[1] * colours, smoke)
         colours = colours.lerp(colours * shade_billows(start.heat), ramp(ages, 0, 0.5))
         return 2 * torch.cat([alpha * colours, alpha], 1) - 1

@@ -9,11 +9,9 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.flow.warp import inside, resize_flow, warp
 from soundini.paper.geometry import ramp, resized, soften
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.sampling.windows.inbetween import paths
 
 _FRONT = 0.1
 """Share of the window in which one place changes."""
@@ -39,19 +37,24 @@ class Growth:
     since: Tensor
 
     @classmethod
-    def of(cls, last: Tensor, motion: FlowPairs) -> Growth:
-        """Carry a picture along with the scene. Its dark gaps and its far side give way first."""
-        size = max(last.shape[2:], motion.flow_fwd.shape[2:])
-        last = resized(last, size := (size[0], size[1]))
+    def of(cls, last: Tensor, motion: FlowPairs, matte: Tensor) -> Growth:
+        """Move a picture as a whole, since dense flow would tear it in a pan. Its dark gaps and its far side give way first."""
+        size = max((x.shape[2], x.shape[3]) for x in (last, matte))
+        last = resized(last, size)
         light = last.mean(1, keepdim=True)
         relief = soften(light, 0.005) - soften(light, 0.08)
         height = relief / (relief.std() + 1e-4) + torch.linspace(0, 6, size[0]).to(last)[:, None]
-        order = height.flatten().argsort().argsort().view_as(height) / height.numel()
-        first, frames = torch.cat([last, (1 - _FRONT) * order], 1), []
-        for row, flow in paths(motion, len(motion), 0).items():
-            moved = warp(first, flow := resize_flow(flow, size), "bicubic")
-            moved[:, 3:] = row / len(motion) - moved[:, 3:] * inside(flow)
-            frames.append(moved)
+        shown = (
+            height[resized(matte.amax(0, keepdim=True), size) >= 0.5 * matte.mean()].sort().values
+        )
+        first = torch.cat([last, (1 - _FRONT) * torch.searchsorted(shown, height) / len(shown)], 1)
+        steps = motion.flow_bwd.flatten(2).median(2).values / last.new_tensor(matte.shape[:1:-1])
+        frames, theta = [], torch.eye(2, 3).to(last)
+        for row, step in enumerate([steps[0], *steps]):
+            theta[:, 2] += 2 * step
+            grid = F.affine_grid(theta[None], [*first.shape], align_corners=False)
+            frames.append(F.grid_sample(first, grid, "bilinear", "reflection", align_corners=False))
+            frames[-1][:, 3] = row / len(steps) - frames[-1][:, 3]
         return cls(*torch.cat(frames).split(3, 1))
 
     def start_from(self, start: Start) -> Start:

@@ -86,6 +86,8 @@ class PipelineSampler(SceneSampler):
         """Cut each take into windows that share one sampled frame. All of them have the same crop."""
         region, stride = self.recipe.region, self.pack.denoiser.stride
         hits = np.flatnonzero(self._timeline.is_onset).tolist()
+        # Flames that are only carried up to a bang would leave the ground.
+        hits += [row - 1 for row in hits if row in self._fire_rows]
         windows: list[Window] = []
         for take, box in self._cropped_takes():
             kind = self._kinds[take.start]

@@ -151,7 +151,7 @@ class PipelineWindow(Renderer):
         (start, motion), growth = self.make_start(), None
         if self.batch.entry.grows:
             assert isinstance(self.batch.outgoing, TakeLayer)
-            growth = Growth.of(self.batch.outgoing.last, motion)
+            growth = Growth.of(self.batch.outgoing.last, motion, start.matte)
         if self.config.natural_motion and len(motion) and not self.timeline.shares["still"].all():
             motion = add_own_motion(motion, start.matte, self.timeline)
         return replace(start, timeline=self.timeline), motion, growth

@@ -119,6 +119,8 @@ class TemporalAids:
         if self._motion and guided:
             givers = [*range(self.seam.shared), *guided]
             weights = self._weights(self.timeline.mix("reach"), givers)
+            if self.timeline.shares["soft"].all():  # or clouds would change more after each seam
+                weights[:, : self.seam.shared] *= _SHARED_PULL
             gradient = self.seam.replay(name := f"gradient {step}", gradient)
             gradient = self.seam.record(
                 name, average_along(gradient, self._motion, weights, m, norm=2)

@@ -70,6 +70,8 @@ RIPPLE_SIDE = 25
 """Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
 SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
+CROPPED = (0.22, 0.12)
+"""Shares of the lowest row that figures fill, between which their feet come into view."""
 SATURATION = (0.7, 1.0)
 """Share of their colour that sampled things keep in a grey scene, and in a colourful one."""
 HAZE = 0.3
@@ -193,7 +195,14 @@ def _render_things(
 ) -> Frame:
     """Composite things that were sampled in place. They take the scene's light, give it none, and hide the feet among them."""
     scene, lies = at.scene, facing is FLOOR
-    reach = _below_figures(scene) if lies and at.placement.spills and not in_front else scene.matte
+    front, wades = scene.layers.hiding(0, occluders), lies and not in_front
+    # Somebody whom the frame cuts off at the waist has no feet to hide.
+    feet = float(smoothstep(front[-2:].mean(), *CROPPED))
+    reach = (
+        lerp(scene.matte, _below_figures(scene), feet)
+        if wades and at.placement.spills
+        else scene.matte
+    )
     things, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     near = _nearness(plane, at)
     # Whole things appear in patches, and make the outline. Half-transparent ones would look like ghosts.
@@ -202,10 +211,11 @@ def _render_things(
     alpha = smoothstep(rank + tiling.cover, 0.95, 1.05) * smoothstep(
         reach + 0.6 * (order - 0.5), 0.3, 0.7
     )
-    front = scene.layers.hiding(0, occluders)
-    if lies and not in_front:
+    if wades:
         depth = near * SUNK[tiling.look.motion.is_upright] * 2 * order
-        alpha = _wade(scene, Basin(0, near[:, 0]), alpha, front, depth)
+        alpha = lerp(
+            alpha * (1 - front), _wade(scene, Basin(0, near[:, 0]), alpha, front, depth), feet
+        )
         things = scale(things, 1 - CONTACT * _contact_shadow(scene, front))
     else:
         alpha *= 1 - front

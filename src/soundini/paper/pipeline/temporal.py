@@ -119,7 +119,7 @@ class TemporalAids:
         if self._motion and guided:
             givers = [*range(self.seam.shared), *guided]
             weights = self._weights(self.timeline.mix("reach"), givers)
-            if self.timeline.shares["soft"].all():  # or clouds would change more after each seam
+            if self.timeline.kind.stages:  # or what stands still would change after each seam
                 weights[:, : self.seam.shared] *= _SHARED_PULL
             gradient = self.seam.replay(name := f"gradient {step}", gradient)
             gradient = self.seam.record(

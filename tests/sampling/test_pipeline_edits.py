@@ -336,6 +336,33 @@ def test_an_explosion_flashes_expands_at_once_and_rises_as_smoke(on_lawn, prepar
     assert middle[-1] < middle[2] - 10
 
 
+def test_an_older_job_keeps_its_kinds_of_window_and_the_outline_of_its_explosion(on_lawn, prepare):
+    said, settings = "0s:fire,0.25s:explosion", {"sound__times": "0.25", "effect__look": 8}
+    with prepare([view()] * 14, said, {"region": "person"}, **settings) as edit:
+        sampler = edit.passes[0].sampler
+    assert {(x.kind, x.grows) for x in sampler.plan} == {("frame", False)}
+    heat = heat_of(torch.ones(14, 1, 64, 64), sampler._timeline, 0, moves=True)[-1, 0]
+    assert heat[32:].sum() > heat[:32].sum()
+
+
+@pytest.mark.parametrize(
+    ("said", "mask"),
+    [
+        ("0s:violin,0.3s:sea,0.8s:coin", {"region": "ground"}),
+        ("0s:sea,0.3s:coin,0.8s:fire", {"region": "person"}),
+        ("0s:fire,0.3s:explosion,0.8s:underwater", {}),
+    ],
+)
+def test_changes_of_sound_are_composited_alike_from_stored_windows(
+    on_lawn, prepare, tmp_path, said, mask
+):
+    with prepare([view()] * 12, said, mask, sound__times="0.375") as edit:
+        store = WindowFiles(tmp_path, "job", 0, print)
+        first, again = (list(edit.run(sources(edit), store)) for _ in range(2))
+    assert not any(isinstance(event, StepDone) for event in again)
+    np.testing.assert_array_equal(frames_in(first), frames_in(again))
+
+
 def test_a_fire_stays_in_view_through_a_fast_pan(on_lawn, prepare):
     wide = np.vstack([cloth(26, 400, SKY, 0), cloth(46, 400, LAWN, 1)])
     frames = [wide[:, 8 * i : 8 * i + 128] for i in range(24)]

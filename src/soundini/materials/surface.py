@@ -260,6 +260,7 @@ def _render_sky(
         if is_missing:
             old = exposure
         gain = lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * tiling.cover)
+        gain = lerp(gain, gain.mean(), PALE * tiling.is_lasting)
         gain = lerp(gain, FLASH_LIGHT, tiling.flash * is_missing)
         picture *= gain
         if has_subject(scene):
@@ -268,7 +269,8 @@ def _render_sky(
             )
     alpha = tiling.cover * scene.matte
     if not is_missing:
-        alpha = reveal(order, alpha) * (1 - _remains(scene))
+        # A soft sky stays half shown for long, and its bright parts alone would look solarised.
+        alpha = (alpha if tiling.is_lasting else reveal(order, alpha)) * (1 - _remains(scene))
     alpha *= 1 - scene.layers.hiding(0, occluders)
     decontaminate(picture, scene.layers.front if is_missing else 1 - scene.matte, alpha)
     return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte)

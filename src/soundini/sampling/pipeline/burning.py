@@ -10,7 +10,6 @@ from torch import Tensor
 
 from soundini.base.pixels import blur, lerp, smoothstep
 from soundini.drawing.draw import velocities_of
-from soundini.effects.fire import fire
 from soundini.kit.layout import Spot
 from soundini.kit.thing import Thing
 from soundini.materials.body import Follower
@@ -19,6 +18,7 @@ from soundini.placement.sites import Site
 from soundini.sampling.compositing.layers import CuedFrame, lay_over
 from soundini.sampling.compositing.sprites import Element, Sprite, Sprites
 from soundini.sampling.compositing.window import FULL_FROM
+from soundini.sampling.pipeline.elements import flame_size
 from soundini.sampling.pipeline.fires import Crop, FireWindow
 
 _REACH = 2.7
@@ -91,8 +91,7 @@ class _Burning:
 
 def _rise(at: CuedFrame, sprite: Sprite) -> float:
     spot, (least, more, most) = sprite.spot_at(at), _FLAMES
-    size = fire.read_settings(at.placement.recipe.effect.settings).size
-    return size * min(least + more * (spot.height * spot.width) ** 0.5, most)
+    return flame_size(at) * min(least + more * (spot.height * spot.width) ** 0.5, most)
 
 
 class BurningWindow(FireWindow):

@@ -46,7 +46,7 @@ class Flames:
             sprites.active.sort(key=lambda each: -each.site.y)
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
-        flames, share = self._extent(at, sprite), self.explodes.get(at.number, 0)
+        flames, share = self._extent(at, sprite), self._explodes(at)
         if not (share and at.placement.spills):
             return flames
         height = max(flames.height, min(_BLAST * flames.height, flames.row + 0.2))
@@ -55,6 +55,10 @@ class Flames:
             flames.row + 0.1 * more, flames.column, flames.height + more, flames.width + wider
         )
 
+    def _explodes(self, at: CuedFrame) -> float:
+        """Return the share of an explosion. The last one holds while the next sound fades in."""
+        return self.explodes[min(at.number, max(self.explodes))]
+
     def _extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)
         # The mask would cut a larger fire off.
@@ -62,7 +66,7 @@ class Flames:
             return replace(spot, height=1.35 * spot.height, width=1.15 * spot.width)
         if has_no_footing(at):  # a wall of flames, which no head can hide
             aspect = at.scene.size[1] / at.scene.size[0]
-            size = fire.read_settings(at.placement.recipe.effect.settings).size
+            size = flame_size(at)
             return Spot(1 + 0.1 * size, aspect / 2, 1.2 * size, 1.2 * aspect)
         height = 1.45 * spot.height
         foot, effect = spot.row + 0.07 * height, at.placement.recipe.effect
@@ -75,9 +79,9 @@ class Flames:
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size)
-        extent, explodes = self.extent(at, sprite), self.explodes.get(at.number, 0)
+        extent, explodes = self.extent(at, sprite), self._explodes(at)
         lay_over(layer, picture[:, :: -1 if sprite.number % 2 else 1].copy(), extent)
-        _add_flash(layer, at, extent, at.age if explodes else math.inf)
+        _add_flash(layer, at, extent, at.age if self.explodes.get(at.number) else math.inf)
         return sprite.opacity * float(lerp(1, cloud_opacity(at), explodes)) * _defocused(layer, at)
 
 
@@ -89,9 +93,8 @@ class Cloud:
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)
         height = min(spot.height, 1.1 * spot.width, spot.row + 0.25) / FILLED
-        if (
-            at.placement.recipe.effect.has("bursts") and at.placement.spills
-        ):  # smoke needs room to rise
+        # Smoke needs room to rise.
+        if at.placement.recipe.effect.has("bursts") and at.placement.spills:
             height = min(1.4 * max(spot.height, 0.7 * spot.width), spot.row + 0.4)
             height *= 1 + _DRIFT * min(sprite.age, 4)
         return Spot(spot.row + 0.1 * height, spot.column, height, 1.1 * height)
@@ -101,6 +104,11 @@ class Cloud:
         lay_over(layer, picture, extent := self.extent(at, sprite))
         _add_flash(layer, at, extent, sprite.age)
         return sprite.opacity * _defocused(layer, at)
+
+
+def flame_size(at: CuedFrame) -> float:
+    """Return the user's factor on the height of flames."""
+    return fire.read_settings(at.placement.recipe.effect.settings).size
 
 
 def _keeps_in_view(at: CuedFrame) -> bool:
@@ -123,9 +131,8 @@ def _further_fires(at: CuedFrame) -> list[Site]:
     if not _keeps_in_view(at):
         return []
     shot, frame = at.placement.shot.level, at.placement.frames.index(at.number)
-    spots = (
-        each.spot for each in (FireSite(**x) for x in _own_sites(at)["ground"]) if each.is_near
-    )
+    sites = (FireSite(**each) for each in _own_sites(at)["ground"])
+    spots = (replace(x.spot, height=flame_size(at) * x.height) for x in sites if x.is_near)
     return [
         Site.from_stage(shot, frame, x, x.row) for x in spots if -1 < x.column < shot.aspect + 1
     ]

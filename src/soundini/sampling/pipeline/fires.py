@@ -27,6 +27,8 @@ from soundini.sampling.compositing.window import cue_frame, to_array
 from soundini.sampling.pipeline.elements import FILLED, Cloud, Flames, has_no_footing
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 
+_FOOT = (0.05, 0.19)
+"""Shares of its crop's height between which a cloud becomes opaque."""
 _LEEWAY = 0.2
 """For a site that the user has not chosen. Somebody who jumps beside a fire would vanish behind it."""
 _SMOKE, _THINNING = (0.09, 0.55), 0.33
@@ -96,6 +98,9 @@ class FireWindow(PipelineWindow):
         colours, alpha, _ = key_layer(frames.clamp(-1, 1), start.heat, self.timeline)
         ages = per_frame(self.timeline.shares["explosion"] * self.timeline.sound.age, alpha)
         alpha = alpha * (start.heat / (0.2 + _THINNING * ages)).clamp(max=1)
+        # The prior gives a cloud a solid base, which would lie on the ground like a slab.
+        foot = ramp(torch.linspace(1, 0, alpha.shape[2]).to(alpha)[:, None], *_FOOT)
+        alpha = alpha.lerp(alpha * foot, ramp(ages, 0, 0.15))
         daylight = ramp(start.source.mean((1, 2, 3), keepdim=True), -0.8, -0.2)
         smoke = daylight * ramp(ages, 0, 0.3) * ramp(colours[:, :1] - colours[:, 2:], 0.4, 0.1)
         colours = torch.lerp(colours**GAMMA, _SMOKE[0] + _SMOKE[1] * colours, smoke)

@@ -72,6 +72,8 @@ SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
 CROPPED = (0.22, 0.12)
 """Shares of the lowest row that figures fill, between which their feet come into view."""
+DEFOCUS, SUBDUED = 0.003, 0.55
+"""Blur of the things behind a portrait in picture heights, and how much their highlights are compressed."""
 SATURATION = (0.7, 1.0)
 """Share of their colour that sampled things keep in a grey scene, and in a colourful one."""
 HAZE = 0.3
@@ -232,9 +234,16 @@ def _render_things(
     things = _relight(
         scene, things, near, sunlight(daylight(scene)), facing.shading * (not in_front)
     )
+    things = _subdued(things, 1 - feet) if feet < 1 else things
     picture = scene.picture.copy()
     decontaminate(picture, front, alpha)
     return at.with_scene(blend(picture, things, alpha), reach)
+
+
+def _subdued(things: np.ndarray, share: float) -> np.ndarray:
+    """Soften and darken a pattern behind a portrait, as a lens and a key light would. It would outshine the face."""
+    soft = blur(things, DEFOCUS * len(things))
+    return lerp(things, soft / (1 + SUBDUED * grey(soft)[..., None]), share)
 
 
 def _contact_shadow(scene: Scene, figures: np.ndarray) -> np.ndarray:

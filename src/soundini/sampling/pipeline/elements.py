@@ -108,7 +108,7 @@ class Cloud:
 
 def flame_size(at: CuedFrame) -> float:
     """Return the user's factor on the height of flames."""
-    return fire.read_settings(at.placement.recipe.effect.settings).size
+    return getattr(fire.read_settings(at.placement.recipe.effect.settings), "size", 1.0)
 
 
 def _keeps_in_view(at: CuedFrame) -> bool:

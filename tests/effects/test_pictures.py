@@ -70,7 +70,9 @@ def fingerprint(picture):
     ("name", "is_legacy"),
     [*((name, False) for name in builtin_effects()), *((name, True) for name in REDRAWN)],
 )
-def test_the_picture_is_as_it_was(name, is_legacy, case):
+def test_the_picture_is_as_it_was(name, is_legacy, case, monkeypatch):
+    if is_legacy:  # a stored job brings its sites, which were chosen with these margins
+        monkeypatch.setattr("soundini.effects.fire.fuel.IN_VIEW", (0.0283, 0.1979))
     with np.load(LEGACY if is_legacy else REFERENCE) as stored:
         expected = stored[name][list(CASES).index(case)]
     difference = cv2.absdiff(fingerprint(draw(name, case, is_legacy)), expected)

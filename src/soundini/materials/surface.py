@@ -132,7 +132,9 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     rains = is_rain(look) and placement.recipe.effect.has("drawn_rain")
     is_overhead = facing is CEILING and is_sky(look)
     if look.picture == "still" and tiling.is_lasting and not is_overhead:
-        render = partial(_render_things, facing, in_front=is_missing)
+        render = partial(
+            _render_things, facing, in_front=is_missing, is_subdued=placement.is_portrait
+        )
     elif tiling.is_lasting and placement.is_behind_close_up and not stand_in:
         render = _render_backdrop
     elif facing is FLOOR and rains and not is_missing:
@@ -194,6 +196,7 @@ def _render_things(
     occluders: tuple[str, ...],
     *,
     in_front: bool,
+    is_subdued: bool,
 ) -> Frame:
     """Composite things that were sampled in place. They take the scene's light, give it none, and hide the feet among them."""
     scene, lies = at.scene, facing is FLOOR
@@ -234,16 +237,16 @@ def _render_things(
     things = _relight(
         scene, things, near, sunlight(daylight(scene)), facing.shading * (not in_front)
     )
-    things = _subdued(things, 1 - feet) if feet < 1 else things
+    things = _subdued(things) if is_subdued else things
     picture = scene.picture.copy()
     decontaminate(picture, front, alpha)
     return at.with_scene(blend(picture, things, alpha), reach)
 
 
-def _subdued(things: np.ndarray, share: float) -> np.ndarray:
+def _subdued(things: np.ndarray) -> np.ndarray:
     """Soften and darken a pattern behind a portrait, as a lens and a key light would. It would outshine the face."""
     soft = blur(things, DEFOCUS * len(things))
-    return lerp(things, soft / (1 + SUBDUED * grey(soft)[..., None]), share)
+    return soft / (1 + SUBDUED * grey(soft)[..., None])
 
 
 def _contact_shadow(scene: Scene, figures: np.ndarray) -> np.ndarray:

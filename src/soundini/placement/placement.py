@@ -20,6 +20,7 @@ from soundini.kit.ground import vanishing_row
 from soundini.kit.layout import ShotLayout
 from soundini.kit.light import SMALL_SKY
 from soundini.kit.scene import Moment, Scene
+from soundini.kit.subject import portrait_share
 from soundini.kit.water import HAS_GROUND
 from soundini.masks.parts import BACKGROUND, has_alpha, names_in
 from soundini.placement.plane import (
@@ -132,6 +133,11 @@ class Placement:
             return False
         has_pet = self.recipe.effect.has("backdrops") and self.is_a(_shows_close_up)
         return has_pet or self._first_mask[1] < 1 - CLOSE_UP
+
+    @cached_property
+    def is_portrait(self) -> bool:
+        """Whether a person or a pet is near the camera in most of the shot. A crowd is as large, but is no portrait."""
+        return portrait_share(self._survey.shot) > 0.5
 
     @cached_property
     def _first_mask(self) -> tuple[float, float]:

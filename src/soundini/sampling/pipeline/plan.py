@@ -145,7 +145,11 @@ def _yield_to_drawn(dynamics: Dynamics) -> Dynamics:
 def _place_look(look: Look, placement: Placement) -> Look:
     """Make a still or soft picture the backdrop of a close-up. A strip of ground or sky would mostly be hidden."""
     suits = look.picture == "still" and not is_sky(look)
-    suits |= look.picture == "soft" and placement.recipe.effect.has("backdrops")
+    suits |= (
+        look.picture == "soft"
+        and placement.recipe.effect.has("backdrops")
+        and placement.is_portrait
+    )
     return replace(look, parts=(BACKGROUND,)) if suits and placement.is_behind_close_up else look
 
 

@@ -203,11 +203,7 @@ def _render_things(
     front, wades = scene.layers.hiding(0, occluders), lies and not in_front
     # Somebody whom the frame cuts off at the waist has no feet to hide.
     feet = float(smoothstep(front[-2:].mean(), *CROPPED))
-    reach = (
-        lerp(scene.matte, _below_figures(scene), feet)
-        if wades and at.placement.spills
-        else scene.matte
-    )
+    reach = _below_figures(scene) if wades and at.placement.spills else scene.matte
     things, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     near = _nearness(plane, at)
     # Whole things appear in patches, and make the outline. Half-transparent ones would look like ghosts.

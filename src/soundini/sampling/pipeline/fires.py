@@ -27,7 +27,7 @@ from soundini.sampling.compositing.window import cue_frame, to_array
 from soundini.sampling.pipeline.elements import FILLED, Cloud, Flames, has_no_footing
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 
-_FOOT = (0.05, 0.19)
+_FOOT = (0.03, 0.13)
 """Shares of its crop's height between which a cloud becomes opaque."""
 _LEEWAY = 0.2
 """For a site that the user has not chosen. Somebody who jumps beside a fire would vanish behind it."""

@@ -287,7 +287,7 @@ def _render_sky(
 def _render_backdrop(
     at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...]
 ) -> Frame:
-    """Composite clouds behind a close-up. They end above the floor, or whoever sits on it would float."""
+    """Composite clouds behind a close-up. They fade out above the floor, so that the subject does not float."""
     scene = at.scene
     rows = scene.coarse_grid[0] / scene.size[0]
     floor = blur(scene.coarse_parts("ground", "water"), 4)

@@ -107,7 +107,7 @@ def _spot(scene: Scene[FireSettings]) -> Spot:
     if sites := ground_sites(scene):
         shown = [s for s in sites if s.row < PASSED and 0 < s.left + s.right < 4 * middle]
         sites = [s for s in shown if all(s.height > BEHIND * x.height for x in shown)] or sites
-        site = min(sites, key=lambda site: abs((site.left + site.right) / 2 - middle))
+        site = min(sites, key=lambda site: abs(site.spot.column - middle))
         return replace(site.spot, height=size * site.height)
     flames = flames_of(scene, FLAMES)
     if not len(flames.feet):

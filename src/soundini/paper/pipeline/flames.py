@@ -20,6 +20,7 @@ _COOLING = 1.3
 _OVEREXPOSURE, _YELLOWER = (0.2, 0.12, 0.3), 0.13
 """What the hottest parts gain in red, green and blue, and the green that red flames gain, as they do by day."""
 _RELIEF = 0.35
+"""Largest share by which shading lightens or darkens a billow."""
 _SOOT = 0.9
 _LIGHT = (0.6, 0.1, -0.35)
 """Opacity of the soot among flames, and the relative change of red, green and blue in their light."""
@@ -62,9 +63,7 @@ def key_layer(sampled: Tensor, heat: Tensor, timeline: Timeline) -> tuple[Tensor
     near = blurred(F.pad(flame, (0, 0, drop, -drop)), 4 * unit)
     soot = _SOOT * ramp(near, 0.1, 0.6) * ramp(heat, 0, 0.4)
     billows = ramp(heat + 1.5 * (red - blurred(red, 3 * unit)), 0.03, 0.35) * ramp(heat, 0, 0.15)
-    # Guidance leaves specks of other hues.
-    green = green.minimum(red)
-    # Dim yellow in smoke looks olive.
+    # Guidance leaves specks of other hues, and dim yellow in smoke looks olive.
     green = green.minimum(red.lerp(blue.minimum(red), 0.7 * explodes * (1 - red**2)))
     colours = torch.cat([red, green, blue.minimum(green)], 1)
     alpha = torch.lerp(flame + (1 - flame) * soot, billows.maximum(flame), explodes)

@@ -69,9 +69,7 @@ class Start:
 
     def mottled(self, seed: int) -> Start:
         """Add blotches of light and shade. From a flat colour, the prior often stays flat whatever the guidance."""
-        blotches = soften(gaussian(seed, 0, 0, (1, 1, *self.frames.shape[2:])), _BLOTCH).to(
-            self.frames
-        )
+        blotches = soften(gaussian(seed, 0, 0, (1, 1, *self.size)), _BLOTCH).to(self.frames)
         frames = (self.frames + 1) * (1 + _MOTTLING * blotches / blotches.std()) - 1
         return replace(self, frames=frames.clamp(-1, 1))
 

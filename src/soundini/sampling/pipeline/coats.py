@@ -71,10 +71,8 @@ class CoatWindow(PipelineWindow):
         """Start from a swatch that sticks to the thing, or from a colour that moves with it."""
         coat, batch, size = self.layer, self.batch, self.batch.window.size
         assert isinstance(coat, _Coat)
-        size = (
-            max(size),
-            max(size),
-        )  # a preview has the size of its first window, whatever that shows
+        # A preview has the size of its first window, which need not be square.
+        size = max(size), max(size)
         tile = None if coat.swatch is None else blur(remove_seam(coat.swatch), 0.6)
         crops = np.zeros((len(batch.frames), *size, 4), np.float32)
         for i, frame in enumerate(batch.frames):

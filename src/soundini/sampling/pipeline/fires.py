@@ -18,10 +18,7 @@ from soundini.paper.pipeline.heat import heat_of, heat_of_plumes
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import per_frame
 from soundini.sampling.compositing.layers import GAMMA, CuedFrame
-from soundini.sampling.compositing.sites import (
-    STAND_IN,
-    crop_around,
-)
+from soundini.sampling.compositing.sites import STAND_IN, crop_around
 from soundini.sampling.compositing.sprites import Element, Sprite, SpriteCompositor
 from soundini.sampling.compositing.window import cue_frame, to_array
 from soundini.sampling.pipeline.elements import FILLED, Cloud, Flames, has_no_footing
@@ -30,7 +27,7 @@ from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 _FOOT = (0.03, 0.13)
 """Shares of its crop's height between which a cloud becomes opaque."""
 _LEEWAY = 0.2
-"""For a site that the user has not chosen. Somebody who jumps beside a fire would vanish behind it."""
+"""The compositor's leeway at a site that the user has not chosen. Without it, somebody who jumps vanishes behind the fire."""
 _SMOKE, _THINNING = (0.09, 0.55), 0.33
 """Black level and contrast of smoke by day, and the heat by which its soft edge moves inwards in a second."""
 
@@ -124,8 +121,7 @@ class FireWindow(PipelineWindow):
                 else sampler.recipe.region.size
             )
             picture = crop_around(at, fire.element.extent(at, sprite), size, sampler.pack)
-            crops.append(
-                Crop(replace(at), sprite, picture)
-            )  # the copy holds no scene, which is large
+            # The copy of the frame drops its cached scene, which is large.
+            crops.append(Crop(replace(at), sprite, picture))
         fire.crop = crops[-1]
         return crops

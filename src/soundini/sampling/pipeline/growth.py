@@ -16,7 +16,7 @@ from soundini.paper.pipeline.timeline import Timeline
 _FRONT = 0.1
 """Share of the window in which one place changes."""
 _LEAD = 0.12
-"""The same by which a place is sampled anew before it is shown. The front hides what is neither picture."""
+"""Share of the window by which a pixel's start changes to the new sound before the front shows it."""
 
 
 def grown_from(target: Tensor, timeline: Timeline) -> Timeline:
@@ -38,7 +38,10 @@ class Growth:
 
     @classmethod
     def of(cls, last: Tensor, motion: FlowPairs, matte: Tensor) -> Growth:
-        """Move a picture as a whole, since dense flow would tear it in a pan. Its dark gaps and its far side give way first."""
+        """Carry the old sound's last picture through a window, and decide when each pixel is replaced.
+
+        Dark gaps and the far side go first. The picture moves rigidly, because dense flow would tear it in a pan.
+        """
         size = max((x.shape[2], x.shape[3]) for x in (last, matte))
         last = resized(last, size)
         light = last.mean(1, keepdim=True)

@@ -120,9 +120,8 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
     if is_open and has("depths") and submerges(look) and not placement.is_given:
         return "depths"
     if is_open and has("sampled_things") and overlaid and placement.is_given:
-        is_thing = placement.is_a(outlines_thing) or {*names_in(placement.region.named)} & {
-            *FOREGROUND
-        }
+        names_figure = any(name in FOREGROUND for name in names_in(placement.region.named))
+        is_thing = names_figure or placement.is_a(outlines_thing)
         if look.picture == "fire" and (is_thing or placement.spills):
             return "burning"
         if look.picture == "explosion" and placement.spills:
@@ -144,13 +143,13 @@ def _yield_to_drawn(dynamics: Dynamics) -> Dynamics:
 
 def _place_look(look: Look, placement: Placement) -> Look:
     """Make a still or soft picture the backdrop of a close-up. A strip of ground or sky would mostly be hidden."""
-    suits = look.picture == "still" and not is_sky(look)
-    suits |= (
-        look.picture == "soft"
-        and placement.recipe.effect.has("backdrops")
-        and placement.is_portrait
-    )
-    return replace(look, parts=(BACKGROUND,)) if suits and placement.is_behind_close_up else look
+    if look.picture not in LASTING or not placement.is_behind_close_up:
+        return look
+    if look.picture == "still":
+        suits = not is_sky(look)
+    else:
+        suits = placement.recipe.effect.has("backdrops") and placement.is_portrait
+    return replace(look, parts=(BACKGROUND,)) if suits else look
 
 
 def _unmixed(dynamics: Dynamics, kinds: np.ndarray) -> np.ndarray:

@@ -145,10 +145,8 @@ def _place_look(look: Look, placement: Placement) -> Look:
     """Make a still or soft picture the backdrop of a close-up. A strip of ground or sky would mostly be hidden."""
     if look.picture not in LASTING or not placement.is_behind_close_up:
         return look
-    if look.picture == "still":
-        suits = not is_sky(look)
-    else:
-        suits = placement.recipe.effect.has("backdrops") and placement.is_portrait
+    has_backdrops, is_still = placement.recipe.effect.has("backdrops"), look.picture == "still"
+    suits = not is_sky(look) if is_still else has_backdrops and placement.is_portrait
     return replace(look, parts=(BACKGROUND,)) if suits else look
 
 

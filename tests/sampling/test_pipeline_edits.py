@@ -3,6 +3,7 @@
 import json
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from itertools import pairwise, takewhile
 from unittest.mock import Mock
 
@@ -37,6 +38,7 @@ from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.request.edit import EditRequest, preset_for
+from soundini.sampling.compositing.sprites import _with_riders
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pipeline.billboards import Billboards
 from soundini.sampling.pipeline.sampler import PipelineSampler
@@ -248,6 +250,18 @@ def test_flames_trail_a_moving_figure(on_lawn, prepare):
     assert red[:, 24:34].mean() > 20 + red[:, 54:64].mean()
 
 
+def test_flames_die_down_slowly_where_a_matte_is_lost(on_lawn, prepare, tmp_path):
+    (folder := tmp_path / "masks").mkdir()
+    for i in range(8):
+        mask = np.zeros(view().shape[:2], np.uint8)
+        mask[PERSON], mask[36:, 26:30] = 255 * (i < 2), 0
+        Image.fromarray(mask).save(folder / f"{i}.png")
+    edit = prepare([view()] * 8, "fire", {"paths": [str(folder)]}, region__spread=True)
+    red = change_of(edit)[:, 5:11, 22:34, 0].mean((1, 2))
+    assert red[2] > 0.6 * red[1] > 20
+    assert red[2] > red[5] > red[7] == 0
+
+
 @pytest.mark.parametrize("spread", [False, True])
 def test_flames_leave_a_mask_only_if_they_may_spread(on_lawn, tmp_path, spread):
     mask = np.zeros(view().shape[:2], np.uint8)
@@ -370,6 +384,26 @@ def test_a_fire_stays_in_view_through_a_fast_pan(on_lawn, prepare):
     assert (red > 80).mean((1, 2)).min() > 0.02
 
 
+@pytest.mark.parametrize(("look", "stays"), [(10, True), (9, False)])
+def test_an_explosion_stays_in_view_through_a_fast_pan_except_in_an_old_job(
+    on_lawn, prepare, look, stays
+):
+    wide = np.vstack([cloth(26, 400, SKY, 0), cloth(46, 400, LAWN, 1)])
+    frames = [wide[:, 8 * i : 8 * i + 128] for i in range(18)]
+    edit = prepare(frames, "explosion", {}, 16, sound__times="0", effect__look=look)
+    assert ((np.abs(change_of(edit)[-1]).max(2) > 40).mean() > 0.1) == stays
+
+
+def test_a_rider_is_in_front_of_an_explosion_if_his_horse_is():
+    figures = np.zeros((64, 64), np.float32)
+    horse, rider, walker = np.s_[30:50, 8:32], np.s_[12:30, 16:24], np.s_[12:30, 48:56]
+    figures[horse] = 1
+    hidden = figures.copy()
+    figures[rider] = figures[walker] = 1
+    hidden = _with_riders(hidden, figures)
+    assert (hidden[rider].min(), hidden[walker].max()) == (1, 0)
+
+
 def test_flames_rise_on_both_sides_of_a_close_up_and_not_through_its_shirt(on_lawn, prepare):
     frame = with_person(cloth(72, 128, (90, 90, 90), 0), 40, 48, np.s_[8:])
     frame[50:58, 60:68] = 90
@@ -384,6 +418,30 @@ def test_a_still_or_soft_picture_is_the_backdrop_of_a_close_up(on_lawn, prepare,
         assert not edit.passes[0].missing_parts
         change = np.abs(frames_in(edit.run(sources(edit)))[0] - frame)[30:42]
     assert change[:, :32].mean() > 3 * change[:, 52:76].mean()
+
+
+@pytest.mark.parametrize("said", ["crowing", "cricket", "steam"])
+def test_without_a_sky_no_house_shows_through_a_soft_picture(on_lawn, prepare, said):
+    edited, frame = [], view().copy()
+    for shift in (0, 4):
+        frame[:36] = np.where((np.arange(128) + shift) % 8 < 4, 60, 190)[:, None]
+        edited.append(change_of(prepare([frame], said, {}))[0] + frame)
+    assert np.abs(edited[0] - edited[1])[:28].mean((1, 2)).max() < 13
+    lawn = np.s_[-12:, 80:, 1]  # beside the person's key light
+    assert np.corrcoef(edited[1][lawn].ravel(), frame[lawn].ravel())[0, 1] > 0.95
+
+
+def test_a_meadow_fills_the_gap_between_legs(on_lawn, prepare):
+    frame = with_person(view(), 60, 28, np.s_[12:60])
+    frame[44:56, 72:76] = 128  # which the parser takes for a wall
+    assert np.abs(change_of(prepare([frame], "birdsong", {}))[0, 47:53, 73:75]).mean() > 20
+
+
+def test_one_swatch_serves_all_takes_of_its_sound(prepare, samples):
+    with prepare([STILL] * 12, "0s:birdsong,0.5s:coin,1s:birdsong") as edit:
+        assert [x.kind for x in edit.passes[0].sampler.plan] == 3 * ["swatch", "still"]
+        assert len(frames_in(edit.run(sources(edit)))) == 12
+    assert len(samples) == 5
 
 
 def test_a_meadow_hides_feet_and_tints_nothing_else(on_lawn):
@@ -420,10 +478,12 @@ def test_a_pause_between_chirps_does_not_make_a_meadow_blink(prepare, sound):
 def test_a_meadow_stays_on_its_ground_through_a_pan_and_a_seam_and_resumes(prepare, tmp_path):
     wide = make.texture(96, 160, 0)
     frames = [wide[:, 2 * i : 2 * i + 128] for i in range(9)]
-    with prepare(frames, "birdsong", {"box": "0,32,128,64"}, sampling__steps=9) as edit:
+    meadow = partial(prepare, frames, "birdsong", {"box": "0,32,128,64"}, sampling__steps=9)
+    with meadow() as edit:
         assert [x.kind for x in edit.passes[0].sampler.plan] == ["swatch", "still", "still"]
         video, store = sources(edit), WindowFiles(tmp_path, "job", 0, print)
         whole = frames_in(edit.run(video))
+    with meadow() as edit:
         for stop in (4, 7, 10):
             with closing(edit.run(video, store)) as events:
                 next(x for x in events if isinstance(x, StepDone) and x.step == stop)
@@ -465,10 +525,17 @@ def test_only_the_other_passages_of_a_partly_drawn_sound_are_sampled(prepare):
         assert any("siren is drawn" in str(each) for each in edit.warnings)
 
 
-def test_a_job_of_an_earlier_release_keeps_its_row_of_the_table(prepare, pack):
-    for release, part in (("0.21.0", "background"), ("0.22.0", "ground")):
-        with prepare([STILL], "breathing", models=hear_as(release, pack)) as edit:
-            assert edit.passes[0].track.main_class.parts[0] == part
+@pytest.mark.parametrize(
+    ("release", "said", "word"),
+    [
+        ("0.21.0", "creak", "floorboards"),
+        ("0.23.0", "engine", "gears"),
+        ("0.24.0", "engine", "rivets"),
+    ],
+)
+def test_a_job_of_an_earlier_release_keeps_its_row_of_the_table(prepare, pack, release, said, word):
+    with prepare([STILL], said, models=hear_as(release, pack)) as edit:
+        assert word in edit.passes[0].track.main_class.phrases[0]
 
 
 def test_a_sea_after_rain_floods(on_lawn):

@@ -22,6 +22,10 @@ Feature = Literal[
     "depths",
     "bursts",
     "fires_in_view",
+    "horizons",
+    "varied_things",
+    "explosions_in_view",
+    "lingering_flames",
 ]
 ADDED: dict[int, tuple[Feature, ...]] = {
     2: ("objects", "chains", "effects_without_props"),
@@ -31,6 +35,7 @@ ADDED: dict[int, tuple[Feature, ...]] = {
     6: ("foam", "close_ups", "sound_head"),
     8: ("any_sound",),
     9: ("backdrops", "sampled_things", "sampled_changes", "depths", "bursts", "fires_in_view"),
+    10: ("horizons", "varied_things", "explosions_in_view", "lingering_flames"),
 }
 UNAIDED = 7
 """The version of the pipeline's settings for the paper's own packs. No other has ``unaided_packs``."""

@@ -12,10 +12,8 @@ from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 
 _RELEASES = ("0.1.", "0.2.", "0.3.", "0.4.")
-_TABLE, _TABLE_RELEASES = (
-    Path(__file__).with_name("classes.csv"),
-    tuple(f"0.{n}." for n in range(22)),
-)
+_TABLES = {"classes.csv": range(22), "classes-0.23.csv": range(22, 24)}
+"""The earlier rows of the table, and the minor numbers of the releases that had them."""
 _EFFECTS = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
 
 
@@ -31,6 +29,8 @@ class _FirstTagger(Tagger):
 def hear_as(release: str, pack: Pack) -> Pack:
     if release.startswith(_RELEASES) and pack.models == EMBEDDED:
         pack = replace(pack, own_listener=_FirstTagger(TAGGER_FILE))
-    if release.startswith(_TABLE_RELEASES) and pack.has_prior:
-        pack = replace(pack, earlier_rows=read_table(_TABLE.read_text(encoding="utf-8")))
+    for name, minors in _TABLES.items():
+        if release.startswith(tuple(f"0.{n}." for n in minors)) and pack.has_prior:
+            rows = Path(__file__).with_name(name).read_text(encoding="utf-8")
+            pack = replace(pack, earlier_rows=read_table(rows))
     return pack

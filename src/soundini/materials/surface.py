@@ -34,6 +34,7 @@ from soundini.kit.subject import has_subject, light_subject
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
 from soundini.materials.foam import add_foam
+from soundini.placement.placement import Placement
 from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, Facing, region_size
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.stock import exposure_of
@@ -82,6 +83,12 @@ SHADING = 0.5
 """Exponent of the old surface's brightness in that of the new."""
 DIMMEST = 0.25
 """Added to the brightness of a scene, so that a surface can be seen at night."""
+HORIZON, HORIZON_ROWS, MIST = (0.1, -0.14), (0.3, 0.92), 0.035
+"""For a sky that replaces the background, in picture heights: its fade around the horizon, the limits of that, and its blur."""
+SKYLIGHT, PORTRAIT_LIGHT = 0.15, 0.3
+"""Exponent of a soft sky's hue in the light on the land, and that of this light on a portrait."""
+GAP = 0.06
+"""Width of the gaps around a figure that things fill, in picture heights."""
 ALIKE = 0.15
 FADE = 9.0
 """Difference up to which a colour is taken for the old sky's, and the gain on their share around a pixel."""
@@ -135,8 +142,8 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
         render = partial(
             _render_things, facing, in_front=is_missing, is_subdued=placement.is_portrait
         )
-    elif tiling.is_lasting and placement.is_behind_close_up and not stand_in:
-        render = _render_backdrop
+    elif tiling.is_lasting and shows_backdrop(placement, look):
+        render, stand_in = partial(_render_backdrop, is_subdued=placement.is_portrait), None
     elif facing is FLOOR and rains and not is_missing:
         render = _render_puddles
     elif facing is FLOOR and is_water(look):
@@ -160,6 +167,17 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
         return replace(render(moved, tiling, plane, FOREGROUND), mask=at.frame.mask)
 
     return render_elsewhere
+
+
+def shows_backdrop(placement: Placement, look: Look) -> bool:
+    """Return whether a look replaces all that stands behind the figures, for lack of a place of its own."""
+    if look.picture not in LASTING:
+        return False
+    has_horizons = placement.recipe.effect.has("horizons")
+    if stand_in := placement.find_stand_in(look.parts):
+        return has_horizons and stand_in.is_missing and stand_in.part == "sky"
+    is_mist = look.picture == "soft" and placement.is_background
+    return placement.is_behind_close_up or (has_horizons and is_mist)
 
 
 def _render_solid(
@@ -203,7 +221,9 @@ def _render_things(
     front, wades = scene.layers.hiding(0, occluders), lies and not in_front
     # Somebody whom the frame cuts off at the waist has no feet to hide.
     feet = float(smoothstep(front[-2:].mean(), *CROPPED))
-    reach = _below_figures(scene) if wades and at.placement.spills else scene.matte
+    reach = scene.matte
+    if wades and at.placement.spills:
+        reach = _without_gaps(scene, _below_figures(scene))
     things, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     near = _nearness(plane, at)
     # Whole things appear in patches, and make the outline. Half-transparent ones would look like ghosts.
@@ -217,9 +237,11 @@ def _render_things(
         alpha = lerp(
             alpha * (1 - front), _wade(scene, Basin(0, near[:, 0]), alpha, front, depth), feet
         )
-        things = scale(things, 1 - CONTACT * _contact_shadow(scene, front))
     else:
         alpha *= 1 - front
+    if wades or is_subdued:
+        standing = np.maximum(front, 0.5 * (1 - reach))
+        things = scale(things, 1 - CONTACT * _contact_shadow(scene, standing))
     if (
         facing is UPRIGHT and tiling.look.parts[0] != "background"
     ):  # windows and branches show through
@@ -253,7 +275,14 @@ def _contact_shadow(scene: Scene, figures: np.ndarray) -> np.ndarray:
 
 
 def _render_sky(
-    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...], *, is_missing: bool
+    at: Backdrop,
+    tiling: Tiling,
+    plane: np.ndarray,
+    occluders: tuple[str, ...],
+    *,
+    is_missing: bool,
+    has_horizon: bool = False,
+    is_subdued: bool = False,
 ) -> Frame:
     """Composite a sky, or low clouds in a scene without one. If light may spill, all but the subject gets as dark as it."""
     scene, spills = at.scene, at.placement.spills
@@ -269,6 +298,9 @@ def _render_sky(
             old = exposure
         gain = lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * tiling.cover)
         gain = lerp(gain, gain.mean(), PALE * tiling.is_lasting)
+        if tiling.is_lasting and at.placement.recipe.effect.has("horizons"):
+            gain = gain * ((new + 0.01) / (new.mean() + 0.01)) ** (SKYLIGHT * tiling.cover)
+        gain = gain**PORTRAIT_LIGHT if is_subdued else gain
         gain = lerp(gain, FLASH_LIGHT, tiling.flash * is_missing)
         picture *= gain
         if has_subject(scene):
@@ -279,25 +311,51 @@ def _render_sky(
     if not is_missing:
         # A soft sky stays half shown for long, and its bright parts alone would look solarised.
         alpha = (alpha if tiling.is_lasting else reveal(order, alpha)) * (1 - _remains(scene))
-    alpha *= 1 - scene.layers.hiding(0, occluders)
+    if has_horizon:
+        sky, alpha = _with_mist(scene, picture, _subdued(sky) if is_subdued else sky, alpha)
+    alpha *= scene.layers.background if has_horizon else 1 - scene.layers.hiding(0, occluders)
     decontaminate(picture, scene.layers.front if is_missing else 1 - scene.matte, alpha)
     return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte)
 
 
+def _with_mist(
+    scene: Scene, picture: np.ndarray, sky: np.ndarray, alpha: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Fade from a scene to a sky through a mist of their colours. Half of each would look like a double exposure."""
+    behind = (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
+    mist = blend(_spread(scene.coarse(picture), behind), scene.coarse(sky), scene.coarse(alpha))
+    mist = scene.enlarged(blur(mist, MIST * len(mist)))
+    return blend(mist, sky, smoothstep(alpha, 0.45, 1)), smoothstep(alpha, 0, 0.6)
+
+
 def _render_backdrop(
-    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...]
+    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...], *, is_subdued: bool
 ) -> Frame:
-    """Composite clouds behind a close-up. They fade out above the floor, so that the subject does not float."""
-    scene = at.scene
+    """Composite a sky behind the figures. It fades out above the floor, so that they do not float."""
+    scene, frame = at.scene, at.frame
     rows = scene.coarse_grid[0] / scene.size[0]
-    floor = blur(scene.coarse_parts("ground", "water"), 4)
-    matte = at.frame.seen.in_frame(
-        scene.enlarged(smoothstep(rows + 0.5 * floor, 0.92, 0.6).astype(np.float32))
-    )
-    above = replace(at, frame=replace(at.frame, mask=at.frame.mask * matte))
+    floor = scene.coarse_parts("ground", "water")
+    if has_horizon := at.placement.recipe.effect.has("horizons"):
+        horizon = _find_horizon(scene, floor)
+        # A portrait needs no floor to stand on.
+        horizon = horizon * (1 - HORIZON[1]) if is_subdued else horizon.clip(0, HORIZON_ROWS[1])
+        matte = smoothstep(rows - horizon.clip(HORIZON_ROWS[0]), *HORIZON)
+        mask = np.ones_like(frame.mask)
+    else:
+        matte, mask = smoothstep(rows + 0.5 * blur(floor, 4), 0.92, 0.6), frame.mask
+    mask = mask * frame.seen.in_frame(scene.enlarged(matte.astype(np.float32)))
+    above = replace(at, frame=replace(frame, mask=mask))
+    looks = {"has_horizon": has_horizon, "is_subdued": is_subdued and has_horizon}
     return replace(
-        _render_sky(above, tiling, plane, occluders, is_missing=True), mask=at.frame.mask
+        _render_sky(above, tiling, plane, occluders, is_missing=True, **looks), mask=frame.mask
     )
+
+
+def _find_horizon(scene: Scene, floor: np.ndarray) -> np.ndarray:
+    """Return the row at which the floor begins in each coarse column, in picture heights. Unlike its edge, its area is steady."""
+    free = (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1)
+    floor, free = (cv2.GaussianBlur(x, (0, 1), 0.2 * x.shape[1]) for x in (floor, free))
+    return 1 - (floor / (free + 0.02)).mean(0)
 
 
 def _render_puddles(
@@ -437,6 +495,16 @@ def _below_figures(scene: Scene) -> np.ndarray:
         between = scene.ground[ground][box] * cv2.dilate((solid > 0.5).view(np.uint8), square)
         matte[box] = cv2.max(matte[box], near * cv2.max(smoothstep(solid, 0.5, 0.9), between))
     return reach
+
+
+def _without_gaps(scene: Scene, reach: np.ndarray) -> np.ndarray:
+    """Fill what a figure and the ground enclose. The parser takes the old ground between legs for something else."""
+    ground, front = scene.coarse(reach), scene.coarse(scene.layers.front)
+    side = round(GAP * len(ground)) | 1
+    square, row = np.ones((side, side)), np.ones((1, 6 * side + 1))
+    enclosed = cv2.morphologyEx(np.minimum(ground + front, 1), cv2.MORPH_CLOSE, square)
+    gaps = enclosed * cv2.morphologyEx(ground, cv2.MORPH_CLOSE, row) * cv2.dilate(front, square)
+    return np.maximum(reach, scene.enlarged(smoothstep(gaps, 0.3, 0.7)))
 
 
 def _wade(

@@ -127,9 +127,14 @@ class Placement:
         return not self.recipe.region.spread and self._first_mask[1] > 1 - SMALL_HOLE
 
     @property
+    def is_background(self) -> bool:
+        """Whether the background was chosen as the region, because no part suits the sound better."""
+        return self._suited == [BACKGROUND]
+
+    @property
     def is_behind_close_up(self) -> bool:
         """Whether the background of large figures was chosen as the region."""
-        if self._suited != [BACKGROUND]:
+        if not self.is_background:
             return False
         has_pet = self.recipe.effect.has("backdrops") and self.is_a(_shows_close_up)
         return has_pet or self._first_mask[1] < 1 - CLOSE_UP

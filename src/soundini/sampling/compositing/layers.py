@@ -29,6 +29,9 @@ GAMMA = 1.25
 BOLT_DECAY = 0.07
 """Seconds in which a bolt falls to a third."""
 
+Bend = Callable[[np.ndarray, np.ndarray], tuple[np.ndarray, np.ndarray]]
+"""Moves the rows and columns at which a picture is read, in shares of its sides."""
+
 
 @dataclass(frozen=True, eq=False)
 class CuedFrame(Backdrop):
@@ -50,7 +53,7 @@ def lay_over(
     layer: np.ndarray,
     picture: np.ndarray,
     spot: Spot,
-    bend: Callable[[np.ndarray, np.ndarray], tuple[np.ndarray, np.ndarray]] | None = None,
+    bend: Bend | None = None,
     hides: float = 1.0,
 ) -> None:
     """Lay a picture over a layer in place, with the middle of its foot at a spot. A negative width mirrors it.

@@ -159,6 +159,11 @@ class SpriteCompositor:
             picture = scene.picture
             for layer, site in layers:
                 hidden = at.hiding(replace(site, depth=site.depth - self._leeway))
+                hidden = (
+                    _with_riders(hidden, at.hiding(replace(site, depth=0)))
+                    if self._leeway
+                    else hidden
+                )
                 picture = add_layer(scene, picture, layer, _without_holes(hidden))
             if spills:
                 return at.with_scene(picture, None)
@@ -166,6 +171,14 @@ class SpriteCompositor:
             return at.with_scene(picture, scene.matte)
 
         return composite
+
+
+def _with_riders(hidden: np.ndarray, figures: np.ndarray) -> np.ndarray:
+    """Bring all figures to the front that touch one there. A rider's feet are high up, although he is as near as his horse."""
+    labels = cv2.connectedComponents(cv2.dilate((figures > 0.3).view(np.uint8), np.ones((5, 5))))[1]
+    nearest = np.zeros(labels.max() + 1, np.float32)
+    np.maximum.at(nearest, labels[::4, ::4], (hidden * (figures > 0.9))[::4, ::4])
+    return np.maximum(hidden, figures * nearest[labels])
 
 
 def _without_holes(figures: np.ndarray) -> np.ndarray:

@@ -10,6 +10,8 @@ from soundini.paper.diffusion.noise import stable_seed
 
 _SPACING, _SIDE = (0.36, 0.25), 0.8
 """Distance between billboards (across, in depth), and their side, in sides of the picture."""
+_VARIETY = (0.2, 0.25, 0.16)
+"""Largest change of a billboard's size, tilt in radians and brightness. Exact copies would show as a pattern."""
 _FARTHEST = 0.15
 """Scale, relative to the nearest, below which only the mean colour is shown."""
 _MOST = 40
@@ -17,9 +19,14 @@ _MOST = 40
 
 
 class Billboards:
-    """The pieces of a square picture, ``[side, side, 3]`` in [0, 1]. Their outlines follow the dark gaps between its things."""
+    """The pieces of a square picture, ``[side, side, 3]`` in [0, 1]. Their outlines follow the dark gaps between its things.
 
-    def __init__(self, picture: np.ndarray) -> None:
+    Args:
+        varies: False in older jobs, whose pieces all have the same size, tilt and brightness.
+    """
+
+    def __init__(self, picture: np.ndarray, *, varies: bool = True) -> None:
+        self._variety = varies * np.array(_VARIETY)
         side = round(_SIDE * len(picture))
         light = blur(grey(picture), 0.008 * side) - blur(grey(picture), 0.1 * side)
         relief = np.tanh(light / (light.std() + 1e-3))
@@ -65,11 +72,15 @@ class Billboards:
                 across = _SIDE * (to_pixels[:2, 0] - centre * to_pixels[2, 0]) / depth
                 # Nearer ones hide its lower half, so its upper half has to stay on its point.
                 centre[1] += 0.3 * across[0]
-                _paste(canvas, self._pieces[draw % len(self._pieces)], centre, across)
+                growth, tilt, gain = self._variety * (draw % np.array([83, 79, 73]) / 39 - 1)
+                across = across @ [(1 + growth, tilt), (-tilt, 1 + growth)]
+                _paste(canvas, self._pieces[draw % len(self._pieces)], centre, across, 1 + gain)
         return canvas
 
 
-def _paste(canvas: np.ndarray, piece: np.ndarray, centre: np.ndarray, across: np.ndarray) -> None:
+def _paste(
+    canvas: np.ndarray, piece: np.ndarray, centre: np.ndarray, across: np.ndarray, gain: float
+) -> None:
     """Lay a round piece over a canvas, given the vector in pixels from its left edge to its right."""
     width = np.hypot(*across)
     corner, end = (
@@ -82,4 +93,4 @@ def _paste(canvas: np.ndarray, piece: np.ndarray, centre: np.ndarray, across: np
     axes = np.array([across, across[::-1] * (-1, 1)]).T / len(piece)
     affine = np.column_stack([axes, centre - corner - axes.sum(1) * (len(piece) - 1) / 2])
     shown = cv2.warpAffine(piece, affine, below.shape[1::-1])
-    below += shown[..., 3:] * (shown[..., :3] - below)
+    below += shown[..., 3:] * (np.minimum(float(gain) * shown[..., :3], 1) - below)

@@ -1,7 +1,7 @@
 """Render windows of a thing that burns. Its flames are sampled in a plume that rises from its matte, and trails its motion."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import cv2
 import numpy as np
@@ -21,6 +21,8 @@ from soundini.sampling.compositing.window import FULL_FROM
 from soundini.sampling.pipeline.elements import flame_size
 from soundini.sampling.pipeline.fires import Crop, FireWindow
 
+LINGERING = 0.6
+"""Seconds in which flames die down where the matte of their thing was last seen."""
 _REACH = 2.7
 """Sides of a thing's site, in halves of the sides that its moments give. Limbs reach beyond those."""
 _FLAMES = (0.1, 0.5, 0.45)
@@ -33,22 +35,38 @@ _SINGED, _FACE = 0.2, 0.9
 """Share of its light that a thing loses, and the share of the flames that its face is spared."""
 
 
-@dataclass(frozen=True)
+@dataclass
 class _Burning:
+    """The flames of a thing.
+
+    Attributes:
+        seen: the last frame with a matte.
+        lost: for the number of each frame without one, what ``seen`` was then.
+    """
+
     velocities: Mapping[int, tuple[float, float]]
     follower: Follower = field(default_factory=Follower)
+    seen: CuedFrame | None = None
+    lost: dict[int, CuedFrame] = field(default_factory=dict)
 
     def lean(self, at: CuedFrame) -> float:
+        at = self.lost.get(at.number, at)
         return _TRAIL * Thing(at.frame.mask, self.velocities.get(at.number, (0, 0))).lean
 
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
+        if self.seen and not at.frame.mask.any():
+            self.lost[at.number] = self.seen
+            lost_for = float(at.cue.times[0] - self.seen.cue.times[0])
+            sprites.active[0].opacity = max(0, 1 - (lost_for / LINGERING) ** 2)
+            return
+        self.seen = replace(at)  # the copy drops its cached scene, which is large
         thing, size = Thing(at.frame.mask), at.frame.mask.shape
         y, x = np.divide(thing.centre, size).tolist()
         height, width = (_REACH * np.divide(thing.reach, size)).tolist()
         site = Site(x, y + height / 2, width, height, 1, occluders=())
         if not sprites.active:
             sprites.spawn(site, at.age, 1)
-        sprites.active[0].site = sprites.active[0].site.approach(site)
+        sprites.active[0].site, sprites.active[0].opacity = sprites.active[0].site.approach(site), 1
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         spot, rise, lean = sprite.spot_at(at), _rise(at, sprite), self.lean(at)
@@ -60,7 +78,7 @@ class _Burning:
         at, (height, width) = crop.at, crop.picture.shape[2:]
         extent, lean = self.extent(at, crop.sprite), self.lean(at)
         rise = _rise(at, crop.sprite) * (0.3 + 0.35 * (at.level + at.held))
-        matte = at.stage.inside(at.frame.mask)
+        matte = at.stage.inside(self.lost.get(at.number, at).frame.mask)
         fuel = smoothstep(blur(matte / max(matte.max(), 1e-6), 0.1 * rise * len(matte)), 0, 0.65)
         plume = np.zeros((height, width), np.float32)
         for share in np.linspace(0, 1, 16, endpoint=False).tolist():
@@ -77,16 +95,16 @@ class _Burning:
         """Leave only the brightest tongues in front of the thing, so that it can be recognised."""
         frame, matte = at.frame, at.scene.matte
         layer = np.zeros((*matte.shape, 4), np.float32)
-        if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
-            return layer
         lay_over(layer, picture, self.extent(at, sprite))
+        light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
+        if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
+            return layer * (opacity * smoothstep(light, *_EMBERS))[..., None]
         face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
-        light = layer[..., 1]
         dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
         tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE * face)
         layer *= lerp(smoothstep(light, *_EMBERS), tongues, matte)[..., None]
         layer[..., 3] += _SINGED * matte * (1 - face) * (1 - layer[..., 3])
-        return layer * min(1, at.held / FULL_FROM)
+        return layer * opacity
 
 
 def _rise(at: CuedFrame, sprite: Sprite) -> float:
@@ -105,4 +123,5 @@ class BurningWindow(FireWindow):
         assert isinstance(burning, _Burning)
         plumes = torch.from_numpy(np.stack([*map(burning.plume, crops)]))[:, None]
         leans, seed = [burning.lean(crop.at) for crop in crops], self.sampler.recipe.seed
+        burning.lost = {n: at for n, at in burning.lost.items() if n >= crops[0].at.number}
         return heat_of_plumes(plumes, leans, self.timeline, seed, moves=self.config.natural_motion)

@@ -7,12 +7,13 @@ from typing import Any
 
 import numpy as np
 
-from soundini.base.pixels import blur, grey, lerp, tint
+from soundini.base.pixels import blur, grey, lerp, smoothstep, tint
 from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
 from soundini.kit.layout import Spot
+from soundini.kit.scene import Moment
 from soundini.placement.sites import Site
-from soundini.sampling.compositing.layers import CuedFrame, lay_over
+from soundini.sampling.compositing.layers import Bend, CuedFrame, lay_over
 from soundini.sampling.compositing.sites import (
     char_ground,
     cloud_opacity,
@@ -26,6 +27,12 @@ FILLED = 0.87
 """About the share of its crop's sides that a fire or an explosion fills. A larger one would show the edges."""
 _BLAST, _DRIFT = 1.5, 0.08
 """Factor by which an explosion is higher than the fire that it comes from, and the share by which smoke grows in a second."""
+_ABOVE = (0.2, 0.55)
+"""Frame heights by which such an explosion's crop may reach above the frame: in older jobs, and now. It bursts in the lower half."""
+_FORESIGHT, _IN_VIEW = 1.5, (0.2, 0.8)
+"""Seconds for which an explosion looks ahead along a pan, and the shares of the frame's width between which it stays."""
+_TURBULENCE = 0.05
+"""Largest displacement of the rim of a cloud, in its heights."""
 _FLASH, _GLARE = 0.09, np.array([1.3, 1.05, 0.7], np.float32)
 """Seconds in which the flash of a bang falls to a third, and its colour."""
 
@@ -49,7 +56,8 @@ class Flames:
         flames, share = self._extent(at, sprite), self._explodes(at)
         if not (share and at.placement.spills):
             return flames
-        height = max(flames.height, min(_BLAST * flames.height, flames.row + 0.2))
+        above = _ABOVE[at.placement.recipe.effect.has("explosions_in_view")]
+        height = max(flames.height, min(_BLAST * flames.height, flames.row + above))
         more, wider = share * (height - flames.height), share * max(0, 1.1 * height - flames.width)
         return Spot(
             flames.row + 0.1 * more, flames.column, flames.height + more, flames.width + wider
@@ -80,7 +88,8 @@ class Flames:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size)
         extent, explodes = self.extent(at, sprite), self._explodes(at)
-        lay_over(layer, picture[:, :: -1 if sprite.number % 2 else 1].copy(), extent)
+        picture = picture[:, :: -1 if sprite.number % 2 else 1].copy()
+        lay_over(layer, picture, extent, _turbulence(at, at.age, explodes) if explodes else None)
         _add_flash(layer, at, extent, at.age if self.explodes.get(at.number) else math.inf)
         return sprite.opacity * float(lerp(1, cloud_opacity(at), explodes)) * _defocused(layer, at)
 
@@ -88,7 +97,16 @@ class Flames:
 class Cloud:
     """An explosion whose growth was sampled, so the compositor does not scale it."""
 
-    update = staticmethod(track_explosions)
+    def update(self, at: CuedFrame, sprites: Sprites) -> None:
+        """Keep a cloud that chooses its own place in view: it bursts ahead of a pan, and its smoke drifts with the camera."""
+        count, placement = sprites.count, at.placement
+        track_explosions(at, sprites)
+        effect = placement.recipe.effect
+        if not effect.has("explosions_in_view") or placement.is_given or effect.place:
+            return
+        for cloud in sprites.active if placement.spills and placement.region.added is None else ():
+            x = cloud.site.x - (_pan_ahead(at, cloud.site) / 2 if sprites.count > count else 0)
+            cloud.site = replace(cloud.site, x=min(max(x, _IN_VIEW[0]), _IN_VIEW[1]))
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)
@@ -101,9 +119,31 @@ class Cloud:
 
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
-        lay_over(layer, picture, extent := self.extent(at, sprite))
+        lay_over(layer, picture, extent := self.extent(at, sprite), _turbulence(at, sprite.age))
         _add_flash(layer, at, extent, sprite.age)
         return sprite.opacity * _defocused(layer, at)
+
+
+def _pan_ahead(at: CuedFrame, site: Site) -> float:
+    """Return how far the camera will carry a site to the right while it burns, as a share of the frame's width."""
+    frames = round(_FORESIGHT / max(float(at.cue.durations[0]), 1e-3))
+    later = min(at.number + frames, at.placement.frames[-1])
+    return at.placement.carry(site, at.number, later).x - site.x
+
+
+def _turbulence(at: CuedFrame, age: float, amount: float = 1.0) -> Bend | None:
+    """Fray the outline of a cloud with eddies that rise. The billows from which it is sampled are round."""
+    if not at.placement.recipe.effect.has("explosions_in_view"):
+        return None
+
+    def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        still = replace(at.scene, moment=Moment())
+        places = rows + 0.15 * age, columns
+        reach = amount * _TURBULENCE * smoothstep(np.hypot(rows - 0.65, columns - 0.5), 0.05, 0.3)
+        down, across = (reach * (still.noise(name, 0.06, places) - 0.5) for name in "yx")
+        return rows + down, columns + across
+
+    return bend
 
 
 def flame_size(at: CuedFrame) -> float:

@@ -15,6 +15,7 @@ from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
 from soundini.masks.parts import BACKGROUND, names_in
 from soundini.materials.body import outlines_thing
+from soundini.materials.surface import shows_backdrop
 from soundini.models.store import SMALL_PACK, UNETS
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
@@ -128,7 +129,7 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
             return "explosion"
         if is_thing and not blazes(look):
             return "coat"
-    if is_open and has("backdrops") and look.picture in LASTING and placement.is_behind_close_up:
+    if is_open and has("backdrops") and shows_backdrop(placement, look):
         return "surface"
     return choose_compositor(look, placement, overlaid)
 

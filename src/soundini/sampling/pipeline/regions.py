@@ -15,7 +15,7 @@ from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look
 from soundini.materials.canvas import Projection
 from soundini.materials.course import COVERED
-from soundini.materials.surface import CALM, Tiling, begin_surface
+from soundini.materials.surface import CALM, Tiling, begin_surface, shows_backdrop
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
@@ -109,14 +109,23 @@ class _Surface(TakeLayer):
         # A storm is dark between claps, and a bolt lights it.
         flash = self.is_storm * at.peak * math.exp(-at.age / BOLT_DECAY)
         level = at.held - _FLASH * flash if self.is_storm else at.level
-        stand_in = at.placement.find_stand_in(self.look.parts)
-        box = stand_in.box(at.frame.mask.shape) if stand_in else self.box
+        box = shown_box(at.placement, self.look, self.box)
         shown, cover = Projection.of(to_array(picture), box), cover_of(at, self.look)
         if self.look.picture in LASTING:  # a quiet sunrise is smaller, and no brighter
             cover, level = min(at.held / COVERED, 1), _UNDIMMED
         return begin_surface(
             at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
         )
+
+
+def shown_box(placement: Placement, look: Look, crop: Box) -> Box:
+    """Return where the pictures of a surface are shown. That is their crop, unless it is not their place."""
+    if (stand_in := placement.find_stand_in(look.parts)) is None:
+        return crop
+    height, width = placement.region.frame_size
+    if shows_backdrop(placement, look):
+        return Box(0, 0, width, height)
+    return stand_in.box((height, width))
 
 
 class SurfaceWindow(RegionWindow):
@@ -158,8 +167,10 @@ class SurfaceWindow(RegionWindow):
         mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
         cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
         bare = source.lerp(extrapolate(source, mask), cover)
-        if self._placement.find_stand_in(self._look.parts):
-            # It is shown elsewhere, so the shapes of its crop mean nothing.
+        placement, look = self._placement, self._look
+        is_backdrop = shows_backdrop(placement, look) and sampler.recipe.effect.has("horizons")
+        if placement.find_stand_in(look.parts) or is_backdrop:
+            # It is shown elsewhere or hides the scene, so the shapes of its crop mean nothing.
             bare, cover = torch.zeros_like(source), torch.ones_like(cover)
         loud = replace(self.timeline, levels=np.ones(len(mask)))
         aids = loud, sampler.pack, self.config.replace(round_boxes=False), sampler.recipe.seed

@@ -29,13 +29,13 @@ from soundini.paper.pipeline.stages import (
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.compositing.sampler import SceneSampler
-from soundini.sampling.pipeline.burning import BurningWindow
+from soundini.sampling.pipeline.burning import LINGERING, BurningWindow
 from soundini.sampling.pipeline.coats import CoatWindow
 from soundini.sampling.pipeline.depths import DepthsWindow
 from soundini.sampling.pipeline.fires import FireWindow
 from soundini.sampling.pipeline.growth import grown_from
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
-from soundini.sampling.pipeline.swatches import StillWindow, SwatchRenderer
+from soundini.sampling.pipeline.swatches import SampledSwatch, StillWindow, SwatchRenderer
 from soundini.sampling.pipeline.window import PipelineInputs
 from soundini.sampling.windows.plan import (
     Kind,
@@ -73,6 +73,10 @@ class PipelineSampler(SceneSampler):
     """Runs the pipeline's loop on overlapping windows."""
 
     config: PipelineConfig
+
+    @cached_property
+    def _swatches(self) -> dict[bytes, SampledSwatch]:
+        return {}
 
     @cached_property
     def stride(self) -> int:
@@ -148,6 +152,13 @@ class PipelineSampler(SceneSampler):
             inputs.seam,
             state,
         )
+
+    def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> SampledSwatch | None:
+        if entry.kind != "swatch" or self.terms:
+            return None
+        given = inputs.source, inputs.sound_embeds
+        key = b"".join(each.float().numpy(force=True).tobytes() for each in given)
+        return self._swatches.setdefault(key, SampledSwatch())
 
     def step_costs(self, entry: PlanEntry) -> np.ndarray:
         if not entry.rows:
@@ -295,7 +306,19 @@ class PipelineSampler(SceneSampler):
         return replace(whole, y=top, height=bottom + 1 - top)
 
     def _is_shown(self, row: int) -> bool:
-        return bool(self.bounds[row] and self.dynamics.held[row])
+        return bool((self.bounds[row] or self._lingers(row)) and self.dynamics.held[row])
+
+    def _lingers(self, row: int) -> bool:
+        """Return whether the flames of a thing burn on in a frame that has lost its matte."""
+        if self.kinds[row] != "burning" or not self.recipe.effect.has("lingering_flames"):
+            return False
+        times, shots = self.dynamics.times, self.cues.shots
+        recent = range(int(times.searchsorted(times[row] - LINGERING, "right")), row)
+        return any(
+            self.bounds[i] and self.dynamics.held[i] and self.kinds[i] == "burning"
+            for i in recent
+            if shots[i] == shots[row]
+        )
 
     @cached_property
     def _kinds(self) -> list[PictureKind]:

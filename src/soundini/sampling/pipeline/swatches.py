@@ -3,7 +3,7 @@
 The small prior knows no perspective, and guidance over a whole lawn is too thin to form each flower.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import pairwise
 
@@ -27,16 +27,19 @@ from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.compositing.window import to_array
 from soundini.sampling.pipeline.billboards import Billboards
-from soundini.sampling.pipeline.regions import SurfaceWindow
+from soundini.sampling.pipeline.regions import SurfaceWindow, shown_box
 from soundini.sampling.pipeline.window import PipelineInputs, Swatch
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
 _SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
 """Side of the nearest swatch, as a multiple of the size of its region."""
+_FINER = {FLOOR: 0.82, CEILING: 0.55}
+"""Factors on those in all but older jobs. Large things show their flaws, and large stars look like stains."""
 _BACKDROP = 1.35
-"""The same behind a close-up."""
-_SHARPENING = 0.7
+"""Side of a swatch behind a close-up."""
+_SHARPENING, _FLATTER = 0.45, 0.12
+"""Gain on the finest detail, and the share of its contrast that a picture loses. Strong guidance makes it harsh."""
 _COLOURFUL, _MUTED = (0.05, 0.08), 0.45
 """Deviations from the main hue between which other colours are meant, and the share that stays of those that are not."""
 
@@ -51,14 +54,27 @@ class SwatchRenderer(Renderer):
     config: PipelineConfig
 
     def prepare(self) -> PipelineInputs:
-        start = Start.plain(self.timeline.select([0]), self.batch.window.size).mottled(
-            self.sampler.recipe.seed
-        )
+        # Without the number of its frame, it gets the same noise in every take, and in a preview.
+        timeline = replace(self.timeline.select([0]), frames=np.zeros(1, int))
+        start = Start.plain(timeline, self.batch.window.size).mottled(self.sampler.recipe.seed)
         return PipelineInputs.of(self.batch.entry, start, FlowPairs.still(start.matte[1:]), Seam())
 
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Swatch]:
         picture = to_array(torch.from_numpy(finished.result))
         return list(self.batch.frames), Swatch(_mute_specks(picture))
+
+
+@dataclass
+class SampledSwatch:
+    """Keeps a swatch for the later takes of its sound."""
+
+    window: FinishedWindow | None = None
+
+    def load_window(self) -> FinishedWindow | None:
+        return self.window
+
+    def save_window(self, window: FinishedWindow) -> None:
+        self.window = replace(window, seconds=0.0)
 
 
 class StillWindow(SurfaceWindow):
@@ -71,7 +87,7 @@ class StillWindow(SurfaceWindow):
         assert swatch is not None
         facing = self._placement.choose_facing(look.parts)
         if facing is CEILING or (facing is FLOOR and look.motion.is_upright):
-            lay = Billboards(swatch).render
+            lay = Billboards(swatch, varies=self.sampler.recipe.effect.has("varied_things")).render
         else:
             lay = partial(_lay_flat, Tile.of(remove_seam(swatch).clip(0, 1).transpose(2, 0, 1)))
         frames = torch.empty(len(planes), 3, *size, device=device)
@@ -90,6 +106,7 @@ class StillWindow(SurfaceWindow):
         start = self.start
         frames = self.interpolate(sampled - start.frames[self.rows]).add_(start.frames)
         for frame in frames:  # in place, because they are large
+            frame.lerp_(frame.mean((1, 2), keepdim=True), _FLATTER)
             light = frame.mean(0, keepdim=True)
             frame.lerp_(light, self.timeline.kind.greyer)
             frame += _SHARPENING * (light - blurred(light[None], 1)[0])
@@ -99,12 +116,13 @@ class StillWindow(SurfaceWindow):
         """Return the homography from pixels of the crop to swatches."""
         placement, look, (height, width) = self._placement, self._look, self.sampler.frame_size
         facing, stand_in = placement.choose_facing(look.parts), placement.find_stand_in(look.parts)
-        box = stand_in.box((height, width)) if stand_in else self.box
+        box = shown_box(placement, look, self.box)
         rows, columns = self.batch.window.size
         crop = np.array([(box.width / columns, 0, box.x), (0, box.height / rows, box.y), (0, 0, 1)])
         plane = placement.find_plane(facing, frame, stand_in) / (width, height, 1)
         is_backdrop = placement.is_behind_close_up and placement.recipe.effect.has("backdrops")
         side = _BACKDROP if is_backdrop and not stand_in else _SWATCH[facing]
+        side *= _FINER.get(facing, 1) if placement.recipe.effect.has("varied_things") else 1
         return np.diag([1, 1, side / facing.tile]) @ plane @ crop
 
 

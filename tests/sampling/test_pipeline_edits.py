@@ -163,6 +163,30 @@ def test_a_seam_is_as_steady_as_the_other_steps_only_because_it_is_replayed(
     assert jump() > 2
 
 
+@pytest.mark.parametrize(
+    ("said", "frames", "has_seams"),
+    [
+        ("sea", [STILL] * 7, True),
+        ("sea", [STILL] * 4 + [make.texture(64, 64, 1) // 3] * 4, False),
+        ("0s:sea,0.5s:fire", [STILL] * 7, False),
+        ("birdsong", [STILL] * 4, False),
+    ],
+)
+def test_only_a_border_across_which_a_picture_goes_on_is_a_seam(
+    on_lawn, prepare, said, frames, has_seams
+):
+    with prepare(frames, said) as edit:
+        assert len(edit.passes[0].sampler.plan) > 1
+        *_, end = edit.run(sources(edit))
+    assert (end.seams is not None) == has_seams
+
+
+def test_a_loss_without_weight_is_not_said_to_have_acted(prepare):
+    with prepare([STILL] * 2, guidance__lambda_sound=0) as edit:
+        *_, end = edit.run(sources(edit))
+    assert {"sound", "flow"} & {*end.sampled["frame"]} == {"flow"}
+
+
 def test_windows_share_a_frame_within_a_shot_and_sample_eight_a_second(prepare):
     with prepare(None, part=("10", "55")) as edit:
         (one,) = edit.passes
@@ -429,6 +453,14 @@ def test_without_a_sky_no_house_shows_through_a_soft_picture(on_lawn, prepare, s
     assert np.abs(edited[0] - edited[1])[:28].mean((1, 2)).max() < 13
     lawn = np.s_[-12:, 80:, 1]  # beside the person's key light
     assert np.corrcoef(edited[1][lawn].ravel(), frame[lawn].ravel())[0, 1] > 0.95
+
+
+def test_a_sky_that_replaces_the_background_spares_what_is_kept(on_lawn, prepare, tmp_path):
+    frame, kept = view().copy(), np.zeros(view().shape[:2], np.uint8)
+    frame[:36], kept[4:16, 90:102] = 128, 255
+    Image.fromarray(kept).save(path := tmp_path / "kept.png")
+    change = change_of(prepare([frame], "crowing", {"keep": [str(path)]}))[0, 7:13, :, 1]
+    assert change[:, 60:80].std() > 5 > 3 * change[:, 93:99].std()  # it takes only the light
 
 
 def test_a_meadow_fills_the_gap_between_legs(on_lawn, prepare):

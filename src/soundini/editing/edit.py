@@ -47,7 +47,8 @@ def run_passes(
     progress = Progress(store, sum(one.steps for one in passes))
     seams = None
     if first.sampler and not first.painting:
-        seams = SeamMeter([each.window for each in first.sampler.plan])
+        shown = [each.window for each in first.sampler.plan if not each.is_draft]
+        seams = SeamMeter(shown, first.sampler.breaks)
     changes: list[float] = []
 
     def measure(item: Frame | EditEvent) -> Frame | EditEvent:

@@ -34,7 +34,7 @@ from soundini.kit.subject import has_subject, light_subject
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
 from soundini.materials.foam import add_foam
-from soundini.placement.placement import Placement
+from soundini.materials.horizon import above_horizon, has_horizons, shows_backdrop, through_mist
 from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, Facing, region_size
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.stock import exposure_of
@@ -83,8 +83,6 @@ SHADING = 0.5
 """Exponent of the old surface's brightness in that of the new."""
 DIMMEST = 0.25
 """Added to the brightness of a scene, so that a surface can be seen at night."""
-HORIZON, HORIZON_ROWS, MIST = (0.1, -0.14), (0.3, 0.92), 0.035
-"""For a sky that replaces the background, in picture heights: its fade around the horizon, the limits of that, and its blur."""
 SKYLIGHT, PORTRAIT_LIGHT = 0.15, 0.3
 """Exponent of a soft sky's hue in the light on the land, and that of this light on a portrait."""
 GAP = 0.06
@@ -143,7 +141,7 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
             _render_things, facing, in_front=is_missing, is_subdued=placement.is_portrait
         )
     elif tiling.is_lasting and shows_backdrop(placement, look):
-        render, stand_in = partial(_render_backdrop, is_subdued=placement.is_portrait), None
+        render, stand_in = partial(_render_backdrop, is_portrait=placement.is_portrait), None
     elif facing is FLOOR and rains and not is_missing:
         render = _render_puddles
     elif facing is FLOOR and is_water(look):
@@ -167,17 +165,6 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
         return replace(render(moved, tiling, plane, FOREGROUND), mask=at.frame.mask)
 
     return render_elsewhere
-
-
-def shows_backdrop(placement: Placement, look: Look) -> bool:
-    """Return whether a look replaces all that stands behind the figures, for lack of a place of its own."""
-    if look.picture not in LASTING:
-        return False
-    has_horizons = placement.recipe.effect.has("horizons")
-    if stand_in := placement.find_stand_in(look.parts):
-        return has_horizons and stand_in.is_missing and stand_in.part == "sky"
-    is_mist = look.picture == "soft" and placement.is_background
-    return placement.is_behind_close_up or (has_horizons and is_mist)
 
 
 def _render_solid(
@@ -298,7 +285,7 @@ def _render_sky(
             old = exposure
         gain = lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * tiling.cover)
         gain = lerp(gain, gain.mean(), PALE * tiling.is_lasting)
-        if tiling.is_lasting and at.placement.recipe.effect.has("horizons"):
+        if tiling.is_lasting and has_horizons(at.placement):
             gain = gain * ((new + 0.01) / (new.mean() + 0.01)) ** (SKYLIGHT * tiling.cover)
         gain = gain**PORTRAIT_LIGHT if is_subdued else gain
         gain = lerp(gain, FLASH_LIGHT, tiling.flash * is_missing)
@@ -312,50 +299,33 @@ def _render_sky(
         # A soft sky stays half shown for long, and its bright parts alone would look solarised.
         alpha = (alpha if tiling.is_lasting else reveal(order, alpha)) * (1 - _remains(scene))
     if has_horizon:
-        sky, alpha = _with_mist(scene, picture, _subdued(sky) if is_subdued else sky, alpha)
+        behind = (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
+        land = _spread(scene.coarse(picture), behind)
+        sky, alpha = through_mist(scene, land, _subdued(sky) if is_subdued else sky, alpha)
     alpha *= scene.layers.background if has_horizon else 1 - scene.layers.hiding(0, occluders)
     decontaminate(picture, scene.layers.front if is_missing else 1 - scene.matte, alpha)
     return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte)
 
 
-def _with_mist(
-    scene: Scene, picture: np.ndarray, sky: np.ndarray, alpha: np.ndarray
-) -> tuple[np.ndarray, np.ndarray]:
-    """Fade from a scene to a sky through a mist of their colours. Half of each would look like a double exposure."""
-    behind = (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
-    mist = blend(_spread(scene.coarse(picture), behind), scene.coarse(sky), scene.coarse(alpha))
-    mist = scene.enlarged(blur(mist, MIST * len(mist)))
-    return blend(mist, sky, smoothstep(alpha, 0.45, 1)), smoothstep(alpha, 0, 0.6)
-
-
 def _render_backdrop(
-    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...], *, is_subdued: bool
+    at: Backdrop,
+    tiling: Tiling,
+    plane: np.ndarray,
+    occluders: tuple[str, ...],
+    *,
+    is_portrait: bool,
 ) -> Frame:
-    """Composite a sky behind the figures. It fades out above the floor, so that they do not float."""
-    scene, frame = at.scene, at.frame
-    rows = scene.coarse_grid[0] / scene.size[0]
-    floor = scene.coarse_parts("ground", "water")
-    if has_horizon := at.placement.recipe.effect.has("horizons"):
-        horizon = _find_horizon(scene, floor)
-        # A portrait needs no floor to stand on.
-        horizon = horizon * (1 - HORIZON[1]) if is_subdued else horizon.clip(0, HORIZON_ROWS[1])
-        matte = smoothstep(rows - horizon.clip(HORIZON_ROWS[0]), *HORIZON)
-        mask = np.ones_like(frame.mask)
-    else:
-        matte, mask = smoothstep(rows + 0.5 * blur(floor, 4), 0.92, 0.6), frame.mask
-    mask = mask * frame.seen.in_frame(scene.enlarged(matte.astype(np.float32)))
-    above = replace(at, frame=replace(frame, mask=mask))
-    looks = {"has_horizon": has_horizon, "is_subdued": is_subdued and has_horizon}
-    return replace(
-        _render_sky(above, tiling, plane, occluders, is_missing=True, **looks), mask=frame.mask
+    mask, has_horizon = above_horizon(at, is_portrait=is_portrait), has_horizons(at.placement)
+    edited = _render_sky(
+        replace(at, frame=replace(at.frame, mask=mask)),
+        tiling,
+        plane,
+        occluders,
+        is_missing=True,
+        has_horizon=has_horizon,
+        is_subdued=is_portrait and has_horizon,
     )
-
-
-def _find_horizon(scene: Scene, floor: np.ndarray) -> np.ndarray:
-    """Return the row at which the floor begins in each coarse column, in picture heights. Unlike its edge, its area is steady."""
-    free = (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1)
-    floor, free = (cv2.GaussianBlur(x, (0, 1), 0.2 * x.shape[1]) for x in (floor, free))
-    return 1 - (floor / (free + 0.02)).mean(0)
+    return replace(edited, mask=at.frame.mask)
 
 
 def _render_puddles(

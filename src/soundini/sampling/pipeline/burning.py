@@ -66,7 +66,8 @@ class _Burning:
         site = Site(x, y + height / 2, width, height, 1, occluders=())
         if not sprites.active:
             sprites.spawn(site, at.age, 1)
-        sprites.active[0].site, sprites.active[0].opacity = sprites.active[0].site.approach(site), 1
+        flames = sprites.active[0]
+        flames.site, flames.opacity = flames.site.approach(site), 1
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         spot, rise, lean = sprite.spot_at(at), _rise(at, sprite), self.lean(at)

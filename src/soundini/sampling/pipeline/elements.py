@@ -28,7 +28,7 @@ FILLED = 0.87
 _BLAST, _DRIFT = 1.5, 0.08
 """Factor by which an explosion is higher than the fire that it comes from, and the share by which smoke grows in a second."""
 _ABOVE = (0.2, 0.55)
-"""Frame heights by which such an explosion's crop may reach above the frame: in older jobs, and now. It bursts in the lower half."""
+"""Frame heights by which such an explosion's crop may reach above the frame: in older jobs, and now. It bursts low in it."""
 _FORESIGHT, _IN_VIEW = 1.5, (0.2, 0.8)
 """Seconds for which an explosion looks ahead along a pan, and the shares of the frame's width between which it stays."""
 _TURBULENCE = 0.05
@@ -102,9 +102,10 @@ class Cloud:
         count, placement = sprites.count, at.placement
         track_explosions(at, sprites)
         effect = placement.recipe.effect
-        if not effect.has("explosions_in_view") or placement.is_given or effect.place:
+        is_put = placement.is_given or effect.place or placement.region.added is not None
+        if is_put or not (placement.spills and effect.has("explosions_in_view")):
             return
-        for cloud in sprites.active if placement.spills and placement.region.added is None else ():
+        for cloud in sprites.active:
             x = cloud.site.x - (_pan_ahead(at, cloud.site) / 2 if sprites.count > count else 0)
             cloud.site = replace(cloud.site, x=min(max(x, _IN_VIEW[0]), _IN_VIEW[1]))
 

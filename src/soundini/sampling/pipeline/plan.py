@@ -15,7 +15,7 @@ from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
 from soundini.masks.parts import BACKGROUND, names_in
 from soundini.materials.body import outlines_thing
-from soundini.materials.surface import shows_backdrop
+from soundini.materials.horizon import shows_backdrop
 from soundini.models.store import SMALL_PACK, UNETS
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack

@@ -15,7 +15,8 @@ from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look
 from soundini.materials.canvas import Projection
 from soundini.materials.course import COVERED
-from soundini.materials.surface import CALM, Tiling, begin_surface, shows_backdrop
+from soundini.materials.horizon import has_horizons, shows_backdrop
+from soundini.materials.surface import CALM, Tiling, begin_surface
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
@@ -168,7 +169,7 @@ class SurfaceWindow(RegionWindow):
         cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
         bare = source.lerp(extrapolate(source, mask), cover)
         placement, look = self._placement, self._look
-        is_backdrop = shows_backdrop(placement, look) and sampler.recipe.effect.has("horizons")
+        is_backdrop = shows_backdrop(placement, look) and has_horizons(placement)
         if placement.find_stand_in(look.parts) or is_backdrop:
             # It is shown elsewhere or hides the scene, so the shapes of its crop mean nothing.
             bare, cover = torch.zeros_like(source), torch.ones_like(cover)

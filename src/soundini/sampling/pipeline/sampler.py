@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property, reduce
 from itertools import accumulate
 
@@ -73,10 +73,7 @@ class PipelineSampler(SceneSampler):
     """Runs the pipeline's loop on overlapping windows."""
 
     config: PipelineConfig
-
-    @cached_property
-    def _swatches(self) -> dict[bytes, SampledSwatch]:
-        return {}
+    _swatches: dict[bytes, SampledSwatch] = field(default_factory=dict, init=False)
 
     @cached_property
     def stride(self) -> int:
@@ -85,6 +82,11 @@ class PipelineSampler(SceneSampler):
     @property
     def counts_keyframes(self) -> bool:
         return False
+
+    @property
+    def unweighted(self) -> set[str]:
+        names = "sound", "directional", "flow", "background", "range"
+        return {name for name in names if not getattr(self.config, f"lambda_{name}")}
 
     def split(self) -> list[Window]:
         """Cut each take into windows that share one sampled frame. All of them have the same crop."""

@@ -188,6 +188,18 @@ class Sampler(ABC):
         """Return the sampling of the same frames by a sound of another strength, and without hits, for an estimate."""
         return replace(self, cues=replace(self.cues, strength=strength))
 
+    @property
+    def breaks(self) -> set[int]:
+        """The frames that begin another picture: after a cut, and in a chain also after a silence or another sound."""
+        plan = self.plan if self.recipe.window.chained else ()
+        firsts = (each.window.start for each in plan if each.predecessor is None)
+        return {*self.cues.shot_borders, *firsts}
+
+    @property
+    def unweighted(self) -> set[str]:
+        """The losses that are reported although their weight is 0."""
+        return set()
+
     def recipe_of(self, entry: PlanEntry) -> Recipe:
         return self.recipe.replace(**entry.settings) if entry.settings else self.recipe
 
@@ -303,7 +315,8 @@ class _Steps:
             finished = replace(renderer.finish(torch.empty(0)), losses=self._losses)
         if finished is not stored and progress.store is not None:
             progress.store.save(self.first_window + index, finished)
-        progress.add(self.first_window, finished, self.sampler.steps_of(entry), entry.canvas)
+        steps, idle = self.sampler.steps_of(entry), self.sampler.unweighted
+        progress.add(self.first_window, finished, steps, entry.canvas, idle)
         return finished
 
     def _sample(

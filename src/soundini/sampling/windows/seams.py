@@ -1,6 +1,6 @@
 """Measure how steady an edit is: the borders of its windows, and its warp error. Importing this needs no torch."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from itertools import pairwise
 from typing import Any
 
@@ -33,10 +33,13 @@ class SeamMeter:
     and the pixels of the region, weighted by the mean of both masks. The seam is the mean over the pairs across borders
     divided by the mean over all others: 1 where a border changes no more than the rest. Pairs that show no edit in either frame
     are left out. One frame is held.
+
+    Args:
+        breaks: the pairs, as in :func:`border_pairs`, in which the picture is meant to change. They are left out too.
     """
 
-    def __init__(self, windows: Sequence[Window]) -> None:
-        self._borders = border_pairs(windows)
+    def __init__(self, windows: Sequence[Window], breaks: Collection[int] = ()) -> None:
+        self._borders, self._breaks = border_pairs(windows), breaks
         self._sums = {True: 0.0, False: 0.0}
         self._pairs = {True: 0, False: 0}
         self._before: tuple[np.ndarray, np.ndarray] | None = None
@@ -49,7 +52,7 @@ class SeamMeter:
         """
         change = change_of(source, edited)
         mask = measured(mask)
-        if self._before is not None:
+        if self._before is not None and index not in self._breaks:
             last, last_mask = self._before
             weight = mask + last_mask
             if mean_size(change, weight) or mean_size(last, weight):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -122,13 +122,20 @@ class Progress:
     def spend(self, seconds: float) -> None:
         self.seconds += seconds
 
-    def add(self, first_window: int, finished: FinishedWindow, steps: int, canvas: str) -> None:
-        """Count a finished window of the pass that begins with ``first_window``."""
+    def add(
+        self,
+        first_window: int,
+        finished: FinishedWindow,
+        steps: int,
+        canvas: str,
+        idle: Collection[str] = (),
+    ) -> None:
+        """Count a finished window of the pass that begins with ``first_window``. The ``idle`` losses have not acted."""
         self.steps += steps
         self.seconds += finished.seconds
         self.losses[first_window] = losses = finished.losses
         self.warp[first_window] = self.warp.get(first_window, WarpSums()) + finished.warp
         if steps:
-            acted = {*self.sampled.get(canvas, ()), *filter(losses.get, losses)}
+            acted = {*self.sampled.get(canvas, ()), *filter(losses.get, losses.keys() - {*idle})}
             names = dict.fromkeys((*losses, *sorted(acted)))
             self.sampled[canvas] = [name for name in names if name in acted]

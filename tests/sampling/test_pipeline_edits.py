@@ -362,6 +362,22 @@ def test_under_water_a_figure_keeps_its_colour_and_the_drawing_is_named(on_lawn,
     assert np.median(red[PERSON]) > 0.6 > np.median(red[:24, 60:])
 
 
+def test_under_water_a_head_shows_although_its_matte_is_missing(on_lawn, prepare):
+    frame = with_person(cloth(72, 128, (128, 128, 128), 0), 24, 24, np.s_[16:])
+    frame[12:16:2] = 20  # a part of the wall, for the parser
+    contrast = (change_of(prepare([frame], "underwater", {}))[0] + frame)[11:16, :, 1].std(0)
+    assert contrast[30:42].mean() > 1.4 * contrast[90:].mean()
+
+
+def test_flames_reach_down_into_the_upper_edge_of_a_thing(on_lawn, prepare):
+    frames = [with_person(view(), 20, 64, np.s_[24:68])] * 3
+    now, before = (
+        change_of(prepare(frames, "fire", {"region": "person"}, effect__look=x)) for x in (10, 9)
+    )
+    more = (now - before)[:, :, 36:68, 1]
+    assert more[:, 24:27].mean() > 3 > abs(more[:, 46:58].mean())
+
+
 def test_an_explosion_flashes_expands_at_once_and_rises_as_smoke(on_lawn, prepare):
     change = change_of(prepare([view()] * 18, "explosion", {}, sound__times="0.125"))
     assert change.mean((1, 2, 3)).argmax() == 1

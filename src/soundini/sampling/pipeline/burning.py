@@ -33,6 +33,8 @@ _EMBERS = (0.02, 0.28)
 """Levels of green between which flames appear beside it. Dull red ones would outline it."""
 _SINGED, _FACE = 0.2, 0.9
 """Share of its light that a thing loses, and the share of the flames that its face is spared."""
+_LARGEST_FACE, _ROOTS = 0.15, 0.22
+"""Share of a thing that its face fills at most, and the depth of flames in its upper edge, in its shorter sides."""
 
 
 @dataclass
@@ -103,9 +105,24 @@ class _Burning:
         face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
         dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
         tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE * face)
-        layer *= lerp(smoothstep(light, *_EMBERS), tongues, matte)[..., None]
+        body = matte
+        if at.placement.recipe.effect.has("soft_figures"):
+            # Sunlit fur passes for a face too, but is larger than one.
+            is_face = min(1, (_LARGEST_FACE * matte.sum() / ((face * matte).sum() + 1)) ** 2)
+            body = matte * (1 - _roots(at, sprite, light) * (1 - is_face * face))
+        layer *= lerp(smoothstep(light, *_EMBERS), tongues, body)[..., None]
         layer[..., 3] += _SINGED * matte * (1 - face) * (1 - layer[..., 3])
         return layer * opacity
+
+
+def _roots(at: CuedFrame, sprite: Sprite, light: np.ndarray) -> np.ndarray:
+    """Return where the flames above a thing reach down into it. They would otherwise seem to burn behind it."""
+    matte, spot = at.scene.coarse(at.scene.matte), sprite.spot_at(at)
+    rows = max(2, round(_ROOTS * min(spot.height, spot.width) * len(matte)))
+    depth = at.scene.enlarged(
+        cv2.blur(matte / max(matte.max(), 1e-6), (3, rows), anchor=(1, rows - 1))
+    )
+    return smoothstep(1.2 * light - depth, -0.1, 0.3) * smoothstep(depth, 1, 0.7)
 
 
 def _rise(at: CuedFrame, sprite: Sprite) -> float:

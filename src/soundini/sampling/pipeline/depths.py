@@ -8,8 +8,10 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.pixels import blend, blur, lerp, tint
+from soundini.base.pixels import blend, blur, lerp, read, tint
 from soundini.drawing.stream import Frame
+from soundini.kit.scene import Scene
+from soundini.kit.waves import TILE, caustics
 from soundini.paper.pipeline.start import Start
 from soundini.sampling.compositing.layers import CuedFrame
 from soundini.sampling.compositing.window import to_array
@@ -22,6 +24,10 @@ _HAZE, _NEAR = (0.68, 0.3), 0.12
 """Opacity of the water at the top and at the bottom of the frame, and the share of it that lies before a figure."""
 _LAMP = np.array([0.45, 0.2, 0.1], np.float32)
 """Light that figures gain. The drawn water takes it again, so faces keep some of their colour."""
+_CLEARING = 0.05
+"""Width over which the water clears towards a figure, in picture heights."""
+_CAUSTICS, _NET = np.array([0.07, 0.14, 0.15], np.float32), 0.5
+"""Contrast of the caustics on a figure, and their texels in a unit."""
 
 
 class _Depths(TakeLayer):
@@ -34,14 +40,34 @@ class _Depths(TakeLayer):
                 to_array(picture), at.frame.mask.shape[::-1], interpolation=cv2.INTER_CUBIC
             )
             front = blur(scene.layers.front, 0.004 * scene.size[0])
+            light = tint(front, _LAMP)
+            if at.placement.recipe.effect.has("soft_figures"):
+                front, light = _immersed(scene)
             haze = np.linspace(*_HAZE, len(front), dtype=np.float32)[:, None] * lerp(
                 1, _NEAR, front
             )
             haze *= at.held**0.5 * (1 if spills else scene.matte)
-            lit = scene.picture * (1 + tint(front, at.held * _LAMP))
+            lit = scene.picture * (1 + at.held * light)
             return at.with_scene(blend(lit, at.stage.inside(water), haze), haze)
 
         return composite
+
+
+def _immersed(scene: Scene) -> tuple[np.ndarray, np.ndarray]:
+    """Return how clear the water is around the figures, and the light that they gain from a lamp and from the waves.
+
+    The water clears gradually, so a figure does not look pasted on, and a head that its matte has missed still shows.
+    """
+    figures = 1 - scene.layers.background
+    coarse = scene.coarse(figures)
+    around = blur(cv2.dilate(coarse, np.ones((len(coarse) // 6 | 1, 3))), _CLEARING * len(coarse))
+    clear = np.maximum(0.85 * blur(figures, 0.004 * len(figures)), 0.75 * scene.enlarged(around))
+    rows, columns = np.indices(scene.size, np.float32) * np.float32(_NET / scene.unit)
+    net = read(
+        caustics(scene.seed, scene.moment.time), 0.7 * rows % TILE, columns % TILE, tiled=True
+    )
+    ripples = figures * (np.minimum(net, 3) - 1)
+    return clear, tint(clear, 0.75 * _LAMP) + tint(ripples, _CAUSTICS)
 
 
 class DepthsWindow(RegionWindow):

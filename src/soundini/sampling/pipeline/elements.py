@@ -31,8 +31,8 @@ _ABOVE = (0.2, 0.55)
 """Frame heights by which such an explosion's crop may reach above the frame: in older jobs, and now. It bursts low in it."""
 _FORESIGHT, _IN_VIEW = 1.5, (0.2, 0.8)
 """Seconds for which an explosion looks ahead along a pan, and the shares of the frame's width between which it stays."""
-_TURBULENCE = 0.05
-"""Largest displacement of the rim of a cloud, in its heights."""
+_TURBULENCE, _RESHAPING = 0.05, 0.35
+"""Range of the displacement at the rim of a cloud, and at the tips of a further fire, in their heights."""
 _FLASH, _GLARE = 0.09, np.array([1.3, 1.05, 0.7], np.float32)
 """Seconds in which the flash of a bang falls to a third, and its colour."""
 
@@ -89,7 +89,8 @@ class Flames:
         layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size)
         extent, explodes = self.extent(at, sprite), self._explodes(at)
         picture = picture[:, :: -1 if sprite.number % 2 else 1].copy()
-        lay_over(layer, picture, extent, _turbulence(at, at.age, explodes) if explodes else None)
+        bend = _turbulence(at, at.age, explodes) if explodes else _reshaping(at, sprite)
+        lay_over(layer, picture, extent, bend)
         _add_flash(layer, at, extent, at.age if self.explodes.get(at.number) else math.inf)
         return sprite.opacity * float(lerp(1, cloud_opacity(at), explodes)) * _defocused(layer, at)
 
@@ -143,6 +144,19 @@ def _turbulence(at: CuedFrame, age: float, amount: float = 1.0) -> Bend | None:
         reach = amount * _TURBULENCE * smoothstep(np.hypot(rows - 0.65, columns - 0.5), 0.05, 0.3)
         down, across = (reach * (still.noise(name, 0.06, places) - 0.5) for name in "yx")
         return rows + down, columns + across
+
+    return bend
+
+
+def _reshaping(at: CuedFrame, sprite: Sprite) -> Bend | None:
+    """Give each further fire an outline of its own. All of them show one picture."""
+    if not (sprite.number and at.placement.recipe.effect.has("varied_things")):
+        return None
+
+    def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        still, places = replace(at.scene, moment=Moment()), (rows + sprite.number, columns)
+        down, across = (still.noise(x, 0.45, places, octaves=1) - 0.5 for x in "yx")
+        return rows + _RESHAPING * (1.15 - rows) * down, columns + 0.5 * _RESHAPING * across
 
     return bend
 

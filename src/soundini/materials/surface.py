@@ -242,16 +242,18 @@ def _render_things(
     things = _relight(
         scene, things, near, sunlight(daylight(scene)), facing.shading * (not in_front)
     )
-    things = _subdued(things) if is_subdued else things
+    if is_subdued:  # snow on the ground would turn grey
+        is_lit = wades and at.placement.recipe.effect.has("varied_things")
+        things = _subdued(things, 0 if is_lit else SUBDUED)
     picture = scene.picture.copy()
     decontaminate(picture, front, alpha)
     return at.with_scene(blend(picture, things, alpha), reach)
 
 
-def _subdued(things: np.ndarray) -> np.ndarray:
+def _subdued(things: np.ndarray, darker: float = SUBDUED) -> np.ndarray:
     """Soften and darken a pattern behind a portrait, as a lens and a key light would. It would outshine the face."""
     soft = blur(things, DEFOCUS * len(things))
-    return soft / (1 + SUBDUED * grey(soft)[..., None])
+    return soft / (1 + darker * grey(soft)[..., None])
 
 
 def _contact_shadow(scene: Scene, figures: np.ndarray) -> np.ndarray:

@@ -174,8 +174,9 @@ class SpriteCompositor:
 
 
 def _with_riders(hidden: np.ndarray, figures: np.ndarray) -> np.ndarray:
-    """Bring all figures to the front that touch one there. A rider's feet are high up, although he is as near as his horse."""
-    labels = cv2.connectedComponents(cv2.dilate((figures > 0.3).view(np.uint8), np.ones((5, 5))))[1]
+    """Bring all figures to the front that touch one there. A rider's feet are high up, although the horse is near."""
+    touching = cv2.dilate((figures > 0.3).view(np.uint8), np.ones((5, 5)))
+    labels = cv2.connectedComponents(touching)[1].astype(np.intp)
     nearest = np.zeros(labels.max() + 1, np.float32)
     np.maximum.at(nearest, labels[::4, ::4], (hidden * (figures > 0.9))[::4, ::4])
     return np.maximum(hidden, figures * nearest[labels])

@@ -32,7 +32,7 @@ def shows_backdrop(placement: Placement, look: Look) -> bool:
 
 
 def above_horizon(at: Backdrop, *, is_portrait: bool) -> np.ndarray:
-    """Return the mask of a backdrop in a frame. It fades out above the floor, so that the figures do not float."""
+    """Return where a backdrop shows. It fades out where the floor begins, so that figures still stand on something."""
     scene, frame = at.scene, at.frame
     rows = scene.coarse_grid[0] / scene.size[0]
     floor = scene.coarse_parts("ground", "water")

@@ -159,11 +159,8 @@ class SpriteCompositor:
             picture = scene.picture
             for layer, site in layers:
                 hidden = at.hiding(replace(site, depth=site.depth - self._leeway))
-                hidden = (
-                    _with_riders(hidden, at.hiding(replace(site, depth=0)))
-                    if self._leeway
-                    else hidden
-                )
+                if self._leeway:
+                    hidden = _with_riders(hidden, at.hiding(replace(site, depth=0)))
                 picture = add_layer(scene, picture, layer, _without_holes(hidden))
             if spills:
                 return at.with_scene(picture, None)

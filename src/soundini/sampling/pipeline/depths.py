@@ -25,9 +25,9 @@ _HAZE, _NEAR = (0.68, 0.3), 0.12
 _LAMP = np.array([0.45, 0.2, 0.1], np.float32)
 """Light that figures gain. The drawn water takes it again, so faces keep some of their colour."""
 _CLEARING = 0.05
-"""Width over which the water clears towards a figure, in picture heights."""
+"""Blur of the clear water around a figure, in picture heights."""
 _CAUSTICS, _NET = np.array([0.07, 0.14, 0.15], np.float32), 0.5
-"""Contrast of the caustics on a figure, and their texels in a unit."""
+"""Contrast of the caustics on a figure in red, green and blue, and how fine their pattern is."""
 
 
 class _Depths(TakeLayer):
@@ -39,10 +39,11 @@ class _Depths(TakeLayer):
             water = cv2.resize(
                 to_array(picture), at.frame.mask.shape[::-1], interpolation=cv2.INTER_CUBIC
             )
-            front = blur(scene.layers.front, 0.004 * scene.size[0])
-            light = tint(front, _LAMP)
             if at.placement.recipe.effect.has("soft_figures"):
                 front, light = _immersed(scene)
+            else:
+                front = blur(scene.layers.front, 0.004 * scene.size[0])
+                light = tint(front, _LAMP)
             haze = np.linspace(*_HAZE, len(front), dtype=np.float32)[:, None] * lerp(
                 1, _NEAR, front
             )

@@ -27,12 +27,14 @@ FILLED = 0.87
 """About the share of its crop's sides that a fire or an explosion fills. A larger one would show the edges."""
 _BLAST, _DRIFT = 1.5, 0.08
 """Factor by which an explosion is higher than the fire that it comes from, and the share by which smoke grows in a second."""
-_ABOVE = (0.2, 0.55)
-"""Frame heights by which such an explosion's crop may reach above the frame: in older jobs, and now. It bursts low in it."""
+_ABOVE, _OLDER_ABOVE = 0.55, 0.2
+"""How far its crop may reach above the frame, in frame heights. The fireball fills only the lower part of the crop."""
 _FORESIGHT, _IN_VIEW = 1.5, (0.2, 0.8)
 """Seconds for which an explosion looks ahead along a pan, and the shares of the frame's width between which it stays."""
-_TURBULENCE, _RESHAPING = 0.05, 0.35
-"""Range of the displacement at the rim of a cloud, and at the tips of a further fire, in their heights."""
+_TURBULENCE = 0.05
+"""How far noise warps the rim of a cloud, as a share of its height."""
+_RESHAPING = 0.35
+"""How far noise warps the tips of each copy of a fire, as a share of its height."""
 _FLASH, _GLARE = 0.09, np.array([1.3, 1.05, 0.7], np.float32)
 """Seconds in which the flash of a bang falls to a third, and its colour."""
 
@@ -56,7 +58,7 @@ class Flames:
         flames, share = self._extent(at, sprite), self._explodes(at)
         if not (share and at.placement.spills):
             return flames
-        above = _ABOVE[at.placement.recipe.effect.has("explosions_in_view")]
+        above = _ABOVE if at.placement.recipe.effect.has("explosions_in_view") else _OLDER_ABOVE
         height = max(flames.height, min(_BLAST * flames.height, flames.row + above))
         more, wider = share * (height - flames.height), share * max(0, 1.1 * height - flames.width)
         return Spot(
@@ -139,11 +141,9 @@ def _turbulence(at: CuedFrame, age: float, amount: float = 1.0) -> Bend | None:
         return None
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        still = replace(at.scene, moment=Moment())
-        places = rows + 0.15 * age, columns
         reach = amount * _TURBULENCE * smoothstep(np.hypot(rows - 0.65, columns - 0.5), 0.05, 0.3)
-        down, across = (reach * (still.noise(name, 0.06, places) - 0.5) for name in "yx")
-        return rows + down, columns + across
+        down, across = _displacements(at, rows + 0.15 * age, columns, 0.06, octaves=3)
+        return rows + reach * down, columns + reach * across
 
     return bend
 
@@ -154,11 +154,18 @@ def _reshaping(at: CuedFrame, sprite: Sprite) -> Bend | None:
         return None
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        still, places = replace(at.scene, moment=Moment()), (rows + sprite.number, columns)
-        down, across = (still.noise(x, 0.45, places, octaves=1) - 0.5 for x in "yx")
+        down, across = _displacements(at, rows + sprite.number, columns, 0.45, octaves=1)
         return rows + _RESHAPING * (1.15 - rows) * down, columns + 0.5 * _RESHAPING * across
 
     return bend
+
+
+def _displacements(
+    at: CuedFrame, rows: np.ndarray, columns: np.ndarray, cell: float, *, octaves: int
+) -> list[np.ndarray]:
+    """Read two fields of noise around 0. Unlike the scene's own noise, they do not move with the camera."""
+    still = replace(at.scene, moment=Moment())
+    return [still.noise(name, cell, (rows, columns), octaves=octaves) - 0.5 for name in "yx"]
 
 
 def flame_size(at: CuedFrame) -> float:

@@ -120,7 +120,7 @@ class _Surface(TakeLayer):
 
 
 def shown_box(placement: Placement, look: Look, crop: Box) -> Box:
-    """Return where the pictures of a surface are shown. That is their crop, unless it is not their place."""
+    """Return where the pictures of a surface are shown. That is their crop, unless they have a stand-in."""
     if (stand_in := placement.find_stand_in(look.parts)) is None:
         return crop
     height, width = placement.region.frame_size

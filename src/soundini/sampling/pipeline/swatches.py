@@ -35,9 +35,9 @@ from soundini.sampling.windows.store import FinishedWindow
 _SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
 """Side of the nearest swatch, as a multiple of the size of its region."""
 _FINER = {FLOOR: 0.82, CEILING: 0.55}
-"""Factors on those in all but older jobs. Large things show their flaws, and large stars look like stains."""
+"""Factors on these sides, except in older jobs. Large things show their flaws, and large stars look like stains."""
 _BACKDROP = 1.35
-"""Side of a swatch behind a close-up."""
+"""Side of a swatch that is the backdrop of a close-up, as a multiple of the size of its region."""
 _GRADE, _OLDER_GRADE = (0.45, 0.12), (0.7, 0.0)
 """Gain on the finest detail, and the share of its contrast that a picture loses. Strong guidance makes it harsh."""
 _COLOURFUL, _MUTED = (0.05, 0.08), 0.45

@@ -321,10 +321,31 @@ def test_water_grows_into_a_meadow_from_its_far_side(on_lawn):
     assert far[5] / far[-1] > 2 * near[5] / near[-1]
 
 
-@pytest.mark.parametrize(("said", "grows"), [("sea", True), ("crowing", False)])
-def test_only_sounds_with_one_place_grow_into_each_other(on_lawn, prepare, said, grows):
-    with prepare([view()] * 12, f"0s:birdsong,1s:{said}", {}) as edit:
+@pytest.mark.parametrize(
+    ("before", "after", "mask", "grows"),
+    [
+        ("birdsong", "sea", {}, True),
+        ("birdsong", "crowing", {}, False),
+        ("fire", "sea", {}, False),
+        ("coin", "fire", {"region": "person"}, True),
+        ("thunderstorm", "steam", {"whole_frame": True}, True),
+        ("underwater", "steam", {"whole_frame": True}, True),
+    ],
+)
+def test_only_sounds_with_one_place_grow_into_each_other(
+    on_lawn, prepare, before, after, mask, grows
+):
+    with prepare([view()] * 12, f"0s:{before},1s:{after}", mask) as edit:
         assert [x.grows for x in edit.passes[0].sampler.plan if x.fades_in] == [grows]
+
+
+@pytest.mark.parametrize(("said", "rises"), [("0s:sea,0.1s:fire", 1), ("0s:fire,0.1s:sea", -1)])
+def test_flames_climb_a_figure_and_die_down_from_its_head(on_lawn, prepare, said, rises):
+    frames = [with_person(view(), 20, 64, np.s_[12:68])] * 14
+    change = change_of(prepare(frames, said, {"region": "person"}, 16, window__frames=7))
+    red = np.diff(change[..., 30:70, 0] - change[..., 30:70, 2], axis=0)
+    head, feet = ((rises * red[:, x].mean((1, 2))).argmax() for x in (np.s_[14:22], np.s_[58:66]))
+    assert rises * (head - feet) >= 2
 
 
 @pytest.mark.parametrize(
@@ -332,6 +353,7 @@ def test_only_sounds_with_one_place_grow_into_each_other(on_lawn, prepare, said,
     [
         ("0s:fire,0.5s:explosion", 8, True),
         ("0s:birdsong,0.5s:sea", 8, True),
+        ("0s:fire,0.5s:sea", 8, True),
         ("0s:river,0.5s:sea", 2, True),  # every pair lies across a seam
         ("sea", 2, False),
     ],

@@ -36,37 +36,38 @@ class SampledLayer(Handover, ABC):
         """Do the part of compositing that needs the frames in their order, and return the rest for any thread."""
 
 
-def composite_layer(
+def render_layer(
     sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
 ) -> list[Frame]:
-    """Render each new frame of a window with its picture, and fade out the last picture of the sound before.
-
-    If the pictures grow out of that one, both layers show them, and only the ways of compositing are cross-faded.
-    """
-    first, grows = batch.window.start, batch.entry.grows
-    fade = batch.window.sampled[: None if grows else _FADING][-1]
-    is_new = [
-        i >= batch.shared and sampler.dynamics.held[first + i] for i in range(len(batch.frames))
-    ]
+    """Render each new frame of a window with its picture."""
+    first = batch.window.start
 
     def begin(frame: Frame, i: int) -> Callable[[], Frame]:
-        if not is_new[i]:
+        if i < batch.shared or not sampler.dynamics.held[first + i]:
             return lambda: frame
         return layer.begin(cue_frame(sampler, frame, first + i), first + i, pictures[i])
 
     threads = min(thread_count(), _MOST_THREADS)
-    rendered = edit_in_threads(iter(batch.frames), len(is_new), begin, threads)
-    frames = [each for each in rendered if isinstance(each, Frame)]
-    for i in range(fade + 1) if batch.entry.fades_in else ():
-        if is_new[i]:
-            frame, new, row = batch.frames[i], frames[i], first + i
+    rendered = edit_in_threads(iter(batch.frames), len(batch.frames), begin, threads)
+    return [each for each in rendered if isinstance(each, Frame)]
+
+
+def composite_layer(
+    sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
+) -> list[Frame]:
+    """Render a window, and fade out the last picture of the sound before.
+
+    If the pictures grow out of that one, both layers show them, and only the ways of compositing are cross-faded.
+    """
+    frames, grows = render_layer(sampler, batch, layer, pictures), batch.entry.grows
+    fade = batch.window.sampled[: None if grows else _FADING][-1]
+    for i in range(batch.shared, fade + 1) if batch.entry.fades_in else ():
+        if sampler.dynamics.held[row := batch.window.start + i]:
             assert isinstance(batch.outgoing, SampledLayer)
-            at = cue_frame(sampler, frame, row)
-            old = batch.outgoing.begin(
-                at, row, pictures[i] if grows else batch.outgoing.last
-            )().edited
-            share = i / fade
-            frames[i] = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
+            at, share = cue_frame(sampler, batch.frames[i], row), i / fade
+            old = batch.outgoing.begin(at, row, pictures[i] if grows else batch.outgoing.last)()
+            mixed = cv2.addWeighted(frames[i].edited, share, old.edited, 1 - share, 0)
+            frames[i] = replace(frames[i], edited=mixed)
     return frames
 
 

@@ -1,6 +1,6 @@
 """Render windows of a thing that takes the look of a sound. Their crop follows it, and it keeps its shading and its face."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -69,29 +69,41 @@ class CoatWindow(PipelineWindow):
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         """Start from a swatch that sticks to the thing, or from a colour that moves with it."""
-        coat, batch, size = self.layer, self.batch, self.batch.window.size
-        assert isinstance(coat, _Coat)
-        # A preview has the size of its first window, which need not be square.
-        size = max(size), max(size)
-        tile = None if coat.swatch is None else blur(remove_seam(coat.swatch), 0.6)
-        crops = np.zeros((len(batch.frames), *size, 4), np.float32)
-        for i, frame in enumerate(batch.frames):
-            if pose := coat.follow(frame, batch.window.start + i):
-                picture = (
-                    pose.square.cut(frame.source, size[0]) / 255
-                    if tile is None
-                    else _wrapped(tile, pose, size)
-                )
-                crops[i] = np.dstack([picture, pose.square.cut(frame.mask, size[0])])
-        start = Start.plain(self.timeline, size)
-        pictures, mask = torch.from_numpy(crops).movedim(3, 1).to(start.frames).split(3, 1)
-        pictures = 2 * pictures - 1
+        frames, swatch, size = self.batch.frames, self.layer.swatch, self._size
+        start, mask = Start.plain(self.timeline, size), self._cut([each.mask for each in frames])
+        if swatch is None:
+            pictures = self.crop([each.source for each in frames])
+        else:
+            tile = blur(remove_seam(swatch), 0.6)
+            pictures = 2 * self._stack(lambda _, pose: _wrapped(tile, pose, size), 3) - 1
+            start = replace(start, source=pictures, frames=pictures)
         motion = region_motion(estimate_pairs(pictures, self.sampler.pack.flow), pictures, mask)
-        return start if tile is None else replace(start, source=pictures, frames=pictures), motion
+        return start, motion
+
+    def crop(self, pictures: Sequence[np.ndarray]) -> Tensor:
+        return self._cut(pictures) / 127.5 - 1
 
     def pictures(self, sampled: Tensor) -> Tensor:
         start = self.start
         return start.grade(start.frames + self.interpolate(sampled - start.frames[self.rows]))
+
+    @property
+    def _size(self) -> tuple[int, int]:
+        side = max(self.batch.window.size)  # a preview's size need not be square
+        return side, side
+
+    def _cut(self, pictures: Sequence[np.ndarray]) -> Tensor:
+        channels = np.atleast_3d(pictures[0]).shape[2]
+        return self._stack(lambda i, pose: pose.square.cut(pictures[i], self._size[0]), channels)
+
+    def _stack(self, make: Callable[[int, Pose], np.ndarray], channels: int) -> Tensor:
+        """Make a picture for each frame. It is black where the thing is not seen."""
+        assert isinstance(self.layer, _Coat)
+        crops = np.zeros((len(self.batch.frames), *self._size, channels), np.float32)
+        for i, frame in enumerate(self.batch.frames):
+            if pose := self.layer.follow(frame, self.batch.window.start + i):
+                crops[i] = np.atleast_3d(make(i, pose))
+        return torch.from_numpy(crops).movedim(3, 1).to(self.timeline.targets)
 
 
 def _wrapped(tile: np.ndarray, pose: Pose, size: tuple[int, int]) -> np.ndarray:

@@ -1,11 +1,12 @@
 """Render windows of a fire or an explosion. Their crop follows its site, and what burns is put back where it was sampled."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import count
 from typing import NamedTuple
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
@@ -44,6 +45,7 @@ class Crop(NamedTuple):
 class _Fire(TakeLayer):
     """The sites of a take, and the last crop around them. All crops get the size of the first."""
 
+    recedes = True
     element: Element
     compositor: SpriteCompositor
     crop: Crop | None = None
@@ -69,10 +71,17 @@ class FireWindow(PipelineWindow):
         return _Fire(element, SpriteCompositor(element, leeway=_LEEWAY * is_free))
 
     def make_start(self) -> tuple[Start, FlowPairs]:
-        crops = self._track()
-        source = torch.cat([crop.picture for crop in crops])
-        heat = self.find_heat(crops).to(source)
+        source = torch.cat([crop.picture for crop in self._crops])
+        heat = self.find_heat(self._crops).to(source)
         return Start(source, source, heat, self.timeline).ignited(heat), FlowPairs.still(heat[1:])
+
+    def crop(self, pictures: Sequence[np.ndarray]) -> Tensor:
+        cut = []
+        for (at, sprite, own), picture in zip(self._crops, pictures, strict=True):
+            other = replace(at, frame=replace(at.frame, source=picture))
+            extent, size = self.fire.element.extent(at, sprite), (own.shape[2], own.shape[3])
+            cut.append(crop_around(other, extent, size, self.sampler.pack))
+        return torch.cat(cut)
 
     def find_heat(self, crops: list[Crop]) -> Tensor:
         sound = replace(self.timeline.sound, peak=FILLED**2 * self.timeline.sound.peak)
@@ -104,8 +113,9 @@ class FireWindow(PipelineWindow):
         colours = colours.lerp(colours * shade_billows(start.heat), ramp(ages, 0, 0.5))
         return 2 * torch.cat([alpha * colours, alpha], 1) - 1
 
-    def _track(self) -> list[Crop]:
-        """Follow the site through the window, and return the crop around it in each frame."""
+    @cached_property
+    def _crops(self) -> list[Crop]:
+        """The crop around the site in each frame. Finding them follows the site through the window."""
         sampler, batch, fire = self.sampler, self.batch, self.fire
         if isinstance(fire.element, Flames):
             shares = self.timeline.shares["explosion"].tolist()

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
+import cv2
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.base.pixels import blur, grey, smoothstep
+from soundini.base.resize import shrink
+from soundini.drawing.stream import Frame
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import ramp, resized, soften
 from soundini.paper.pipeline.start import Start
@@ -17,6 +23,13 @@ _FRONT = 0.1
 """Share of the window in which one place changes."""
 _LEAD = 0.12
 """Share of the window by which a pixel's start changes to the new sound before the front shows it."""
+_SLOPE = 14
+"""How much more the order of pixels depends on their row than on the relief of the old picture. With less, it is patchy."""
+_RECEDING = 0.6
+"""Most seconds in which flames or a flood recede. Their last picture would soon be seen to stand still."""
+_ROWS, _ABOVE = 135, 0.4
+"""Rows of a front in a frame, and how far it reaches above a region, in the height of that."""
+_Crop = Callable[[Sequence[np.ndarray]], Tensor]
 
 
 def grown_from(target: Tensor, timeline: Timeline) -> Timeline:
@@ -46,7 +59,8 @@ class Growth:
         last = resized(last, size)
         light = last.mean(1, keepdim=True)
         relief = soften(light, 0.005) - soften(light, 0.08)
-        height = relief / (relief.std() + 1e-4) + torch.linspace(0, 6, size[0]).to(last)[:, None]
+        slope = torch.linspace(0, _SLOPE, size[0]).to(last)[:, None]
+        height = relief / (relief.std() + 1e-4) + slope
         shown = (
             height[resized(matte.amax(0, keepdim=True), size) >= 0.5 * matte.mean()].sort().values
         )
@@ -68,3 +82,50 @@ class Growth:
         """Keep the old picture ahead of the front. Sampling it again would replace each flower by another."""
         pictures = resized(pictures, (self.old.shape[2], self.old.shape[3]))
         return self.old.lerp(pictures, ramp(self.since, 0, _FRONT))
+
+
+@dataclass(frozen=True)
+class SceneGrowth:
+    """A growth between pictures that are composited in different ways, and so can only meet in the frame.
+
+    Args:
+        old: the frames as the old sound would show them.
+        since: as in :class:`Growth`, for a small copy of each.
+        crop: cuts the window's crops out of any frames.
+    """
+
+    old: Sequence[np.ndarray]
+    since: Sequence[np.ndarray]
+    crop: _Crop
+
+    @classmethod
+    def of(cls, old: Sequence[Frame], crop: _Crop, seconds: float, *, recedes: bool) -> SceneGrowth:
+        """Let the new picture climb its region, or follow the old one down if that recedes, in a window of some seconds."""
+        span = (1 - _FRONT) * (min(1, _RECEDING / seconds) if recedes else 1)
+        orders = [1 - x if recedes else x for x in map(_climb, old)]
+        since = [i / (len(old) - 1) - span * order for i, order in enumerate(orders)]
+        return cls([frame.edited for frame in old], since, crop)
+
+    def start_from(self, start: Start) -> Start:
+        shares = [self._passed(i, -_LEAD, 0) for i in range(len(self.old))]
+        passed = self.crop([np.dstack([(255 * x).astype(np.uint8)] * 3) for x in shares])
+        return replace(start, frames=self.crop(self.old).lerp(start.frames, (passed + 1) / 2))
+
+    def show(self, i: int, new: Frame) -> Frame:
+        share = self._passed(i, 0, _FRONT)
+        return replace(new, edited=cv2.blendLinear(new.edited, self.old[i], share, 1 - share))
+
+    def _passed(self, i: int, begin: float, end: float) -> np.ndarray:
+        return smoothstep(cv2.resize(self.since[i], self.old[i].shape[1::-1]), begin, end)
+
+
+def _climb(frame: Frame) -> np.ndarray:
+    """Return a small field that rises from 0 at the foot of a frame's region to 1 above it, along the relief of its picture."""
+    height, width = frame.mask.shape
+    size = max(1, round(_ROWS * width / height)), _ROWS
+    light = grey(shrink(frame.edited, size).astype(np.float32))
+    relief = blur(light, 0.01 * _ROWS) - blur(light, 0.08 * _ROWS)
+    inside = np.flatnonzero(shrink(frame.mask, size).any(1)).tolist() or [0, _ROWS]
+    foot, top = inside[-1], max(0, inside[0] - _ABOVE * (inside[-1] - inside[0]))
+    rise = (foot - np.arange(_ROWS, dtype=np.float32)[:, None]) / max(1, foot - top)
+    return (rise + relief / (relief.std() + 1e-4) / (2 * _SLOPE)).clip(0, 1)

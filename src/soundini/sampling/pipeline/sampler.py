@@ -36,7 +36,7 @@ from soundini.sampling.pipeline.fires import FireWindow
 from soundini.sampling.pipeline.growth import grown_from
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pipeline.swatches import SampledSwatch, StillWindow, SwatchRenderer
-from soundini.sampling.pipeline.window import PipelineInputs
+from soundini.sampling.pipeline.window import KEEP_CROP, PipelineInputs
 from soundini.sampling.windows.plan import (
     Kind,
     PlanEntry,
@@ -55,6 +55,8 @@ _GLANCE, _STRAY = 12, 0.02
 """Frames between the masks by which a surface is cropped, and the share of each that may lie above its box, or below."""
 _SLOW_CHANGE, _LEAST_STEP = 1.0, 0.1
 """Seconds around a window in which a change of class counts, and the share of ``min_change`` that then remains."""
+_SAME_PLACE = 0.5
+"""Share of the box around two regions that each has to fill to count as the same place."""
 _WINDOWS = {
     "swatch": SwatchRenderer,
     "still": StillWindow,
@@ -269,19 +271,31 @@ class PipelineSampler(SceneSampler):
         return [range(rows[0], rows[-1] + 1) for rows in each]
 
     def _shares_place(self, row: int) -> bool:
-        """Return whether a frame covers the same surface or thing as the one before."""
+        """Return whether a frame shows its sound in the same place as the one before."""
+        if {*self.kinds[row - 1 : row + 1]} == {"surface"} or not self._samples_changes:
+            return self._shares_crop(row)
+        if self.placement_of(row).is_given:
+            return True
+        if not {*self.kinds[row - 1 : row + 1]} <= {"frame", "depths"}:
+            return False
+        old, new = (self._bounds_of(range(i, i + 1)) for i in (row - 1, row))
+        *each, both = (box.width * box.height for box in (old, new, old.union(new)))
+        return min(each) > _SAME_PLACE * both
+
+    def _shares_crop(self, row: int) -> bool:
+        """Return whether a frame covers the same surface or thing as the one before, and in the same way."""
 
         def place(row: int) -> object:
             parts, shot = self.dynamics.look[row].parts, self.placement_of(row)
             return self.kinds[row], self._is_shown(row), shot, shot.find_stand_in(parts)
 
-        may_grow = row > 0 and self._samples_changes and self.kinds[row] in ("surface", "coat")
+        may_grow = row > 0 and self._samples_changes and self.kinds[row] in KEEP_CROP
         return may_grow and place(row) == place(row - 1)
 
     def _cropped_takes(self) -> Iterator[tuple[range, Box | None]]:
-        """Yield each take with its crop, if it shows anything. Takes that grow into each other have the same."""
+        """Yield each take with its crop, if it shows anything. Takes that share one have the same."""
         takes = self._takes
-        for run in runs_of(accumulate(not self._shares_place(take.start) for take in takes)):
+        for run in runs_of(accumulate(not self._shares_crop(take.start) for take in takes)):
             rows, box = range(takes[run[0]].start, takes[run[-1]].stop), None
             if self._is_shown(rows.start):
                 box = roi_box(

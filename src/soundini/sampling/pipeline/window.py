@@ -1,10 +1,10 @@
 """Prepare one window for the pipeline's loop, and interpolate what it has sampled."""
 
 from abc import abstractmethod
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Self
+from typing import ClassVar, Self
 
 import numpy as np
 import torch
@@ -21,12 +21,20 @@ from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.compositing.sampler import SceneSampler
-from soundini.sampling.compositing.window import SampledLayer, composite_layer
-from soundini.sampling.pipeline.growth import Growth
+from soundini.sampling.compositing.window import (
+    SampledLayer,
+    composite_layer,
+    cue_frame,
+    render_layer,
+)
+from soundini.sampling.pipeline.growth import Growth, SceneGrowth
 from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
 from soundini.sampling.windows.plan import PlanEntry
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
+
+KEEP_CROP = "surface", "coat"
+"""Kinds whose pictures grow into another of their kind within one crop."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -63,8 +71,10 @@ class TakeLayer(SampledLayer):
     Attributes:
         sample: that frame as it was sampled, and ``seam`` its steps.
         swatch: from which the frames start, if the take has one.
+        recedes: whether it sinks when another picture grows into its place.
     """
 
+    recedes: ClassVar[bool] = False
     sample: Tensor = field(init=False)
     swatch: np.ndarray | None = field(default=None, init=False)
     seam: Mapping[str, np.ndarray] = field(default_factory=dict, init=False)
@@ -95,6 +105,10 @@ class PipelineWindow(Renderer):
     @abstractmethod
     def make_start(self) -> tuple[Start, FlowPairs]:
         """Return the start of all frames, and the motion of the scene in their crops."""
+
+    @abstractmethod
+    def crop(self, pictures: Sequence[np.ndarray]) -> Tensor:
+        """Cut the crops of :meth:`make_start` out of other pictures of the frames."""
 
     @abstractmethod
     def pictures(self, sampled: Tensor) -> Tensor:
@@ -131,8 +145,11 @@ class PipelineWindow(Renderer):
         if self.config.colour_start or self.config.second_stage:  # not for the paper's networks
             sampled = self.start.select(self.rows).sharpen(sampled)
         shown, growth = self.pictures(sampled), self._prepared[2]
-        pictures = (growth.show(shown) if growth else shown).split(1)
+        pictures = (growth.show(shown) if isinstance(growth, Growth) else shown).split(1)
         layer.last = pictures[-1]
+        if isinstance(growth, SceneGrowth):
+            frames = render_layer(self.sampler, self.batch, layer, pictures)
+            return [growth.show(*each) for each in enumerate(frames)], layer
         return composite_layer(self.sampler, self.batch, layer, pictures), layer
 
     def interpolate(self, sampled: Tensor) -> Tensor:
@@ -147,11 +164,21 @@ class PipelineWindow(Renderer):
         return frames
 
     @cached_property
-    def _prepared(self) -> tuple[Start, FlowPairs, Growth | None]:
-        (start, motion), growth = self.make_start(), None
-        if self.batch.entry.grows:
-            assert isinstance(self.batch.outgoing, TakeLayer)
-            growth = Growth.of(self.batch.outgoing.last, motion, start.matte)
+    def _prepared(self) -> tuple[Start, FlowPairs, Growth | SceneGrowth | None]:
+        start, motion = self.make_start()
+        growth = self._grow(start, motion) if self.batch.entry.grows else None
         if self.config.natural_motion and len(motion) and not self.timeline.shares["still"].all():
             motion = add_own_motion(motion, start.matte, self.timeline)
         return replace(start, timeline=self.timeline), motion, growth
+
+    def _grow(self, start: Start, motion: FlowPairs) -> Growth | SceneGrowth:
+        old, first = self.batch.outgoing, self.batch.window.start
+        assert isinstance(old, TakeLayer)
+        if self.sampler.kinds[first - 1] == self.sampler.kinds[first] in KEEP_CROP:
+            return Growth.of(old.last, motion, start.matte)
+        frames = [
+            old.begin(cue_frame(self.sampler, frame, row), row, old.last)()
+            for row, frame in enumerate(self.batch.frames, first)
+        ]
+        seconds = float(self.timeline.sound.durations.sum())
+        return SceneGrowth.of(frames, self.crop, seconds, recedes=old.recedes)

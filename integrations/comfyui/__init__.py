@@ -14,14 +14,14 @@ from PIL import Image
 
 from soundini import MediaError, Recipe, Sound, SoundEditor, layer
 from soundini.base.generators import finish
-from soundini.config.presets import preset_of
+from soundini.config.presets import PIPELINE, preset_of
 from soundini.editing.arrays import array_clip, array_request
 from soundini.editing.inputs import making_masks
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LAPTOP_PACKS
+from soundini.models.store import LAPTOP_PACKS, SMALL_PACK
 from soundini.request.edit import MaskRequest, is_sampled, preset_for
 from soundini.request.mattes import has_large_parser, with_mattes
 from soundini.scene.objects.following import load_network
@@ -47,6 +47,7 @@ _MATTES = (
     ["auto", "quick", "fine"],
     {"tooltip": "Fine mattes are slower, and need: soundini weights fetch recommended"},
 )
+_PRESET = "pipeline is the paper's method. It takes minutes, and needs: soundini weights fetch recommended"
 _MODELS = "Or materials, paper-small, paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
@@ -83,7 +84,7 @@ class EditBySound:
                 "fps": ("FLOAT", {**fps, "tooltip": "Frames a second."}),
                 "strength": ("FLOAT", {**strength, "tooltip": _STRENGTH}),
                 "seed": ("INT", {"default": 0, "min": 0, "max": 2**53 - 1}),
-                "preset": (["fast", "quality"],),
+                "preset": (["fast", "quality", PIPELINE], {"tooltip": _PRESET}),
             },
             "optional": {
                 "audio": ("AUDIO", {"tooltip": _AUDIO}),
@@ -123,6 +124,8 @@ class EditBySound:
         mattes: str = "auto",
     ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
         """Edit frames, and return them, the alpha of the effect and its colours."""
+        if preset == PIPELINE and models == "embedded":
+            models = SMALL_PACK
         recipe = _recipe(models, preset, strength, text).replace(mattes=mattes)
         asked = MaskRequest(object=object.strip() or None, keep=_lines(keep), add=_lines(add))
         if asked.follows_objects or recipe.effect.figures == "followed":
@@ -274,8 +277,8 @@ def _following_on_gpu(recipe: Recipe) -> Recipe:
 
 
 def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
-    """Return the settings. A pack of the paper has only those of its own name."""
-    is_published = preset_of(models) == models and models not in LAPTOP_PACKS
+    """Return the settings. A pack of the paper has only those of its own name, and the pipeline."""
+    is_published = preset_of(models) == models and models not in LAPTOP_PACKS and preset != PIPELINE
     recipe = preset_for(models, models if is_published else preset)
     recipe = recipe.replace(effect__amount=min(strength, _MAX_AMOUNT))
     return recipe.replace(guidance__text=text.strip()) if text.strip() else recipe

@@ -6,7 +6,6 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini.media.video import Video
-from soundini.scene import store
 from thinning import crossed
 from web_visitor import DRAFT, LONG, PLAYS
 
@@ -99,8 +98,7 @@ def open_way(visitor, server, way, effect="sea"):
         if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
             paper_factory.import_tiny_clip(server.folder)
         visitor.take("sea")
-        visitor.click("Diffusion")
-        visitor.set(*TINY, "window.stride=5")
+        visitor.set(*TINY, "window.rate=2")
     visitor.go_to(3)
 
 
@@ -124,15 +122,13 @@ def change_at(point, edited, source):
 )
 def test_the_download_changes_the_region(visit, server, clip, way, region):
     path, source = clip
-    visitor = visit()
+    visitor = visit(has_torch=way == "paper")
     visitor.choose("video", path)
     visitor.frame(0)
     open_way(visitor, server, way, "fire" if region is clicked else "sea")  # a sea spares it
     changed, unchanged = region(visitor)
     if way == "paper":
-        visitor.click("Generate")
-        visitor.until(PLAYS)
-        visitor.click("Pause")
+        visitor.generate()
     visitor.drawn()
     if way == "effect" and region is kept:
         visitor.page.get_by_text("A kept figure wades").wait_for()
@@ -145,29 +141,22 @@ def test_the_download_changes_the_region(visit, server, clip, way, region):
     assert visitor.trouble == []
 
 
-def test_a_generated_surface_is_repaired_and_shortened_without_sampling(visit, server, clip):
+def test_a_generated_surface_is_repaired_and_then_shortened_without_sampling(visit, server, clip):
     path, source = clip
-    visitor = visit()
+    visitor = visit(has_torch=True)
     page = visitor.page
     visitor.choose("video", path)
     visitor.frame(0)
-    for canvas in server.folder.glob("objects/canvas-*"):  # earlier tests sampled the same sea
-        store.delete(canvas)
     open_way(visitor, server, "paper")
-    visitor.click("Generate")
-    visitor.until(PLAYS)
-    visitor.click("Pause")
     visitor.go_to(1)
     click(visitor, BALL, "stays as it is")
-    visitor.until(PLAYS)
-    visitor.click("Pause")
-    repaired, first = page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")
-    assert (bool(first["losses"]), bool(repaired["losses"])) == (True, False)
+    visitor.generate()
     for _ in range(3):
         page.get_by_label("End of the bar").press("ArrowLeft")
     frames = downloaded(visitor)
     assert change_at(GROUND, frames[2], source) > CHANGED > change_at(GROUND, frames[5], source)
     assert change_at(BALL, frames[2], source) < CHANGED
+    assert [bool(job["losses"]) for job in visitor.jobs()] == [False, True]
 
     visitor.click("Marked in frame 1")
     visitor.click("Clear")

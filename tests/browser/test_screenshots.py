@@ -16,10 +16,12 @@ from web_visitor import DRAFT, SCREENS
 def test_screenshot(visit, tmp_path):
     own = os.environ.get("SOUNDINI_SCREENSHOT_CLIP")
     clip = Path(own) if own else make.write_video(tmp_path / "a.mp4", [make.field()] * 24, fps=4)
-    visitor = visit(has_thumbnails=True, **SCREENS["desktop"])
+    visitor = visit(has_thumbnails=True, has_torch=True, **SCREENS["desktop"])
     page, path = visitor.page, Path(os.environ.get("SOUNDINI_SCREENSHOT") or tmp_path / "web.webp")
     visitor.choose("video", clip)
     visitor.frame(0)
+    if page.get_by_role("button", name="Select all").is_visible():
+        visitor.click("Select all")
     frames = page.evaluate(f"{DRAFT}.video.facts.frames")
     visitor.take("rain")
     visitor.drag(".is-open .bar-end", -0.6 * page.locator(".track").bounding_box()["width"])
@@ -34,10 +36,6 @@ def test_screenshot(visit, tmp_path):
         f"!document.querySelector('.tile{'' if own else '[data-effect=fire]'} .is-plain')", 600_000
     )
     page.locator(".tile[data-effect=pollen]").evaluate("tile => tile.remove()")  # of the tests
-    # The demo's clip states no licence, so no picture of it may be committed.
-    page.evaluate(
-        "[...document.styleSheets].forEach(x => x.insertRule('[data-paper] img { filter: blur(6px) }', x.cssRules.length))"
-    )
     page.mouse.move(0, 0)
     assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))
     page.screenshot(path=tmp_path / "web.png")

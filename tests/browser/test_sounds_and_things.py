@@ -209,8 +209,7 @@ def test_the_second_guess_is_one_click_away(visit, media, axe, screen):
 
 
 def test_a_guess_keeps_its_button_and_the_focus_when_a_later_analysis_arrives(visit, media):
-    visitor = visit().bring(media)
-    visitor.click("Diffusion")
+    visitor = visit(has_torch=True).bring(media)
     visitor.page.locator(".guesses").wait_for()
     shown = visitor.page.evaluate("""async () => {
         const { element, show } = await import(new URL("guesses.js", document.querySelector("script[type=module]").src));

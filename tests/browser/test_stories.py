@@ -48,7 +48,7 @@ def downloaded(visitor, path):
 def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor = visit(has_examples=True, **screen)
     visitor.until("document.querySelector('.showcase img')?.naturalWidth > 100")
-    assert visitor.in_sight(".example:has-text('Diffusion')")
+    assert visitor.in_sight(".example:has-text('method')")
     assert visitor.in_sight(".example:has-text('Materials')")
     visitor.until("document.querySelector('.showcase .of-edit')?.currentTime > 0")
     visitor.until("document.querySelector('.example img').naturalWidth > 100")
@@ -65,9 +65,9 @@ def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor.go_to(2)
     visitor.page.keyboard.press("o")
     assert len(downloaded(visitor, tmp_path / "fire.mp4")) == 3
-    assert visitor.clicks == 3
+    assert visitor.clicks == 2
     visitor.page.locator(".toast").get_by_text("Downloaded.").wait_for()
-    assert visitor.page.evaluate("document.activeElement.matches('.menu summary')")
+    assert visitor.page.evaluate("document.activeElement.matches('.save')")
     is_sound(visitor, axe)
     visitor.page.get_by_role("slider", name="Strength", exact=True).scroll_into_view_if_needed()
     assert visitor.in_sight(".stage")
@@ -79,9 +79,10 @@ def the_generated_example_is_finished_and_survives_muting_and_trimming(visitor, 
     """It needs no CLIP."""
     page = visitor.page
     visitor.click("Start over")
-    visitor.click("Diffusion", within=".examples")
+    visitor.click("The paper's method", within=".examples")
     visitor.until(PLAYS)
     visitor.state("done")
+    assert visitor.jobs()[0]["form"]["preset"] == "pipeline"
     visitor.drawn()
     visitor.click("Pause")
     visitor.settled()

@@ -40,5 +40,6 @@ def told(visit, media):
 def test_words_fit_the_figures(told):
     assert told() == ["Moves as the effect does", "Follows the sound", "No visible seams"]
     assert told(flicker=-1.0, seams=2.0, seam_step=3.0)[::2] == ["Looks steady", "No visible seams"]
+    assert told(seams=9.35, seam_step=3.0)[2] == "No visible seams"
     assert told(flicker=28.0, seams=2.0, seam_step=12.0)[::2] == ["Flickers", "Seams may show"]
     assert told(flicker=None, seam_step=None, seams=None) == ["Follows the sound"]

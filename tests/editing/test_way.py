@@ -259,5 +259,5 @@ def test_the_first_line_names_the_ways_and_the_models(capsys):
     print_way(by_flags("-s take.wav --preset paper-small"))
     assert capsys.readouterr().out.splitlines() == [
         "way         a ready material, painted; an effect, drawn; models: materials",
-        "way         keyframes; models: paper-small",
+        "way         keyframes; models: paper-small; --preset pipeline is the paper's method",
     ]

@@ -5,6 +5,7 @@ import sys
 import tomllib
 from pathlib import Path
 from types import ModuleType, SimpleNamespace
+from unittest.mock import Mock, patch
 
 import numpy as np
 import pytest
@@ -217,6 +218,15 @@ def test_a_ready_material_leaves_comfyui_its_models(module, comfy, inputs):
 @pytest.mark.parametrize("preset", ["fast", "quality"])
 def test_a_pack_of_the_paper_gets_its_own_preset(module, preset):
     assert module._recipe("paper-256", preset, 1, "").sampling == load_preset("paper-256").sampling
+
+
+def test_the_preset_pipeline_takes_the_models_of_the_papers_method(nodes, comfy, module, inputs):
+    assert module.EditBySound.INPUT_TYPES()["required"]["preset"][0][:2] == ["fast", "quality"]
+    asked = Mock(side_effect=KeyboardInterrupt)
+    with patch.object(SoundEditor, "stream", asked), pytest.raises(KeyboardInterrupt):
+        edit(nodes, *inputs, preset="pipeline")
+    assert comfy.loaded == [("paper-small", "cpu")]
+    assert asked.call_args.kwargs["recipe"] == load_preset("pipeline")
 
 
 def test_stored_workflows_find_their_values_at_the_same_positions(module):

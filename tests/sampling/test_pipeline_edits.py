@@ -439,6 +439,29 @@ def test_changes_of_sound_are_composited_alike_from_stored_windows(
     np.testing.assert_array_equal(frames_in(first), frames_in(again))
 
 
+@pytest.mark.parametrize(
+    ("said", "mask"),
+    [
+        ("fire", {}),
+        ("thunderstorm", {}),
+        ("0s:violin,0.3s:sea", {"region": "ground"}),
+        ("0s:coin,0.3s:fire", {"region": "person"}),
+        ("steam", {"whole_frame": True}),
+    ],
+)
+def test_a_preview_shows_the_edit_in_its_scene_and_changes_nothing(on_lawn, prepare, said, mask):
+    plain = change_of(prepare([view()] * 6, said, mask)) + view()
+    with prepare([view()] * 6, said, mask) as edit:
+        events, previews = [], {}
+        for event in edit.run(video := sources(edit)):
+            events.append(event)
+            previews.update([event.in_scene()] if isinstance(event, StepDone) else [])
+    np.testing.assert_array_equal(frames_in(events) - video + view(), plain)
+    number, preview = previews.popitem()
+    changes = (np.float32(x).ravel() - video[number].ravel() for x in (preview, plain[number]))
+    assert np.corrcoef(*changes)[0, 1] > 0.5
+
+
 def test_a_fire_stays_in_view_through_a_fast_pan(on_lawn, prepare):
     wide = np.vstack([cloth(26, 400, SKY, 0), cloth(46, 400, LAWN, 1)])
     frames = [wide[:, 8 * i : 8 * i + 128] for i in range(24)]

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 import time
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
 from parse_cache import remember_parses
@@ -61,9 +61,9 @@ class Server:
         return code
 
     @contextmanager
-    def holding(self):
-        """Keep edits at their first step, where they can be interrupted however fast the machine is."""
-        (self.folder / HOLD).touch()
+    def holding(self, window=0):
+        """Keep edits at the first step of a window, where they can be interrupted however fast the machine is."""
+        (self.folder / HOLD).write_text(str(window))
         try:
             yield
         finally:
@@ -77,11 +77,16 @@ def main() -> None:
     from soundini.events import StepDone
     from soundini.web import job_runner
 
+    def is_held(step):
+        with suppress(FileNotFoundError):
+            return step.window >= int(Path(HOLD).read_text() or 0)
+        return False
+
     def held(*given, work=job_runner._with_source):
         with closing(work(*given)) as events:
             for event in events:
                 yield event
-                while isinstance(event, StepDone) and Path(HOLD).exists():
+                while isinstance(event, StepDone) and is_held(event):
                     time.sleep(0.5)
                     yield event
 

@@ -29,6 +29,9 @@ NO_EXAMPLES = """{ const send = fetch;
     window.fetch = (address, ...more) => /examples$/.test(address)
         ? Promise.resolve(Response.json([])) : send(address, ...more); }"""
 """Drawing and playing these takes longer than most tests."""
+NO_TORCH = """{ const send = fetch;
+    window.fetch = (address, ...more) => /generates$/.test(address)
+        ? Promise.resolve(Response.json(false)) : send(address, ...more); }"""
 
 
 class Visitor:
@@ -37,17 +40,27 @@ class Visitor:
     Args:
         browser: Playwright's.
         address: of the server.
+        has_torch: whether the page is that of the complete installation.
         options: of the browser's context, such as ``viewport`` or ``locale``.
     """
 
     def __init__(
-        self, browser, address: str, *, has_examples=False, has_thumbnails=False, **options
+        self,
+        browser,
+        address: str,
+        *,
+        has_examples=False,
+        has_thumbnails=False,
+        has_torch=False,
+        **options,
     ) -> None:
         options.setdefault("locale", "en-US")
         options.setdefault("reduced_motion", "no-preference" if has_examples else "reduce")
         self.context = browser.new_context(accept_downloads=True, **options)
         self.context.add_init_script(
-            NO_EXAMPLES * (not has_examples) + NO_THUMBNAILS * (not has_thumbnails)
+            NO_EXAMPLES * (not has_examples)
+            + NO_THUMBNAILS * (not has_thumbnails)
+            + NO_TORCH * (not has_torch)
         )
         self.has_touch = options.get("has_touch", False)
         self.address = address
@@ -102,9 +115,24 @@ class Visitor:
 
     def save(self, kind: str) -> None:
         """Ask for a download: ``film``, ``mov``, ``webm`` or ``picture``."""
+        if kind == "film":
+            self.page.locator(".save").click()
+            self.clicks += 1
+            return
         self.page.locator(".menu summary").click()
         self.page.locator(f".menu-items [data-kind={kind}]").click()
         self.clicks += 2
+
+    def generate(self) -> None:
+        """Press Generate, and pause once its film plays."""
+        self.page.locator(".generate").click()
+        self.clicks += 1
+        self.page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
+        self.until(PLAYS)
+        self.page.get_by_role("button", name="Pause").click()
+
+    def jobs(self) -> list[dict]:
+        return self.page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")
 
     def drawn(self) -> None:
         """Wait until the edit of the frame where one stands is drawn."""

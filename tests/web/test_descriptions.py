@@ -96,6 +96,18 @@ def test_clip_is_downloaded_only_when_somebody_asks(service, service_in, form, f
     assert shared.view().state == "ready"
 
 
+def test_one_request_fetches_all_models_of_the_papers_method(service, fetches, visitor):
+    with serving(service) as address:
+        client = visitor(address)
+        assert client.get("/api/v1/generates").json() is True
+        client.post("/api/v1/recommended/download").raise_for_status()
+        until(lambda: fetches[0])
+        assert {*fetches[0][0]} >= {"clip_vit_b32", "dinov2_small", "whisper_tiny"}
+        assert ("objects" in fetches[0][0]) == can_run_network()
+        client.delete("/api/v1/recommended/download").raise_for_status()
+        until(lambda: service.recommended.view().state == "missing")
+
+
 def test_sam_is_downloaded_on_request_if_it_can_run(service, fetches, visitor, monkeypatch):
     with serving(service) as address:
         client = visitor(address)

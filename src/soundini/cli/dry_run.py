@@ -1,6 +1,5 @@
 """``soundini edit --dry-run``: print the plan and the cost of an edit, and write no output."""
 
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING
@@ -8,72 +7,47 @@ from typing import TYPE_CHECKING
 import numpy as np
 from rich.console import Console
 
-from soundini.base.threads import thread_count
 from soundini.cli.job import describe_sound, prepare, print_way
 from soundini.cli.options import print_warning
 from soundini.cli.progress import format_span
 from soundini.config.presets import setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
-from soundini.editing.cost import estimate
+from soundini.editing.cost import estimate, matte_seconds
 from soundini.editing.edit import FileEdit
 from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
 from soundini.editing.passes import Pass
 from soundini.errors import MaskError, Message, UnheardError
-from soundini.events import MaskMade
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest
 from soundini.sampling.windows.plan import PlanEntry
-from soundini.scene.objects.following import FOLLOWING_SECONDS
 
 if TYPE_CHECKING:
     from soundini.sampling.windows.sampler import Sampler
 
-
-class _FollowingTimer:
-    """Tells from the progress of an excerpt how long following takes, without the loading of the network."""
-
-    def __init__(self) -> None:
-        self._total = 0
-        self._done = 0
-        self._advanced_at: float | None = None
-        self._timed_seconds = 0.0
-        self._timed_frames = 0
-
-    def watch(self, event: MaskMade) -> None:
-        if not event.is_following:
-            return
-        now = time.perf_counter()
-        advance = event.frames - self._done
-        if advance > 0 and self._advanced_at is not None:
-            self._timed_seconds += now - self._advanced_at
-            self._timed_frames += advance
-        self._advanced_at = now if advance > 0 else None
-        self._done, self._total = event.frames, event.total or event.frames
-
-    @property
-    def seconds(self) -> float:
-        """The time for all of the excerpt. If its mattes were stored, the usual pace is assumed."""
-        if not self._timed_frames:
-            return self._total * FOLLOWING_SECONDS / thread_count()
-        return self._total * self._timed_seconds / self._timed_frames
+_ROUGH = Message("the mattes were rough, so the edit may take other crops; --exact makes its own")
 
 
 def print_plan(request: EditRequest, *, exact: bool = False) -> None:
     """Print the plan of an edit, with the time of one measured step.
 
     Args:
-        exact: whether to read all of a long video, and not only an excerpt.
+        exact: whether to read all of a long video and not only an excerpt, and to make the mattes that the edit takes.
     """
     print_way(request, width=13)
     console = Console()
     overview = Overview.of(request)
-    if not exact and (excerpts := overview.for_dry_run()):
-        with suppress(MaskError, UnheardError):  # the mask may be empty in the excerpt alone
-            _print_from_excerpts(overview, excerpts, console)
-            return
-    with closing(prepare(request, console)) as edit:
+    if not exact:
+        with suppress(MaskError, UnheardError):  # the mask may be empty in the rough look alone
+            if excerpts := overview.for_dry_run():
+                return _print_from_excerpts(overview, excerpts, console)
+            return _print_whole(request, console, is_rough=True)
+    return _print_whole(request, console, is_rough=False)
+
+
+def _print_whole(request: EditRequest, console: Console, *, is_rough: bool) -> None:
+    with closing(prepare(request, console, is_rough=is_rough)) as edit:
         with console.status("measuring a step"):
             cost = estimate(edit)
         _print_start(edit, edit.frames, float(edit.times[-1]))
@@ -82,7 +56,9 @@ def print_plan(request: EditRequest, *, exact: bool = False) -> None:
             heard = "" if sound is None else f"{alone.sound_path}: {sound.duration:.2f} s; "
             print(f"sound        {heard}{describe_sound(one)}")
             _print_pass(one, boxes=True)
-        _print_end(request, edit.reading_seconds + cost.seconds, cost.memory, edit.warnings)
+        mattes = len(edit.frames) * matte_seconds(edit) * is_rough
+        warnings = [*edit.warnings, *[_ROUGH] * bool(mattes)]
+        _print_end(request, edit.reading_seconds + mattes + cost.seconds, cost.memory, warnings)
 
 
 def _print_from_excerpts(
@@ -92,21 +68,18 @@ def _print_from_excerpts(
 ) -> None:
     """Print the plan of a long edit. Windows are counted for all of it, and the rest is taken from its excerpts."""
     models = ModelCache()
-    timers = [_FollowingTimer() for _ in excerpts]
     with ExitStack() as stack:
         edits = [
             stack.enter_context(
-                closing(prepare(alone, console, models.open(alone), frames, timer.watch))
+                closing(prepare(alone, console, models.open(alone), frames, is_rough=True))
             )
-            for alone, (frames, _), timer in zip(
-                overview.request.each, excerpts, timers, strict=True
-            )
+            for alone, (frames, _) in zip(overview.request.each, excerpts, strict=True)
         ]
         with console.status("measuring a step"):
             costs = [estimate(edit) for edit in edits]
     _print_start(edits[0], overview.frames, float(overview.edges[-1] - overview.edges[0]))
     seconds = 0.0
-    for edit, (frames, strength), cost, timer in zip(edits, excerpts, costs, timers, strict=True):
+    for edit, (frames, strength), cost in zip(edits, excerpts, costs, strict=True):
         (one,) = edit.passes
         whole = overview.extended(one, strength)
         audible = f"heard in {np.count_nonzero(whole.cues.strength)} frames"
@@ -114,7 +87,7 @@ def _print_from_excerpts(
         print(f"sound        {edit.request.sound_path}: {audible}; {heard}")
         _print_pass(whole, boxes=False)
         seconds += cost.seconds * whole.edited_frames / max(1, one.edited_frames)
-        seconds += edit.reading_seconds + timer.seconds * (len(overview.frames) / len(frames) - 1)
+        seconds += edit.reading_seconds + len(overview.frames) * matte_seconds(edit)
     warnings = dict.fromkeys(note for edit in edits for note in (*edit.notes, *edit.surprises))
     partly = Message("only a few seconds were read and checked; --exact reads the whole video")
     _print_end(overview.request, seconds, max(cost.memory for cost in costs), [*warnings, partly])

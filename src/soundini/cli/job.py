@@ -21,9 +21,10 @@ from soundini.cli.progress import (
     stop_on_interrupt,
 )
 from soundini.errors import ConfigError, MediaError, Message, NotFiniteError, shell_command
-from soundini.events import EditDone, EditEvent, FileDone, MaskMade
+from soundini.events import EditDone, EditEvent, FileDone
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
+from soundini.models.store import SMALL_PACK
 from soundini.request.edit import OWN_METHODS, EditRequest, way_of
 from soundini.request.mattes import has_large_parser, needs_fine
 from soundini.request.own_files import keep_other_files
@@ -45,6 +46,29 @@ def print_way(*requests: EditRequest, width: int = 12) -> None:
         print(f"{'way':{width}}{line}", flush=True)
 
 
+def print_guesses(request: EditRequest) -> list[Message]:
+    """Print what each sampled sound is heard as, before minutes are spent on the video. Return the doubts that were printed."""
+    if request.models != SMALL_PACK:
+        return []
+    from soundini.editing.models import load_listener
+    from soundini.editing.overview import Overview
+    from soundini.soundtrack.hearing import listen
+    from soundini.soundtrack.passages import format_shares, sound_doubts
+
+    told = []
+    for alone, (sound, _) in zip(request.each, Overview.of(request).sounds(), strict=True):
+        recipe, name = alone.recipe, f"{alone.sound_path}: " * bool(request.also)
+        is_said = recipe.sound.heard_as or recipe.guidance.words or recipe.effect.name
+        if is_said or not alone.sound or not recipe.effect.has("tagger"):
+            continue
+        track = listen(sound, load_listener(EMBEDDED, request.listener))
+        print(f"heard       {name}{format_shares(track.summary)}", flush=True)
+        for doubt in sound_doubts(track):
+            print_warning(f"{name}{shown(doubt)}")
+            told.append(doubt)
+    return told
+
+
 def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
     """Print which mattes run, and how to get fine ones if they would be taken."""
     is_missed = needs_fine(request, covers_ground=covers_ground) and not has_large_parser()
@@ -55,7 +79,8 @@ def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
 def _describe_ways(request: EditRequest) -> str:
     ways = dict.fromkeys(_describe_way(recipe, request.models) for recipe in request.recipes)
     models = ", ".join(filter(None, (request.models, request.prior, request.listener)))
-    return f"{'; '.join(ways)}; models: {models}"
+    hint = "; --preset pipeline is the paper's method" * ("keyframes" in ways and not request.prior)
+    return f"{'; '.join(ways)}; models: {models}{hint}"
 
 
 def _describe_way(recipe: Recipe, models: str) -> str:
@@ -81,15 +106,16 @@ def prepare(
     console: Console,
     pack: Pack | None = None,
     excerpt: range | None = None,
-    watch: Callable[[MaskMade], None] = lambda _: None,
+    *,
+    is_rough: bool = False,
 ) -> FileEdit:
     """Check the inputs, load the models unless they are given, and show the progress."""
     with shown_preparation(console) as show:
         from soundini.editing.files import preparing_edit
         from soundini.editing.inputs import Reading
 
-        work = preparing_edit(request, pack, reading=Reading(excerpt))
-        return finish(work, lambda event: (show(event), watch(event)))
+        work = preparing_edit(request, pack, reading=Reading(excerpt, is_rough=is_rough))
+        return finish(work, show)
 
 
 def do_edit(
@@ -124,6 +150,7 @@ def do_edit(
     request = decide(request)
     print_way(request)
     _set_up_heap(request)
+    doubts = print_guesses(request)
     from soundini.editing.files import run_edit
     from soundini.editing.source import open_source
     from soundini.request.part import keep_earlier_layer
@@ -138,9 +165,9 @@ def do_edit(
             write_curve(path, times, one.cues.strength.tolist(), moments)
         job = _new_job(edit, folder) if keep else None
         if job is None:
-            return _watch(edit, run_edit(edit), console, preview)
+            return _watch(edit, run_edit(edit), console, preview, doubts)
         with job:
-            return _work(job, edit, console, preview)
+            return _work(job, edit, console, preview, doubts)
 
 
 def _set_up_heap(request: EditRequest) -> None:
@@ -209,9 +236,11 @@ def _new_job(edit: FileEdit, folder: Path | None) -> Job | None:
         return None
 
 
-def _work(job: Job, edit: FileEdit, console: Console, preview: PreviewFile) -> FileDone:
+def _work(
+    job: Job, edit: FileEdit, console: Console, preview: PreviewFile, doubts: Sequence[Message] = ()
+) -> FileDone:
     try:
-        return _watch(edit, job.run(edit), console, preview)
+        return _watch(edit, job.run(edit), console, preview, doubts)
     except NotFiniteError:
         raise
     except BaseException as error:
@@ -224,9 +253,10 @@ def _watch(
     work: Generator[EditEvent, None, None],
     console: Console,
     preview: PreviewFile,
+    doubts: Sequence[Message],
 ) -> FileDone:
     print_mattes(edit.request, covers_ground=edit.covers_ground)
-    print_sounds(edit)
+    print_sounds(edit, doubts)
     told = edit.warnings
     _print_time(edit, console)
     end: EditDone | None = None
@@ -252,8 +282,8 @@ def _watch(
     return done
 
 
-def print_sounds(edit: FileEdit) -> None:
-    """Print the detected sounds and warnings, before the work starts. Several sounds are named."""
+def print_sounds(edit: FileEdit, told: Sequence[Message] = ()) -> None:
+    """Print the detected sounds and the warnings that were not told, before the work starts. Several sounds are named."""
     requests = edit.request.each
     for number, (one, request) in enumerate(zip(edit.passes, requests, strict=True)):
         is_named = len(edit.passes) > 1 and request.sound
@@ -267,7 +297,8 @@ def print_sounds(edit: FileEdit) -> None:
             )
             _print_timeline(one, next(rest, None))
         for warning in edit.warnings_of(number):
-            print_warning(f"{name}{shown(warning)}")
+            if warning not in told:
+                print_warning(f"{name}{shown(warning)}")
     for note in edit.notes:
         print_warning(note)
 

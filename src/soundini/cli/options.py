@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import gc
 import json
 import os
 from collections.abc import Sequence
@@ -15,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import tyro
 from tyro.conf import FlagCreatePairsOff, Positional, UseAppendAction, arg
 
+from soundini.base.memory import no_collection
 from soundini.base.settings_files import read_text
 from soundini.config.help import describe, values_of
 from soundini.config.presets import PIPELINE, override, parse_assignments, setting
@@ -234,11 +234,12 @@ class EditOptions:
         record = None if options.recipe is None else Record.read(options.recipe)
         if record is not None and _what_is_asked(request) == _what_is_asked(record.request):
             return request
-        gc.disable()  # imports leave nothing to collect, and looking for it takes a tenth of their time
-        from soundini.cli.fetching import offer_clip
-        from soundini.editing.way import choose_ways
+        with no_collection():
+            from soundini.cli.fetching import offer_clip
+            from soundini.editing.inputs import check_request
+            from soundini.editing.way import choose_ways
 
-        gc.enable()
+        check_request(request)
         is_named = named_models(options.models, options.preset, request.prior)
         return choose_ways(request, any_models=not is_named, offer=offer_clip)
 

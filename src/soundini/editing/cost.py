@@ -18,6 +18,7 @@ from soundini.errors import ConfigError, Option
 from soundini.materials.painting import PAINTING_BYTES, PAINTING_SECONDS
 from soundini.models.store import LAPTOP_PACKS
 from soundini.scene.mattes import KEYFRAME_STEP, READ_AHEAD
+from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 
 _MIB = 2**20
 _FRAME_BYTES = 7.5
@@ -26,6 +27,8 @@ _CODEC_FRAMES = 40
 """Frames that the decoder and the encoder hold, at 1.5 bytes a pixel."""
 _LIMIT_FRACTION = 0.9
 """Fraction of ``compute.memory`` that is used."""
+_FINE_SECONDS = 0.15
+"""Processor time that fine mattes add to a frame."""
 
 
 @dataclass(frozen=True)
@@ -52,6 +55,13 @@ def estimate(edit: FileEdit) -> Cost:
         for one in edit.passes
     )
     return Cost(seconds, round(memory / _MIB))
+
+
+def matte_seconds(edit: FileEdit) -> float:
+    """Return the seconds for each frame that a rough reading has saved: those of following, and of fine mattes."""
+    followed = edit.followed * bool(edit.followed and load_network())
+    is_fine = edit.request.recipe.mattes == "fine"
+    return (followed * FOLLOWING_SECONDS + is_fine * _FINE_SECONDS) / thread_count()
 
 
 def _timed_seconds(edit: FileEdit) -> float:

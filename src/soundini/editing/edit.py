@@ -138,17 +138,25 @@ class FileEdit:
         return {e.name: Plugin(package=e.package, version=e.version) for e in effects if e.package}
 
     @property
-    def versions(self) -> dict[str, str]:
-        """The versions of all that influences the output, with what follows objects, and the device that samples."""
-        follows = any(
+    def followed(self) -> int:
+        """The number of its sounds for which objects or figures are followed."""
+        return sum(
             alone.mask.follows_objects
             or one.region.chosen == SUBJECT
             or one.recipe.effect.figures == "followed"
             for alone, one in zip(self.request.each, self.passes, strict=True)
         )
+
+    @property
+    def versions(self) -> dict[str, str]:
+        """The versions of all that influences the output, with what follows objects, and the device that samples."""
         parser = self.passes[0].footage.mattes.parser
         parser = LargeParser(parser) if self.request.recipe.mattes == "fine" else parser
-        found = versions() | {PARSER: parser.fingerprint} | (follower_versions() if follows else {})
+        found = (
+            versions()
+            | {PARSER: parser.fingerprint}
+            | (follower_versions() if self.followed else {})
+        )
         if self.steps:
             from soundini.paper.arithmetic import pick_dtype
 

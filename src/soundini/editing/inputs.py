@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import deque
 from collections.abc import Callable, Generator, Iterator, MutableMapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -22,10 +23,12 @@ from soundini.editing.regions import SuitedRegions, reading_region, suited_regio
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
 from soundini.editing.warnings import misses
-from soundini.effects.registry import all_effects
+from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
+from soundini.hearing.table import read_table
 from soundini.masks.clip import ClipToMask
+from soundini.masks.given import GivenMasks
 from soundini.masks.requested import MaskMaker
 from soundini.masks.spool import MaskSpool
 from soundini.media.color import COMMON, RGB
@@ -35,6 +38,8 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
+from soundini.models.ready import READY_PACK, find_ready
+from soundini.models.store import LAPTOP_PACKS
 from soundini.request.ears import with_ears, with_encoder
 from soundini.request.edit import EditRequest, way_of
 from soundini.request.mattes import with_mattes
@@ -45,6 +50,7 @@ from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.scene.objects.followed import follow_figures
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.deciding import meanings
 from soundini.soundtrack.hearing import SoundTrack
 
 if TYPE_CHECKING:
@@ -59,11 +65,34 @@ class Reading:
         excerpt: the frames to read. Sounds stay where they are in the whole part.
         side: most pixels of a side of the frames that are edited.
         known: footage that was read before, which is added to. Its files must not change.
+        is_rough: see :class:`~soundini.masks.clip.ClipToMask`.
     """
 
     excerpt: range | None = None
     side: int | None = None
     known: MutableMapping[FootageKey, Footage] = field(default_factory=dict)
+    is_rough: bool = False
+
+
+def check_request(request: EditRequest) -> None:
+    """Refuse whatever is wrong with the video, the regions and the names of an edit, and needs no model to be seen."""
+    with open_source(request) as reader:
+        _span(request, reader, *key_of(reader, request.start, request.end)[1:])
+        _check(request, _clip_of(request, reader, Reading()))
+
+
+def _check(request: EditRequest, clip: ClipToMask) -> None:
+    has_table = request.models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.listener
+    for alone in request.each:
+        recipe, mask = alone.recipe, alone.mask
+        MaskMaker(clip, recipe, []).check(mask)
+        GivenMasks(clip, recipe.region, []).files(mask)
+        for each in mask.corrections:
+            GivenMasks(clip, recipe.region, [], "keep").files(each)
+        if recipe.effect.name and not find_ready(recipe.effect.name):
+            find_effect(recipe.effect.name)
+        if recipe.sound.heard_as and has_table and not recipe.sound.table:
+            meanings(recipe.sound.heard_as, read_table())
 
 
 def reading_edit(
@@ -143,6 +172,7 @@ def planning(
         with _naming_sound(alone, request):
             return track_of(load(), alone.recipe, sounds[number][0].along(*moments_of(times)))
 
+    _check(request, clip)
     covers_ground = False
     if with_mattes(request, [], covers_ground=True) != with_mattes(request, []):
         yield from clip.reading()
@@ -150,6 +180,9 @@ def planning(
     if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder, notes)
     request = with_ears(with_mattes(request, notes, covers_ground=covers_ground), notes)
+    if _follows_figures(request):  # which takes long, so a silent sound is refused first
+        yield from clip.reading()
+        deque(map(hear, range(len(sounds))), 0)
     yield from _refining(request, clip)
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}
@@ -195,8 +228,9 @@ def making_masks(
         side: most pixels of a side of the masks of a video.
     """
     clip = _clip_of(request, source, Reading(side=side)) if isinstance(source, Video) else source
+    (maker := MaskMaker(clip, request.recipe, notes)).check(request.mask)
     yield from _refining(request, clip)
-    masks = yield from MaskMaker(clip, request.recipe, notes).making(request.mask)
+    masks = yield from maker.making(request.mask)
     return clip, masks.edited()
 
 
@@ -219,6 +253,7 @@ def _clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask
         stop=stop,
         whole=None if excerpt is None else part,
         length=max(1, min(ends) - first) if ends else None,
+        is_rough=reading.is_rough,
     )
 
 
@@ -232,13 +267,19 @@ def _covers_ground(request: EditRequest, hear: Callable[[], SoundTrack]) -> bool
 
 def _refining(request: EditRequest, clip: ClipToMask) -> Generator[MaskMade, None, None]:
     """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte."""
+    if clip.is_rough:
+        return
     if request.recipe.mattes == "fine":
         plain = yield from clip.reading()
         video = None if clip.video is None else clip.video.info.path
         clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
-    if any(one.recipe.effect.figures == "followed" and not one.mask.object for one in request.each):
+    if _follows_figures(request):
         yield from clip.reading()
         yield from follow_figures(clip.reader, request.recipe.compute.device)
+
+
+def _follows_figures(request: EditRequest) -> bool:
+    return any(x.recipe.effect.figures == "followed" and not x.mask.object for x in request.each)
 
 
 def _span(request: EditRequest, reader: Video, first: int, stop: int | None) -> tuple[float, float]:

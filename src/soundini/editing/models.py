@@ -4,6 +4,7 @@ from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
 
+from soundini.base.memory import no_collection
 from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
 from soundini.errors import needing_torch
 from soundini.hearing.listener import Listener
@@ -34,7 +35,7 @@ def _load_pack(request: EditRequest) -> Pack:
         return ReadyPack()
     if request.models == EMBEDDED and not samples and not _has_words(request) and is_plain:
         return embedded_pack()
-    with needing_torch():
+    with needing_torch(), no_collection():
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import check_sampling, pick_dtype
         from soundini.paper.packs.networks import add_prior, load_encoders

@@ -187,8 +187,8 @@ def _heard(request: EditRequest, ways: Sequence[Way | None]) -> list[list[Passag
     """Return the passages of each sound that decides its way, and none of the others."""
     if None not in ways:
         return [[] for _ in ways]
-    listener = load_listener(EMBEDDED, request.listener)
     sounds = zip(request.recipes, ways, Overview.of(request).sounds(), strict=True)
+    listener = load_listener(EMBEDDED, request.listener)
     return [
         [] if way else passages(listen(sound, listener, recipe.sound.heard_as))
         for recipe, way, (sound, _) in sounds

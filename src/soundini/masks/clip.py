@@ -38,6 +38,7 @@ class ClipToMask:
         stop: one past the last, or None for the end of the video.
         whole: ``first`` and ``stop`` of the edited part, if the frames are an excerpt of it.
         length: the number of frames, if that is known before they are read.
+        is_rough: whether no network follows anything, and the mattes are quick whatever the settings say.
     """
 
     reader: FootageReader
@@ -50,6 +51,7 @@ class ClipToMask:
     stop: int | None = None
     whole: tuple[int, int | None] | None = None
     length: int | None = None
+    is_rough: bool = False
 
     def each_frame(self) -> Iterator[object]:
         """Yield once for each frame. Unless the footage is known, it is read meanwhile."""

@@ -92,6 +92,7 @@ def following_marks(
     during: str = "",
     option: str = "object",
     part: range | None = None,
+    is_rough: bool = False,
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow the object that some marks name. Stop iterating to cancel; what is done is kept.
 
@@ -101,6 +102,7 @@ def following_marks(
         during: ``sound.during`` of the effect on it.
         option: by which the marks were given, for messages.
         part: the frames that are edited, if more were read. Shots outside them are left aside.
+        is_rough: follow it by colours and motion, even if the network is installed.
 
     Raises:
         MaskError: a mark cannot be read, is outside the frames, or is on nothing.
@@ -126,7 +128,8 @@ def following_marks(
         )
     if option == "object" and not any(prompts.values()):
         raise _outside(marks[0], footage, rows)
-    if (network := load_network(device)) is None:
+    network = None if is_rough else load_network(device)
+    if network is None and not is_rough:
         notes.append(
             Message(
                 "the object is followed roughly, by colours and motion; for a clean matte, "

@@ -53,6 +53,19 @@ def names_in(text: str) -> list[str]:
     return [_SINGULAR.get(word.removesuffix("s"), word) for word in words]
 
 
+def known_names(text: str) -> list[str]:
+    """Return the names in a text, and refuse any that is no part of a scene."""
+    names = names_in(text)
+    unknown = [name for name in names if name not in (*_NAMEABLE, BACKGROUND)]
+    if unknown or not names:
+        raise MaskError(
+            "the region {name!r} is unknown; a scene has {parts}, joined by commas",
+            name=", ".join(unknown) or text,
+            parts=", ".join(_NAMEABLE),
+        )
+    return names
+
+
 def _mask_of(layers: Layers, names: list[str], *, tight: bool) -> np.ndarray:
     share = _share_of(layers, names)
     if has_alpha(",".join(names)):
@@ -114,14 +127,7 @@ def named_masks(
     names: str, frames: Iterable[Seen], *, tight: bool = True, by_frame: Sequence[str] = ()
 ) -> Iterator[np.ndarray]:
     """Yield the mask of some parts in frames that have their mattes. For the arguments, see :func:`masks_of_parts`."""
-    wanted = names_in(names)
-    unknown = [name for name in wanted if name not in (*_NAMEABLE, BACKGROUND)]
-    if unknown or not wanted:
-        raise MaskError(
-            "the region {name!r} is unknown; a scene has {parts}, joined by commas",
-            name=", ".join(unknown) or names,
-            parts=", ".join(_NAMEABLE),
-        )
+    wanted = known_names(names)
     shown = False
     found = np.zeros(len(PARTS))
     done = 0

@@ -15,8 +15,8 @@ from soundini.events import MaskMade
 from soundini.masks.clip import ClipToMask, NothingFoundError
 from soundini.masks.given import GivenMasks, Making, shapes_in
 from soundini.masks.objects import following_marks, parse_marks
-from soundini.masks.parts import has_alpha, named_masks, other_parts
-from soundini.masks.shapes import dilate, feather
+from soundini.masks.parts import has_alpha, known_names, named_masks, other_parts
+from soundini.masks.shapes import dilate, feather, shape_mask
 from soundini.masks.spool import MaskSpool
 from soundini.request.edit import MaskRequest
 from soundini.scene.footage import seen_along
@@ -72,6 +72,17 @@ class MaskMaker:
     recipe: Recipe
     notes: list[Message]
     resolved: dict[object, MaskSpool] = field(default_factory=dict)
+
+    def check(self, request: MaskRequest) -> None:
+        """Refuse names, marks and shapes that cannot be read. That needs no frame and no model."""
+        _check_one_way(request)
+        for each in (request, *request.corrections):
+            if each.region is not None:
+                known_names(each.region)
+            if each.object is not None:
+                parse_marks(each.object, self.clip.given_size)
+            for kind in shapes_in(each):
+                shape_mask(kind, getattr(each, kind), self.clip.given_size)
 
     def making(
         self,
@@ -191,6 +202,7 @@ class MaskMaker:
                 during=self.recipe.sound.during,
                 option=option,
                 part=footage.frames,
+                is_rough=clip.is_rough,
             )
             masks = objects.masks(clip.pictures(), clip.first - longer.first)
         else:

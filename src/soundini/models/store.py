@@ -163,8 +163,7 @@ def fetched_as(name: str) -> list[Entry]:
     names = [name, LARGE_PARSER] if name == OBJECTS else [name]
     if name == RECOMMENDED:
         names = [entry.name for entry in entries() if entry.copied]
-        if can_run_network():
-            names += [OBJECTS, CLIP] if find_spec("open_clip") else [OBJECTS]
+        names += [OBJECTS] * can_run_network() + [CLIP] * bool(find_spec("open_clip"))
     return [find_entry(each) for each in names]
 
 

@@ -175,12 +175,13 @@ def _no_effect(track: SoundTrack) -> Message:
 
 def _unclear(passage: Passage) -> Message:
     (name, share), *others = passage.guesses.items()
+    rival = next((other for other, _ in others if other != NO_EFFECT), name)
     doubt = Message(
         "it is not clear what the sound is ({name} {share}%); say what it is, such as {option}",
         {
             "name": short_name(name),
             "share": round(100 * share),
-            "option": Option("sound.heard_as", short_name(name)),
+            "option": Option("sound.heard_as", short_name(rival)),
         },
     )
     values = {"doubt": doubt, "others": format_shares(dict(others[:2]))}

@@ -19,6 +19,7 @@ from soundini.models.ready import ready_names
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError
+from soundini.web.model_routes import add_model_routes
 from soundini.web.replies import (
     UNBUFFERED,
     Language,
@@ -35,7 +36,6 @@ from soundini.web.replies import (
 from soundini.web.service import EditService
 from soundini.web.uploads import recipe_box
 from soundini.web.views import (
-    ClipView,
     ExampleView,
     FileKind,
     FileView,
@@ -75,7 +75,7 @@ def make_router(service: EditService) -> APIRouter:
     router = APIRouter(prefix=PREFIX)
     _add_file_routes(router, service)
     _add_effect_routes(router, service)
-    _add_model_routes(router, service)
+    add_model_routes(router, service)
     _add_object_routes(router, service)
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)
@@ -240,41 +240,6 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
         return service.effect_sound(owner, name, seconds, hit or ())
 
 
-def _add_model_routes(router: APIRouter, service: EditService) -> None:
-    @router.get("/clip", tags=["settings"])
-    def clip() -> ClipView:
-        """Say whether CLIP is installed, which a description needs. Without torch, this is an error that says what to install."""
-        return service.clip.view()
-
-    @router.post("/clip/download", status_code=202, tags=["settings"])
-    def download() -> ClipView:
-        """Begin to download CLIP. Nothing is downloaded unasked."""
-        service.clip.download()
-        return service.clip.view()
-
-    @router.delete("/clip/download", status_code=204, tags=["settings"])
-    def stop_download() -> None:
-        """Stop that download. The next one goes on where it stopped."""
-        service.clip.cancel()
-
-    @router.get("/sam", tags=["settings"])
-    def sam() -> ClipView:
-        """Say whether SAM is installed, which follows objects exactly, and load it if so."""
-        service.warm_network()
-        return service.sam.view()
-
-    @router.post("/sam/download", status_code=202, tags=["settings"])
-    def download_sam() -> ClipView:
-        """Begin to download SAM."""
-        service.sam.download()
-        return service.sam.view()
-
-    @router.delete("/sam/download", status_code=204, tags=["settings"])
-    def stop_sam_download() -> None:
-        """Stop that download."""
-        service.sam.cancel()
-
-
 def _add_object_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/picks", tags=["looking first"])
     def pick(owner: Owner, form: EditForm) -> PickView:
@@ -395,7 +360,7 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         ] = None,
         step: Annotated[int, Query(ge=1, le=60, description="Draw only every so many frames.")] = 1,
         draft: Draft = False,
-        job: Annotated[str, Query(description="Play this finished job of the form.")] = "",
+        job: Annotated[str, Query(description="Play what this job of the form has finished.")] = "",
         fine: Fine = False,
         problems: Problems = False,
     ) -> StreamingResponse:

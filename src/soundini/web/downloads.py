@@ -5,13 +5,14 @@ from __future__ import annotations
 import logging
 import threading
 from contextlib import closing
+from importlib.util import find_spec
 from urllib.parse import urlsplit
 
 from soundini.base.installed import is_installing
 from soundini.errors import ModelError, SoundiniError, needing_torch
 from soundini.models.downloading import AddressFailed, Arrived
 from soundini.models.ready import READY_PACK
-from soundini.models.store import OBJECTS, converted_file, fetched_as, find_entry
+from soundini.models.store import OBJECTS, Entry, converted_file, fetched_as
 from soundini.request.edit import EditRequest, is_sampled
 from soundini.web.limits import MIB, Limits
 from soundini.web.views import ClipState, ClipView
@@ -34,6 +35,15 @@ def refuse_while_installing(request: EditRequest) -> None:
         )
 
 
+def can_generate() -> bool:
+    """Return whether the packages for the paper's method are installed, or soon will be. They are not imported."""
+    return is_installing() or all(map(find_spec, ("torch", "open_clip")))
+
+
+def _bytes_of(entries: list[Entry]) -> int:
+    return sum(entry.expected_bytes for entry in entries)
+
+
 class SharedModel:
     """A model on this machine. All visitors share it, and its download.
 
@@ -44,24 +54,25 @@ class SharedModel:
     """
 
     def __init__(self, name: str, limits: Limits, loading: threading.Lock) -> None:
-        self._entry = find_entry(name)
-        self._entries = fetched_as(name)
+        self._name = name
         self._limits = limits
         self._loading = loading
         self._starting = threading.Lock()
         self._thread = threading.Thread()
         self._stop = threading.Event()
+        self._coming: list[Entry] = []
         self._share = 0.0
         self._has_failed = False
 
     def view(self) -> ClipView:
-        entry = self._entry
+        state = self._state()
+        entries = self._coming if state == "downloading" else self._missing()
         return ClipView(
-            state=self._state(),
-            bytes=self._missing_bytes(),
+            state=state,
+            bytes=_bytes_of(entries),
             share=self._share,
-            host=urlsplit(entry.sources[0].urls[0]).netloc,
-            licence=entry.licence,
+            host=", ".join(dict.fromkeys(urlsplit(x.sources[0].urls[0]).netloc for x in entries)),
+            licence=", ".join(dict.fromkeys(entry.licence for entry in entries)),
         )
 
     def download(self) -> None:
@@ -72,7 +83,7 @@ class SharedModel:
                 raise ModelError("this server downloads no models; ask its owner to install them")
             if state in ("missing", "failed"):
                 self._stop.clear()
-                self._has_failed = False
+                self._coming, self._has_failed = self._missing(), False
                 self._thread = threading.Thread(target=self._fetch, name="download", daemon=True)
                 self._thread.start()
 
@@ -80,15 +91,15 @@ class SharedModel:
         """Stop the download soon. The next one goes on where it stopped."""
         self._stop.set()
 
-    def _missing_bytes(self) -> int:
-        """Return the size of the files that are missing, or of all if none is."""
-        missing = [entry for entry in self._entries if not converted_file(entry.name).is_file()]
-        return sum(entry.expected_bytes for entry in missing or self._entries)
+    def _missing(self) -> list[Entry]:
+        """Return the checkpoints that are missing, or all if none is."""
+        entries = fetched_as(self._name)
+        return [entry for entry in entries if not converted_file(entry.name).is_file()] or entries
 
     def _state(self) -> ClipState:
         if is_installing():
             return "installing"
-        if self._entry.name == OBJECTS:
+        if self._name == OBJECTS:
             from soundini.scene.objects.following import can_run_network
 
             if not can_run_network():
@@ -100,20 +111,25 @@ class SharedModel:
 
         if self._thread.is_alive():
             return "downloading"
-        if all(converted_file(entry.name).is_file() for entry in self._entries):
+        if all(converted_file(entry.name).is_file() for entry in fetched_as(self._name)):
             return "ready"
-        if self._missing_bytes() > self._limits.models_mib * MIB:
+        if _bytes_of(self._missing()) > self._limits.models_mib * MIB:
             return "forbidden"
         return "failed" if self._has_failed else "missing"
 
     def _fetch(self) -> None:
         from soundini.checkpoints.fetching import fetching, plan_fetch
 
+        shares: dict[str, float] = {}
         try:
-            with closing(fetching(plan_fetch([self._entry.name]))) as events:
+            with closing(fetching(plan_fetch([self._name]))) as events:
                 for event in events:
                     if isinstance(event, Arrived):
-                        self._share = event.have / (event.total or self._entry.expected_bytes)
+                        shares[event.file] = event.have / (event.total or _bytes_of(self._coming))
+                        each = zip(shares.values(), self._coming, strict=False)
+                        self._share = sum(
+                            x * entry.expected_bytes for x, entry in each
+                        ) / _bytes_of(self._coming)
                     elif isinstance(event, AddressFailed):
                         _LOG.warning("%s: %s", event.url, event.reason)
                     if self._stop.is_set():

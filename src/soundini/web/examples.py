@@ -12,6 +12,7 @@ import numpy as np
 from PIL import Image
 
 from soundini.base.files import write_whole
+from soundini.config.presets import PIPELINE
 from soundini.errors import MediaError
 from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import shape_mask
@@ -39,9 +40,9 @@ _SCENES = {
 """The clip of each scene, its first frame, and one past its last."""
 _SIDE = 640
 PAPER = "paper"
-"""The example of diffusion, which was sampled as keyframes."""
-GENERATED = "generated"
-"""Name of its picture and its film in the server's folder."""
+"""The example of the paper's method."""
+_FILM, _KEYFRAMES_FILM = "pipeline.mp4", "generated.mp4"
+"""Its film in the server's folder, and that of earlier releases."""
 _LAYER = Path(__file__).with_name("generated.webm")
 """Transparent layer of this example's fire. Its light is blurred beyond the flames, to hide the clip, which is not ours."""
 MATERIAL = "material"
@@ -109,8 +110,9 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
     sound = synthetic_sound("fire" if name == PAPER else name, _SECONDS, folder)
     form = EditForm(video=keep("video", clip), sound=keep("sound", sound), heard_as=name)
     if name == PAPER:
-        form = form.model_copy(update={"heard_as": "fire", "description": "", "generate": True})
-        if not (film := made / f"{GENERATED}.mp4").exists():
+        generated = {"description": "", "generate": True, "preset": PIPELINE}
+        form = form.model_copy(update={"heard_as": "fire", **generated})
+        if not (film := made / _FILM).exists():
             _write_edit(clip, _layer_pictures(), film)
     if not polygon:
         return form.model_copy(update={"whole_frame": True})
@@ -118,6 +120,12 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
     write_whole(mask, mask_png(shape_mask("polygon", polygon, (info.height, info.width))))
     painted = PaintedMask(frame=0, file=keep("mask", mask))
     return form.model_copy(update={"masks": (painted,)})
+
+
+def example_film(folder: Path) -> Path:
+    """Return the finished film of :data:`PAPER`. A job that an earlier release began finds the one of that release."""
+    film = folder / "examples" / _FILM
+    return film if film.exists() else film.with_name(_KEYFRAMES_FILM)
 
 
 def write_picture(source: Path, form: EditForm, play: Play, path: Path) -> None:

@@ -1,11 +1,14 @@
 """Run a job of the server: the edit, and the source clip to compare it with."""
 
+import io
+import time
 from collections.abc import Container, Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+from PIL import Image
 
 from soundini.base.resize import fit_within
 from soundini.editing.edit import FileEdit
@@ -22,7 +25,7 @@ from soundini.media.writer import VideoWriter
 from soundini.request.edit import SELF, EditRequest
 from soundini.web.edit_requests import preview_frames
 from soundini.web.form import EditForm
-from soundini.web.jobs import SOURCE, WORK, JobStep, WindowShown
+from soundini.web.jobs import SOURCE, WORK, FramePlayable, JobStep, WindowShown
 from soundini.web.materials import MATERIAL, MaterialKeeper, Materials, with_materials
 from soundini.web.recut import preparing_recut
 
@@ -30,7 +33,10 @@ _PREVIEW_SIDE = 480
 _PREVIEW_STEP = 6
 """A job that only draws shows every so many frames, with a longer side of so many pixels."""
 _SHOWN_SIDE = 800
+_PREVIEW_SHARE = 0.08
+"""Most of the time that compositing previews may take."""
 _INSET = 0.3
+_JPEG_QUALITY = 82
 _WHOLE = 0.0, 0.0, 1.0, 1.0
 
 
@@ -111,37 +117,64 @@ def _with_source(
     folder: Path,
     canvases: Container[int] = (),
 ) -> Generator[JobStep, None, None]:
-    """Add the position of each preview to the events of an edit, and write its source before the last.
+    """Add the position of each preview to the events of an edit, and write its source before the last."""
+    is_pipeline = edit.steps and any(one.recipe.window.is_pipeline for one in edit.passes)
+    with closing(work):
+        for event in _in_scene(edit, work) if is_pipeline else _in_boxes(edit, work, canvases):
+            if isinstance(event, FileDone):
+                write_source(edit, folder / SOURCE)
+                for film in (edit.request.output, folder / SOURCE):
+                    write_view(film)
+            yield event
+
+
+def _in_scene(edit: FileEdit, events: Iterator[JobStep]) -> Iterator[JobStep]:
+    """Composite the previews of the pipeline as often as that costs little, and hand on its finished frames."""
+    frames, picture, due = edit.frames, None, 0.0
+    for event in events:
+        if isinstance(event, StepDone) and event.in_scene:
+            if picture is None or time.monotonic() >= due:
+                began = time.monotonic()
+                frame, picture = event.in_scene()
+                picture = fit_within(picture, _SHOWN_SIDE)
+                due = began + (time.monotonic() - began) / _PREVIEW_SHARE
+                yield WindowShown(frame, _WHOLE)
+            event = replace(event, preview=picture)
+        elif isinstance(event, FrameDone):
+            yield FramePlayable(frames[event.index], as_jpeg(fit_within(event.rgb, _SHOWN_SIDE)))
+        yield event
+
+
+def _in_boxes(
+    edit: FileEdit, events: Iterator[JobStep], canvases: Container[int]
+) -> Iterator[JobStep]:
+    """Say in which box each preview lies.
 
     Args:
-        canvases: numbers of the windows that are composited. These show the loudest frame that is finished, and until then
-            what is sampled in a corner.
+        canvases: numbers of the keyframes' windows that are composited. These show the loudest frame that is finished, and
+            until then what is sampled in a corner.
     """
     step = best = None
     frames = edit.frames
     strength = np.max([one.cues.strength for one in edit.passes], 0)
     corner = 0.0, 0.0, _INSET * edit.info.height / edit.info.width, _INSET
-    with closing(work) as events:
-        for event in events:
-            if isinstance(event, StepDone):
-                if best and event.window in canvases:
-                    event = replace(event, preview=best.rgb)
-                elif step is None or event.window != step.window:
-                    shown, best = _position_of(edit, event.window), None
-                    yield replace(shown, box=corner) if event.window in canvases else shown
-                step = event
-            elif isinstance(event, FrameDone) and step is None:
-                yield from _as_step(event, frames) if canvases or not edit.steps else ()
-            elif isinstance(event, FrameDone) and step and step.window in canvases:
-                if strength[event.index] > (strength[best.index] if best else 0):
-                    best = replace(event, rgb=fit_within(event.rgb, _SHOWN_SIDE))
-                    yield WindowShown(frames[best.index], _WHOLE)
-                    yield replace(step, preview=best.rgb)
-            elif isinstance(event, FileDone):
-                write_source(edit, folder / SOURCE)
-                for film in (edit.request.output, folder / SOURCE):
-                    write_view(film)
-            yield event
+    for event in events:
+        if isinstance(event, StepDone):
+            if best and event.window in canvases:
+                event = replace(event, preview=best.rgb)
+            elif step is None or event.window != step.window:
+                shown, best = _position_of(edit, event.window), None
+                yield replace(shown, box=corner) if event.window in canvases else shown
+            step = event
+        elif isinstance(event, FrameDone) and step is None:
+            yield from _as_step(event, frames) if canvases or not edit.steps else ()
+        elif isinstance(event, FrameDone) and step and step.window in canvases:
+            loudest = strength[best.index] if best else 0
+            if strength[event.index] > loudest:
+                best = replace(event, rgb=fit_within(event.rgb, _SHOWN_SIDE))
+                yield WindowShown(frames[best.index], _WHOLE)
+                yield replace(step, preview=best.rgb)
+        yield event
 
 
 def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobStep]:
@@ -167,6 +200,12 @@ def _position_of(edit: FileEdit, number: int) -> WindowShown:
         box.height / info.height,
     )
     return WindowShown(edit.frames[rows[len(rows) // 2]], place)
+
+
+def as_jpeg(frame: np.ndarray) -> bytes:
+    data = io.BytesIO()
+    Image.fromarray(frame).save(data, "JPEG", quality=_JPEG_QUALITY)
+    return data.getvalue()
 
 
 def write_source(edit: FileEdit, path: Path) -> None:

@@ -30,6 +30,7 @@ from soundini.jobs.job import delete_job
 from soundini.request.record import Record
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
+from soundini.web.phases import Phases
 from soundini.web.uploads import (
     ID,
     OVERLAY,
@@ -57,9 +58,9 @@ NO_ERROR = Message("")
 _MAX_EVENTS = 256
 """Events that are kept for clients that missed them. Each contains the whole job, so older ones are not needed."""
 _SECONDS_BETWEEN_MASKS = 0.25
-_RUNNING_FIELDS = {"masks", "preview_frame", "preview_box"}
+_RUNNING_FIELDS = {"masks", "preview_frame", "preview_box", "phase", "frames_done"}
 """Fields that a job only has while it runs."""
-_NOT_SAVED = {"id", "scope", "eta_seconds", "queue_place", *_RUNNING_FIELDS}
+_NOT_SAVED = {"id", "scope", "eta_seconds", "queue_place", "share", *_RUNNING_FIELDS}
 TURN = 6.0
 """Seconds that an edit runs before a preview may overtake it."""
 _TIDY_SECONDS = 3600.0
@@ -80,7 +81,15 @@ class WindowShown:
     box: tuple[float, float, float, float]
 
 
-JobStep = EditEvent | WindowShown
+@dataclass(frozen=True)
+class FramePlayable:
+    """A finished frame of a running job, by its number in the video, as a JPEG."""
+
+    frame: int
+    picture: bytes
+
+
+JobStep = EditEvent | WindowShown | FramePlayable
 """An event of a running job."""
 JobEvent = tuple[int, JobView[SavedMessage]]
 """A number that rises with each event, and the job after it."""
@@ -96,6 +105,7 @@ class LiveJob:
         stop: whether it should stop within a step.
         gone: whether it is deleted once it has stopped.
         preview: the middle frame of the current window, or the frame drawn last, ``uint8 [H, W, 3]``.
+        playable: the frames that a running diffusion has finished.
         summary: the figures of the edit, once it is finished.
         is_unbroken: whether it has run from its first step without a pause.
     """
@@ -106,10 +116,12 @@ class LiveJob:
     stop: bool = False
     gone: bool = False
     preview: np.ndarray | None = None
+    playable: list[FramePlayable] = field(default_factory=list)
     summary: Summary[SavedMessage] | None = None
     is_unbroken: bool = False
     _place: WindowShown | None = None
-    _masks_reported: float = 0.0
+    _phases: Phases = field(default_factory=Phases)
+    _reported: float = 0.0
     _began: tuple[float, float] | None = None
     _done: float = 0.0
     _last: float = 0.0
@@ -122,20 +134,22 @@ class LiveJob:
         self.summary = None
         self._place = None
         self._began = None
+        self._phases = Phases()
         self.is_unbroken = self.shown.step == 0
-        self.update(state="running", error=NO_ERROR)
+        self.update(state="running", error=NO_ERROR, phase=self._phases.name)
 
     def take(self, event: JobStep) -> bool:
         """Record an event of the running edit, and return whether its owner should see a change."""
         changes: dict[str, object] = {}
+        self._phases.take(event)
         match event:
-            case MaskMade():  # reported a few times a second at most
-                now = time.monotonic()
-                too_soon = now - self._masks_reported < _SECONDS_BETWEEN_MASKS
-                if event.total is None or too_soon:
+            case MaskMade():
+                if event.total is None or self._is_too_soon():
                     return False
-                self._masks_reported = now
                 changes = {"masks": min(1.0, event.frames / event.total)}
+            case FramePlayable():  # reported with the step that follows it
+                self.playable.append(event)
+                return False
             case WindowShown():  # reported with the step that follows it
                 self._place = event
                 return False
@@ -158,8 +172,18 @@ class LiveJob:
                 self.summary = self._summary_of(event)
             case _:
                 return False
+        share = max(self._phases.share, self.shown.share or 0)
+        changes |= {"phase": self._phases.name, "share": share}
+        changes |= {"frames_done": len(self.playable) or None}
         self.shown = self.shown.model_copy(update=changes)
         return True
+
+    def _is_too_soon(self) -> bool:
+        """Let masks be reported a few times a second at most."""
+        if (now := time.monotonic()) - self._reported < _SECONDS_BETWEEN_MASKS:
+            return True
+        self._reported = now
+        return False
 
     def update(self, **changes: object) -> None:
         """Change fields and save the job. A new state clears the fields of a running job."""
@@ -558,7 +582,7 @@ class JobQueue:
             text = " ".join(str(problem).split())
             error = Message("{kind}: {why}", {"kind": type(problem).__name__, "why": text})
         with self._changed:
-            job.preview = None
+            job.preview, job.playable = None, []
             if job.gone:
                 self._drop(job)
             elif job.summary is not None:

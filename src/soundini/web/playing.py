@@ -1,7 +1,6 @@
 """Draw an edit while it is played: small frames, in order, from any frame on."""
 
 import hashlib
-import io
 import re
 import threading
 import time
@@ -15,7 +14,6 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from PIL import Image
 
 from soundini.base.files import delete_own, rename_over, write_whole
 from soundini.base.generators import finish
@@ -40,7 +38,7 @@ from soundini.web.downloads import refuse_while_installing
 from soundini.web.edit_requests import preview_frames
 from soundini.web.footage import FadedMattes, reading
 from soundini.web.form import EditForm
-from soundini.web.job_runner import preparing_preview
+from soundini.web.job_runner import as_jpeg, preparing_preview
 from soundini.web.kept_edits import KeptEdits, PlayedEdit
 from soundini.web.limits import MIB
 from soundini.web.materials import Materials, with_materials
@@ -68,7 +66,6 @@ _ROUGH_RATE = 4
 _OUTLINED_SIDE = 640
 _VISIBLE = 8
 """Levels of 255 from which a change counts for the outline."""
-_JPEG_QUALITY = 82
 _NUMBERS = "frames"
 """File that lists the numbers of an edit's frames."""
 
@@ -351,7 +348,7 @@ class FramePlayer:
                     # so many share a parsed frame
                     if is_usual and done % KEYFRAME_STEP == 0 and (seen := is_seen[:done].sum()):
                         self._observe(*(spent / seen * seen_in_all / len(edit.passes)).tolist())
-                    yield numbers[event.index], _jpeg(event.rgb)
+                    yield numbers[event.index], as_jpeg(event.rgb)
 
 
 def film_frames(film: Path, first: int, at: int, fineness: Fineness) -> Iterator[tuple[int, bytes]]:
@@ -360,7 +357,7 @@ def film_frames(film: Path, first: int, at: int, fineness: Fineness) -> Iterator
         start = at - first if 0 <= at - first < len(reader) else 0
         for part in filter(None, (range(start, len(reader)), range(start))):
             for frame in islice(reader.frames(part.start, part.stop), 0, None, fineness.step):
-                yield first + frame.index, _jpeg(frame.rgb)
+                yield first + frame.index, as_jpeg(frame.rgb)
 
 
 def _clocks() -> np.ndarray:
@@ -384,12 +381,6 @@ def _keep(picture: bytes, path: Path) -> None:
     with suppress(OSError):
         partial.write_bytes(picture)
         rename_over(partial, path)
-
-
-def _jpeg(frame: np.ndarray) -> bytes:
-    data = io.BytesIO()
-    Image.fromarray(frame).save(data, "JPEG", quality=_JPEG_QUALITY)
-    return data.getvalue()
 
 
 def drop_old_plays(folder: Path) -> None:

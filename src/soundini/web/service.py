@@ -17,6 +17,7 @@ from filelock import FileLock
 from soundini.base.files import home_folder, take_lock, writing
 from soundini.config.recipe import Recipe
 from soundini.drawing.catalog import EffectEntry, catalog
+from soundini.editing.inputs import check_request
 from soundini.editing.models import ModelCache, load_listener
 from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
@@ -29,7 +30,7 @@ from soundini.hearing.tagger import Tagger
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack, sound_classes
 from soundini.models.ready import find_ready
-from soundini.models.store import CLIP, OBJECTS
+from soundini.models.store import CLIP, OBJECTS, RECOMMENDED
 from soundini.request import mattes
 from soundini.request.edit import SELF, EditRequest, is_sampled, preset_for
 from soundini.request.part import FootageKey, key_of
@@ -37,7 +38,7 @@ from soundini.soundtrack.deciding import meanings
 from soundini.soundtrack.names import labelled_shares, sayable
 from soundini.web.downloads import SharedModel, refuse_while_installing
 from soundini.web.edit_requests import check_masks, edit_request, job_label, part_times
-from soundini.web.examples import GENERATED, PAPER, bring_example, write_film, write_picture
+from soundini.web.examples import PAPER, bring_example, example_film, write_film, write_picture
 from soundini.web.file_pictures import PARSED_SIDE
 from soundini.web.footage import is_slow_to_read
 from soundini.web.form import EXAMPLE, EditForm, recipe_of, refuse_gaps
@@ -100,6 +101,7 @@ class EditService(JobResults):
             self._listening = threading.Lock()
             self.clip = SharedModel(CLIP, limits, self._loading)
             self.sam = SharedModel(OBJECTS, limits, self._loading)
+            self.recommended = SharedModel(RECOMMENDED, limits, self._loading)
             self._pace = Pace(models)
             self._models = ModelCache()
             self._player = FramePlayer(self._pace.observe, self._open, models, device)
@@ -115,6 +117,7 @@ class EditService(JobResults):
         """Stop the running edit within a step. The next server can resume it."""
         self.clip.cancel()
         self.sam.cancel()
+        self.recommended.cancel()
         self.queue.close()
         self._lock.release()
 
@@ -314,10 +317,13 @@ class EditService(JobResults):
             side: most pixels of a side, if frames are to be smaller than usual.
             step: draw only every so many frames.
             draft: wait neither for a part that takes long to :meth:`read`, nor for objects to be followed.
-            job: takes the place of ``form.film``.
+            job: takes the place of ``form.film``. Of a diffusion that runs, the finished frames from ``form.at`` on are played.
             fine: take fine mattes. There are no frames if the download would not.
         """
         fineness = Fineness(min(side or MAX_SIDE, MAX_SIDE), step)
+        if ID.fullmatch(job) and (playable := [*self.queue.find(owner, job).playable]):
+            yield from ((each.frame, each.picture) for each in playable if each.frame >= form.at)
+            return
         if film := self._film(owner, job or form.film):
             yield from film_frames(*film, form.at, fineness)
             return
@@ -345,7 +351,7 @@ class EditService(JobResults):
         if not name:
             return None
         if name == EXAMPLE:
-            return self.folder / "examples" / f"{GENERATED}.mp4", 0
+            return example_film(self.folder), 0
         with about("film"):
             film = self.result(owner, name).video
         return film, self._part(owner, self.queue.form(owner, name))[1][1]
@@ -453,7 +459,8 @@ class EditService(JobResults):
         source = self.uploads.find(_EXAMPLES_OWNER, form.video).path
         if name == PAPER:
             form = form.model_copy(update={"film": EXAMPLE})
-        path = self.folder / "examples" / f"{name}-{form.video}.{suffix}"  # its clip may change
+        stem = f"{form.preset if form.is_pipeline else name}-{form.video}"  # its clip may change
+        path = self.folder / "examples" / f"{stem}.{suffix}"
         with self._drawing:
             if not path.exists():
                 write = write_film if suffix == "mp4" else write_picture
@@ -494,6 +501,7 @@ class EditService(JobResults):
             if film := self._film(job.owner, form.film):
                 yield from run_job(request, form, job.folder, self._models, materials, film)
                 return
+            check_request(request)
             describes = form.description is not None and not form.material and form.scope != "all"
             promised = self._pace.describing(request.recipe) if describes else 0.0
             learn = self._pace.learn_describing

@@ -11,6 +11,7 @@ from soundini.errors import Message, Option, is_list
 from soundini.web.form import EditForm, Scope
 
 FileKind = Literal["video", "sound", "mask", "recipe"]
+Phase = Literal["loading", "reading", "following", "masks", "editing", "writing"]
 JobState = Literal["queued", "running", "interrupted", "done", "failed", "cancelled"]
 ClipState = Literal["ready", "missing", "downloading", "failed", "forbidden", "installing"]
 ENDED: tuple[JobState, ...] = ("interrupted", "done", "failed", "cancelled")
@@ -308,6 +309,12 @@ class JobView(JsonRecord, Generic[Words]):
     """Part of the video that is edited."""
     masks: float | None
     """Share of the masks that are made, 0 to 1; None if it is unknown or the job does not run."""
+    phase: Phase | None = None
+    """What a running job is doing; None if it does not run."""
+    share: float | None = None
+    """Share of all phases that is done, 0 to 1. It never falls. None until the job has run on this server."""
+    frames_done: int | None = None
+    """Frames of a running diffusion that ``POST /api/v1/plays`` can play already; None for other jobs."""
     eta_seconds: float | None
     """Estimated seconds left; None while unknown."""
     preview_frame: int | None

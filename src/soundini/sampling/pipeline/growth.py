@@ -25,10 +25,12 @@ _LEAD = 0.12
 """Share of the window by which a pixel's start changes to the new sound before the front shows it."""
 _SLOPE = 14
 """How much more the order of pixels depends on their row than on the relief of the old picture. With less, it is patchy."""
-_RECEDING = 0.6
-"""Most seconds in which flames or a flood recede. Their last picture would soon be seen to stand still."""
+_LONGEST = 0.7
+"""Most seconds in which a front crosses a frame. The old picture would soon be seen to stand still."""
 _ROWS, _ABOVE = 135, 0.4
 """Rows of a front in a frame, and how far it reaches above a region, in the height of that."""
+_RAGGED, _SOFT = 0.09, 0.2
+"""Height of its tongues in that of the region, and the share of the window in which one place changes. A wipe would show."""
 _Crop = Callable[[Sequence[np.ndarray]], Tensor]
 
 
@@ -101,7 +103,7 @@ class SceneGrowth:
     @classmethod
     def of(cls, old: Sequence[Frame], crop: _Crop, seconds: float, *, recedes: bool) -> SceneGrowth:
         """Let the new picture climb its region, or follow the old one down if that recedes, in a window of some seconds."""
-        span = (1 - _FRONT) * (min(1, _RECEDING / seconds) if recedes else 1)
+        span = (1 - _SOFT) * min(1, _LONGEST / seconds)
         orders = [1 - x if recedes else x for x in map(_climb, old)]
         since = [i / (len(old) - 1) - span * order for i, order in enumerate(orders)]
         return cls([frame.edited for frame in old], since, crop)
@@ -112,7 +114,7 @@ class SceneGrowth:
         return replace(start, frames=self.crop(self.old).lerp(start.frames, (passed + 1) / 2))
 
     def show(self, i: int, new: Frame) -> Frame:
-        share = self._passed(i, 0, _FRONT)
+        share = self._passed(i, 0, _SOFT)
         return replace(new, edited=cv2.blendLinear(new.edited, self.old[i], share, 1 - share))
 
     def _passed(self, i: int, begin: float, end: float) -> np.ndarray:
@@ -120,7 +122,7 @@ class SceneGrowth:
 
 
 def _climb(frame: Frame) -> np.ndarray:
-    """Return a small field that rises from 0 at the foot of a frame's region to 1 above it, along the relief of its picture."""
+    """Return a small field that rises from 0 at the foot of a frame's region to 1 above it, in tongues and along its relief."""
     height, width = frame.mask.shape
     size = max(1, round(_ROWS * width / height)), _ROWS
     light = grey(shrink(frame.edited, size).astype(np.float32))
@@ -128,4 +130,6 @@ def _climb(frame: Frame) -> np.ndarray:
     inside = np.flatnonzero(shrink(frame.mask, size).any(1)).tolist() or [0, _ROWS]
     foot, top = inside[-1], max(0, inside[0] - _ABOVE * (inside[-1] - inside[0]))
     rise = (foot - np.arange(_ROWS, dtype=np.float32)[:, None]) / max(1, foot - top)
-    return (rise + relief / (relief.std() + 1e-4) / (2 * _SLOPE)).clip(0, 1)
+    knots = np.random.default_rng(0).standard_normal((5, 2 + size[0] // 11), np.float32)
+    tongues = cv2.resize(knots, size, interpolation=cv2.INTER_CUBIC)
+    return (rise + _RAGGED * (tongues + 0.7 * relief / (relief.std() + 1e-4))).clip(0, 1)

@@ -3,6 +3,7 @@
 The small prior knows no perspective, and guidance over a whole lawn is too thin to form each flower.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import pairwise
@@ -28,7 +29,7 @@ from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.compositing.window import to_array
 from soundini.sampling.pipeline.billboards import Billboards
 from soundini.sampling.pipeline.regions import SurfaceWindow, shown_box
-from soundini.sampling.pipeline.window import PipelineInputs, Swatch
+from soundini.sampling.pipeline.window import PipelineInputs, Swatch, render_alone
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
@@ -58,6 +59,15 @@ class SwatchRenderer(Renderer):
         timeline = replace(self.timeline.select([0]), frames=np.zeros(1, int))
         start = Start.plain(timeline, self.batch.window.size).mottled(self.sampler.recipe.seed)
         return PipelineInputs.of(self.batch.entry, start, FlowPairs.still(start.matte[1:]), Seam())
+
+    @property
+    def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]]:
+        def composite(picture: Tensor) -> tuple[int, np.ndarray]:
+            kind = "coat" if self.sampler.kinds[self.batch.window.start] == "coat" else "still"
+            alone = render_alone(self.sampler, self.batch, 0, kind, to_array(picture))
+            return alone.glimpse(alone.start.frames)
+
+        return composite
 
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Swatch]:
         picture = to_array(torch.from_numpy(finished.result))

@@ -1,11 +1,12 @@
 """Prepare one window for the pipeline's loop, and interpolate what it has sampled."""
 
 from abc import abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import ClassVar, Self
 
+import cv2
 import numpy as np
 import torch
 from torch import Tensor
@@ -29,7 +30,7 @@ from soundini.sampling.compositing.window import (
 )
 from soundini.sampling.pipeline.growth import Growth, SceneGrowth
 from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
-from soundini.sampling.windows.plan import PlanEntry
+from soundini.sampling.windows.plan import Kind, PlanEntry
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
@@ -119,6 +120,17 @@ class PipelineWindow(Renderer):
         return self._recorded
 
     @property
+    def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]]:
+        def composite(pictures: Tensor) -> tuple[int, np.ndarray]:
+            middle, swatch = len(pictures) // 2, self.layer.swatch
+            alone = render_alone(
+                self.sampler, self.batch, self.rows[middle], self.batch.entry.kind, swatch
+            )
+            return alone.glimpse(pictures[middle, None])
+
+        return composite
+
+    @property
     def start(self) -> Start:
         return self._prepared[0]
 
@@ -152,6 +164,15 @@ class PipelineWindow(Renderer):
             return [growth.show(*each) for each in enumerate(frames)], layer
         return composite_layer(self.sampler, self.batch, layer, pictures), layer
 
+    def glimpse(self, picture: Tensor) -> tuple[int, np.ndarray]:
+        """Return the number of its only frame in the video, and the frame with a picture in it."""
+        (frame,), _ = self.composite(self.finish(picture))
+        if (front := frame.front) is None:
+            return int(self.timeline.frames[0]), frame.edited
+        return int(self.timeline.frames[0]), cv2.blendLinear(
+            frame.source, frame.edited, front, 1 - front
+        )
+
     def interpolate(self, sampled: Tensor) -> Tensor:
         """Morph pictures of the sampled frames along the flow, ``[K, 3, h, w]`` -> ``[T, 3, h, w]``."""
         start, motion, _ = self._prepared
@@ -182,3 +203,19 @@ class PipelineWindow(Renderer):
         ]
         seconds = float(self.timeline.sound.durations.sum())
         return SceneGrowth.of(frames, self.crop, seconds, recedes=old.recedes)
+
+
+def render_alone(
+    sampler: SceneSampler, batch: WindowFrames, i: int, kind: Kind, swatch: np.ndarray | None
+) -> PipelineWindow:
+    """Return the renderer of one frame of a window. It has a layer of its own, so using it leaves the edit as it is."""
+    row = batch.window.start + i
+    entry = PlanEntry(
+        replace(batch.window, start=row, stop=row + 1, keyframes=None), kind, [row], 1
+    )
+    inherited = None if swatch is None else Swatch(swatch)
+    renderer = sampler.renderer(
+        WindowFrames(entry, [batch.frames[i]], 0, None, inherited, None, None)
+    )
+    assert isinstance(renderer, PipelineWindow)
+    return renderer

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Self, TypeVar
 
 import numpy as np
@@ -81,6 +81,11 @@ class Renderer(ABC):
     def seam(self) -> Mapping[str, np.ndarray]:
         """What the loop has recorded for the next entry so far."""
         return {}
+
+    @property
+    def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]] | None:
+        """What composites one of the unfinished pictures, see :attr:`~soundini.events.StepDone.in_scene`."""
+        return None
 
     def finish(self, x: Tensor) -> FinishedWindow:
         """Turn the result of that loop into what a job stores. It is empty if the entry holds its predecessor."""
@@ -329,7 +334,7 @@ class _Steps:
         if cache and (finished := cache.load_window()):
             return finished
         began = time.perf_counter() - (running.seconds if running else 0.0)
-        x, losses = yield from self._denoise(index, inputs, recipe, running, began, renderer.seam)
+        x, losses = yield from self._denoise(index, inputs, recipe, running, began, renderer)
         finished = replace(renderer.finish(x), losses=losses, seconds=time.perf_counter() - began)
         if cache:
             cache.save_window(finished)
@@ -342,7 +347,7 @@ class _Steps:
         recipe: Recipe,
         running: RunningWindow | None,
         began: float,
-        seam: Mapping[str, np.ndarray],
+        renderer: Renderer,
     ) -> Generator[EditEvent, None, tuple[Tensor, Mapping[str, float]]]:
         """Take the steps from the beginning or from a stored state, and return the result and the losses."""
         progress = self.progress
@@ -369,12 +374,15 @@ class _Steps:
             losses = _read_back(step.diagnostics) or losses
             if resumes and progress.store is not None:
                 progress.store.save(
-                    number, replace(_running(step.state, losses, began), seam={**seam})
+                    number, replace(_running(step.state, losses, began), seam={**renderer.seam})
                 )
             progress.lags[self.first_window] = self._lags[before + done - progress.steps]
             share = (done - sum(progress.lags.values())) / max(1, progress.total)
             preview = _preview(step.pred_xstart)
-            yield StepDone(number, done, progress.total, losses, preview, share, keyframes)
+            in_scene = renderer.in_scene and partial(renderer.in_scene, step.pred_xstart)
+            yield StepDone(
+                number, done, progress.total, losses, preview, share, keyframes, in_scene
+            )
         return x, losses
 
     def _before(self, index: int) -> tuple[int, tuple[int, int] | None]:

@@ -1,13 +1,13 @@
 // Ask before the server downloads a model, and show how much of it has arrived.
 import { get, post, remove } from "./api.js";
-import { debounce, make, sentence, text } from "./dom.js";
+import { debounce, make, makeButton, sentence, text } from "./dom.js";
 
 const LOOK_AGAIN = 500; // milliseconds between two looks at the download
 const INSTALLING = 2000; // and at the installation
 
 // Return an element, `look`, which says in it what is missing, and `need`, which also asks. `arrived` is called after a download.
 export const askingFor = (name, arrived) => {
-  const button = (key, look, onclick) => make("button", { type: "button", class: look, onclick }, text(key));
+  const button = (key, look, onclick) => makeButton({ class: look, onclick }, text(key));
   const words = make("p", { role: "status" });
   const bar = make("progress", { max: 1, "aria-label": text("result.progress") });
   const agree = button(`model.yes_${name}`, "small strong", () => attempt(() => post(`/${name}/download`).then(wait)));

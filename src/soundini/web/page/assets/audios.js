@@ -1,6 +1,6 @@
 // Play the sound of each bar along with the video.
 import { draft, isOwn, levelOf, MOST_ROWS, rows, soundAt, soundRows, watch } from "./draft.js";
-import { icon, ICONS, make, text } from "./dom.js";
+import { icon, ICONS, make, makeButton, text } from "./dom.js";
 import { isMute } from "./effects.js";
 import { heardOf } from "./heard.js";
 import { load } from "./playable.js";
@@ -11,7 +11,7 @@ const FAR = 0.25; // seconds by which a sound may be off
 export const audios = Array.from({ length: MOST_ROWS }, () => make("audio", { preload: "auto" })); // one for each row
 let refused = false;
 let isMuted = false; // only while playing: the download keeps its sound
-const mute = make("button", { type: "button", class: "tool mute", "aria-label": text("time.mute") });
+const mute = makeButton({ class: "tool mute", "aria-label": text("time.mute") });
 const setMuted = (on) => {
   isMuted = on;
   for (const audio of audios) audio.muted = on;

@@ -16,7 +16,7 @@ import {
   rows,
   watch,
 } from "./draft.js";
-import { brief, draw, icon, ICONS, make, seconds, text } from "./dom.js";
+import { brief, draw, icon, ICONS, make, makeButton, makeTool, seconds, text } from "./dom.js";
 import { soundName, tinted } from "./effects.js";
 import { stateOf, watchFollowing } from "./following.js";
 import { generatedFilm, noteGenerated } from "./generated.js";
@@ -116,11 +116,9 @@ const newLane = (place) => {
 
 const nameOf = (row, heard) => {
   if (!row.sound) return text("bar.empty");
-  const effect = /^\w+$/.test(row.heardAs) ? row.heardAs : likeliest(heard)[0];
-  const what =
-    row.description === null
-      ? effect && soundName(effect)
-      : row.description || (row.generate ? effect && soundName(effect) : text("describe.title"));
+  const effect = /^[\w ]+$/.test(row.heardAs) ? row.heardAs : heard?.undrawn || likeliest(heard)[0];
+  const isMaterial = row.description !== null && !row.generate;
+  const what = row.description || (isMaterial ? text("describe.title") : effect && soundName(effect));
   const parts = namesIn(row.layers[0]).map((name) => text(`part.${name}`));
   const where = row.object ? text("object.this") : parts.join(", ") || (row.layers.length ? text("bar.painted") : "");
   return [what || row.sound.label, row.generate && text(`diffusion.${draft.diffusion}`), where]
@@ -137,7 +135,7 @@ const showFollowing = ({ following }, row, place, extent) => {
   const mark = ([begin, end], words, sign) => {
     const label = text(words, { from: brief(begin), to: brief(end) });
     const onclick = () => repair(place, [begin, end]);
-    return make("button", { type: "button", class: "lost", title: label, "aria-label": label, onclick }, sign);
+    return makeButton({ class: "lost", title: label, "aria-label": label, onclick }, sign);
   };
   following.replaceChildren(
     ...waiting.filter(isInBar).map((run) => layOut(make("div", { class: "unfollowed" }), run, extent)),
@@ -193,17 +191,12 @@ const drop = () => {
   dropRow();
   lanes[draft.row].body.focus({ preventScroll: true });
 };
-export const addButton = make(
-  "button",
-  { type: "button", class: "small add", title: text("bar.add_info"), onclick: addBar },
+export const addButton = makeButton(
+  { class: "small add", title: text("bar.add_info"), onclick: addBar },
   icon(ICONS.add),
   make("span", {}, text("bar.add")),
 );
-export const dropButton = make(
-  "button",
-  { type: "button", class: "tool", title: text("bar.drop"), "aria-label": text("bar.drop"), onclick: drop },
-  icon(ICONS.clear),
-);
+export const dropButton = makeTool("bar.drop", ICONS.clear, { onclick: drop });
 watch(null, (names) => String(names) !== "frame" && show());
 for (const watchOther of [watchHeard, watchFollowing, watchView]) watchOther(show);
 export const start = show;

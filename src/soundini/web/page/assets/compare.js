@@ -1,10 +1,10 @@
 // Show one frame with several sounds, variants or strengths side by side. A click on a picture takes over its settings.
 import { url } from "./api.js";
 import { change, draft, effectSettingsIn, NO_EFFECT, rows, watch } from "./draft.js";
-import { make, sentence, text, textOr } from "./dom.js";
+import { make, makeButton, sentence, text, textOr } from "./dom.js";
 import { effects, soundName } from "./effects.js";
 import { classes } from "./hearing.js";
-import { BUSY, cancel, stopping, submit } from "./jobs.js";
+import { BUSY, cancel, percentOf, stopping, submit } from "./jobs.js";
 import { isPlayed, wholeForm } from "./layers.js";
 import { restoreForm } from "./media.js";
 import { complain } from "./problems.js";
@@ -49,10 +49,8 @@ const compare = async (kind) => {
   await submit(forms);
 };
 const option = (kind) =>
-  make(
-    "button",
+  makeButton(
     {
-      type: "button",
       class: "small",
       onclick: () => compare(kind).catch((error) => complain(error.field || "settings", error.message)),
     },
@@ -90,7 +88,7 @@ const figure = (job) => {
   const badge = make("span", { class: "badge" });
   const words = make("span", { class: "figure-words" });
   return {
-    element: make("button", { type: "button", class: "figure", onclick: () => take(job) }, picture, badge, words),
+    element: makeButton({ class: "figure", onclick: () => take(job) }, picture, badge, words),
     picture,
     badge,
     words,
@@ -100,11 +98,7 @@ const figures = new Map();
 const grid = make("div", { class: "sheet" });
 const hint = make("p", { class: "hint", role: "status" });
 let busy = [];
-const stop = make(
-  "button",
-  { type: "button", onclick: () => cancel(...busy.map(({ id }) => id)) },
-  text("action.cancel"),
-);
+const stop = makeButton({ onclick: () => cancel(...busy.map(({ id }) => id)) }, text("action.cancel"));
 const foot = make("div", { class: "working" }, hint, stop);
 
 export const showSheet = (root, sheet) => {
@@ -121,10 +115,7 @@ export const showSheet = (root, sheet) => {
     element.dataset.state = job.state;
     badge.hidden = job.state === "done";
     badge.className = `badge is-${job.state}`;
-    badge.textContent =
-      job.state === "running" && job.step
-        ? `${Math.floor((100 * job.step) / job.steps)} %`
-        : text(`state.${job.state}`);
+    badge.textContent = job.state === "running" ? `${percentOf(job)} %` : text(`state.${job.state}`);
     words.textContent = apart.map((name) => DIFFERENCES[name](job)).join(" · ") || job.label;
     return element;
   });

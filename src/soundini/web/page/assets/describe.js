@@ -1,31 +1,23 @@
-// Sample a picture for some words, or for the sound itself. That is a job. It makes a material, which is then played like an effect,
-// or it generates the film by diffusion. The first time, the visitor is asked before the server downloads CLIP.
-// The name of a ready material needs neither.
-import { orElse, post, url } from "./api.js";
+// Sample a material for some words, or for the sound itself. That is a job, whose result is then played like an effect.
+// The first time, the visitor is asked before the server downloads CLIP. The name of a ready material needs neither.
+import { orElse, post } from "./api.js";
 import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
 import * as region from "./choosing.js";
-import * as chosen from "./chosen.js";
-import * as diffusion from "./diffusion.js";
-import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, presetOf, watch } from "./draft.js";
+import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, watch } from "./draft.js";
 import { debounce, duration, make, sentence, text } from "./dom.js";
 import { isRecording, materials, NO_SOUND, READY } from "./effects.js";
-import { fingerprint, generatedFilm, generatedJob, isReady, jobOf, noteGenerated } from "./generated.js";
-import * as guesses from "./guesses.js";
 import { BUSY, cancel, find, submit, watchJobs } from "./jobs.js";
 import { seenFrame } from "./lane.js";
-import { isWanted, place, wholeForm } from "./layers.js";
-import { drawLive } from "./live.js";
+import { place } from "./layers.js";
 import { goTo, playBar } from "./playback.js";
 import { complain, problemOf } from "./problems.js";
-import { watchReading } from "./reading.js";
-import { forming } from "./stage.js";
 
 const SETTLE = 200; // milliseconds after a change, in which another may follow
 const SAMPLED = 8; // frames
 let isStarting = false;
 let needsWords = false;
-let prices = []; // seconds of a material, or of each form of diffusion
+let price = null; // seconds
 
 const words = make("input", {
   type: "text",
@@ -33,67 +25,37 @@ const words = make("input", {
   enterkeyhint: "go",
   "aria-label": text("describe.words"),
 });
-const begin = make("button", { type: "submit", class: "strong" });
+const begin = make("button", { type: "submit", class: "strong" }, text("describe.make"));
 const hint = make("p", { class: "hint" });
-const clip = askingFor("clip", () => draft.description !== null && attempt(sample));
+const isOpen = () => draft.description !== null && !draft.generate;
+const clip = askingFor("clip", () => isOpen() && attempt(sample));
 // Nothing above the button changes its height when it is pressed, so it stays under the pointer.
 export const beginRow = make("div", { class: "describe-words" }, words, begin);
-const problem = problemOf("description", ["description", "material", "sound"]);
 export const element = make(
   "form",
-  { class: "describe", hidden: true },
-  guesses.element,
-  diffusion.element,
+  { class: "describe", hidden: true, "aria-label": text("describe.title") },
   beginRow,
   make("datalist", { id: "materials" }, ...materials.map((value) => make("option", { value }))),
   hint,
   clip.element,
-  problem,
-  diffusion.differences,
+  problemOf("description", ["description", "material", "sound"]),
 );
+words.setAttribute("list", "materials");
 
-const busyJob = () => (BUSY.includes(jobOf(draft)?.state) ? jobOf(draft) : null);
-// Return whether these words were tried with this seed.
-const isTried = () => words.value.trim() === draft.description && (generatedJob()?.state ?? "failed") !== "failed";
-const typedName = () => !draft.generate && materials.find((name) => name === words.value.trim().toLowerCase());
-const advice = () => {
-  if (typedName() && !jobOf(draft)) return text("describe.ready");
-  if (jobOf(draft)?.state === "done") return text(draft.generate ? "paper.made" : "describe.made");
-  const [price] = prices;
-  if (!draft.generate) return price && !busyJob()?.eta_seconds ? text("describe.takes", { time: duration(price) }) : "";
-  if (draft.object || draft.layers.length) return "";
-  const parts = chosen.wordsAt(draft.frame);
-  return text(parts ? "paper.chosen" : "paper.where", { parts });
+const typedName = () => materials.find((name) => name === words.value.trim().toLowerCase());
+const advice = (job) => {
+  if (typedName() && !job) return text("describe.ready");
+  if (job?.state === "done") return text("describe.made");
+  return price && !job?.eta_seconds ? text("describe.takes", { time: duration(price) }) : "";
 };
 const show = () => {
-  element.hidden = draft.description === null;
-  element.ariaLabel = text(draft.generate ? "paper.title" : "describe.title");
-  const job = element.hidden ? null : busyJob();
-  begin.disabled = (Boolean(job) && !draft.generate) || isStarting;
-  const action = text(!draft.generate ? "describe.make" : isTried() ? "paper.again" : "paper.make");
-  if (begin.textContent !== action) begin.textContent = action;
+  const job = find(draft.material);
+  element.hidden = !isOpen();
+  begin.disabled = BUSY.includes(job?.state) || isStarting;
   begin.hidden = draft.material === READY && typedName() === draft.description;
-  diffusion.show(prices);
-  element.classList.toggle("is-paper", draft.generate);
-  words.setAttribute("list", draft.generate ? "" : "materials");
   words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
-  hint.textContent = element.hidden ? "" : advice();
+  hint.textContent = advice(job);
   hint.hidden = !hint.textContent;
-  showForming(job);
-  const isAwaited = draft.generate && !isReady(draft) && (!needsWords || words.value.trim());
-  chosen.findFor(isAwaited ? words.value.trim() : null);
-};
-// Show the picture as it forms, over the frame.
-let shownStep = "";
-let isPainting = false;
-const showForming = async (job) => {
-  if (!job?.preview_box) forming.hidden = true;
-  if (!job?.preview_box || isPainting || shownStep === url.preview(job)) return;
-  shownStep = url.preview(job);
-  isPainting = true;
-  await drawLive(forming, job).catch(reportError);
-  isPainting = false;
-  forming.hidden = busyJob()?.id !== job.id;
 };
 
 // Do something that the server may refuse, and say so if it does.
@@ -120,32 +82,18 @@ const formToSample = async () => {
   };
 };
 let awaited = ""; // the job that was begun here
-let generating = ""; // and the last one of diffusion, which the next one stops
-const generate = async (description) => {
-  if (!isWanted(draft)) return complain("description", text("need.bar"));
-  const earlier = busyJob() ?? find(generating);
-  change(isTried() ? { seed: draft.seed + 1 } : { description });
-  region.choose(false);
-  goTo(draft.frame);
-  const from = fingerprint();
-  [generating] = await submit([await wholeForm("all", {}, isWanted)]);
-  awaited = generating;
-  noteGenerated(generating, from);
-  return BUSY.includes(earlier?.state) && cancel(earlier.id);
-};
 const sample = async () => {
   const description = words.value.trim();
-  if (draft.generate) return generate(description);
   const { video, sound } = draft;
   goTo(marksOf(draft)[0]?.frame ?? seenFrame());
   [awaited] = await submit([{ ...(await formToSample()), description }]);
-  const stays = draft.video === video && draft.sound === sound && draft.description !== null && !draft.generate;
+  const stays = draft.video === video && draft.sound === sound && isOpen();
   if (!stays) return cancel(awaited);
   change({ description, material: awaited });
   return follow();
 };
 const follow = () => {
-  const job = jobOf(draft);
+  const job = find(draft.material);
   if (job?.id === awaited && !BUSY.includes(job.state)) {
     awaited = "";
     if (job.state === "done") playBar();
@@ -157,10 +105,7 @@ const makePicture = async () => {
   complain("description", "");
   if (typedName()) return choose(typedName());
   if (needsWords && !words.value.trim())
-    return complain(
-      "description",
-      text(draft.generate || !draft.sound?.id ? "paper.needs_words" : "describe.needs_words"),
-    );
+    return complain("description", text(!draft.sound?.id ? "paper.needs_words" : "describe.needs_words"));
   isStarting = true;
   show();
   const isThere = await clip.need();
@@ -177,31 +122,23 @@ element.addEventListener("submit", (event) => {
 words.addEventListener("input", show);
 
 const prepare = debounce(async () => {
-  if (draft.description === null || !draft.video) return;
-  const form = draft.generate ? wholeForm("all", {}, isWanted) : formToSample();
-  const presets = draft.generate ? diffusion.FORMS.map((name) => presetOf([draft], name)) : [draft.preset];
-  const ask = async (preset) => (await post("/price", { ...(await form), preset })).seconds;
-  prices = await Promise.all(presets.map((preset) => ask(preset).catch(orElse(null))));
+  if (!isOpen() || !draft.video) return;
+  price = (await post("/price", await formToSample()).catch(orElse({}))).seconds;
   show();
 }, SETTLE);
 // Choose a description in place of an effect. A ready material plays at once. A synthetic sound belongs to the effect
-// that it came with, and stays only to guide diffusion, which also keeps what the sound is said to be.
-export const choose = (material = "", generate = false, joined = false) => {
+// that it came with.
+export const choose = (material = "", joined = false) => {
   allowSounds();
-  const isNew =
-    draft.description === null ||
-    generate !== draft.generate ||
-    (material && (material !== draft.description || draft.material !== READY));
-  const keepsSound = generate ? draft.sound : isRecording(draft.sound);
-  const silent = keepsSound ? {} : { sound: NO_SOUND, loop: false, offset: 0, points: [] };
-  const described = { description: material, material: material && READY, generate };
-  if (isNew) change({ ...NO_EFFECT, ...silent, ...described, heardAs: generate ? draft.heardAs : "" }, joined);
+  const isNew = !isOpen() || (material && (material !== draft.description || draft.material !== READY));
+  const silent = isRecording(draft.sound) ? {} : { sound: NO_SOUND, loop: false, offset: 0, points: [] };
+  if (isNew) change({ ...NO_EFFECT, ...silent, description: material, material: material && READY }, joined);
   if (material) {
     region.choose(false);
     return playBar();
   }
   element.scrollIntoView({ block: "nearest" });
-  return (generate && !needsWords ? begin : words).focus();
+  return words.focus();
 };
 // Speech and silence have no picture of their own.
 export const setNeedsWords = (needs) => {
@@ -216,25 +153,14 @@ const showWords = (names = []) => {
   before = draft.material;
   words.value = draft.description ?? "";
   if (draft.material === READY) clip.element.hidden = true;
-  else if (draft.description !== null) clip.look();
+  else if (isOpen()) clip.look();
   show();
 };
-watch(["description", "material"], showWords);
-watch(["description", "preset", "settings", "video", "start", "end", "span", "filmFrames", "object"], prepare);
-// Keyframes whose region was repaired are made again at once. Their surfaces are not sampled again.
-let film = null;
-const remake = debounce(() => {
-  if (region.choosing) return;
-  if (film && draft.generate && !generatedJob() && fingerprint({ repairs: film.repairs }) === film.from) makePicture();
-  film = draft.diffusion === "keyframes" && generatedFilm() && { from: fingerprint(), repairs: draft.repairs };
-}, 0);
-watch(null, remake);
-watchJobs(remake);
-region.watchChoosing(remake);
-watch(["generate"], () => (prices = []));
-watch(["frame", "diffusion"], show);
-chosen.watchChosen(show);
-watchReading(show);
+watch(["description", "material", "generate"], showWords);
+watch(
+  ["description", "generate", "preset", "settings", "video", "start", "end", "span", "filmFrames", "object"],
+  prepare,
+);
 watchJobs(follow);
 export const start = () => {
   showWords();

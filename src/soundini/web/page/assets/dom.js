@@ -27,6 +27,11 @@ export const draw = (tag, attributes, ...children) => {
 export const icon = (path) =>
   draw("svg", { viewBox: "0 0 24 24", class: "icon", "aria-hidden": "true" }, draw("path", { d: path }));
 
+export const makeButton = (attributes, ...children) => make("button", { type: "button", ...attributes }, ...children);
+// Return a button that shows only an icon, and is named by the text of a key.
+export const makeTool = (key, path, attributes = {}) =>
+  makeButton({ class: "tool", title: text(key), "aria-label": text(key), ...attributes }, icon(path));
+
 export const ICONS = {
   video: "M3 6h12v12H3zM15 10l6-3v10l-6-3",
   sound: "M4 10v4M8 7v10M12 4v16M16 8v8M20 10v4",

@@ -1,7 +1,7 @@
 // Report progress in the tab's title, notify when an edit is done, and share it with other apps.
 import { url } from "./api.js";
-import { icon, ICONS, make, text } from "./dom.js";
-import { fileNameOf, jobs, titleOf, watchJobs } from "./jobs.js";
+import { icon, ICONS, make, makeButton, makeTool, text } from "./dom.js";
+import { fileNameOf, jobs, percentOf, titleOf, watchJobs } from "./jobs.js";
 
 const WISHED = "soundini-notify";
 export const spoken = make("p", { class: "unseen", role: "status" });
@@ -12,21 +12,13 @@ let running = null;
 const can = () => "Notification" in window && isSecureContext && Notification.permission !== "denied";
 const wished = () => can() && Notification.permission === "granted" && localStorage.getItem(WISHED) === "yes";
 export const bell = () => {
-  const button = make(
-    "button",
-    {
-      type: "button",
-      class: "tool",
-      title: text("result.notify"),
-      "aria-label": text("result.notify"),
-      onclick: async () => {
-        const wants = !wished() && (await Notification.requestPermission()) === "granted";
-        localStorage.setItem(WISHED, wants ? "yes" : "no");
-        button.setAttribute("aria-pressed", String(wants));
-      },
+  const button = makeTool("result.notify", ICONS.bell, {
+    onclick: async () => {
+      const wants = !wished() && (await Notification.requestPermission()) === "granted";
+      localStorage.setItem(WISHED, wants ? "yes" : "no");
+      button.setAttribute("aria-pressed", String(wants));
     },
-    icon(ICONS.bell),
-  );
+  });
   button.setAttribute("aria-pressed", String(wished()));
   return can() ? button : make("span", { hidden: true });
 };
@@ -47,7 +39,7 @@ watchJobs(() => {
     spoken.textContent = `${text("state.done")}: ${titleOf(done)}`;
     notify(done);
   }
-  if (job) document.title = job.steps ? `${Math.floor((100 * job.step) / job.steps)} % · ${title}` : title;
+  if (job) document.title = `${percentOf(job)} % · ${title}`;
   else if (running) document.title = done && document.hidden ? `${text("state.done")} · ${title}` : title;
   running = job?.id ?? null;
 });
@@ -59,10 +51,8 @@ export const share = (job, one) => {
   const [type, name] = one ? ["image/png", `${fileNameOf(job)}.png`] : ["video/mp4", `${fileNameOf(job)}.mp4`];
   if (!touch.matches || !navigator.canShare?.({ files: [new File([""], name, { type })] })) return "";
   let file = null;
-  const button = make(
-    "button",
+  const button = makeButton(
     {
-      type: "button",
       class: "share",
       onclick: async () => {
         button.disabled = true;

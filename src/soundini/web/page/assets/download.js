@@ -1,7 +1,7 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
 import { orElse, post, Problem, url } from "./api.js";
 import { diffusionOf, draft, facts, fieldsOf, framesBefore, partOf, partSeconds, soundRows, watch } from "./draft.js";
-import { brief, debounce, duration, icon, ICONS, make, sentence, text } from "./dom.js";
+import { brief, debounce, duration, make, makeButton, sentence, text } from "./dom.js";
 import { beginRow } from "./describe.js";
 import { bell } from "./done.js";
 import { mattes } from "./edit.js";
@@ -20,7 +20,10 @@ import {
   submit,
   watchJobs,
 } from "./jobs.js";
-import { generatedFilm, isReady, jobOf, outdatedFilm } from "./generated.js";
+import * as generate from "./generate.js";
+import { generatedFilm, isReady, jobOf, lacksSketch, mayGenerate, sketched } from "./generated.js";
+import * as guesses from "./guesses.js";
+import { watchHeard } from "./heard.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { offer } from "./toast.js";
 import { arrived } from "./media.js";
@@ -43,9 +46,8 @@ let asked = null; // a kind that could not be requested, because the server did 
 const prices = {};
 const item = (kind) => {
   prices[kind] = make("span", { class: "price" });
-  return make(
-    "button",
-    { type: "button", "data-kind": kind, onclick: () => take(kind) },
+  return makeButton(
+    { "data-kind": kind, onclick: () => take(kind) },
     make("span", {}, text(`save.${kind}`)),
     prices[kind],
   );
@@ -53,17 +55,20 @@ const item = (kind) => {
 const menu = make(
   "details",
   { class: "menu" },
-  make("summary", { class: "button strong" }, icon(ICONS.download), make("span", {}, text("result.download"))),
+  make("summary", { class: "button", "aria-label": text("save.more") }, "⋯"),
   make("div", { class: "menu-items" }, ...Object.keys(KINDS).map(item)),
 );
+const sketch = make("small", {}, text("save.sketch"));
+const button = makeButton({ class: "save", onclick: () => take("film") }, text("result.download"), sketch);
 const bar = make("progress", { max: 1, "aria-label": text("result.progress") });
 const words = make("span", { role: "status" });
-const stop = make("button", { type: "button", class: "small" });
+const stop = makeButton({ class: "small" });
 const notify = bell();
 const progress = make("div", { class: "making", hidden: true }, bar, words, notify, stop);
 const silent = make("p", { class: "warning", role: "status", hidden: true }, text("wrong.away"));
 const problem = make("p", { class: "problem", role: "alert", hidden: true });
-export const element = make("div", { class: "download" }, silent, problem, progress, menu);
+const actions = make("div", { class: "actions" }, generate.button, button, menu);
+export const element = make("div", { class: "download" }, silent, problem, actions, guesses.element);
 const refuse = (message) => {
   problem.textContent = sentence(message);
   problem.hidden = !message;
@@ -76,7 +81,7 @@ menu.addEventListener("keydown", (event) => {
 });
 
 const save = (job, kind, index = null) => {
-  const [warning] = job === outdatedFilm() ? [text("save.outdated")] : job.summary.warnings;
+  const [warning] = job.summary.warnings;
   offer(
     warning ? text("save.warned", { warning: sentence(warning) }) : text("save.done"),
     () => showJob(job.id),
@@ -95,8 +100,9 @@ const saveGenerated = (film, kind) => {
 const missing = ({ layer }) => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
-  const unmade = soundRows().find((row) => !isReady(row));
+  const unmade = soundRows().find((row) => !isReady(sketched(row)));
   if (unmade) return ["description", text(unmade.generate ? "need.generated" : "need.picture")];
+  if (lacksSketch(draft) && !draft.others.length) return ["description", text("need.generated")];
   if (!soundRows().some(layer ? isWanted : isPlayed)) return ["timeline", text("need.bar")];
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
@@ -115,12 +121,11 @@ const cutOf = (form) => {
   return String([partOf(form), span, audio, volume, others.map((row) => row.volume)]);
 };
 const take = async (kind) => {
+  if (menu.open) menu.firstChild.focus({ preventScroll: true });
   menu.open = false;
-  menu.firstChild.focus({ preventScroll: true });
   refuse("");
   try {
     await arrived(); // uploads may still be running
-    if (outdatedFilm() && !KINDS[kind].layer) return saveGenerated(outdatedFilm(), kind);
     const lacks = missing(KINDS[kind]);
     if (lacks) throw new Problem(lacks[1], 0, lacks[0]);
     const { scope, layer } = KINDS[kind];
@@ -146,6 +151,10 @@ const take = async (kind) => {
 
 // Show the progress of what is being made, also after the page was reloaded. It stands by the button that began it.
 const show = () => {
+  const isSketch = draft.sound && mayGenerate(draft) && !generatedFilm();
+  sketch.hidden = !isSketch || lacksSketch(draft);
+  button.classList.toggle("strong", soundRows().length > 0 && !isSketch);
+  element.hidden = !facts();
   silent.hidden = !away;
   if (asked && !away) {
     const kind = asked;
@@ -167,11 +176,10 @@ const show = () => {
   const job = busy ?? stopped;
   progress.hidden = !job;
   if (!job) return;
-  const isBelow = own || (draft.generate && diffusionOf(job.form) && !awaited.has(job.id));
-  const before = isBelow ? beginRow : problem;
+  const before = own && !draft.generate ? beginRow : guesses.element;
   if (before.nextSibling !== progress) before.after(progress);
   words.textContent = busy ? phase(job) : text(`job.${job.state}`);
-  if (job.step) bar.value = job.step / job.steps;
+  if (job.share) bar.value = job.share;
   else bar.removeAttribute("value");
   bar.hidden = notify.hidden = !busy;
   const action = busy ? "cancel" : "resume";
@@ -189,14 +197,15 @@ const show = () => {
   };
 };
 watchJobs(show);
-watch(["generate", "material"], show);
+watchHeard(show);
+watch(null, show);
 
 let asking = null;
 const showPrice = debounce(async () => {
   asking?.abort();
   if (!facts()) return;
   for (const price of Object.values(prices)) price.textContent = "";
-  if (!soundRows().every(isReady)) return;
+  if (!soundRows().map(sketched).every(isReady)) return;
   asking = new AbortController();
   try {
     const { seconds } = await post("/price", await wholeForm("all"), asking.signal);
@@ -210,12 +219,4 @@ const showPrice = debounce(async () => {
 }, 250);
 menu.addEventListener("toggle", () => menu.open && showPrice());
 watch(null, () => refuse(""));
-const appear = () => {
-  element.hidden = !facts();
-  menu.firstChild.classList.toggle("strong", soundRows().length > 0);
-};
-watch(["video", "sound", "others"], appear);
-export const start = () => {
-  appear();
-  show();
-};
+export const start = show;

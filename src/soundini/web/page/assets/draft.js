@@ -31,7 +31,7 @@ const NOTHING = {
   description: null, // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
   material: "", // the job that samples it, or "ready"
   generate: false, // whether diffusion samples the frames for it, and no material
-  diffusion: "keyframes", // its form in all rows; "pipeline" is the paper's method
+  diffusion: "keyframes", // its form in all rows: "pipeline", the paper's method, except in stored projects
   words: "",
   settings: "",
   others: [], // the rows that are not open
@@ -110,7 +110,7 @@ const tell = (names) => {
 export const watch = (names, work) => listeners.push([names, work]);
 
 // Store a text for this tab, and for those that are opened later.
-export const remember = (key, value) => {
+const remember = (key, value) => {
   for (const store of [sessionStorage, localStorage]) {
     try {
       store.setItem(key, value);
@@ -164,15 +164,17 @@ export const replaceDraft = (fields = {}) => change({ ...NOTHING, ...fields });
 
 export const rows = () => [...draft.others.slice(0, draft.row), rowOf(draft), ...draft.others.slice(draft.row)];
 export const soundRows = () => rows().filter((row) => row.sound);
+// A stored project of keyframes goes on as one.
+export const diffusionNow = () => (rows().some((row) => row.generate) ? draft.diffusion : "pipeline");
 // Return the preset of an edit of some rows.
-export const presetOf = (some, diffusion = draft.diffusion) =>
-  diffusion === "pipeline" && some.some((row) => row.generate) ? diffusion : draft.preset;
+export const presetOf = (some) =>
+  diffusionNow() === "pipeline" && some.some((row) => row.generate) ? "pipeline" : draft.preset;
 // Return the form of diffusion that the API's form asks for, if any.
 export const diffusionOf = (form) =>
   [form, ...(form.also ?? [])].some((one) => one.generate) && (form.preset === "pipeline" ? form.preset : "keyframes");
 const SHARED = ["feather", "dilate", "seed", "words", "settings", "filmFrames"];
 // Return a row whose sound stays where it is in the video when the part is trimmed.
-export const pinned = (row) => (row.span || isOwn(row) ? row : { ...row, span: [0, null], offset: originOf(row) });
+const pinned = (row) => (row.span || isOwn(row) ? row : { ...row, span: [0, null], offset: originOf(row) });
 // Return all that the pictures of some rows depend on, besides the part. Opening another row changes nothing.
 export const madeFrom = (some) =>
   JSON.stringify([
@@ -197,6 +199,7 @@ export const changeRow = (place, fields, joined) => {
   if (place === draft.row) return change(fields, joined);
   return setRows(rows().with(place, { ...rows()[place], ...fields }), draft.row, joined);
 };
+export const changeRows = (work) => setRows(rows().map(work), draft.row, true);
 // Replace the open row by several that differ from it in some fields.
 export const splitRow = (parts) =>
   setRows(rows().toSpliced(draft.row, 1, ...parts.map((part) => ({ ...rowOf(draft), ...part }))), draft.row, true);

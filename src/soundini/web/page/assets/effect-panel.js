@@ -2,10 +2,10 @@
 import { atPlayhead } from "./adding.js";
 import { choosing } from "./choosing.js";
 import { change, draft, facts, NO_EFFECT, watch } from "./draft.js";
-import { icon, ICONS, make, text } from "./dom.js";
+import { icon, ICONS, make, makeButton, text } from "./dom.js";
 import * as describe from "./describe.js";
 import { showSettingsOf } from "./effect-settings.js";
-import { effects, isRecording, soundName } from "./effects.js";
+import { effects, generates, isRecording, soundName } from "./effects.js";
 import { takeSynthetic } from "./media.js";
 import { effectTile, markChosen, tile, tileGroup } from "./tiles.js";
 import { playBar } from "./playback.js";
@@ -20,22 +20,22 @@ export const chooseEffect = (name, joined = false) => {
   return (!draft.sound || isOther) && takeSynthetic(name, joined);
 };
 const isChosen = () => Boolean(draft.heardAs) || draft.description !== null;
-const asHeard = make(
-  "button",
-  { type: "button", class: "chip", onclick: () => isChosen() && change(NO_EFFECT) },
-  text("heard.as_heard"),
-);
+const asHeard = makeButton({ class: "chip", onclick: () => isChosen() && change(NO_EFFECT) }, text("heard.as_heard"));
 const hint = make("p", { class: "hint" });
 const grid = tileGroup(text("effect.title"));
-const described = (words, generate) => () => atPlayhead((joined) => describe.choose(words, generate, joined));
-const paper = effectTile(text("paper.title"), described("", true), "paper", "", "examples");
-paper.dataset.paper = "";
+const described = (words) => () => atPlayhead((joined) => describe.choose(words, joined));
 export const element = make(
   "section",
   { class: "effect-panel", hidden: true, "aria-label": text("effect.title") },
-  make("div", { class: "effect-head" }, make("h2", {}, text("effect.title")), hint, asHeard),
-  paper,
+  make(
+    "div",
+    { class: "effect-head" },
+    make("h2", {}, text(generates ? "effect.instant" : "effect.title")),
+    hint,
+    asHeard,
+  ),
   grid,
+  describe.element,
 );
 
 const add = (button, data) => {
@@ -54,9 +54,6 @@ const show = () => {
   const material = draft.description === null || MATERIALS.includes(draft.description) ? draft.description : "";
   const isOwn = isRecording(draft.sound);
   markChosen(grid, ({ dataset }) => !draft.generate && (dataset.effect === chosen || dataset.material === material));
-  paper.setAttribute("aria-pressed", String(draft.generate));
-  const opener = draft.generate ? paper : grid; // the words stand below the tile that asks for them
-  if (grid.children.length && opener.nextSibling !== describe.element) opener.after(describe.element);
   for (const button of grid.children) {
     const { effect, material: words } = button.dataset;
     button.lastChild.hidden = !isOwn || (isUndrawn ? words !== "" : effect !== heard);

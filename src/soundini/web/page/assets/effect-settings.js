@@ -1,6 +1,6 @@
 // Controls for an effect's own settings, built from its declaration.
 import { change, draft, watch } from "./draft.js";
-import { make, sentence, text, textOr } from "./dom.js";
+import { make, makeButton, sentence, text, textOr } from "./dom.js";
 import { effectOf, soundName, tinted } from "./effects.js";
 import { effectTile, markChosen, tileGroup } from "./tiles.js";
 
@@ -67,9 +67,8 @@ const stylesFor = (effect, { choices, default: usual }) => {
 
 let shown;
 let controls = [];
-const reset = make(
-  "button",
-  { type: "button", class: "link", onclick: () => change({ effectSettings: {}, place: "" }) },
+const reset = makeButton(
+  { class: "link", onclick: () => change({ effectSettings: {}, place: "" }) },
   text("effect.reset"),
 );
 const title = make("h2", {});

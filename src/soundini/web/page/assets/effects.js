@@ -1,9 +1,12 @@
-// The effects that the server can draw, as they are declared. Other packages may add some. And the ready materials.
+// The effects that the server can draw, as they are declared. Other packages may add some. And the ready materials,
+// and whether it has the paper's method.
 import { get, orElse } from "./api.js";
 import { language, text } from "./dom.js";
 
-export const [effects, materials] = await Promise.all(
-  ["/effects", "/materials"].map((list) => get(list).catch(orElse([]))),
+export const [effects, materials, generates] = await Promise.all(
+  Object.entries({ effects: [], materials: [], generates: false }).map(([name, none]) =>
+    get(`/${name}`).catch(orElse(none)),
+  ),
 );
 export const READY = "ready"; // the material of a row whose description is one of these
 export const effectOf = (name) => effects.find((effect) => effect.name === name);

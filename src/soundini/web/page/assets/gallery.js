@@ -1,6 +1,6 @@
 // List the drafts that were put aside and all edits, the newest first. They can be opened, renamed and deleted.
 import { url } from "./api.js";
-import { brief, icon, ICONS, language, make, text } from "./dom.js";
+import { brief, ICONS, language, make, makeButton, makeTool, text } from "./dom.js";
 import { soundName } from "./effects.js";
 import { BUSY, cancel, hide, jobs, rename, sheetKey, show, shown, stopping, titleOf, watchJobs } from "./jobs.js";
 import { factsOf } from "./live.js";
@@ -22,12 +22,7 @@ export const element = make(
 const cards = new Map();
 const clock = new Intl.DateTimeFormat(language, { hour: "2-digit", minute: "2-digit", day: "numeric", month: "short" });
 
-const tool = (key, path, work) =>
-  make(
-    "button",
-    { type: "button", class: "tool", title: text(key), "aria-label": text(key), onclick: work },
-    icon(path),
-  );
+const tool = (key, path, work) => makeTool(key, path, { onclick: work });
 const showNone = () => (none.hidden = jobs.length + drafts.children.length > 0);
 
 const draftCard = (entry) => {
@@ -39,9 +34,8 @@ const draftCard = (entry) => {
     );
   const name = [bars.join(" + "), video.label].filter(Boolean).join(" · ");
   const picture = make("img", { alt: "", src: url.frame(video.id, frame, 160), onerror: () => picture.remove() });
-  const open = make(
-    "button",
-    { type: "button", class: "job-open", onclick: () => openDraft(entry) },
+  const open = makeButton(
+    { class: "job-open", onclick: () => openDraft(entry) },
     make("span", { class: "thumb" }, picture, make("span", { class: "badge" }, text("draft.title"))),
     make(
       "span",
@@ -90,10 +84,8 @@ const card = (key) => {
   const badge = make("span", { class: "badge" });
   const name = make("span", { class: "job-name" });
   const facts = make("span", { class: "job-facts" });
-  const open = make(
-    "button",
+  const open = makeButton(
     {
-      type: "button",
       class: "job-open",
       onclick: () => show((sheet().find(({ id }) => id === shown) ?? sheet()[0]).id, sheet().length > 1),
     },

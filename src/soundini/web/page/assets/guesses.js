@@ -1,7 +1,8 @@
 // Show beside "Generate" what the sound is heard as. One click corrects it.
 import { change, draft } from "./draft.js";
-import { make, text } from "./dom.js";
-import { effects, soundName } from "./effects.js";
+import { make, makeButton, text } from "./dom.js";
+import { effects, isRecording, soundName } from "./effects.js";
+import { mayGenerate } from "./generated.js";
 
 export const LEAST = 0.01; // share of a guess that is offered
 const question = make("span", { class: "field-name" });
@@ -24,9 +25,8 @@ export const element = make(
 const chip = (name, share) => {
   const button =
     [...chips.children].find(({ value }) => value === name) ??
-    make(
-      "button",
-      { type: "button", class: "chip", value: name, onclick: () => change({ heardAs: name }) },
+    makeButton(
+      { class: "chip", value: name, onclick: () => change({ heardAs: name }) },
       make("span", {}, soundName(name)),
       make("span", { class: "hint" }),
     );
@@ -43,13 +43,14 @@ const list = (guesses) => {
 };
 // `heard` is the analysis of the open row, or null. Speech shows none of the guesses.
 export const show = (heard, isSpeech) => {
-  element.hidden = !draft.generate || !draft.sound?.id;
+  element.hidden = !mayGenerate(draft) || !isRecording(draft.sound) || Boolean(draft.description);
   const guesses = Object.entries(heard?.guesses ?? {}).filter(([, share]) => share >= LEAST);
   const chosen = draft.heardAs || (isSpeech ? "" : guesses[0]?.[0]);
   if (chosen && !guesses.some(([name]) => name === chosen)) guesses.splice(2, 1, [chosen, 0]);
   list(guesses);
   for (const button of chips.children) button.setAttribute("aria-pressed", String(button.value === chosen));
   const isUnsure = heard?.sure === false && !draft.heardAs;
+  element.classList.toggle("is-unsure", isUnsure);
   question.textContent = text(isUnsure ? "guess.unsure" : heard || chosen ? "guess.sure" : "heard.listening");
   if (document.activeElement !== others) others.value = ""; // arrow keys go on from the last choice
 };

@@ -13,10 +13,12 @@ import {
   splitRow,
   watch,
 } from "./draft.js";
-import { debounce, make, text } from "./dom.js";
+import { debounce, make, makeButton, text } from "./dom.js";
 import * as describe from "./describe.js";
 import * as panel from "./effect-panel.js";
 import { effectOf, isSynthetic, soundName } from "./effects.js";
+import * as generate from "./generate.js";
+import { mayGenerate } from "./generated.js";
 import * as guesses from "./guesses.js";
 import { answerFor, heardOf, likeliest, watchHeard } from "./heard.js";
 import { seenFrame, toLoudest } from "./lane.js";
@@ -38,7 +40,7 @@ const advice = make("span", { class: "hint" });
 const problem = problemOf("heard", ["heardAs", "sound"]);
 const remedy = (key, onclick) => {
   const words = make("span", {});
-  const button = make("button", { type: "button", class: "small", onclick }, text(key));
+  const button = makeButton({ class: "small", onclick }, text(key));
   return [make("p", { class: "warning", hidden: true }, words, button), words];
 };
 const [short, until] = remedy("look.loop", () => change({ loop: true }));
@@ -50,8 +52,7 @@ const words = make("input", { type: "text", maxlength: "500", placeholder: text(
 words.addEventListener("change", () => change({ words: words.value.trim() }));
 const inWords = make("label", { class: "in-words", hidden: true }, make("span", {}, text("heard.text")), words);
 // A button that takes one of the guesses. It stays the same element, so that it keeps the focus while the page changes.
-const guessButton = () =>
-  make("button", { type: "button", class: "small", onclick: ({ target }) => panel.chooseEffect(target.value) });
+const guessButton = () => makeButton({ class: "small", onclick: ({ target }) => panel.chooseEffect(target.value) });
 const answers = [guessButton(), guessButton()];
 const instead = guessButton();
 const offer = (button, name, label) => Object.assign(button, { hidden: !name, value: name ?? "", textContent: label });
@@ -66,11 +67,7 @@ export const element = make(
   inWords,
   problem,
 );
-const toDescribe = make(
-  "button",
-  { type: "button", class: "small strong", onclick: () => describe.choose() },
-  text("describe.title"),
-);
+const toDescribe = makeButton({ class: "small strong", onclick: () => describe.choose() }, text("describe.title"));
 
 const say = (heard) => {
   const [name, share] = likeliest(heard);
@@ -78,14 +75,24 @@ const say = (heard) => {
   const named = (key, words, share) => text(key, { name: words, share: Math.round(100 * share) });
   const others = Object.entries(heard?.mean ?? {}).filter(([one, share], i) => i && share >= NOTICED && effectOf(one));
   const more = others.map(([one, share]) => named("heard.also", soundName(one), share)).join("");
-  const is = name && named("heard.is", heard.undrawn || soundName(name), share) + more;
-  const line = meant ? text("heard.now", { name: meant }) : heard ? is : draft.sound?.id ? text("heard.listening") : "";
+  const undrawn = heard?.undrawn && Object.entries(heard.guesses).find(([one]) => !effectOf(one));
+  const is = name && named("heard.is", ...(undrawn || [soundName(name), share])) + more;
+  const line = !guesses.element.hidden
+    ? ""
+    : meant
+      ? text("heard.now", { name: meant })
+      : heard
+        ? is
+        : draft.sound?.id
+          ? text("heard.listening")
+          : "";
   if (said.textContent !== line) said.textContent = line;
   const offered = Object.keys(heard?.mean ?? {}).filter((one) => effectOf(one) && heard.mean[one] >= guesses.LEAST);
-  const next = draft.description === null ? offered.find((one) => one !== (draft.heardAs || name)) : undefined;
+  const isOpen = draft.description === null && guesses.element.hidden; // which would say the same
+  const next = isOpen ? offered.find((one) => one !== (draft.heardAs || name)) : undefined;
   offer(instead, next, next && text("heard.instead", { name: soundName(next) }));
   answers.forEach((button, i) => offer(button, offered[i], offered[i] && soundName(offered[i])));
-  if (!heard || draft.heardAs || draft.description !== null) ask("");
+  if (!heard || draft.heardAs || !isOpen) ask("");
   else if (heard.undrawn) ask(text("heard.undrawn", { name: heard.undrawn }), toDescribe);
   else if (heard.sure) ask("");
   else if (name === "none") ask(text("heard.unsure"));
@@ -128,10 +135,12 @@ const show = () => {
   const heard = heardOf(draft);
   element.hidden = !draft.video;
   element.ariaBusy = String(Boolean(draft.sound?.id) && !answer);
-  panel.markHeard(likeliest(heard)[0], heard?.sure ?? true, Boolean(heard?.undrawn));
+  panel.markHeard(likeliest(heard)[0], mayGenerate(draft) || (heard?.sure ?? true), Boolean(heard?.undrawn));
   const isSpeech = likeliest(heard)[0] === "none" && !heard.undrawn;
   guesses.show(heard, isSpeech);
-  describe.setNeedsWords((isSpeech && !draft.heardAs) || !draft.sound?.id);
+  const needsWords = (isSpeech && !draft.heardAs) || !draft.sound?.id;
+  describe.setNeedsWords(needsWords);
+  generate.setNeedsWords(needsWords);
   say(heard);
   warn(answer && heard);
   advise();

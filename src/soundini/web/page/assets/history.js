@@ -1,23 +1,11 @@
 // Undo and redo all changes, including those that a toast offers to undo.
 import { changed, redo, redoable, undo, undoable, watch } from "./draft.js";
-import { icon, ICONS, make, text } from "./dom.js";
+import { ICONS, makeTool } from "./dom.js";
 import { offered, takeBack } from "./toast.js";
 
 const back = () => (offered() > changed() ? takeBack() : undo());
-const button = (name, work) =>
-  make(
-    "button",
-    {
-      type: "button",
-      class: "tool",
-      title: text(`action.${name}`),
-      "aria-label": text(`action.${name}`),
-      onclick: work,
-    },
-    icon(ICONS[name]),
-  );
-export const undoButton = button("undo", back);
-export const redoButton = button("redo", redo);
+export const undoButton = makeTool("action.undo", ICONS.undo, { onclick: back });
+export const redoButton = makeTool("action.redo", ICONS.redo, { onclick: redo });
 const show = () => {
   undoButton.disabled = !undoable();
   redoButton.style.visibility = redoable() ? "" : "hidden"; // Undo stays under the pointer

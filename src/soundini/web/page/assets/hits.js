@@ -1,6 +1,6 @@
 // The hits or beats that the effect follows, as markers on its bar. They can be moved, added and deleted.
 import { barOf, change, draft, facts, frameAt, framesBefore, timeOf, watch } from "./draft.js";
-import { icon, ICONS, make, seconds, text } from "./dom.js";
+import { ICONS, make, makeTool, seconds, text } from "./dom.js";
 import { refit } from "./synthetic.js";
 import { now } from "./playback.js";
 import { shareOf, timeAt, watchView } from "./view.js";
@@ -78,12 +78,7 @@ element.addEventListener("keydown", (event) => {
   focusChosen();
 });
 
-const tool = (name, path, work) =>
-  make(
-    "button",
-    { type: "button", class: "tool", title: text(`hit.${name}`), "aria-label": text(`hit.${name}`), onclick: work },
-    icon(path),
-  );
+const tool = (name, path, work) => makeTool(`hit.${name}`, path, { onclick: work });
 export const addHere = () => add(now());
 const addButton = tool("add", ICONS.add, addHere);
 const dropButton = tool("drop", ICONS.clear, () => drop(chosen));

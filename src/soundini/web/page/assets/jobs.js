@@ -114,19 +114,19 @@ const secondsLeft = ({ id, eta_seconds: seconds }) => {
   if (promised.id !== id || seconds < promised.seconds || seconds > RISE * promised.seconds) promised = { id, seconds };
   return promised.seconds;
 };
+export const percentOf = ({ share }) => Math.floor(100 * share);
 // Say what a job is doing.
 export const phase = (job) => {
   if (away) return text("wrong.away");
   if (stopping.has(job.id)) return text("job.stopping");
   if (job.state === "queued" && job.queue_place)
     return job.step ? text("job.paused") : text("job.queue", { place: job.queue_place });
-  if (job.state === "queued") return text("job.starting");
-  if (job.step) {
-    const left = job.eta_seconds === null ? "" : ` · ${text("job.left", { time: duration(secondsLeft(job)) })}`;
-    return text("job.steps", { percent: Math.floor((100 * job.step) / job.steps) }) + left;
-  }
-  if (job.masks !== null && job.form.track) return text("job.masks", { percent: Math.round(100 * job.masks) });
-  return text("job.starting");
+  const left = job.eta_seconds !== null && text("job.left", { time: duration(secondsLeft(job)) });
+  const name =
+    job.phase === "editing" && job.form.description !== null && !job.form.film && !job.form.material
+      ? "sampling"
+      : job.phase;
+  return [text(`phase.${name ?? "loading"}`), job.share && `${percentOf(job)} %`, left].filter(Boolean).join(" · ");
 };
 
 // Submit one edit, or several that are shown side by side, and return their ids.

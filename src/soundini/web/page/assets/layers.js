@@ -15,7 +15,7 @@ import {
   soundSettings,
 } from "./draft.js";
 import { isMute } from "./effects.js";
-import { generatedFilm, isReady } from "./generated.js";
+import { generatedFilm, isReady, sketched } from "./generated.js";
 import { partsOf } from "./parts.js";
 
 const COLOUR = "#ff5a1f";
@@ -210,12 +210,12 @@ export const place = async (row = draft) => {
 export const isWanted = (row) => Boolean(row.sound) && isInPart(row) && Boolean(!row.object || objectOf(row));
 // A generated film keeps its object, even if the frame in which that was clicked is trimmed away.
 export const isPlayed = (row) =>
-  isReady(row) && (isWanted(row) || Boolean(row.sound && isInPart(row) && generatedFilm()));
+  isReady(sketched(row)) && (isWanted(row) || Boolean(row.sound && isInPart(row) && generatedFilm()));
 const withoutSound = (row) => (isMute(row) ? { sound: "", effect: row.heardAs, heard_as: "" } : {});
-// Return the form of the edit by all rows that can be played. `changes` apply to the open row.
-export const wholeForm = async (scope, changes = {}, counts = isPlayed) => {
+// Return the form of the edit as it is played, or of the rows that count. `changes` apply to the open row.
+export const wholeForm = async (scope, changes = {}, counts = null) => {
   const all = rows().map((row, i) => (i === draft.row ? { ...row, ...changes } : row));
-  const [first = draft, ...others] = all.filter(counts);
+  const [first = draft, ...others] = counts ? all.filter(counts) : all.filter(isPlayed).map(sketched);
   const preset = presetOf([first, ...others]);
   const form = { ...formOf(scope, {}, first), ...withoutSound(first), preset }; // the draft may be gone once its masks are uploaded
   const also = [];

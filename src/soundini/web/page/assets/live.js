@@ -1,9 +1,12 @@
-// Show a running edit: its latest picture at its place in the frame.
-import { get, url } from "./api.js";
-import { fieldsOf } from "./draft.js";
-import { layerAt, paintLayer } from "./layers.js";
+// Show a running edit: its latest picture at its place in the frame, and the frames that it has finished.
+import { get, orElse, streamFrames, url } from "./api.js";
+import { draft, watch } from "./draft.js";
+import { make, text } from "./dom.js";
+import { generatedJob, jobOf } from "./generated.js";
+import { watchJobs } from "./jobs.js";
 
 const INSET = 0.45; // share of the frame
+const SIDE = 800; // pixels
 const known = new Map();
 export const factsOf = (file) => {
   if (!known.has(file))
@@ -24,22 +27,12 @@ const load = (source) =>
   });
 const frames = new Map();
 const frameOf = (file, index) => {
-  const address = url.frame(file, index, 960);
+  const address = url.frame(file, index, SIDE);
   if (!frames.has(address)) {
     frames.clear();
     frames.set(address, load(address));
   }
   return frames.get(address);
-};
-
-// Return the mask of a job at a frame, or null if it is unknown.
-const maskOf = async (form, facts, frame) => {
-  const layer = layerAt(frame, fieldsOf(form, { id: form.video, facts }).layers);
-  if (!layer || (form.track && layer.frame !== frame)) return null;
-  const canvas = document.createElement("canvas");
-  [canvas.width, canvas.height] = [facts.width, facts.height];
-  await paintLayer(canvas, form.video, layer);
-  return canvas;
 };
 
 // Draw a running job on a canvas: the source frame, and the edit over it.
@@ -54,31 +47,50 @@ export const drawLive = async (canvas, job) => {
   if (!frame) return;
   if (canvas.width !== frame.naturalWidth || canvas.height !== frame.naturalHeight)
     [canvas.width, canvas.height] = [frame.naturalWidth, frame.naturalHeight];
-  const laid = document.createElement("canvas");
-  [laid.width, laid.height] = [canvas.width, canvas.height];
-  if (preview && job.form.object && job.form.description !== null && !job.form.generate) {
-    // It shows only the object, enlarged.
-    const scale = Math.min(laid.width / preview.width, laid.height / preview.height) * INSET;
-    laid.getContext("2d").drawImage(preview, 0, 0, scale * preview.width, scale * preview.height);
-  } else if (preview) {
-    const pen = laid.getContext("2d");
-    const [left, top, wide, high] = job.preview_box;
-    const mask = (left || top) && (await maskOf(job.form, facts, index)); // a finished frame or an inset needs none
-    const place = [left * laid.width, top * laid.height, wide * laid.width, high * laid.height];
-    if (mask) {
-      // Enlarging a small copy softens the edge. Safari has no filters on a canvas.
-      const cell = Math.max(1, Math.min(place[2], place[3]) / 12);
-      const small = document.createElement("canvas");
-      [small.width, small.height] = [Math.ceil(laid.width / cell), Math.ceil(laid.height / cell)];
-      const shrinking = small.getContext("2d");
-      shrinking.imageSmoothingQuality = "high";
-      shrinking.drawImage(mask, 0, 0, small.width, small.height);
-      pen.drawImage(small, 0, 0, laid.width, laid.height);
-      pen.globalCompositeOperation = "source-in";
-    }
-    pen.drawImage(preview, ...place);
-  }
   const pen = canvas.getContext("2d");
   pen.drawImage(frame, 0, 0);
-  pen.drawImage(laid, 0, 0);
+  if (!preview) return;
+  const { width, height } = canvas;
+  const scale = Math.min(width / preview.width, height / preview.height) * INSET;
+  const [left, top, wide, high] = job.preview_box;
+  if (job.form.description !== null && !job.form.generate)
+    pen.drawImage(preview, 0, 0, scale * preview.width, scale * preview.height); // a sample of a material
+  else pen.drawImage(preview, left * width, top * height, wide * width, high * height);
+};
+
+// The job of the open row forms on the picture, unless the visitor has gone to a frame that it has finished.
+export const forming = make("canvas", {
+  class: "forming",
+  role: "img",
+  "aria-label": text("result.live"),
+  hidden: true,
+});
+export const finished = new Map(); // {jpeg} by the number of the frame in the video
+let shown = {}; // {id, frame, preview, isPainting, isLoading}: the job, and the playhead when it began
+const loadFinished = async (job, mine) => {
+  mine.isLoading = true;
+  const take = (number, jpeg) => shown === mine && finished.set(number, { jpeg });
+  const form = { ...job.form, at: Math.max(0, ...finished.keys()) };
+  await streamFrames(form, { side: SIDE, step: 1, job: job.id }, true, take).catch(orElse());
+  mine.isLoading = false;
+};
+const follow = async () => {
+  const job = [generatedJob(), jobOf(draft)].find((one) => one?.state === "running");
+  if (job?.id !== shown.id) {
+    shown = { id: job?.id, frame: draft.frame };
+    finished.clear();
+  }
+  const mine = shown;
+  if (job?.frames_done > finished.size && !mine.isLoading) loadFinished(job, mine);
+  const isWanted = () => shown === mine && !(draft.frame !== mine.frame && finished.has(draft.frame));
+  forming.hidden = !job?.preview_box || !mine.preview || !isWanted();
+  if (!job?.preview_box || mine.isPainting || mine.preview === url.preview(job)) return;
+  mine.isPainting = true;
+  await drawLive(forming, job).catch(reportError);
+  Object.assign(mine, { preview: url.preview(job), isPainting: false });
+  if (shown === mine) forming.hidden = !isWanted();
+};
+export const start = () => {
+  watchJobs(follow);
+  watch(null, follow);
 };

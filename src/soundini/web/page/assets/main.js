@@ -3,7 +3,7 @@ import * as audios from "./audios.js";
 import * as bars from "./bars.js";
 import * as compare from "./compare.js";
 import { spoken } from "./done.js";
-import { make, text } from "./dom.js";
+import { make, makeButton, text } from "./dom.js";
 import * as download from "./download.js";
 import { draft } from "./draft.js";
 import * as edit from "./edit.js";
@@ -13,11 +13,13 @@ import * as following from "./following.js";
 import { loadTimes } from "./frames.js";
 import * as heard from "./heard.js";
 import * as gallery from "./gallery.js";
+import * as generate from "./generate.js";
 import * as hearing from "./hearing.js";
 import * as how from "./how.js";
 import { redoButton, undoButton } from "./history.js";
 import { refresh } from "./jobs.js";
 import "./keys.js";
+import * as live from "./live.js";
 import * as media from "./media.js";
 import * as playback from "./playback.js";
 import * as reading from "./reading.js";
@@ -32,7 +34,7 @@ import * as welcome from "./welcome.js";
 
 await loadTimes(draft.video);
 const page = document.getElementById("page");
-const anew = make("button", { type: "button", class: "link", onclick: media.startOver }, text("anew"));
+const anew = makeButton({ class: "link", onclick: media.startOver }, text("anew"));
 document.getElementById("top-actions").append(undoButton, redoButton, media.recipeButton, anew);
 page.replaceChildren(
   make(
@@ -50,6 +52,7 @@ page.replaceChildren(
     { class: "side" },
     download.element,
     media.element,
+    generate.element,
     effectPanel.element,
     effectSettings.styleTiles,
     effectSettings.element,
@@ -77,6 +80,6 @@ for (const part of [
   compare,
 ])
   part.start();
-for (const work of [hearing, heard, reading, following, edit, status]) work.start();
+for (const work of [live, hearing, heard, reading, following, edit, status]) work.start();
 refresh();
 media.lookAfter();

@@ -14,8 +14,8 @@ import {
   undo,
   watch,
 } from "./draft.js";
-import { brief, icon, ICONS, make, text } from "./dom.js";
-import { isSynthetic, NO_SOUND } from "./effects.js";
+import { brief, icon, ICONS, make, makeButton, text } from "./dom.js";
+import { generates, isSynthetic, NO_SOUND } from "./effects.js";
 import { loadTimes } from "./frames.js";
 import { noteGenerated } from "./generated.js";
 import { jobs, submit } from "./jobs.js";
@@ -33,6 +33,8 @@ const ACCEPT = {
   recipe: ".json,video/mp4",
 };
 
+const [LONG, SELECTED] = [5, 3]; // seconds of a clip that would take long to generate, and of its part at first
+
 const choosers = {};
 for (const kind of Object.keys(ACCEPT)) {
   choosers[kind] = make("input", {
@@ -45,6 +47,7 @@ for (const kind of Object.keys(ACCEPT)) {
   });
   choosers[kind].addEventListener("change", () => {
     const [file] = choosers[kind].files;
+    allowSounds();
     choosers[kind].value = "";
     if (file) bring(kind, file);
     play.focus(); // so that Space plays, and does not open the chooser again
@@ -56,19 +59,14 @@ const pill = (kind) => {
   const name = make("span", { class: "pill-name" });
   const more = make("span", { class: "pill-facts" });
   const bar = make("progress", { max: 1, value: 0, hidden: true, "aria-label": text("drop.sending") });
-  const button = make(
-    "button",
-    { type: "button", class: "pill-main", onclick: () => choose(kind) },
+  const button = makeButton(
+    { class: "pill-main", onclick: () => choose(kind) },
     icon(ICONS[kind]),
     make("span", { class: "pill-words" }, name, more),
     bar,
   );
   const problem = problemOf(kind, [kind]);
-  const stop = make(
-    "button",
-    { type: "button", class: "small", hidden: true, onclick: () => claim(kind) },
-    text("action.cancel"),
-  );
+  const stop = makeButton({ class: "small", hidden: true, onclick: () => claim(kind) }, text("action.cancel"));
   const actions = make("div", { class: "pill-actions" }, stop);
   const element = make("div", { class: "pill", "data-kind": kind }, button, actions, problem);
   const complain = (words) => {
@@ -128,10 +126,8 @@ watch(null, (names) => {
   if (wrong) say("");
 });
 
-const own = make(
-  "button",
+const own = makeButton(
   {
-    type: "button",
     class: "small",
     "aria-pressed": "false",
     onclick: () => {
@@ -142,9 +138,8 @@ const own = make(
   },
   text("sound.own"),
 );
-const record = make(
-  "button",
-  { type: "button", class: "small", hidden: !(navigator.mediaDevices && window.MediaRecorder) },
+const record = makeButton(
+  { class: "small", hidden: !(navigator.mediaDevices && window.MediaRecorder) },
   icon(ICONS.record),
 );
 const nameRecord = (key) => {
@@ -199,7 +194,7 @@ const took = {
       span: stays(draft) ? draft.span : null,
       frame: 0,
       start: null,
-      end: null,
+      end: generates && !file.facts.is_photograph && file.facts.seconds > LONG ? SELECTED : null,
       others,
       row: Math.min(draft.row, others.length),
       ...(hasSound(draft) ? {} : { sound: null }),
@@ -289,6 +284,7 @@ const send = async (use, file) => {
     if (signal.aborted) return undefined;
     await took[use](stored, signal);
     if (waiting && waiting === draft.waiting) await restore(waiting, signal);
+    if (generates && draft.video && draft.sound?.id) playEdit();
   } catch (problem) {
     if (!signal.aborted) shown.complain(problem.message);
   }
@@ -314,13 +310,13 @@ const isMask = async (file) => {
   return plain > 0.8 * MASK_SIDE ** 2;
 };
 const askAbout = (file) => {
-  const use = make("button", { type: "button", class: "small", onclick: () => open("mask", file) }, text("photo.mask"));
+  const use = makeButton({ class: "small", onclick: () => open("mask", file) }, text("photo.mask"));
   const edit = () => {
     say("");
     bring("video", file);
   };
-  const asFilm = make("button", { type: "button", class: "small", onclick: edit }, text("photo.film"));
-  const leave = make("button", { type: "button", class: "small", onclick: () => say("") }, text("photo.leave"));
+  const asFilm = makeButton({ class: "small", onclick: edit }, text("photo.film"));
+  const leave = makeButton({ class: "small", onclick: () => say("") }, text("photo.leave"));
   say(text("photo.asked", { name: file.name }), asFilm, use, leave);
 };
 const open = async (kind, file) => {
@@ -351,10 +347,8 @@ const restore = async (recipe, signal, film = null) => {
     );
   if (settings.length) notes.push(text("missing.settings", { names: settings.join(", ") }));
   if (!film) return say(notes.join(" "));
-  const further = make(
-    "button",
+  const further = makeButton(
     {
-      type: "button",
       class: "small",
       onclick: () => {
         put({ waiting: null });
@@ -477,17 +471,15 @@ export const takeExample = async (name) => {
 };
 watch(["video", "sound", "layers"], () => [text("toast.anew"), text("toast.shelved")].forEach(withdraw));
 const dropTitle = make("strong", {});
-const dropHere = make(
-  "button",
-  { type: "button", class: "drop-here", onclick: () => choose("video") },
+const dropHere = makeButton(
+  { class: "drop-here", onclick: () => choose("video") },
   icon(ICONS.video),
   dropTitle,
   make("span", {}, text("video.hint")),
 );
 export const first = make("div", { class: "first" }, dropHere);
-export const recipeButton = make(
-  "button",
-  { type: "button", class: "link", title: text("recipe.hint"), onclick: () => choose("recipe") },
+export const recipeButton = makeButton(
+  { class: "link", title: text("recipe.hint"), onclick: () => choose("recipe") },
   icon(ICONS.recipe),
   make("span", {}, text("recipe.title")),
 );

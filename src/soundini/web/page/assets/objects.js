@@ -13,11 +13,12 @@ import {
   soundRows,
   watch,
 } from "./draft.js";
-import { debounce, make, text } from "./dom.js";
+import { debounce, make, makeButton, text } from "./dom.js";
 import * as describe from "./describe.js";
 import { isStarting, mattes, redraw as drawAgain, watchEdit } from "./edit.js";
 import { chooseEffect } from "./effect-panel.js";
 import * as following from "./following.js";
+import { asGenerated, lacksSketch } from "./generated.js";
 import { addPart, dropPart, isPlayed, isWanted, namesIn, wholeForm } from "./layers.js";
 import { SURFACES, surfacesOf } from "./parts.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
@@ -60,7 +61,8 @@ export const pictureAt = async (frame) =>
 // Return the picture of all that the open bar changes in a frame.
 export const regionAt = async (at) => {
   const isOpen = (row, place) => place === draft.row;
-  return outline({ ...(await wholeForm("all", {}, isOpen)), at }, mattes === "fine").then(read, orElse(null));
+  const form = await wholeForm("all", lacksSketch(draft) ? asGenerated(draft) : {}, isOpen);
+  return outline({ ...form, at }, mattes === "fine").then(read, orElse(null));
 };
 // Guess the object at a point by its colours. The network takes a while, above all the first time.
 export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));
@@ -124,7 +126,7 @@ const fate = (name, work) => {
     choose(false);
     work(thing);
   };
-  return make("button", { type: "button", class: "small strong", onclick }, text(`object.${name}`));
+  return makeButton({ class: "small strong", onclick }, text(`object.${name}`));
 };
 const group = (...buttons) =>
   make("div", { class: "row fates", role: "group", "aria-label": text("object.fate") }, ...buttons);
@@ -157,11 +159,7 @@ const offerModels = () => {
   wasAsked = false;
   choose(true);
 };
-export const finer = make(
-  "button",
-  { type: "button", class: "link", hidden: true, onclick: offerModels },
-  text("mattes.missing"),
-);
+export const finer = makeButton({ class: "link", hidden: true, onclick: offerModels }, text("mattes.missing"));
 let askedFor = "";
 export let takesFine = false; // whether the download takes fine mattes
 const listeners = [];

@@ -2,7 +2,7 @@
 import { allowSounds, silence, sound } from "./audios.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { barOf, change, draft, facts, frameAt, lastFrame, partStart, put, timeOf, watch } from "./draft.js";
-import { icon, ICONS, make, text } from "./dom.js";
+import { icon, ICONS, makeButton, text } from "./dom.js";
 import { playAt, rest } from "./edit.js";
 import * as following from "./following.js";
 import { isConverting, isUnplayable } from "./playable.js";
@@ -13,7 +13,7 @@ export let plays = false;
 let shownFrame = -1;
 let painting = 0;
 const listeners = [];
-export const play = make("button", { type: "button", class: "round strong" });
+export const play = makeButton({ class: "round strong" });
 
 // Call `work` at each frame that plays, and when playing begins, ends or has to wait.
 export const watchPlaying = (work) => listeners.push(work);

@@ -1,5 +1,5 @@
 // Play source and edit in one picture, with a wipe between them.
-import { icon, ICONS, make, seconds, text } from "./dom.js";
+import { icon, ICONS, make, makeButton, makeTool, seconds, text } from "./dom.js";
 import { wipeOf } from "./wipe.js";
 
 const DRIFT = 0.06; // seconds by which the films may be apart
@@ -35,7 +35,7 @@ export const player = (sourceAddress, editAddress, still = false, wiped = 0) => 
 
   if (still) return [screen, make("div", { class: "transport" }, hold), problem];
 
-  const play = make("button", { type: "button", class: "round", "aria-label": text("result.play") }, icon(ICONS.play));
+  const play = makeButton({ class: "round", "aria-label": text("result.play") }, icon(ICONS.play));
   const seek = make("input", {
     type: "range",
     class: "seek",
@@ -46,17 +46,7 @@ export const player = (sourceAddress, editAddress, still = false, wiped = 0) => 
     "aria-label": text("result.seek"),
   });
   const clock = make("span", { class: "clock" });
-  const loop = make(
-    "button",
-    {
-      type: "button",
-      class: "small",
-      "aria-pressed": "true",
-      title: text("result.loop"),
-      "aria-label": text("result.loop"),
-    },
-    icon(ICONS.loop),
-  );
+  const loop = makeTool("result.loop", ICONS.loop, { class: "small", "aria-pressed": "true" });
   const heard = { edited, source, mute: null };
   const sound = make(
     "select",

@@ -1,7 +1,7 @@
 // Show each problem next to its field until the field is changed.
 import { orElse, Problem } from "./api.js";
 import { watch } from "./draft.js";
-import { icon, ICONS, make, sentence, text } from "./dom.js";
+import { icon, ICONS, make, makeButton, sentence, text } from "./dom.js";
 
 const places = new Map();
 const OF = {
@@ -14,9 +14,8 @@ const OF = {
 const placeOf = (field) => Object.keys(OF).find((name) => OF[name].includes(field)) ?? field;
 
 export const closing = (line) =>
-  make(
-    "button",
-    { type: "button", class: "tool close", "aria-label": text("action.close"), onclick: () => (line.hidden = true) },
+  makeButton(
+    { class: "tool close", "aria-label": text("action.close"), onclick: () => (line.hidden = true) },
     icon(ICONS.close),
   );
 // Make the line for problems with a field. Changing one of `fields` hides it, and `open` unfolds its surroundings.

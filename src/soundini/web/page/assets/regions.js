@@ -1,12 +1,12 @@
 // Choose where the open bar acts: on an object, on a part of the scene, or where it is painted, and repair that region.
 // Meanwhile no edit is shown.
 import { change, draft, facts, marksOf, watch } from "./draft.js";
-import { debounce, icon, ICONS, make, sentence, text } from "./dom.js";
+import { debounce, icon, ICONS, make, makeButton, makeTool, sentence, text } from "./dom.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
-import * as suited from "./chosen.js";
-import { mattes } from "./edit.js";
+import { isRefined, mattes } from "./edit.js";
 import * as following from "./following.js";
-import { isReady, outdatedFilm } from "./generated.js";
+import { isReady, lacksSketch, sketched } from "./generated.js";
+import { watchHeard } from "./heard.js";
 import { watchJobs } from "./jobs.js";
 import { addStroke, clear, dropPart, isRepair, isWanted, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
 import { plays, toggle } from "./playback.js";
@@ -33,12 +33,7 @@ const above = make("canvas", {
   "aria-label": text("paint.canvas"),
 });
 
-const toolButton = (name, onclick) =>
-  make(
-    "button",
-    { type: "button", class: "tool", title: text(`paint.${name}`), "aria-label": text(`paint.${name}`), onclick },
-    icon(ICONS[name]),
-  );
+const toolButton = (name, onclick) => makeTool(`paint.${name}`, ICONS[name], { onclick });
 const pick = (name) => {
   tool = name;
   redraw();
@@ -63,13 +58,12 @@ const clearButton = toolButton("clear", () => {
   else if (!draft.object) clear(draft.frame);
   else change({ object: others.length < marksOf(draft).length ? others.map((mark) => mark.text).join(";") : "" });
 });
-const follow = make(
-  "button",
-  { type: "button", class: "small", title: text("mask.track_info"), onclick: () => change({ track: !draft.track }) },
+const follow = makeButton(
+  { class: "small", title: text("mask.track_info"), onclick: () => change({ track: !draft.track }) },
   text("mask.track"),
 );
 const leave = () => choose(false);
-const done = make("button", { type: "button", class: "small", onclick: leave });
+const done = makeButton({ class: "small", onclick: leave });
 const toolGroup = make("div", { class: "group" }, ...tools.map(([, toolsButton]) => toolsButton));
 const hint = make("p", { class: "region-hint", role: "status" });
 const chosen = make("div", { class: "row chosen", role: "group", "aria-label": text("part.chosen") });
@@ -88,10 +82,8 @@ export const element = make(
     done,
   ),
 );
-export const button = make(
-  "button",
+export const button = makeButton(
   {
-    type: "button",
     class: "small",
     title: text("paint.where_info"),
     onclick: (event) => {
@@ -136,7 +128,7 @@ let guessed = null; // the rough outline that shows while the server looks for t
 let drawings = 0;
 let isOutlined = false;
 // The region stays in sight until there is an edit to show in it.
-const isShaded = () => choosing || !draft.sound || !(isReady(draft) || outdatedFilm());
+const isShaded = () => choosing || !draft.sound || !isReady(sketched(draft)) || lacksSketch(draft);
 const placesItself = () => !draft.object && !draft.layers.length && draft.description === null;
 let found = null; // {picture, items}: the region as the server found it, and the strokes since
 let looks = 0;
@@ -146,7 +138,8 @@ const look = async () => {
   redraw();
   const isAutomatic = !draft.object && !draft.layers.length;
   const isFine = onlyParts() && mattes === "fine"; // the parts that the page knows are the quick ones
-  const isAsked = isWanted(draft) && (draft.repairs.length || (choosing && (isAutomatic || isFine)));
+  const isWished = choosing || (lacksSketch(draft) && isRefined());
+  const isAsked = isWanted(draft) && (draft.repairs.length || (isWished && (isAutomatic || isFine)));
   const picture = isShaded() && (await (isAsked ? objects.regionAt : objects.pictureAt)(draft.frame));
   if (mine !== looks) return;
   found = picture ? { picture, items: [] } : null;
@@ -159,8 +152,7 @@ const redraw = async () => {
   const picture = objects.picked?.picture ?? guessed;
   const painting = stroke?.tool === "choose" ? null : stroke;
   const begins = placesItself() && tool !== "choose" && !isRepair(tool);
-  const own = layerAt(draft.frame) ?? (choosing ? null : suited.layerAt(draft.frame));
-  const layer = picture ? { picture } : (!begins && found) || own;
+  const layer = picture ? { picture } : (!begins && found) || layerAt(draft.frame);
   await paintLayer(mask, draft.video?.id, layer, painting);
   if (mine !== drawings) return;
   isOutlined = Boolean(found) && !picture;
@@ -290,10 +282,8 @@ above.addEventListener("keydown", (event) => {
 size.addEventListener("input", aim);
 
 const chip = (name) =>
-  make(
-    "button",
+  makeButton(
     {
-      type: "button",
       class: "chip",
       "aria-label": text("part.drop", { name: text(`part.${name}`) }),
       onclick: () => {
@@ -353,7 +343,7 @@ watch(["frame", "layers", "track", "object", "repairs", "sound", "heardAs", "des
 const followEdit = () => shade.hidden === isShaded() && look();
 watch(null, followEdit);
 watchJobs(followEdit);
-suited.watchChosen(redraw);
+watchHeard(followEdit);
 following.watchFollowing(
   () => isShaded() && (!isOutlined || draft.repairs.length) && following.knownNow()(draft.frame) && lookSoon(),
 );

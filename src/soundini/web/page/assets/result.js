@@ -2,7 +2,7 @@
 import { url } from "./api.js";
 import { showSheet } from "./compare.js";
 import { draft, watch } from "./draft.js";
-import { icon, ICONS, make, sentence, text, textOr } from "./dom.js";
+import { icon, ICONS, make, makeButton, sentence, text, textOr } from "./dom.js";
 import { share } from "./done.js";
 import {
   BUSY,
@@ -31,9 +31,8 @@ export const element = make("section", {
 const narrow = matchMedia("(max-width: 899px)");
 let state = "";
 let live = {};
-const back = make(
-  "button",
-  { type: "button", class: "link", onclick: () => showJob(null) },
+const back = makeButton(
+  { class: "link", onclick: () => showJob(null) },
   icon(ICONS.back),
   make("span", {}, text("result.back")),
 );
@@ -49,7 +48,7 @@ const PARTLY = 0.2;
 const SETTLE = 700; // milliseconds for which a new button ignores clicks that were meant for the one before
 
 const act = (name, look, work) => {
-  const button = make("button", { type: "button", class: look, disabled: true, onclick: work }, text(`action.${name}`));
+  const button = makeButton({ class: look, disabled: true, onclick: work }, text(`action.${name}`));
   setTimeout(() => (button.disabled = false), SETTLE);
   return button;
 };
@@ -59,12 +58,8 @@ const working = () => {
   live = {
     picture: make("canvas", { class: "live", role: "img", "aria-label": text("result.live") }),
     bar: make("progress", { max: 1, "aria-label": text("result.progress") }),
-    words: make("p", { class: "progress-words", role: "status" }, text("job.starting")),
-    stop: make(
-      "button",
-      { type: "button", disabled: true, onclick: () => cancel(current().id) },
-      text("action.cancel"),
-    ),
+    words: make("p", { class: "progress-words", role: "status" }, text("phase.loading")),
+    stop: makeButton({ disabled: true, onclick: () => cancel(current().id) }, text("action.cancel")),
     step: -1,
   };
   root.replaceChildren(
@@ -78,9 +73,8 @@ const progress = async (job) => {
   live.words.textContent = phase(job);
   live.stop.disabled = stops;
   live.stop.textContent = text(stops ? "job.stopping" : "action.cancel");
-  const share = job.step ? job.step / job.steps : null;
-  if (share === null) live.bar.removeAttribute("value");
-  else live.bar.value = share;
+  if (job.share) live.bar.value = job.share;
+  else live.bar.removeAttribute("value");
   if (live.step === job.step && live.box === Boolean(job.preview_box)) return;
   [live.step, live.box] = [job.step, Boolean(job.preview_box)];
   if (live.drawing) return;
@@ -133,7 +127,9 @@ const details = (job) => {
     ...(typeof summary.flicker === "number" ? [row("flicker", summary.flicker.toFixed(1))] : []),
     ...(typeof summary.follows === "number" ? [row("follows", summary.follows.toFixed(2))] : []),
     ...(summary.losses.sound === undefined ? [] : [row("semantic", summary.losses.sound.toFixed(3))]),
-    ...(summary.seams === null ? [] : [row("seams", summary.seams.toFixed(2))]),
+    ...(typeof summary.seam_step === "number"
+      ? [row("seams", `× ${summary.seams.toFixed(2)}, ${summary.seam_step.toFixed(1)}`)]
+      : []),
     ...(acted ? [row("acted", acted)] : []),
     row("cost", text("summary.cost_value", { seconds: summary.seconds.toFixed(1), frames: summary.frames })),
     row("seed", String(job.form.seed)),
@@ -158,9 +154,7 @@ const done = (job) => {
   const one = job.summary.frames === 1;
   const [screen, transport, problem] = player(url.source(job.id), url.video(job.id), one);
   if (sheetOf(job).length > 1)
-    transport.append(
-      make("button", { type: "button", class: "small", onclick: () => showJob(job.id, true) }, text("result.sheet")),
-    );
+    transport.append(makeButton({ class: "small", onclick: () => showJob(job.id, true) }, text("result.sheet")));
   root.replaceChildren(
     screen,
     transport,

@@ -1,10 +1,11 @@
 // The viewer: a frame of the video, and its edit with a wipe.
 import { url } from "./api.js";
-import { barOf, draft, facts, partOf, timeOf, watch } from "./draft.js";
+import { barOf, draft, facts, timeOf, watch } from "./draft.js";
 import { debounce, make, text } from "./dom.js";
 import { isDrawing, pictureOf, watchEdit } from "./edit.js";
-import { generatedFilm, outdatedFilm } from "./generated.js";
+import { generatedFilm } from "./generated.js";
 import { element as spot, tip } from "./handle.js";
+import { finished, forming } from "./live.js";
 import { load } from "./playable.js";
 import { wipeOf } from "./wipe.js";
 import { zoomable, zoomTo } from "./zoom.js";
@@ -16,12 +17,6 @@ export const source = make("video", {
   preload: "auto",
   tabindex: "-1",
   "aria-hidden": "true",
-});
-export const forming = make("canvas", {
-  class: "forming",
-  role: "img",
-  "aria-label": text("result.live"),
-  hidden: true,
 });
 const picture = make("img", { class: "still", alt: "", draggable: "false", hidden: true });
 const edited = make("canvas", { class: "edited", role: "img", "aria-label": text("result.edited"), hidden: true });
@@ -41,9 +36,8 @@ const showWipe = () => {
 export const showEdit = async (frame) => {
   const mine = ++requested;
   const isOutside = ([begin, end]) => timeOf(frame + 0.5) < begin || timeOf(frame + 0.5) >= end;
-  const old = outdatedFilm();
-  const isCut = old ? isOutside(partOf(old.form)) : !draft.others.length && isOutside(barOf(draft)) && generatedFilm();
-  const drawn = isCut ? null : pictureOf(frame);
+  const isCut = !draft.others.length && isOutside(barOf(draft)) && generatedFilm();
+  const drawn = isCut ? null : (finished.get(frame) ?? pictureOf(frame));
   if (!drawn) {
     painted = mine;
     if (!isDrawing() || !source.paused || edited.dataset.frame !== String(frame)) delete edited.dataset.frame;

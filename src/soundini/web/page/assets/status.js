@@ -5,8 +5,10 @@ import { draft, formOf, soundRows, timeOf, watch } from "./draft.js";
 import { debounce, seconds, text } from "./dom.js";
 import { isDrawing, isDrawn, isRefined, mattes, pictureOf, watchEdit } from "./edit.js";
 import * as following from "./following.js";
-import { generatedFilm, generatedJob, isReady, jobOf, outdatedFilm } from "./generated.js";
-import { BUSY, watchJobs } from "./jobs.js";
+import { generatedFilm, generatedJob, isReady, jobOf, lacksSketch, mayGenerate, sketched } from "./generated.js";
+import { watchHeard } from "./heard.js";
+import { BUSY, phase, watchJobs } from "./jobs.js";
+import { finished, forming } from "./live.js";
 import { takesFine, watchMattes } from "./objects.js";
 import { isConverting } from "./playable.js";
 import { frameNow, plays, watchPlaying } from "./playback.js";
@@ -20,13 +22,13 @@ let isSlow = false;
 let isSampled = false; // whether the settings ask for sampling, which playing leaves out
 
 const difference = () => {
-  const unmade = soundRows().find((row) => !isReady(row));
-  const isBusy = unmade && BUSY.includes(jobOf(unmade)?.state);
-  if (outdatedFilm()) return text(isBusy ? "time.renewing" : "time.outdated");
-  if (isBusy) return text("job.starting");
-  if (unmade) return text(unmade.generate ? "time.ungenerated" : "time.unmade");
+  const unmade = soundRows().find((row) => !isReady(sketched(row)));
+  if (finished.has(frameNow())) return text("time.generated");
+  if (unmade && BUSY.includes(jobOf(unmade)?.state)) return phase(jobOf(unmade));
+  if (unmade || lacksSketch(draft)) return text(unmade && !unmade.generate ? "time.unmade" : "time.ungenerated");
   if (!soundRows().length || generatedFilm()) return "";
-  if (isSampled && soundRows().every(({ description }) => description === null)) return text("time.sampled");
+  if (isSampled && soundRows().every((row) => sketched(row).description === null)) return text("time.sampled");
+  if (mayGenerate(draft)) return text(BUSY.includes(generatedJob()?.state) ? "time.meanwhile" : "time.sketch");
   if (takesFine && mattes !== "fine" && !choosing)
     return text(isRefined() && mattes === "quick" ? "mattes.coming" : "mattes.later");
   if (draft.preset === "quality") return text("time.finer");
@@ -35,7 +37,7 @@ const difference = () => {
 const lacking = () => {
   const percent = (done) => ({ percent: Math.floor(100 * done) });
   const job = draft.generate && !plays && !choosing && generatedJob();
-  if (job?.preview_box) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
+  if (job?.preview_box && !forming.hidden) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
   if (isConverting(source)) return text("time.converting");
   const isSeen = plays && pictureOf(frameNow()) && !screen.matches(".is-stale");
   if (isDrawing() && !isDrawn(frameNow()) && !isSeen) return text(isSlow ? "time.first" : "time.drawing");
@@ -58,12 +60,12 @@ watchEdit((frame) => {
 });
 export const start = debounce(async () => {
   if (!draft.video) return;
-  const { video, preset, settings } = formOf("all");
+  const { video, preset, settings } = formOf("all", {}, sketched(draft));
   const price = await post("/price", { video, preset, settings, end: "1s" }).catch(orElse(null)); // playing reports what is wrong
   isSampled = Boolean(price?.is_sampled);
   show();
 }, SETTLE);
-watch(["video", "preset", "settings", "words"], start);
+watch(["video", "preset", "settings", "words", "generate"], start);
 watch(null, show);
 for (const watchOther of [
   following.watchFollowing,
@@ -73,5 +75,6 @@ for (const watchOther of [
   watchPlaying,
   watchJobs,
   watchChoosing,
+  watchHeard,
 ])
   watchOther(show);

@@ -1,7 +1,7 @@
 // Buttons that show a look on a frame of the visitor's video.
 import { url } from "./api.js";
 import { draft, facts, frameAt, partSeconds, partStart, watch } from "./draft.js";
-import { debounce, make } from "./dom.js";
+import { debounce, make, makeButton } from "./dom.js";
 import { isBehind, watchEdit } from "./edit.js";
 
 const SIDE = 256; // pixels of the plain frame that a tile shows at first
@@ -13,8 +13,7 @@ let loading = false;
 // Load one picture after the other, of the tiles in sight, styles first, unless the edit needs the server.
 const loadNext = () => {
   if (loading || frame === null) return undefined;
-  const addressOf = ({ kind, name, setting }) =>
-    kind === "examples" ? url.examplePicture(name) : url.tilePicture(draft.video.id, frame, `${kind}/${name}`, setting);
+  const addressOf = ({ kind, name, setting }) => url.tilePicture(draft.video.id, frame, `${kind}/${name}`, setting);
   const wanted = [...tiles].filter(([, one]) => one.inSight && one.shows !== addressOf(one));
   const [button, tile] = wanted.find(([, one]) => one.setting) ?? wanted[0] ?? [];
   if (!button) return undefined;
@@ -42,8 +41,8 @@ const showPlain = (button) => {
 };
 
 export const tile = (name, picture, onclick) =>
-  make("button", { type: "button", class: "tile", onclick }, picture, make("span", { class: "tile-name" }, name));
-// Return a tile that shows an effect, perhaps with one of its settings, such as `style=neon`, a material or an example.
+  makeButton({ class: "tile", onclick }, picture, make("span", { class: "tile-name" }, name));
+// Return a tile that shows an effect, perhaps with one of its settings, such as `style=neon`, or a material.
 export const effectTile = (name, onclick, effect, setting = "", kind = "effects") => {
   const button = tile(name, make("img", { alt: "", draggable: "false" }), onclick);
   tiles.set(button, { kind, name: effect, setting, inSight: false, shows: "" });

@@ -14,7 +14,7 @@ import {
   trimPinned,
   watch,
 } from "./draft.js";
-import { brief, debounce, icon, ICONS, make, seconds, text } from "./dom.js";
+import { brief, debounce, ICONS, make, makeButton, makeTool, seconds, text } from "./dom.js";
 import { isDrawn, watchEdit } from "./edit.js";
 import { generatedJob } from "./generated.js";
 import * as bars from "./bars.js";
@@ -25,6 +25,7 @@ import { complain, problemOf } from "./problems.js";
 import { audios } from "./audios.js";
 import * as regions from "./regions.js";
 import { compareButton, element as viewer } from "./stage.js";
+import { element as takes } from "./takes.js";
 import { layOut, setView, shareOf, timeAt, view } from "./view.js";
 
 const STRIP_HEIGHT = 44; // pixels
@@ -57,10 +58,8 @@ const drawnPart = make("div", { class: "drawn-part", "aria-hidden": "true" });
 const track = make("div", { class: "track" }, pictures, ...shade, drawnPart, head, marks, from, to);
 const tracks = make("div", { class: "tracks" }, track, bars.element, needle);
 const editing = make("div", { class: "editing" }, bars.addButton, regions.button, bars.dropButton);
-const whole = make(
-  "button",
+const whole = makeButton(
   {
-    type: "button",
     class: "whole",
     hidden: true,
     title: text("time.whole"),
@@ -77,18 +76,10 @@ const last = field("end");
 export const partFields = Object.entries({ start: first, end: last }).map(([name, input]) =>
   make("label", { class: "field" }, make("span", { class: "field-name" }, text(`look.${name}`)), input),
 );
-const fullScreen = make(
-  "button",
-  {
-    type: "button",
-    class: "tool",
-    hidden: !document.fullscreenEnabled,
-    title: text("time.full"),
-    "aria-label": text("time.full"),
-    onclick: () => (document.fullscreenElement ? document.exitFullscreen() : theatre.requestFullscreen()),
-  },
-  icon(ICONS.full),
-);
+const fullScreen = makeTool("time.full", ICONS.full, {
+  hidden: !document.fullscreenEnabled,
+  onclick: () => (document.fullscreenElement ? document.exitFullscreen() : theatre.requestFullscreen()),
+});
 
 const controls = make(
   "div",
@@ -98,7 +89,7 @@ const controls = make(
   editing,
   make("div", { class: "viewing" }, compareButton, fullScreen),
 );
-export const theatre = make("div", { class: "theatre" }, viewer, regions.element, controls);
+export const theatre = make("div", { class: "theatre" }, viewer, regions.element, controls, takes);
 export const element = make(
   "section",
   { class: "timeline", "aria-label": text("time.title") },
@@ -233,8 +224,7 @@ const showMarks = () => {
   const keys = [...(draft.object ? marksOf(draft) : draft.track ? draft.layers : []), ...draft.repairs];
   marks.replaceChildren(
     ...[...new Set(keys.map(({ frame }) => frame))].map((frame) => {
-      const mark = make("button", {
-        type: "button",
+      const mark = makeButton({
         class: "mark",
         "aria-label": text("paint.frame", { frame }),
         title: text("paint.frame", { frame }),

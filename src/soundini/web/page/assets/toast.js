@@ -1,5 +1,5 @@
 // Tell for a few seconds what was done, and offer to undo or to open it.
-import { make, text } from "./dom.js";
+import { make, makeButton, text } from "./dom.js";
 
 const SECONDS_TO_THINK = 7;
 export const element = make("div", { class: "toast", role: "status", hidden: true });
@@ -25,9 +25,6 @@ export const offer = (words, undo, commit = () => {}, action = "undo") => {
   end = close(commit);
   since = action === "undo" ? Date.now() : 0;
   about = words;
-  element.replaceChildren(
-    words,
-    make("button", { type: "button", class: "link", onclick: close(undo) }, text(`action.${action}`)),
-  );
+  element.replaceChildren(words, makeButton({ class: "link", onclick: close(undo) }, text(`action.${action}`)));
   element.hidden = false;
 };

@@ -1,8 +1,8 @@
 // The first view: an edit over its source, a place to drop a video, and examples.
 import { get, url } from "./api.js";
 import { facts, watch } from "./draft.js";
-import { icon, ICONS, make, text } from "./dom.js";
-import { soundName, tinted } from "./effects.js";
+import { icon, ICONS, make, makeButton, text } from "./dom.js";
+import { generates, soundName, tinted } from "./effects.js";
 import { first, takeExample } from "./media.js";
 import { play } from "./playback.js";
 import { player } from "./player.js";
@@ -32,7 +32,7 @@ const cardOf = (name) => {
     card.disabled = false;
   };
   const label = make("span", {}, name in WAYS ? text(WAYS[name]) : soundName(name));
-  const card = make("button", { type: "button", class: "example", onclick }, icon(ICONS.sound), label);
+  const card = makeButton({ class: "example", onclick }, icon(ICONS.sound), label);
   return tinted(card, name);
 };
 // The film takes the place of its picture once it can be seen.
@@ -48,7 +48,8 @@ const playShowcase = (name) => {
 let visits = 0;
 const showExamples = async () => {
   const mine = ++visits;
-  const [shown, ...others] = (await get("/examples").catch(() => [])).map(({ name }) => name);
+  const all = (await get("/examples").catch(() => [])).map(({ name }) => name);
+  const [shown, ...others] = generates ? all.toSorted((one, other) => (other === "paper") - (one === "paper")) : all;
   const names = shown ? [shown, ...others.sort((one, other) => (other in WAYS) - (one in WAYS))].slice(0, SHOWN) : [];
   examples.replaceChildren(...names.map(cardOf));
   examples.parentElement.hidden = showcase.hidden = !shown;

@@ -1,5 +1,5 @@
 // Compare an edit with its source: a handle that wipes across the picture, and a button that shows all of the source.
-import { icon, ICONS, make, text } from "./dom.js";
+import { ICONS, make, makeTool, text } from "./dom.js";
 
 const LONG_PRESS = 350; // milliseconds
 const NARROW = 8; // percent of the picture below which a side has no room for its label
@@ -15,11 +15,7 @@ export const wipeOf = (screen, share = 0) => {
     value: share,
     "aria-label": text("result.wipe"),
   });
-  const button = make(
-    "button",
-    { type: "button", class: "tool", title: text("result.hold"), "aria-label": text("result.hold") },
-    icon(ICONS.compare),
-  );
+  const button = makeTool("result.hold", ICONS.compare);
   let isHeld = false;
   const showSource = (on) => {
     isHeld = on;

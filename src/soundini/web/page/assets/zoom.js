@@ -1,24 +1,17 @@
 // Zoom into the picture with Control and the wheel, a pinch on a touchpad, + and -, or the button. The wheel alone moves it.
 // On touch screens, the browser's own pinch does both.
-import { icon, ICONS, make, text } from "./dom.js";
+import { ICONS, makeTool } from "./dom.js";
 
 const MOST = 8;
 const STEP = 1.5;
 let [scale, x, y] = [1, 0, 0];
 let [place, screen] = [null, null];
 
-export const button = make(
-  "button",
-  {
-    type: "button",
-    class: "tool zoom",
-    title: text("paint.zoom"),
-    "aria-label": text("paint.zoom"),
-    "aria-pressed": "false",
-    onclick: () => zoomTo(scale >= 4 ? 1 : 2 * scale),
-  },
-  icon(ICONS.zoom),
-);
+export const button = makeTool("paint.zoom", ICONS.zoom, {
+  class: "tool zoom",
+  "aria-pressed": "false",
+  onclick: () => zoomTo(scale >= 4 ? 1 : 2 * scale),
+});
 
 // Keep the picture within its place, or centred if it is smaller.
 const held = (moved, base, whole, room) =>

@@ -1,0 +1,38 @@
+"""Turn the events of an edit into the name of its phase, and one share of all its work."""
+
+from dataclasses import dataclass
+
+from soundini.events import EditDone, MaskMade, MasksReady, StepDone
+from soundini.web.views import Phase
+
+_PREPARATION = 0.35
+"""Most of the work that comes before the first step."""
+_FOLLOWING, _OTHER = 0.7, 0.15
+"""Shares of what is left of that, for a round through the frames. Nobody knows beforehand how many there will be."""
+
+
+@dataclass
+class Phases:
+    name: Phase = "loading"
+    share: float = 0.0
+    _base: float = 0.0
+    _frames: int = 0
+
+    def take(self, event: object) -> None:
+        match event:
+            case MaskMade(frames, total, is_following):
+                name = "following" if is_following else "masks" if frames else "reading"
+                if name != self.name or frames < self._frames:
+                    self._begin(name)
+                self._frames = frames
+                span = (_PREPARATION - self._base) * (_FOLLOWING if is_following else _OTHER)
+                self.share = self._base + span * min(1, frames / total if total else 0)
+            case MasksReady():
+                self._begin("editing")
+            case StepDone():
+                self.share = self._base + (0.99 - self._base) * event.done
+            case EditDone():
+                self._begin("writing")
+
+    def _begin(self, name: Phase) -> None:
+        self.name, self._base = name, self.share

@@ -1,0 +1,229 @@
+"""With the complete installation, the page leads to the paper's method. Its CLIP is tiny and random here."""
+
+import json
+
+import numpy as np
+import pytest
+
+import media_factory as make
+import paper_factory
+from soundini.media.video import Video
+from thinning import extra
+from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS
+
+TINY = (
+    *("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1"),
+    *("window.rate=4", "window.frames=3"),
+)
+SHADED = """(shade => shade.checkVisibility() && shade.toDataURL() !== Object.assign(document.createElement("canvas"),
+    { width: shade.width, height: shade.height }).toDataURL())(document.querySelector(".mask-shade"))"""
+"""Whether a region is outlined on the picture."""
+PIXELS = """name => { const canvas = document.querySelector(`.stage .${name}`);
+    const pen = Object.assign(document.createElement("canvas"), { width: 32, height: 24 }).getContext("2d");
+    pen.drawImage(canvas, 0, 0, 32, 24);
+    return [...pen.getImageData(0, 0, 32, 24).data]; }"""
+WATCH_PROGRESS = """() => { const making = document.querySelector(".download"); window.told = [];
+    new MutationObserver(() => told.push([making.querySelector("progress")?.value, making.innerText]))
+        .observe(making, { subtree: true, childList: true, attributes: true }); }"""
+
+
+@pytest.fixture(scope="module")
+def field(tmp_path_factory):
+    path = tmp_path_factory.mktemp("field") / "field.mp4"
+    return make.write_video(path, [make.field()] * 12, fps=12)
+
+
+@pytest.fixture
+def arrive(visit, server):
+    def arrive(screen="desktop"):
+        visitor = visit(has_torch=True, **SCREENS[screen])
+        if visitor.page.evaluate("fetch('/api/v1/clip').then(x => x.json())")["state"] != "ready":
+            paper_factory.import_tiny_clip(server.folder)
+        return visitor
+
+    return arrive
+
+
+def pixels(visitor, canvas):
+    return np.reshape(visitor.page.evaluate(PIXELS, canvas), (24, 32, 4))[..., :3]
+
+
+def status(visitor, words):
+    visitor.page.locator(".stage-status").get_by_text(words).wait_for(timeout=LONG)
+
+
+def downloaded(visitor):
+    with visitor.page.expect_download(timeout=LONG) as download:
+        visitor.save("film")
+    with Video(download.value.path()) as film:
+        return download.value.suggested_filename, np.stack([each.rgb for each in film.frames()])
+
+
+@pytest.mark.parametrize("screen", ["desktop", "phone"])
+def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe, screen):
+    visitor = arrive(screen).bring((field, media[1]))
+    page = visitor.page
+    visitor.until(PLAYS)
+    status(visitor, "Sketch")
+    page.locator(".generate.strong").get_by_text("about").wait_for()
+    assert not page.get_by_text("Keyframes").count()
+    for selector in (".stage", ".generate", ".save", ".guesses", ".controls", ".track"):
+        assert visitor.in_sight(selector), selector
+    track, bar = (page.locator(name).bounding_box() for name in (".track", ".download"))
+    assert not visitor.has_touch or track["y"] + track["height"] < bar["y"]
+    assert visitor.faults(axe) == []
+    visitor.set(*TINY)
+    page.evaluate(WATCH_PROGRESS)
+    visitor.generate()
+    name, film = downloaded(visitor)
+    assert (visitor.clicks, name) == (4, "field-fire-paper.mp4")
+    assert make.psnr(film[-1], make.field()) < 35
+    assert [job["form"]["preset"] for job in visitor.jobs()] == ["pipeline"]
+    shares, words = zip(*(each for each in page.evaluate("told") if each[0]), strict=True)
+    assert list(shares) == sorted(shares)
+    assert "Generating ·" in "".join(words)
+    assert page.evaluate(BEYOND) == []
+    assert visitor.trouble == []
+
+
+def test_a_long_clip_starts_with_a_few_seconds_and_its_sketch_is_downloaded(
+    arrive, media, tmp_path
+):
+    clip = make.write_video(tmp_path / "long.mp4", [make.field()] * 16, fps=2)
+    visitor = arrive().bring((clip, media[1]))
+    visitor.page.get_by_text("3.0 s of 8.0 s are selected").wait_for()
+    visitor.page.locator(".save").get_by_text("the sketch").wait_for()
+    name, film = downloaded(visitor)
+    assert (visitor.clicks, name, len(film)) == (3, "long-fire.mp4", 6)
+    visitor.click("Select all")
+    visitor.until(f"{DRAFT}.end === null")
+
+
+@pytest.mark.parametrize("screen", ["desktop", extra("phone")])
+def test_a_take_forms_in_the_video_and_another_waits_behind_it(
+    arrive, server, field, media, axe, screen
+):
+    visitor = arrive(screen).bring((field, media[1])).set(*TINY)
+    page, takes = visitor.page, visitor.page.locator(".takes button")
+    visitor.click("Pause")
+    visitor.go_to(0)
+    visitor.drawn()
+    with server.holding(window=1):
+        page.locator(".generate").hover()
+        place = page.locator(".generate").bounding_box()
+        page.locator(".generate").dblclick()
+        visitor.until("fetch('/api/v1/jobs').then(x => x.json()).then(x => x[0]?.frames_done)")
+        status(visitor, "Generating the picture")
+        assert page.locator(".generate").bounding_box() == place
+        forming = pixels(visitor, "forming")
+        assert np.abs(forming[:3, :3] - make.field()[:8, :8].mean((0, 1))).max() < 40
+        assert (forming[..., 0] > forming[..., 1] + 30).sum() > 5
+        visitor.go_to(2)
+        status(visitor, "Generated")
+        early = pixels(visitor, "edited")
+        visitor.click("Another try")
+        takes.get_by_text("Take 2 · waiting").wait_for()
+        assert [job["state"] for job in visitor.jobs()] == ["queued", "running"]
+    takes.get_by_text("Take 2", exact=True).wait_for(timeout=LONG)
+    visitor.click("Pause")
+    visitor.go_to(2)
+    visitor.until("document.querySelector('.stage .edited').dataset.frame === '2'")
+    assert np.abs(pixels(visitor, "edited") - early).mean() < 4
+    first = downloaded(visitor)[1]
+    takes.last.click()
+    page.locator(".takes [aria-pressed=true]").get_by_text("Take 2").wait_for()
+    assert make.psnr(downloaded(visitor)[1], first) < 45
+    assert visitor.faults(axe) == []
+
+    page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
+    page.locator(".save").get_by_text("the sketch").wait_for()
+    page.evaluate("sessionStorage.clear()")  # as when the browser is closed
+    page.reload()
+    takes.first.click()
+    page.get_by_text("What plays is what you download").wait_for()
+    np.testing.assert_array_equal(downloaded(visitor)[1], first)
+    assert len(visitor.jobs()) == 2
+
+    visitor.set()
+    page.reload()
+    visitor.click("sea", within=".tiles")
+    status(visitor, "Sketch")
+    page.locator("[data-state] .job-open").first.click()
+    assert "Losses that actedsound" in page.locator(".figures").text_content()
+    assert visitor.trouble == []
+
+
+def test_generate_goes_on_with_a_take_that_was_cancelled(arrive, server, field, media):
+    visitor = arrive().bring((field, media[1])).set(*TINY, "effect.amount=0.6")
+    visitor.page.get_by_text("Words, and how it differs").click()
+    visitor.page.get_by_text("our small U-Net").wait_for()
+    visitor.page.locator(".is-paper input").fill("lava")
+    with server.holding():
+        visitor.page.locator(".generate").click()
+        visitor.steps_done()
+        visitor.click("Cancel", within=".download")
+        visitor.state("cancelled")
+    status(visitor, "Not generated yet")
+    visitor.page.locator(".generate").get_by_text("Generate").wait_for()
+    visitor.generate()
+    name, whole = downloaded(visitor)
+    assert (name, len(visitor.jobs())) == ("field-fire-lava-paper.mp4", 1)
+    visitor.part("To").fill("0.5")
+    visitor.part("To").blur()
+    assert make.psnr(downloaded(visitor)[1], whole[:6]) > 30
+    assert visitor.trouble == []
+
+
+def test_an_unsure_sound_is_corrected_beside_generate(arrive, field, media):
+    visitor = arrive()
+    page, guesses = visitor.page, {"engine": 0.3, "sea": 0.25, "rain": 0.2}
+
+    def as_engine(route):
+        heard = {"mean": {"none": 0.6}, "undrawn": "Engine", "guesses": guesses, "sure": False}
+        route.fulfill(json=route.fetch().json() | heard)
+
+    page.route("**/api/v1/heard?*", as_engine)
+    visitor.bring((field, media[1]))
+    page.locator(".download").get_by_text("Not sure").wait_for()
+    assert page.locator(".guesses .chip").all_inner_texts() == [
+        f"{name}\n{100 * share:.0f} %" for name, share in guesses.items()
+    ]
+    assert not page.locator(".heard-line").inner_text()
+    assert not page.locator(".stage-question").is_visible()
+    assert page.locator(".bar-name").inner_text().lower() == "engine"
+    visitor.click("Pause")
+    status(visitor, "Not generated yet")
+    visitor.until(SHADED)
+    page.locator(".guesses [value=sea].chip").click()
+    status(visitor, "Sketch")
+    visitor.drawn()
+    assert not page.evaluate(SHADED)
+    page.unroute_all(behavior="ignoreErrors")
+    assert visitor.trouble == []
+
+
+def test_generate_asks_for_all_of_its_models(visit, field, media):
+    visitor = visit(has_torch=True)
+    page = visitor.page
+    missing = {"state": "missing", "bytes": 10**9, "share": 0, "host": "hub", "licence": "MIT"}
+    for name in ("clip", "recommended", "recommended/download"):
+        page.route(f"**/api/v1/{name}", lambda route: route.fulfill(json=missing))
+    visitor.bring((field, media[1]))
+    page.locator(".generate").click()
+    page.get_by_text("needs its models: 1000 MB").wait_for()
+    with page.expect_request("**/recommended/download"):
+        visitor.click("Download the models")
+    assert visitor.jobs() == []
+
+
+def test_a_stored_project_of_keyframes_opens_and_runs(arrive, field, media):
+    visitor = arrive().bring((field, media[1])).set(*TINY[:4], "window.stride=11")
+    page = visitor.page
+    stored = {"generate": True, "description": "", "diffusion": "keyframes"}
+    draft = json.dumps(page.evaluate(DRAFT) | stored)
+    page.evaluate("draft => sessionStorage.setItem('soundini-draft', draft)", draft)
+    page.reload()
+    page.locator(".bar-name").get_by_text("fire · Keyframes").wait_for()
+    visitor.generate()
+    assert downloaded(visitor)[0] == "field-fire-keyframes.mp4"
+    assert visitor.trouble == []

@@ -1,0 +1,17 @@
+import numpy as np
+
+from soundini.events import MaskMade, MasksReady, StepDone
+from soundini.web.phases import Phases
+
+
+def test_each_phase_is_named_and_the_share_only_rises():
+    rounds = [MaskMade(i, 4, follows) for follows in (True, True, False) for i in range(1, 5)]
+    steps = [StepDone(0, i, 3, {}, np.empty(0)) for i in range(1, 4)]
+    phases, names, shares = Phases(), ["loading"], [0.0]
+    for event in (MaskMade(0, None), *rounds, MasksReady(4, 1, 3, (8, 8)), *steps):
+        phases.take(event)
+        names.append(phases.name)
+        shares.append(phases.share)
+    assert [*dict.fromkeys(names)] == ["loading", "reading", "following", "masks", "editing"]
+    assert shares == sorted(shares)
+    assert 0.1 < shares[5] < shares[-4] < 0.4 < 0.95 < shares[-1] < 1

@@ -1,6 +1,6 @@
 // Ask before the server downloads a model, and show how much of it has arrived.
 import { get, post, remove } from "./api.js";
-import { debounce, make, makeButton, sentence, text } from "./dom.js";
+import { debounce, make, makeButton, makeProgress, sentence, text } from "./dom.js";
 
 const LOOK_AGAIN = 500; // milliseconds between two looks at the download
 const INSTALLING = 2000; // and at the installation
@@ -9,7 +9,7 @@ const INSTALLING = 2000; // and at the installation
 export const askingFor = (name, arrived) => {
   const button = (key, look, onclick) => makeButton({ class: look, onclick }, text(key));
   const words = make("p", { role: "status" });
-  const bar = make("progress", { max: 1, "aria-label": text("result.progress") });
+  const bar = makeProgress();
   const agree = button(`model.yes_${name}`, "small strong", () => attempt(() => post(`/${name}/download`).then(wait)));
   const decline = button("model.no", "small", () => say(""));
   const stop = button("action.cancel", "small", () => attempt(() => remove(`/${name}/download`)));

@@ -32,6 +32,8 @@ export const makeButton = (attributes, ...children) => make("button", { type: "b
 export const makeTool = (key, path, attributes = {}) =>
   makeButton({ class: "tool", title: text(key), "aria-label": text(key), ...attributes }, icon(path));
 
+export const makeProgress = () => make("progress", { max: 1, "aria-label": text("result.progress") });
+
 export const ICONS = {
   video: "M3 6h12v12H3zM15 10l6-3v10l-6-3",
   sound: "M4 10v4M8 7v10M12 4v16M16 8v8M20 10v4",

@@ -1,7 +1,7 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
 import { orElse, post, Problem, url } from "./api.js";
 import { diffusionOf, draft, facts, fieldsOf, framesBefore, partOf, partSeconds, soundRows, watch } from "./draft.js";
-import { brief, debounce, duration, make, makeButton, sentence, text } from "./dom.js";
+import { brief, debounce, duration, make, makeButton, makeProgress, sentence, text } from "./dom.js";
 import { beginRow } from "./describe.js";
 import { bell } from "./done.js";
 import { mattes } from "./edit.js";
@@ -27,7 +27,7 @@ import { watchHeard } from "./heard.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { offer } from "./toast.js";
 import { arrived } from "./media.js";
-import { complain } from "./problems.js";
+import { complain, problemOf } from "./problems.js";
 
 const MODELS_LOAD = 3000; // milliseconds after which a server that has just started may know the price
 const KINDS = {
@@ -60,19 +60,16 @@ const menu = make(
 );
 const sketch = make("small", {}, text("save.sketch"));
 const button = makeButton({ class: "save", onclick: () => take("film") }, text("result.download"), sketch);
-const bar = make("progress", { max: 1, "aria-label": text("result.progress") });
+const bar = makeProgress();
 const words = make("span", { role: "status" });
 const stop = makeButton({ class: "small" });
 const notify = bell();
 const progress = make("div", { class: "making", hidden: true }, bar, words, notify, stop);
 const silent = make("p", { class: "warning", role: "status", hidden: true }, text("wrong.away"));
-const problem = make("p", { class: "problem", role: "alert", hidden: true });
+const problem = problemOf("download", null);
 const actions = make("div", { class: "actions" }, generate.button, button, menu);
 export const element = make("div", { class: "download" }, silent, problem, actions, guesses.element);
-const refuse = (message) => {
-  problem.textContent = sentence(message);
-  problem.hidden = !message;
-};
+const refuse = (message) => complain("download", message);
 addEventListener("pointerdown", (event) => !menu.contains(event.target) && (menu.open = false));
 menu.addEventListener("keydown", (event) => {
   if (event.key !== "Escape") return;
@@ -101,8 +98,8 @@ const missing = ({ layer }) => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
   const unmade = soundRows().find((row) => !isReady(sketched(row)));
-  if (unmade) return ["description", text(unmade.generate ? "need.generated" : "need.picture")];
-  if (lacksSketch(draft) && !draft.others.length) return ["description", text("need.generated")];
+  if (unmade) return ["download", text(unmade.generate ? "need.generated" : "need.picture")];
+  if (lacksSketch(draft) && !draft.others.length) return ["download", text("need.generated")];
   if (!soundRows().some(layer ? isWanted : isPlayed)) return ["timeline", text("need.bar")];
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
@@ -218,5 +215,4 @@ const showPrice = debounce(async () => {
   }
 }, 250);
 menu.addEventListener("toggle", () => menu.open && showPrice());
-watch(null, () => refuse(""));
 export const start = show;

@@ -1,9 +1,8 @@
 // List the drafts that were put aside and all edits, the newest first. They can be opened, renamed and deleted.
-import { url } from "./api.js";
+import { get, url } from "./api.js";
 import { brief, ICONS, language, make, makeButton, makeTool, text } from "./dom.js";
 import { soundName } from "./effects.js";
 import { BUSY, cancel, hide, jobs, rename, sheetKey, show, shown, stopping, titleOf, watchJobs } from "./jobs.js";
-import { factsOf } from "./live.js";
 import { openDraft } from "./media.js";
 import { discard, shelve, shelved, watchShelf } from "./shelf.js";
 import { offer } from "./toast.js";
@@ -19,6 +18,15 @@ export const element = make(
   drafts,
   list,
 );
+const known = new Map();
+const factsOf = async (file) => {
+  if (!known.has(file))
+    known.set(
+      file,
+      get(`/files/${file}`).catch(() => null),
+    );
+  return (await known.get(file))?.facts;
+};
 const cards = new Map();
 const clock = new Intl.DateTimeFormat(language, { hour: "2-digit", minute: "2-digit", day: "numeric", month: "short" });
 

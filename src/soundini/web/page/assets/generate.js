@@ -4,7 +4,7 @@ import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
 import { choose } from "./choosing.js";
 import { change, changeRows, diffusionNow, draft, facts, isOwn, partSeconds } from "./draft.js";
-import { brief, debounce, duration, make, makeButton, sentence, text } from "./dom.js";
+import { brief, debounce, duration, make, makeButton, text } from "./dom.js";
 import { isRecording, NO_SOUND } from "./effects.js";
 import {
   asGenerated,
@@ -18,7 +18,7 @@ import {
 import { BUSY, find, resume, submit, watchJobs } from "./jobs.js";
 import { isWanted, wholeForm } from "./layers.js";
 import { goTo, playBar } from "./playback.js";
-import { complain, problemOf } from "./problems.js";
+import { complain } from "./problems.js";
 import { takes } from "./takes.js";
 
 const SETTLE = 200; // milliseconds after a change, in which another may follow
@@ -41,7 +41,6 @@ export const element = make(
   selected,
   hint,
   models.element,
-  problemOf("generate", null),
   make(
     "details",
     { class: "hint" },
@@ -75,18 +74,18 @@ const generate = async () => {
 };
 const attempt = async (work) => {
   button.disabled = true;
-  await work().catch((error) => complain("generate", error.message));
+  await work().catch((error) => complain("download", error.message));
   setTimeout(() => (button.disabled = false), DOUBLE_CLICK);
 };
 const press = () =>
   attempt(async () => {
     allowSounds(); // within the click, so that Safari plays them afterwards
-    complain("generate", "");
+    complain("download", "");
     if (needsWords && !draft.description) {
       words.parentElement.open = true;
-      return complain("generate", text("paper.needs_words"));
+      return complain("download", text("paper.needs_words"));
     }
-    if (!isWanted(draft)) return complain("generate", text("need.bar"));
+    if (!isWanted(draft)) return complain("download", text("need.bar"));
     const isThere = (await get("/clip")).state === "ready" || (await models.need());
     return isThere ? generate() : models.element.scrollIntoView({ block: "center" });
   });
@@ -117,7 +116,7 @@ watchJobs(() => {
   const job = find(awaited);
   if (job && !BUSY.includes(job.state)) {
     awaited = "";
-    if (job.state === "failed") complain("generate", sentence(job.error));
+    if (job.state === "failed") complain("download", job.error);
     else if (job === generatedFilm()) playBar();
     prepare();
   }

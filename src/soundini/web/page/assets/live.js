@@ -1,5 +1,5 @@
 // Show a running edit: its latest picture at its place in the frame, and the frames that it has finished.
-import { get, orElse, streamFrames, url } from "./api.js";
+import { orElse, streamFrames, url } from "./api.js";
 import { draft, watch } from "./draft.js";
 import { make, text } from "./dom.js";
 import { generatedJob, jobOf } from "./generated.js";
@@ -7,17 +7,6 @@ import { watchJobs } from "./jobs.js";
 
 const INSET = 0.45; // share of the frame
 const SIDE = 800; // pixels
-const known = new Map();
-export const factsOf = (file) => {
-  if (!known.has(file))
-    known.set(
-      file,
-      get(`/files/${file}`)
-        .then((found) => found.facts)
-        .catch(() => null),
-    );
-  return known.get(file);
-};
 const load = (source) =>
   new Promise((resolve) => {
     const image = new Image();
@@ -37,11 +26,8 @@ const frameOf = (file, index) => {
 
 // Draw a running job on a canvas: the source frame, and the edit over it.
 export const drawLive = async (canvas, job) => {
-  const facts = await factsOf(job.form.video);
-  if (!facts) return;
-  const index = job.preview_frame ?? Math.min(facts.frames - 1, job.form.at);
   const [frame, preview] = await Promise.all([
-    frameOf(job.form.video, index),
+    frameOf(job.form.video, job.preview_frame ?? job.form.at),
     job.preview_box ? load(url.preview(job)) : null,
   ]);
   if (!frame) return;

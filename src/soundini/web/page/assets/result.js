@@ -2,7 +2,7 @@
 import { url } from "./api.js";
 import { showSheet } from "./compare.js";
 import { draft, watch } from "./draft.js";
-import { icon, ICONS, make, makeButton, sentence, text, textOr } from "./dom.js";
+import { icon, ICONS, make, makeButton, makeProgress, sentence, text, textOr } from "./dom.js";
 import { share } from "./done.js";
 import {
   BUSY,
@@ -57,7 +57,7 @@ const complain = (error) => root.append(make("p", { class: "problem", role: "ale
 const working = () => {
   live = {
     picture: make("canvas", { class: "live", role: "img", "aria-label": text("result.live") }),
-    bar: make("progress", { max: 1, "aria-label": text("result.progress") }),
+    bar: makeProgress(),
     words: make("p", { class: "progress-words", role: "status" }, text("phase.loading")),
     stop: makeButton({ disabled: true, onclick: () => cancel(current().id) }, text("action.cancel")),
     step: -1,

@@ -13,7 +13,7 @@ const isTake = ({ form }) =>
   diffusionOf(form) && form.video === draft.video?.id && !form.layer && ["", "example"].includes(form.film);
 export const takes = () => jobs.filter(isTake).toReversed();
 
-const open = (job) => restoreForm(job.form).then(playBar, (error) => complain("generate", error.message));
+const open = (job) => restoreForm(job.form).then(playBar, (error) => complain("download", error.message));
 const buttonOf = (job) =>
   [...element.children].find(({ value }) => value === job.id) ??
   makeButton({ class: "chip", value: job.id, onclick: () => open(job) }, make("img", { alt: "" }), make("span"));

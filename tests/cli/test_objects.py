@@ -151,20 +151,19 @@ def test_printed_and_estimated_times_include_following(run, ball, out, monkeypat
     write = following._write_logits
     monkeypatch.setattr(following, "_write_logits", lambda *given: followed.append(write(*given)))
     clock = SimpleNamespace(perf_counter=lambda: 10.0 * len(followed))
-    for module in ("editing.files", "editing.cost", "cli.dry_run"):
+    for module in ("editing.files", "editing.cost"):
         monkeypatch.setattr(f"soundini.{module}.time", clock)
     monkeypatch.setattr("soundini.editing.overview.EXCERPT_FRAMES", 3)
     monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 1)
     asked = "edit", ball, "--effect", "rain", "--object", "50,48", "--end", 6, "-o", out
     asked += "--method", "drawn", "--set", "window.frames=1", "--set", "window.stride=1"
     assert "seconds     60.0" in run(*asked)[1]
-    for more, frames in ((["--exact"], 6), ([], 3)):
+    monkeypatch.setattr("soundini.editing.cost._ROUGH_SECONDS", 5 * thread_count())
+    for more, frames in ((["--exact"], 6), ([], 3)):  # an excerpt, and the usual pace for all
         store.clear()
         followed.clear()
         assert "about 60 s" in run(*asked, "--dry-run", *more)[1]
         assert len(followed) == frames
-    monkeypatch.setattr("soundini.cli.dry_run.FOLLOWING_SECONDS", 7 * thread_count())
-    assert "about 21 s" in run(*asked, "--dry-run")[1]
 
 
 def test_stored_mattes_can_be_cleared(run, ball, tmp_path, home):

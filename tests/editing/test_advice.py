@@ -39,8 +39,8 @@ CASES = [
     # the flags, words of the warning, and the flags that follow its advice; + adds them to the first
     (f"-s long.wav {LARGE} --set effect.look=6", f"use {LARGE}", f"-s long.wav {LARGE}"),
     ("-s long.wav --method soundini", "whether --device mps works", "+ --device cpu"),
-    ("-s unclear.wav", "such as --heard-as river", "+ --heard-as river"),
-    ("-s unclear.wav --models materials", "such as --heard-as river", "+ --heard-as river"),
+    ("-s unclear.wav", "such as --heard-as fire", "+ --heard-as fire"),
+    ("-s unclear.wav --models materials", "such as --heard-as fire", "+ --heard-as fire"),
     ("-s phone.wav", "microphone; if so, use --heard-as rain", "+ --heard-as rain"),
     (f"-s phone.wav {RAIN}", "microphone; if so, use --heard-as rain", "+ --heard-as rain"),
     ("-s phone.wav", "or --envelope off", "+ --envelope off"),

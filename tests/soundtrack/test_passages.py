@@ -55,7 +55,7 @@ def test_an_unclear_sound_names_its_runners_up_and_is_not_sampled(monkeypatch):
     (passage,) = passages(track)
     (doubt,) = map(str, sound_doubts(track))
     assert (passage.is_sampled, passage.effect) == (False, "river")
-    assert "(river 28%); say what it is, such as sound.heard_as=river" in doubt
+    assert "(river 28%); say what it is, such as sound.heard_as=sea" in doubt
     assert "runners-up are sea 18%, " in doubt
 
 

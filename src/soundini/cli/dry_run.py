@@ -13,7 +13,7 @@ from soundini.cli.progress import format_span
 from soundini.config.presets import setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
-from soundini.editing.cost import estimate, matte_seconds
+from soundini.editing.cost import estimate
 from soundini.editing.edit import FileEdit
 from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
@@ -56,7 +56,7 @@ def _print_whole(request: EditRequest, console: Console, *, is_rough: bool) -> N
             heard = "" if sound is None else f"{alone.sound_path}: {sound.duration:.2f} s; "
             print(f"sound        {heard}{describe_sound(one)}")
             _print_pass(one, boxes=True)
-        mattes = len(edit.frames) * matte_seconds(edit) * is_rough
+        mattes = len(edit.frames) * cost.matte_seconds * is_rough
         warnings = [*edit.warnings, *[_ROUGH] * bool(mattes)]
         _print_end(request, edit.reading_seconds + mattes + cost.seconds, cost.memory, warnings)
 
@@ -87,7 +87,7 @@ def _print_from_excerpts(
         print(f"sound        {edit.request.sound_path}: {audible}; {heard}")
         _print_pass(whole, boxes=False)
         seconds += cost.seconds * whole.edited_frames / max(1, one.edited_frames)
-        seconds += edit.reading_seconds + len(overview.frames) * matte_seconds(edit)
+        seconds += edit.reading_seconds + len(overview.frames) * cost.matte_seconds
     warnings = dict.fromkeys(note for edit in edits for note in (*edit.notes, *edit.surprises))
     partly = Message("only a few seconds were read and checked; --exact reads the whole video")
     _print_end(overview.request, seconds, max(cost.memory for cost in costs), [*warnings, partly])

@@ -236,10 +236,10 @@ class EditOptions:
             return request
         with no_collection():
             from soundini.cli.fetching import offer_clip
-            from soundini.editing.inputs import check_request
+            from soundini.editing.overview import Overview
             from soundini.editing.way import choose_ways
 
-        check_request(request)
+        Overview.check(request)
         is_named = named_models(options.models, options.preset, request.prior)
         return choose_ways(request, any_models=not is_named, offer=offer_clip)
 

@@ -27,8 +27,8 @@ _CODEC_FRAMES = 40
 """Frames that the decoder and the encoder hold, at 1.5 bytes a pixel."""
 _LIMIT_FRACTION = 0.9
 """Fraction of ``compute.memory`` that is used."""
-_FINE_SECONDS = 0.15
-"""Processor time that fine mattes add to a frame."""
+_FINE_SECONDS, _ROUGH_SECONDS = 0.15, 0.13
+"""Processor time that fine mattes add to a frame, and that of following an object without the network."""
 
 
 @dataclass(frozen=True)
@@ -38,10 +38,12 @@ class Cost:
     Args:
         seconds: wall time of drawing and sampling.
         memory: peak in MiB, of the process, or of the GPU if one is used.
+        matte_seconds: what following and fine mattes add to each frame. A rough reading leaves them out.
     """
 
     seconds: float
     memory: int
+    matte_seconds: float = 0.0
 
 
 def estimate(edit: FileEdit) -> Cost:
@@ -54,14 +56,15 @@ def estimate(edit: FileEdit) -> Cost:
         used_bytes(one.sampler and one.sampler.pack.device) + _memory_need(one)(one.recipe)
         for one in edit.passes
     )
-    return Cost(seconds, round(memory / _MIB))
+    return Cost(seconds, round(memory / _MIB), _matte_seconds(edit))
 
 
-def matte_seconds(edit: FileEdit) -> float:
-    """Return the seconds for each frame that a rough reading has saved: those of following, and of fine mattes."""
-    followed = edit.followed * bool(edit.followed and load_network())
+def _matte_seconds(edit: FileEdit) -> float:
+    following = _ROUGH_SECONDS * sum(one.mask.follows_objects for one in edit.request.each)
+    if edit.followed and load_network():
+        following = FOLLOWING_SECONDS * edit.followed
     is_fine = edit.request.recipe.mattes == "fine"
-    return (followed * FOLLOWING_SECONDS + is_fine * _FINE_SECONDS) / thread_count()
+    return (following + is_fine * _FINE_SECONDS) / thread_count()
 
 
 def _timed_seconds(edit: FileEdit) -> float:

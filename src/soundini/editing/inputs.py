@@ -74,14 +74,8 @@ class Reading:
     is_rough: bool = False
 
 
-def check_request(request: EditRequest) -> None:
-    """Refuse whatever is wrong with the video, the regions and the names of an edit, and needs no model to be seen."""
-    with open_source(request) as reader:
-        _span(request, reader, *key_of(reader, request.start, request.end)[1:])
-        _check(request, _clip_of(request, reader, Reading()))
-
-
-def _check(request: EditRequest, clip: ClipToMask) -> None:
+def check_names(request: EditRequest, clip: ClipToMask) -> None:
+    """Refuse regions, masks, effects and kinds of sound that do not exist or cannot be read. No model is loaded."""
     has_table = request.models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.listener
     for alone in request.each:
         recipe, mask = alone.recipe, alone.mask
@@ -119,7 +113,7 @@ def reading_edit(
         span = whole = _span(request, reader, *key[1:])
         if reading.excerpt is not None:
             span = _span(request, reader, reading.excerpt.start, reading.excerpt.stop)
-        clip = _clip_of(request, reader, reading)
+        clip = clip_of(request, reader, reading)
         plain = clip.reader.mattes
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
@@ -172,7 +166,7 @@ def planning(
         with _naming_sound(alone, request):
             return track_of(load(), alone.recipe, sounds[number][0].along(*moments_of(times)))
 
-    _check(request, clip)
+    check_names(request, clip)
     covers_ground = False
     if with_mattes(request, [], covers_ground=True) != with_mattes(request, []):
         yield from clip.reading()
@@ -227,14 +221,14 @@ def making_masks(
     Args:
         side: most pixels of a side of the masks of a video.
     """
-    clip = _clip_of(request, source, Reading(side=side)) if isinstance(source, Video) else source
+    clip = clip_of(request, source, Reading(side=side)) if isinstance(source, Video) else source
     (maker := MaskMaker(clip, request.recipe, notes)).check(request.mask)
     yield from _refining(request, clip)
     masks = yield from maker.making(request.mask)
     return clip, masks.edited()
 
 
-def _clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask:
+def clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask:
     """Describe the frames that are read. The masks of a photograph refer to the size at which it was taken."""
     info, excerpt = video.info, reading.excerpt
     part = key_of(video, request.start, request.end)[1:]

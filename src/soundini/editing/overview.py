@@ -9,6 +9,7 @@ from itertools import islice
 import numpy as np
 
 from soundini.config.pointing import parse_place
+from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
 from soundini.editing.regions import looks_of, suited_regions
 from soundini.editing.sounds import load_sounds
@@ -18,7 +19,7 @@ from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
-from soundini.scene.footage import footage_reader, moments_of
+from soundini.scene.footage import footage_reader, moments_of, no_frame
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.strikes import least_strength, scaled_strength
@@ -54,6 +55,15 @@ class Overview:
         end = (times[-1] if times else 0) + float(1 / info.frame_rate)
         is_quick = info.is_photograph or is_quick_to_read(len(times), info.width, info.height)
         return cls(request, range(first, first + len(times)), np.array([*times, end]), is_quick)
+
+    @staticmethod
+    def check(request: EditRequest) -> None:
+        """Refuse what is wrong with the video, the regions and the names of an edit, before any model is loaded."""
+        with open_source(request) as reader:
+            first, _ = part_bounds(reader, request.start, request.end)
+            if next(islice(reader.times(), first, None), None) is None:
+                raise no_frame(request.video, request.start)
+            check_names(request, clip_of(request, reader, Reading()))
 
     def sounds(self) -> list[tuple[AlignedSound, AlignedSound]]:
         """Return each sound along the frames, and the one that drives it."""

@@ -17,7 +17,6 @@ from filelock import FileLock
 from soundini.base.files import home_folder, take_lock, writing
 from soundini.config.recipe import Recipe
 from soundini.drawing.catalog import EffectEntry, catalog
-from soundini.editing.inputs import check_request
 from soundini.editing.models import ModelCache, load_listener
 from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
@@ -501,7 +500,6 @@ class EditService(JobResults):
             if film := self._film(job.owner, form.film):
                 yield from run_job(request, form, job.folder, self._models, materials, film)
                 return
-            check_request(request)
             describes = form.description is not None and not form.material and form.scope != "all"
             promised = self._pace.describing(request.recipe) if describes else 0.0
             learn = self._pace.learn_describing

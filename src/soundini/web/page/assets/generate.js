@@ -29,7 +29,7 @@ let awaited = ""; // the job that was begun here
 
 const [action, time] = [make("span"), make("small")];
 export const button = makeButton({ class: "generate", onclick: () => press() }, action, time);
-const words = make("input", { type: "text", maxlength: "500", "aria-label": text("describe.words") });
+const words = make("input", { type: "text", maxlength: "500", "aria-label": text("heard.text") });
 words.addEventListener("change", () => describe(words.value.trim()));
 const [hint, part] = [make("p", { class: "hint" }), make("span")];
 const all = makeButton({ class: "link", onclick: () => change({ start: null, end: null }) }, text("paper.all"));

@@ -114,6 +114,7 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
         page.locator(".generate").dblclick()
         visitor.until("fetch('/api/v1/jobs').then(x => x.json()).then(x => x[0]?.frames_done)")
         status(visitor, "Generating the picture")
+        page.locator(".making").get_by_text("left").wait_for()
         assert page.locator(".generate").bounding_box() == place
         forming = pixels(visitor, "forming")
         assert np.abs(forming[:3, :3] - make.field()[:8, :8].mean((0, 1))).max() < 40
@@ -121,7 +122,7 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
         visitor.go_to(2)
         status(visitor, "Generated")
         early = pixels(visitor, "edited")
-        visitor.click("Another try")
+        page.locator(".generate").get_by_text("Another try").click()
         takes.get_by_text("Take 2 · waiting").wait_for()
         assert [job["state"] for job in visitor.jobs()] == ["queued", "running"]
     takes.get_by_text("Take 2", exact=True).wait_for(timeout=LONG)
@@ -134,6 +135,11 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     page.locator(".takes [aria-pressed=true]").get_by_text("Take 2").wait_for()
     assert make.psnr(downloaded(visitor)[1], first) < 45
     assert visitor.faults(axe) == []
+    with server.holding():
+        page.locator(".generate").click()
+        visitor.click("Cancel", within=".download")
+        visitor.state("cancelled")
+    page.locator(".takes [aria-pressed=true]").get_by_text("Take 2").wait_for()
 
     page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
     page.locator(".save").get_by_text("the sketch").wait_for()
@@ -142,13 +148,13 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     takes.first.click()
     page.get_by_text("What plays is what you download").wait_for()
     np.testing.assert_array_equal(downloaded(visitor)[1], first)
-    assert len(visitor.jobs()) == 2
+    assert len(visitor.jobs()) == 3
 
     visitor.set()
     page.reload()
     visitor.click("sea", within=".tiles")
     status(visitor, "Sketch")
-    page.locator("[data-state] .job-open").first.click()
+    page.locator("[data-state=done] .job-open").first.click()
     assert "Losses that actedsound" in page.locator(".figures").text_content()
     assert visitor.trouble == []
 

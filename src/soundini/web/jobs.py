@@ -107,6 +107,7 @@ class LiveJob:
         preview: the middle frame of the current window, or the frame drawn last, ``uint8 [H, W, 3]``.
         playable: the frames that a running diffusion has finished.
         summary: the figures of the edit, once it is finished.
+        promised: the seconds that were estimated for a diffusion, or 0.
         is_unbroken: whether it has run from its first step without a pause.
     """
 
@@ -118,6 +119,7 @@ class LiveJob:
     preview: np.ndarray | None = None
     playable: list[FramePlayable] = field(default_factory=list)
     summary: Summary[SavedMessage] | None = None
+    promised: float = 0.0
     is_unbroken: bool = False
     _place: WindowShown | None = None
     _phases: Phases = field(default_factory=Phases)
@@ -221,9 +223,11 @@ class LiveJob:
         return self.shown.model_copy(update=changes)
 
     def _eta_seconds(self) -> float | None:
-        """Estimate the seconds left, or return None before the second step."""
-        if self.shown.state != "running" or self._began is None or self._done <= self._began[1]:
+        """Estimate the seconds left. Before the second step, only what was promised is known."""
+        if self.shown.state != "running":
             return None
+        if self._began is None or self._done <= self._began[1]:
+            return self.promised * (1 - (self.shown.share or 0)) or None
         first_time, first_done = self._began
         pace = (self._last - first_time) / (self._done - first_done)
         return max(0.0, pace * (1 - self._done) - (time.monotonic() - self._last))

@@ -27,6 +27,7 @@ PARSING = (0.015, 0.05)
 TRACKING = (0.05, 0.07)
 FOLLOWING = (FOLLOWING_SECONDS, 0.05)
 PAINTING = (0.07, 0.23)
+COMPOSITING = (0.37, 0.93)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
 VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
@@ -100,11 +101,12 @@ class Pace:
             PLAYED_SECONDS,
         )
         costs = [CODING]
-        if load_network():
+        if load_network() or form.is_pipeline:  # which downloads it first
             costs += [FOLLOWING] * (unfollowed or recipe.effect.figures == "followed")
         for alone in form.each:
             is_drawn = alone.description is None
-            costs += [ENLARGING, (DOWNLOAD_FACTOR * played, 0.0)] if is_drawn else [PAINTING]
+            joining = COMPOSITING if alone.is_pipeline else PAINTING
+            costs += [ENLARGING, (DOWNLOAD_FACTOR * played, 0.0)] if is_drawn else [joining]
             is_parsed = alone.object or (alone.region and is_drawn)
             costs += [TRACKING] if alone.tracks else [PARSING] if is_parsed else []
         work = sum(each + more * pixels / 1e6 for each, more in costs)

@@ -505,6 +505,7 @@ class EditService(JobResults):
             learn = self._pace.learn_describing
             if form.is_generated:
                 promised = self.estimate(job.owner, form).seconds if form.scope == "all" else 0.0
+                job.promised = promised or 0.0
                 learn = partial(self._pace.learn_generating, is_pipeline=form.is_pipeline)
             asked = time.monotonic()
             self._pace.calibrate(self._open(request))

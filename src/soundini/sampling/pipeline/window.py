@@ -166,12 +166,12 @@ class PipelineWindow(Renderer):
 
     def glimpse(self, picture: Tensor) -> tuple[int, np.ndarray]:
         """Return the number of its only frame in the video, and the frame with a picture in it."""
-        (frame,), _ = self.composite(self.finish(picture))
+        (frame,), number = self.batch.frames, int(self.timeline.frames[0])
+        if frame.mask.any():  # flames that outlast their matte need the frames before
+            (frame,), _ = self.composite(self.finish(picture))
         if (front := frame.front) is None:
-            return int(self.timeline.frames[0]), frame.edited
-        return int(self.timeline.frames[0]), cv2.blendLinear(
-            frame.source, frame.edited, front, 1 - front
-        )
+            return number, frame.edited
+        return number, cv2.blendLinear(frame.source, frame.edited, front, 1 - front)
 
     def interpolate(self, sampled: Tensor) -> Tensor:
         """Morph pictures of the sampled frames along the flow, ``[K, 3, h, w]`` -> ``[T, 3, h, w]``."""

@@ -26,14 +26,15 @@ const DOUBLE_CLICK = 500; // and in which a second click would queue another try
 let needsWords = true;
 let price = null; // seconds
 let awaited = ""; // the job that was begun here
+let before = null; // the film that it is another try of
 
 const [action, time] = [make("span"), make("small")];
 export const button = makeButton({ class: "generate", onclick: () => press() }, action, time);
 const words = make("input", { type: "text", maxlength: "500", "aria-label": text("heard.text") });
 words.addEventListener("change", () => describe(words.value.trim()));
 const [hint, part] = [make("p", { class: "hint" }), make("span")];
-const all = makeButton({ class: "link", onclick: () => change({ start: null, end: null }) }, text("paper.all"));
-const selected = make("p", { class: "hint" }, part, all);
+const all = makeButton({ class: "small", onclick: () => change({ start: null, end: null }) }, text("paper.all"));
+const selected = make("p", { class: "hint row" }, part, all);
 const models = askingFor("recommended", () => attempt(generate));
 export const element = make(
   "section",
@@ -61,6 +62,7 @@ const generate = async () => {
   if (job && !isTried() && job.state !== "failed") return resume((awaited = job.id));
   const seed = isTried() ? 1 + Math.max(draft.seed, ...takes().map(({ form }) => form.seed)) : draft.seed;
   if (BUSY.includes(job?.state)) return submit([{ ...(await formToGenerate()), seed }]);
+  before = generatedFilm();
   describe(draft.description ?? "");
   change({ seed }, true);
   // Other recordings join, unless an effect was chosen for them.
@@ -93,7 +95,7 @@ const press = () =>
 const show = () => {
   element.hidden = button.hidden = !facts() || !mayGenerate(draft);
   action.textContent = text(isTried() ? "paper.again" : "paper.make");
-  time.textContent = price && !isTried() ? duration(price) : "";
+  time.textContent = price ? duration(price) : "";
   button.classList.toggle("strong", Boolean(draft.sound) && !isTried());
   if (document.activeElement !== words) words.value = draft.generate ? draft.description : "";
   words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
@@ -102,7 +104,7 @@ const show = () => {
   hint.textContent = text(generatedFilm() ? "paper.made" : lacksSketch(draft) ? "paper.unsketched" : "paper.about");
 };
 const prepare = debounce(async () => {
-  const form = !element.hidden && isWanted(draft) && !isTried() && (await formToGenerate().catch(orElse(null)));
+  const form = !element.hidden && isWanted(draft) && (await formToGenerate().catch(orElse(null)));
   price = form && (await post("/price", form).catch(orElse({}))).seconds;
   show();
 }, SETTLE);
@@ -118,6 +120,7 @@ watchJobs(() => {
     awaited = "";
     if (job.state === "failed") complain("download", job.error);
     else if (job === generatedFilm()) playBar();
+    else if (job === generatedJob() && before) change({ seed: before.form.seed });
     prepare();
   }
   show();

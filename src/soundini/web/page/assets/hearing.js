@@ -112,7 +112,7 @@ const advise = debounce(async () => {
   const name = draft.heardAs || likeliest(heardOf(draft))[0];
   const needs = draft.sound && name && draft.description === null ? await lacking(name) : [];
   const parts = needs.map((part) => text(`part.${part}`)).join(", ");
-  advice.textContent = parts && text("heard.suits", { parts });
+  advice.textContent = parts && `${said.textContent && " · "}${text("heard.suits", { parts })}`;
 }, 500);
 
 // Each stretch that is heard in the video's own sound becomes a bar. With other sounds, a loud moment is shown first.

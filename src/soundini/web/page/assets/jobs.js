@@ -122,10 +122,7 @@ export const phase = (job) => {
   if (job.state === "queued" && job.queue_place)
     return job.step ? text("job.paused") : text("job.queue", { place: job.queue_place });
   const left = job.eta_seconds !== null && text("job.left", { time: duration(secondsLeft(job)) });
-  const name =
-    job.phase === "editing" && job.form.description !== null && !job.form.film && !job.form.material
-      ? "sampling"
-      : job.phase;
+  const name = job.phase === "editing" && diffusionOf(job.form) && !job.form.film ? "sampling" : job.phase;
   return [text(`phase.${name ?? "loading"}`), job.share && `${percentOf(job)} %`, left].filter(Boolean).join(" · ");
 };
 

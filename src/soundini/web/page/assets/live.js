@@ -14,29 +14,18 @@ const load = (source) =>
     image.onerror = () => resolve(null);
     image.src = source;
   });
-const frames = new Map();
-const frameOf = (file, index) => {
-  const address = url.frame(file, index, SIDE);
-  if (!frames.has(address)) {
-    frames.clear();
-    frames.set(address, load(address));
-  }
-  return frames.get(address);
-};
 
 // Draw a running job on a canvas: the source frame, and the edit over it.
 export const drawLive = async (canvas, job) => {
   const [frame, preview] = await Promise.all([
-    frameOf(job.form.video, job.preview_frame ?? job.form.at),
+    load(url.frame(job.form.video, job.preview_frame ?? job.form.at, SIDE)),
     job.preview_box ? load(url.preview(job)) : null,
   ]);
   if (!frame) return;
-  if (canvas.width !== frame.naturalWidth || canvas.height !== frame.naturalHeight)
-    [canvas.width, canvas.height] = [frame.naturalWidth, frame.naturalHeight];
+  const { width, height } = Object.assign(canvas, { width: frame.width, height: frame.height });
   const pen = canvas.getContext("2d");
   pen.drawImage(frame, 0, 0);
   if (!preview) return;
-  const { width, height } = canvas;
   const scale = Math.min(width / preview.width, height / preview.height) * INSET;
   const [left, top, wide, high] = job.preview_box;
   if (job.form.description !== null && !job.form.generate)

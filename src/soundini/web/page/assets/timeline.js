@@ -64,7 +64,7 @@ const whole = makeButton(
     hidden: true,
     title: text("time.whole"),
     "aria-label": text("time.whole"),
-    onclick: () => look(true),
+    onclick: () => look(view[1] - view[0] < length()),
   },
   make("span", {}),
 );

@@ -208,6 +208,16 @@ def test_an_unsure_sound_is_corrected_beside_generate(arrive, field, media):
     assert visitor.trouble == []
 
 
+def test_a_silent_part_is_not_generated(arrive, field, tmp_path):
+    late = np.pad(np.random.default_rng(0).uniform(-0.6, 0.6, (1, 16_000)), ((0, 0), (48_000, 0)))
+    sound = make.write_sound(tmp_path / "late.wav", late.astype(np.float32), 16_000)
+    visitor = arrive().bring((field, sound))
+    visitor.page.get_by_role("button", name="Use that").wait_for()
+    visitor.page.locator(".generate").click()
+    visitor.page.locator(".download").get_by_text("Silent here").wait_for()
+    assert visitor.jobs() == []
+
+
 def test_generate_asks_for_all_of_its_models(visit, field, media):
     visitor = visit(has_torch=True)
     page = visitor.page

@@ -15,6 +15,7 @@ import {
   mayGenerate,
   noteGenerated,
 } from "./generated.js";
+import { answerFor, isSilent } from "./heard.js";
 import { BUSY, find, resume, submit, watchJobs } from "./jobs.js";
 import { isWanted, wholeForm } from "./layers.js";
 import { goTo, playBar } from "./playback.js";
@@ -88,6 +89,9 @@ const press = () =>
       return complain("download", text("paper.needs_words"));
     }
     if (!isWanted(draft)) return complain("download", text("need.bar"));
+    const heard = answerFor(draft);
+    if (heard?.envelope && isSilent(heard) && !draft.points.length)
+      return complain("download", text("heard.silent", { moment: heard.loudest.toFixed(1) }));
     const isThere = (await get("/clip")).state === "ready" || (await models.need());
     return isThere ? generate() : models.element.scrollIntoView({ block: "center" });
   });

@@ -6,11 +6,13 @@ import { isSynthetic } from "./effects.js";
 
 const SETTLE = 120; // milliseconds after a change, in which another may follow
 const KEPT = 40;
+const UNSEEN = 0.02; // strength below which no effect is visible
 const answers = new Map(); // by their requests: an analysis, an error, or null while it is awaited
 const listeners = [];
 
 export const watchHeard = (work) => listeners.push(work);
 export const likeliest = (heard) => Object.entries(heard?.mean ?? {})[0] ?? ["", 0];
+export const isSilent = (heard) => Math.max(...heard.envelope) <= UNSEEN;
 const requestOf = (row) => {
   const { video, sound, preset, times, during, generate, settings } = formOf("all", {}, row);
   const plain = settings.filter((line) => !line.startsWith(POINTS) && !/^(effect|output)\./.test(line));

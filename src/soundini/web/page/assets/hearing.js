@@ -20,7 +20,7 @@ import { effectOf, isSynthetic, soundName } from "./effects.js";
 import * as generate from "./generate.js";
 import { mayGenerate } from "./generated.js";
 import * as guesses from "./guesses.js";
-import { answerFor, heardOf, likeliest, watchHeard } from "./heard.js";
+import { answerFor, heardOf, isSilent, likeliest, watchHeard } from "./heard.js";
 import { seenFrame, toLoudest } from "./lane.js";
 import * as marks from "./marks.js";
 import { noteLength } from "./photograph.js";
@@ -29,7 +29,6 @@ import { ask } from "./stage.js";
 import { lacking } from "./suits.js";
 
 const SILENT = 0.003; // largest sample
-const UNSEEN = 0.02; // strength below which no effect is visible
 const NOTICED = 0.15; // share from which a further effect is named
 const ALL = 0.9; // share of a bar from which one stretch is all of it
 export let classes = [];
@@ -101,7 +100,7 @@ const say = (heard) => {
 const warn = (heard) => {
   silent.hidden = short.hidden = true;
   if (!heard || isSynthetic(draft.sound)) return;
-  silent.hidden = Math.max(...heard.envelope) > UNSEEN;
+  silent.hidden = !isSilent(heard);
   where.textContent = text("heard.silent", { moment: heard.loudest.toFixed(1) });
   const ends = (heard.seconds * (heard.peaks.findLastIndex((level) => level > SILENT) + 1)) / heard.peaks.length;
   short.hidden = !silent.hidden || draft.loop || heard.seconds - ends <= Math.max(0.3, 0.1 * heard.seconds);

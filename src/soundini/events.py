@@ -84,7 +84,9 @@ class StepDone:
     preview: np.ndarray
     share: float | None = None
     keyframes: tuple[int, int] | None = None
-    in_scene: Callable[[], tuple[int, np.ndarray]] | None = field(default=None, repr=False)
+    in_scene: Callable[[], tuple[int, np.ndarray]] | None = field(
+        default=None, repr=False, compare=False
+    )
 
     @property
     def done(self) -> float:

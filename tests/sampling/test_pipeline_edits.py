@@ -1,6 +1,7 @@
 """Edits of files by the preset pipeline, with a tiny random CLIP, and a prior that blurs."""
 
 import json
+import pickle
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
@@ -457,6 +458,9 @@ def test_a_preview_shows_the_edit_in_its_scene_and_changes_nothing(on_lawn, prep
             events.append(event)
             previews.update([event.in_scene()] if isinstance(event, StepDone) else [])
     np.testing.assert_array_equal(frames_in(events) - video + view(), plain)
+    assert pickle.loads(pickle.dumps(events[1])).in_scene is None
+    with pytest.raises(RuntimeError, match="before you ask"):
+        events[1].in_scene()
     number, preview = previews.popitem()
     changes = (np.float32(x).ravel() - video[number].ravel() for x in (preview, plain[number]))
     assert np.corrcoef(*changes)[0, 1] > 0.5

@@ -31,7 +31,6 @@ _ROWS, _ABOVE = 135, 0.4
 """Rows of a front in a frame, and how far it reaches above a region, in the height of that."""
 _RAGGED, _SOFT = 0.09, 0.2
 """Height of its tongues in that of the region, and the share of the window in which one place changes. A wipe would show."""
-_Crop = Callable[[Sequence[np.ndarray]], Tensor]
 
 
 def grown_from(target: Tensor, timeline: Timeline) -> Timeline:
@@ -93,25 +92,24 @@ class SceneGrowth:
     Args:
         old: the frames as the old sound would show them.
         since: as in :class:`Growth`, for a small copy of each.
-        crop: cuts the window's crops out of any frames.
     """
 
     old: Sequence[np.ndarray]
     since: Sequence[np.ndarray]
-    crop: _Crop
 
     @classmethod
-    def of(cls, old: Sequence[Frame], crop: _Crop, seconds: float, *, recedes: bool) -> SceneGrowth:
+    def of(cls, old: Sequence[Frame], seconds: float, *, recedes: bool) -> SceneGrowth:
         """Let the new picture climb its region, or follow the old one down if that recedes, in a window of some seconds."""
         span = (1 - _SOFT) * min(1, _LONGEST / seconds)
         orders = [1 - x if recedes else x for x in map(_climb, old)]
         since = [i / (len(old) - 1) - span * order for i, order in enumerate(orders)]
-        return cls([frame.edited for frame in old], since, crop)
+        return cls([frame.edited for frame in old], since)
 
-    def start_from(self, start: Start) -> Start:
+    def start_from(self, start: Start, crop: Callable[[Sequence[np.ndarray]], Tensor]) -> Start:
+        """Start from the old picture ahead of the front, given what cuts the window's crops out of any frames."""
         shares = [self._passed(i, -_LEAD, 0) for i in range(len(self.old))]
-        passed = self.crop([np.dstack([(255 * x).astype(np.uint8)] * 3) for x in shares])
-        return replace(start, frames=self.crop(self.old).lerp(start.frames, (passed + 1) / 2))
+        passed = crop([np.dstack([(255 * x).astype(np.uint8)] * 3) for x in shares])
+        return replace(start, frames=crop(self.old).lerp(start.frames, (passed + 1) / 2))
 
     def show(self, i: int, new: Frame) -> Frame:
         share = self._passed(i, 0, _SOFT)

@@ -135,7 +135,11 @@ class PipelineWindow(Renderer):
         return self._prepared[0]
 
     def prepare(self) -> PipelineInputs:
-        start = growth.start_from(self.start) if (growth := self._prepared[2]) else self.start
+        start, _, growth = self._prepared
+        if isinstance(growth, SceneGrowth):
+            start = growth.start_from(start, self.crop)
+        elif growth:
+            start = growth.start_from(start)
         start, pairs = start.select(self.rows), keyframe_pairs(self._prepared[1], self.rows)
         return_memory()  # what the threads of mattes and compositing have freed
         return PipelineInputs.of(
@@ -202,7 +206,7 @@ class PipelineWindow(Renderer):
             for row, frame in enumerate(self.batch.frames, first)
         ]
         seconds = float(self.timeline.sound.durations.sum())
-        return SceneGrowth.of(frames, self.crop, seconds, recedes=old.recedes)
+        return SceneGrowth.of(frames, seconds, recedes=old.recedes)
 
 
 def render_alone(

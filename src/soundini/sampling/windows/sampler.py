@@ -291,6 +291,26 @@ class Sampler(ABC):
         yield from stream
 
 
+class _InScene:
+    """Composites the preview of a step. An event that is kept, copied or pickled holds none of its window's frames."""
+
+    def __init__(
+        self, composite: Callable[[Tensor], tuple[int, np.ndarray]], pictures: Tensor
+    ) -> None:
+        self._work = partial(composite, pictures)
+
+    def __call__(self) -> tuple[int, np.ndarray]:
+        if self._work is None:
+            raise RuntimeError("call in_scene before you ask for the next event")
+        return self._work()
+
+    def __reduce__(self) -> tuple[type, tuple[()]]:
+        return type(None), ()
+
+    def expire(self) -> None:
+        self._work = None
+
+
 @dataclass(frozen=True)
 class _Steps:
     """Takes the steps of a plan's entries, and stores and reports them."""
@@ -379,10 +399,12 @@ class _Steps:
             progress.lags[self.first_window] = self._lags[before + done - progress.steps]
             share = (done - sum(progress.lags.values())) / max(1, progress.total)
             preview = _preview(step.pred_xstart)
-            in_scene = renderer.in_scene and partial(renderer.in_scene, step.pred_xstart)
+            in_scene = renderer.in_scene and _InScene(renderer.in_scene, step.pred_xstart)
             yield StepDone(
                 number, done, progress.total, losses, preview, share, keyframes, in_scene
             )
+            if in_scene:
+                in_scene.expire()
         return x, losses
 
     def _before(self, index: int) -> tuple[int, tuple[int, int] | None]:

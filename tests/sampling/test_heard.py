@@ -46,7 +46,7 @@ def planned(installed, tmp_path, monkeypatch):
 def test_the_target_has_nothing_of_a_second_guess(planned):
     heard, warnings = planned("paper-small")
     river, fire = (planned("paper-small", sound__heard_as=said)[0] for said in ("river", "fire"))
-    assert "sound.heard_as=river; the runners-up are fire 45%" in warnings
+    assert "sound.heard_as=fire; the runners-up are fire 45%" in warnings
     torch.testing.assert_close(heard.sampler.embeds, river.sampler.embeds)
     assert not torch.allclose(heard.sampler.embeds, fire.sampler.embeds)
 

@@ -35,12 +35,11 @@ const words = make("input", { type: "text", maxlength: "500", "aria-label": text
 words.addEventListener("change", () => describe(words.value.trim()));
 const [hint, part] = [make("p", { class: "hint" }), make("span")];
 const all = makeButton({ class: "small", onclick: () => change({ start: null, end: null }) }, text("paper.all"));
-const selected = make("p", { class: "hint row" }, part, all);
+export const selected = make("p", { class: "hint row" }, part, all);
 const models = askingFor("recommended", () => attempt(generate));
 export const element = make(
   "section",
   { class: "describe is-paper", "aria-label": text("paper.title") },
-  selected,
   hint,
   models.element,
   make(
@@ -103,7 +102,7 @@ const show = () => {
   button.classList.toggle("strong", Boolean(draft.sound) && !isTried());
   if (document.activeElement !== words) words.value = draft.generate ? draft.description : "";
   words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
-  selected.hidden = draft.start === null && draft.end === null;
+  selected.hidden = element.hidden || (draft.start === null && draft.end === null);
   part.textContent = text("paper.part", { part: brief(partSeconds()), whole: brief(facts()?.seconds ?? 0) });
   hint.textContent = text(generatedFilm() ? "paper.made" : lacksSketch(draft) ? "paper.unsketched" : "paper.about");
 };

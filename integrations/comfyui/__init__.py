@@ -277,7 +277,7 @@ def _following_on_gpu(recipe: Recipe) -> Recipe:
 
 
 def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
-    """Return the settings. A pack of the paper has only those of its own name, and the pipeline."""
+    """Return the settings. A pack of the paper ignores ``fast`` and ``quality``, and takes its own preset."""
     is_published = preset_of(models) == models and models not in LAPTOP_PACKS and preset != PIPELINE
     recipe = preset_for(models, models if is_published else preset)
     recipe = recipe.replace(effect__amount=min(strength, _MAX_AMOUNT))

@@ -84,7 +84,7 @@ class Renderer(ABC):
 
     @property
     def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]] | None:
-        """What composites one of the unfinished pictures, see :attr:`~soundini.events.StepDone.in_scene`."""
+        """The function that shows a step's unfinished pictures in a frame of the video, if this kind has one."""
         return None
 
     def finish(self, x: Tensor) -> FinishedWindow:

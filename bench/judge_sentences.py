@@ -19,13 +19,15 @@ OUTPUT = Path(judge.__file__).with_suffix(".safetensors")
 def main() -> None:
     model = AutoModel.from_pretrained(judge.MODEL, revision=judge.REVISION).eval()
     tokenizer = AutoTokenizer.from_pretrained(judge.MODEL, revision=judge.REVISION)
-    classes = []
-    for name in judge.CLASSES:
-        sentences = list(judge.SENTENCES[name])
-        tokens = tokenizer(sentences, padding="max_length", return_tensors="pt")
+
+    def embed(sentences: tuple[str, ...]) -> torch.Tensor:
+        tokens = tokenizer(list(sentences), padding="max_length", return_tensors="pt")
         embeds = F.normalize(model.get_text_features(**tokens).pooler_output, dim=-1)
-        classes.append(F.normalize(embeds.mean(0), dim=-1))
-    save_file({"sentences": torch.stack(classes).half()}, OUTPUT)
+        return F.normalize(embeds.mean(0), dim=-1).half()
+
+    classes = [embed(judge.SENTENCES[name]) for name in judge.CLASSES]
+    others = [embed(sentences) for sentences in judge.OTHER_SENTENCES.values()]
+    save_file({"sentences": torch.stack(classes), "others": torch.stack(others)}, OUTPUT)
 
 
 if __name__ == "__main__":

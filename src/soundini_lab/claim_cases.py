@@ -23,7 +23,7 @@ from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
 from soundini_lab.data import SOUND_CLASS, SUFFIXES
 
-Course = Literal["steady", "swelling", "changing", "whole"]
+Course = Literal["steady", "swelling", "changing", "whole", "other"]
 FRAMES = 6
 GAP = 9
 """Distance between the frames under a changing sound, since the encoder hears about a second. All others are consecutive."""
@@ -34,6 +34,8 @@ WIDTH = 480
 SWELL = 24
 """Decibels by which a swelling sound grows."""
 KINDS = ("fire", "sea", "thunderstorm", "underwater")
+IN_SKY, ON_GROUND = ("crickets", "rooster"), ("birdsong", "sheep")
+"""Sounds other than fire, water and storms, by their place. They have no synthetic stand-ins."""
 LEAST_PART = 0.1
 """Share of the frame that the sky or the ground has to fill. With less ground, the lowest third of the frame takes its place."""
 FIRE_SIZE = (0.55, 0.3)
@@ -86,6 +88,7 @@ class Case:
 
     Args:
         recordings: a file for each kind that has one, known by its content. The others are synthetic.
+        other: a second sound, of :data:`IN_SKY` or :data:`ON_GROUND`, if there is a recording of it.
     """
 
     clip: DemoClip | FolderClip
@@ -93,12 +96,14 @@ class Case:
     seed: int
     recordings: tuple[tuple[str, Path], ...] = field(default=(), repr=False)
     hashes: tuple[str, ...] = ()
+    other: str = ""
 
     def kinds(self, course: Course) -> tuple[str, str]:
         """Return what is heard at the first frame and at the last. Both sounds of a change suit the ground."""
         if course == "changing":
             return ("sea", "fire") if self.seed % 2 else ("fire", "sea")
-        return ("underwater", "underwater") if course == "whole" else (self.kind, self.kind)
+        kind = {"whole": "underwater", "other": self.other}.get(course, self.kind)
+        return kind, kind
 
     def sound(self, course: Course, fps: float) -> np.ndarray:
         """Return mono samples at :data:`RATE`. The frames fall on the loudest moments of the recordings."""
@@ -130,14 +135,14 @@ def read_film(case: Case, course: Course) -> tuple[np.ndarray, np.ndarray, float
     """Return the frames of a case, the masks that suit its sound, and their frame rate."""
     frames = case.clip.read()
     gap = (len(frames) - 1) // (FRAMES - 1) if course == "changing" else 1
-    frames = frames[::gap][:FRAMES]
+    frames, (kind, _) = frames[::gap][:FRAMES], case.kinds(course)
     if course == "whole":
         masks = np.ones(frames.shape[:3], np.float32)
     elif course == "changing":
         masks = np.concatenate([_ground(frame[None]) for frame in frames])
-    elif case.kind == "thunderstorm":
+    elif kind in ("thunderstorm", *IN_SKY):
         masks = _part("sky", frames)
-    elif case.kind == "fire":
+    elif kind == "fire":
         masks = _place_on(_ground(frames).min(0)) * (1 - _part("person,animal", frames))
     else:
         masks = _ground(frames)
@@ -173,21 +178,28 @@ def _place_on(ground: np.ndarray) -> np.ndarray:
 def _cases(
     clips: Sequence[DemoClip | FolderClip], recordings: Mapping[str, Sequence[Path]]
 ) -> list[Case]:
-    """Give a storm to the clips with a sky, up to a third of all, and fire and the sea in turn to the others."""
+    """Give a storm to the clips with a sky, up to a third of all, and fire and the sea in turn to the others.
+
+    The clips of the storms also get the sounds of :data:`IN_SKY` in turn, and the others those of :data:`ON_GROUND`.
+    """
     cases, used, on_ground = [], Counter(), cycle(("fire", "sea"))
+    others_in_sky, others_on_ground = cycle(IN_SKY), cycle(ON_GROUND)
     for seed, clip in enumerate(clips):
         has_sky = _part("sky", clip.read()[:1]).mean() >= LEAST_PART
         own = (
             "thunderstorm" if has_sky and 3 * used["thunderstorm"] < len(clips) else next(on_ground)
         )
+        other = next(others_in_sky if own == "thunderstorm" else others_on_ground)
         files = {
-            kind: paths[(used[own] if kind == own else seed) % len(paths)]
+            kind: paths[(used[kind] if kind in (own, other) else seed) % len(paths)]
             for kind, paths in recordings.items()
-            if paths
+            if paths and kind in (*KINDS, other)
         }
-        used[own] += 1
+        used.update((own, other))
         hashes = tuple(map(file_hash, files.values()))
-        cases.append(Case(clip, own, seed, tuple(files.items()), hashes))
+        cases.append(
+            Case(clip, own, seed, tuple(files.items()), hashes, other if other in files else "")
+        )
     return cases
 
 
@@ -209,10 +221,10 @@ def davis_cases(folder: Path) -> list[Case]:
             folder=folder,
             count=FRAMES,
         )
+    labels = {kind: label for label, kind in SOUND_CLASS.items()}
     recordings = {
-        kind: _files(folder / "sounds" / label, SUFFIXES["sounds"])
-        for label, kind in SOUND_CLASS.items()
-        if kind in KINDS
+        kind: _files(folder / "sounds" / labels.get(kind, kind), SUFFIXES["sounds"])
+        for kind in (*KINDS, *IN_SKY, *ON_GROUND)
     }
     cases = _cases(clips, recordings)
     for path in {path for case in cases for _, path in case.recordings}:

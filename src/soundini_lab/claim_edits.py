@@ -23,24 +23,31 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 from soundini.paper.pipeline.sound import hear_audio, make_timeline
+from soundini.paper.pipeline.stages import GROWTH
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.windows.dispatch import applied, edit_window
 from soundini_lab.claim_cases import RATE, Case, Course, read_film
-from soundini_lab.data import CLASSES
 from soundini_lab.features import region_crops
-from soundini_lab.judge import SENTENCES, Judge
+from soundini_lab.judge import OTHER_SENTENCES, SENTENCES, Judge
 from soundini_lab.runs import Figures, Task, stored_task
 from soundini_lab.steadiness import measure_film
 
 Results = Mapping[tuple[Case, str], Figures]
-STEPS = 12
-"""Steps of the only stage. With the aids, as many of them are guided as in the pipeline's first stage."""
 TEMPORAL_AIDS = ("warped_noise", "share_gradient", "flow_on_xstart", "natural_motion")
 _EDGE = 2
 """Blur of the mask in pixels. Beyond a hard edge no pixel changes, so L_back can only be measured in a soft one."""
 _ENDS = [0, -1]
-_HEARD = {"fire": "fire", "sea": "water", "thunderstorm": "thunderstorm", "underwater": "other"}
-"""The pipeline's kind of picture for each kind of sound."""
+_HEARD = {
+    "fire": {"fire"},
+    "sea": {"water", "puddles"},
+    "thunderstorm": {"thunderstorm"},
+    "underwater": {"underwater"},
+    "birdsong": {"Bird vocalization, bird call, bird song", "Chirp, tweet"},
+    "sheep": {"Sheep"},
+    "crickets": {"Cricket"},
+    "rooster": {"Crowing, cock-a-doodle-doo"},
+}
+"""The pictures or classes in the table of sounds that are right for each kind of sound."""
 
 
 @dataclass(frozen=True)
@@ -60,7 +67,7 @@ class Variant:
 
     def configure(self, config: PipelineConfig) -> PipelineConfig:
         plain = {} if self.aided else dict.fromkeys(TEMPORAL_AIDS, False) | {"views__shared": False}
-        return config.replace(second_stage=False, num_inference_steps=STEPS, **plain, **self.off)
+        return config.replace(**plain, **self.off)
 
 
 WITHOUT = {
@@ -88,7 +95,14 @@ VARIANTS = {
     "whole source": Variant(course="whole", method="source"),
     "whole frame": Variant(course="whole"),
     "whole frame without L_SG": Variant(WITHOUT["L_SG"], "whole"),
+    "other source": Variant(course="other", method="source"),
+    "other sound": Variant(course="other"),
+    "other sound without L_SG": Variant(WITHOUT["L_SG"], "other"),
 }
+
+
+def variants_of(case: Case) -> list[str]:
+    return [name for name, variant in VARIANTS.items() if variant.course != "other" or case.other]
 
 
 @dataclass(frozen=True)
@@ -132,9 +146,12 @@ class Examiner:
         kinds = case.kinds(variant.course)
         change = np.abs(edited.astype(np.float32) - source).mean(3)
         amounts = np.average(change, (1, 2), regions + 1e-9)
-        heard = (timeline.shares[_HEARD[kind]][end] for kind, end in zip(kinds, _ENDS, strict=True))
+        looks = (timeline.sound.look[end] for end in _ENDS)
+        heard = ({look.picture, getattr(look, "name", "")} for look in looks)
         return {
-            "misheard": bool(min(heard) < 0.5),
+            "misheard": not all(
+                _HEARD[kind] & each for kind, each in zip(kinds, heard, strict=True)
+            ),
             "first_change": float(amounts[0]),
             "last_change": float(amounts[-1]),
             "outside": float((change * (1 - masks)).sum() / max((1 - masks).sum(), 1)),
@@ -148,14 +165,14 @@ class Examiner:
         self, kinds: tuple[str, str], edited: np.ndarray, regions: np.ndarray
     ) -> dict[str, float]:
         """Measure whether the first and the last frame show their sounds, and the paper's figure for consistency."""
-        likeness = self.judge.region(edited[_ENDS], regions[_ENDS])
-        probabilities = self.judge.probabilities(likeness).numpy()
-        columns = [CLASSES.index(kind) for kind in kinds]
+        judge = self.judge.with_other_sounds() if kinds[0] in OTHER_SENTENCES else self.judge
+        probabilities = judge.probabilities(judge.region(edited[_ENDS], regions[_ENDS])).numpy()
+        columns = [judge.classes.index(kind) for kind in kinds]
         clip = self.pipe.pack.text_space
         embeds = clip.embed_images(
             region_crops(edited, regions, clip.image_size).to(self.pipe.device)
         )
-        sentences = clip.embed_text([SENTENCES[kind][0] for kind in kinds])
+        sentences = clip.embed_text([(SENTENCES | OTHER_SENTENCES)[kind][0] for kind in kinds])
         return {
             "probability": float(probabilities[:, columns].diagonal().mean()),
             "swapped": float(probabilities[:, columns[::-1]].diagonal().mean()),
@@ -168,10 +185,12 @@ class Examiner:
 def _run_baseline(
     pipe: SoundiniPipeline, recipe: Recipe, video: np.ndarray, masks: np.ndarray, timeline: Timeline
 ) -> np.ndarray:
-    """Edit with the pipeline's crop, targets, start and compositing."""
+    """Edit with the pipeline's crop, final size, targets, start and compositing."""
     pack = pipe.pack
     clip = MaskedVideo(video, masks, pipe.config, pack.denoiser.stride)
-    start = clip.make_start(clip.size, timeline, pack, pipe.config, draw_seed(recipe.seed))
+    start = clip.make_start(
+        clip.size_for(recipe.region.size), timeline, pack, pipe.config, draw_seed(recipe.seed)
+    )
     inputs = WindowInputs(
         indices=tuple(range(len(video))),
         source=start.frames,
@@ -189,7 +208,11 @@ def _run_baseline(
 def _recipe(case: Case, variant: Variant, config: PipelineConfig) -> Recipe:
     """Return the pipeline's settings as a recipe for a baseline."""
     paper = load_preset("paper")
-    given = config.model_dump() | {"flow_on": "source"}
+    # A pixel of a larger frame gets less of the gradient, so the pipeline's stages scale it with their side too.
+    given = config.model_dump() | {
+        "flow_on": "source",
+        "lambda_sound": GROWTH * config.lambda_sound,
+    }
     guidance = {name: given[name] for name in given if hasattr(paper.guidance, name)}
     views = {
         f"augment__{name}": value
@@ -201,10 +224,10 @@ def _recipe(case: Case, variant: Variant, config: PipelineConfig) -> Recipe:
         method=variant.method if variant.method in BASELINES.values() else "soundini",
         sampling__steps=config.num_inference_steps,
         sampling__start=config.strength,
-        region__size=config.size,
-        # With these, each baseline gets as many guided steps as the loop.
+        region__size=round(GROWTH * config.size),
+        # With these, each baseline gets at least as many guided steps as the loop.
         blended__candidates=1,
         atlases__steps=150,
-        vqgan__iterations=STEPS,
+        vqgan__iterations=config.num_inference_steps,
         **{f"guidance__{name}": value for name, value in (guidance | views).items()},
     )

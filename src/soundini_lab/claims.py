@@ -36,11 +36,14 @@ STUDENT = (
     2.12,
 )
 """The 97.5 % quantile of Student's t with 1, 2, 3 and more degrees of freedom. For even more, the last is a little too large."""
-HEADER = ["claim", "measure", "ours", "control", "difference", "films differ by", "holds"]
+HEADER = ["claim", "measure", "ours", "control", "difference", "films differ by", "named", "holds"]
 VISIBLE = 2.0
 """Mean difference in grey levels below which two films look alike."""
+RECOGNISED = 1 / 3
+"""Share of our frames that the judge has to name, for a claim about what they show. Chance is 1 in 9, or 1 in 13."""
 LEGEND = f"""These are means over all cases, with the 95 % interval of their paired differences. A claim is unclear if that
-includes 0. It has no visible effect if the films, or two measures in grey levels, differ by less than {VISIBLE:g}."""
+includes 0. It has no visible effect if the films, or two measures in grey levels, differ by less than {VISIBLE:g}. A claim
+about what the films show is not recognised if SigLIP names less than {RECOGNISED:.2f} of our frames."""
 VOTES_LEGEND = """`edits/pairs` shows two edits in each picture, in random order and without names. Let somebody choose the more
 realistic one, and write a line such as `PICTURE,above` (or `below` or `tie`) for each into `edits/votes.csv`. Then run the
 command again."""
@@ -56,7 +59,16 @@ METRICS = {
     "clip": "CLIP score",
     "consistency": "CLIP consistency",
 }
+PARTS = {
+    "a steady sound": AIDED,
+    "a sound that swells": "swelling",
+    "a change between fire and waves": "changing",
+    "a whole frame under water": "whole frame",
+    "other sounds": "other sound",
+}
+"""A variant of each part of the test. All variants of a part hear the same."""
 _IN_GREY_LEVELS = ("last_change", "outside")
+_OF_MEANING = ("probability", "named", "clip")
 _OF_FILMS = ("steadiness", "motion", "detail")
 _SHOWN_SIDE = 240
 
@@ -97,6 +109,8 @@ CLAIMS = (
     Claim("L_back keeps the background", "outside", AIDED, f"{AIDED} without L_back", -1),
     Claim("a whole frame can be edited", "probability", "whole frame", "whole source"),
     Claim("L_SG adds to that edit", "probability", "whole frame", "whole frame without L_SG"),
+    Claim("other sounds are shown too", "probability", "other sound", "other source"),
+    Claim("L_SG adds to those edits", "probability", "other sound", "other sound without L_SG"),
     *(
         Claim(f"the plain loop beats {baseline}", metric, PLAIN, baseline)
         for baseline in BASELINES
@@ -113,17 +127,27 @@ def paired_difference(ours: Sequence[float], others: Sequence[float]) -> tuple[f
     return statistics.fmean(differences), quantile * error
 
 
-def verdict(difference: float, uncertainty: float) -> str:
-    """Say whether a difference that should be positive is."""
-    if abs(difference) <= uncertainty:
-        return "unclear"
-    return "yes" if difference > 0 else "**no**"
+def verdict(
+    difference: float, uncertainty: float, visible: float = math.inf, named: float = 1
+) -> str:
+    """Say whether a difference that should be positive is, and whether anybody could see and recognise it."""
+    if visible < VISIBLE:
+        return "no visible effect"
+    if difference < -uncertainty:
+        return "**no**"
+    if named < RECOGNISED:
+        return "not recognised"
+    return "yes" if difference > uncertainty else "unclear"
 
 
 def table(results: Results, folder: Path) -> list[list[str]]:
     rows = [HEADER]
     for claim in CLAIMS:
         films, controls = _of(results, claim.ours), _of(results, claim.other)
+        if len(films) < 2:
+            continue
+        named = statistics.fmean(each["named"] for each in films)
+        is_of_meaning = claim.metric in _OF_MEANING
         ours = [each[claim.metric] for each in films]
         others = [each[claim.other_metric or claim.metric] for each in controls]
         difference, uncertainty = paired_difference(ours, others)
@@ -137,9 +161,8 @@ def table(results: Results, folder: Path) -> list[list[str]]:
             f"{statistics.fmean(others):.{digits}f}",
             f"{difference:+.{digits}f} ± {uncertainty:.{digits}f}",
             "" if claim.other_metric else f"{apart:.1f}",
-            verdict(claim.sign * difference, uncertainty)
-            if visible >= VISIBLE
-            else "no visible effect",
+            f"{named:.2f}" if is_of_meaning else "",
+            verdict(claim.sign * difference, uncertainty, visible, named if is_of_meaning else 1),
         ]
         rows.append(cells)
     return rows
@@ -173,13 +196,22 @@ def film_table(results: Results, real: Mapping[str, tuple[np.ndarray, float]]) -
     return rows
 
 
-def case_table(results: Results) -> list[list[str]]:
-    names = "source", f"{AIDED} without L_SG", PLAIN, AIDED
+def hearing_table(results: Results) -> list[list[str]]:
+    """Count the cases of each part whose sound was misheard at the first frame or at the last."""
+    rows = [["part", "cases", "misheard"]]
+    for part, variant in PARTS.items():
+        if films := _of(results, variant):
+            rows.append([part, str(len(films)), str(sum(each["misheard"] for each in films))])
+    return rows
+
+
+def case_table(results: Results, *names: str) -> list[list[str]]:
+    """List the probabilities of some variants of one part, for each case that has them."""
     rows = [["clip", "sound", "misheard", *names]]
-    for case in dict.fromkeys(case for case, _ in results):
-        misheard = "yes" if results[case, AIDED]["misheard"] else ""
+    for case in (case for case, name in results if name == names[0]):
+        misheard = "yes" if results[case, names[0]]["misheard"] else ""
         shown = (f"{results[case, name]['probability']:.2f}" for name in names)
-        rows.append([case.clip.name, case.kind, misheard, *shown])
+        rows.append([case.clip.name, case.kinds(VARIANTS[names[0]].course)[0], misheard, *shown])
     return rows
 
 
@@ -191,19 +223,21 @@ def write_claims(
     page: Path,
 ) -> None:
     """Write the tables, and a sheet of the first case from the pictures that are stored in a folder."""
-    rows = []
-    for name in VARIANTS:
+    rows, made = [], dict.fromkeys(name for _, name in results)
+    for name in made:
         frames = shown_pictures(folder, _of(results, name)[0])["edited"]
         rows.append((textwrap.fill(name, 18), [fit_within(frame, _SHOWN_SIDE) for frame in frames]))
-    about = f"{len(_of(results, AIDED))} cases, each in {len(VARIANTS)} variants"
+    about = f"{len(_of(results, AIDED))} cases, in {len(made)} variants"
     parts = [
         table(results, folder),
         LEGEND,
+        hearing_table(results),
         film_table(results, real),
         VOTES_LEGEND,
         vote_table(results, folder),
         "SigLIP's probability in each case:",
-        case_table(results),
+        case_table(results, "source", f"{AIDED} without L_SG", PLAIN, AIDED),
+        case_table(results, "other source", "other sound without L_SG", "other sound"),
         PictureSheet(page.stem, rows),
     ]
     write_page(page, "The paper's claims", command, about, parts)

@@ -35,6 +35,14 @@ SENTENCES = {
 }
 """Sentences of each class. ``bench/judge_sentences.py`` computes their embeddings, which are in ``judge.safetensors``."""
 
+OTHER_SENTENCES = {
+    "birdsong": ("a photo of flowers", "a meadow in bloom"),
+    "sheep": ("a photo of wool", "the white fleece of a sheep"),
+    "crickets": ("a photo of a starry night", "stars in a dark sky"),
+    "rooster": ("a photo of a sunrise", "a golden sky at dawn"),
+}
+"""Sentences for what the table of sounds gives four more sounds. Only the test of the paper's claims asks for them."""
+
 TURNS = "-to-"
 """Separator of the two classes of a sound that changes, as in ``fire-to-rain``."""
 
@@ -66,19 +74,26 @@ class Judge(nn.Module):
         sentences: embedding of each class, ``[classes, D]``, of unit length.
         scale: factor from cosines to logits.
         name: name of the model, which is stored with metrics.
+        others: embeddings of :data:`OTHER_SENTENCES`.
     """
 
-    classes = CLASSES
+    classes: tuple[str, ...] = CLASSES
     sentences: Tensor
 
     def __init__(
-        self, network: nn.Module, sentences: Tensor, scale: float, name: str = MODEL
+        self,
+        network: nn.Module,
+        sentences: Tensor,
+        scale: float,
+        name: str = MODEL,
+        others: Tensor | None = None,
     ) -> None:
         super().__init__()
         self.network = network.eval().requires_grad_(False)
         self.register_buffer("sentences", sentences)
         self.scale = scale
         self.name = name
+        self._others = sentences[:0] if others is None else others
 
     @classmethod
     def from_pretrained(cls, *, download: bool = True) -> Judge:
@@ -99,9 +114,19 @@ class Judge(nn.Module):
                 why=first_line(error) if download else "not downloaded",
             ) from None
         state = read_state(Path(path))
-        stored = Path(str(resources.files("soundini_lab") / "judge.safetensors"))
-        sentences = F.normalize(read_state(stored)["sentences"].float(), dim=-1)
-        return cls(_image_tower(state), sentences, float(state["logit_scale"].exp()))
+        stored = read_state(Path(str(resources.files("soundini_lab") / "judge.safetensors")))
+        sentences, others = (
+            F.normalize(stored[key].float(), dim=-1) for key in ("sentences", "others")
+        )
+        return cls(_image_tower(state), sentences, float(state["logit_scale"].exp()), others=others)
+
+    def with_other_sounds(self) -> Judge:
+        """Return a judge that also chooses among :data:`OTHER_SENTENCES`."""
+        wider = Judge(
+            self.network, torch.cat([self.sentences, self._others]), self.scale, self.name
+        )
+        wider.classes = (*CLASSES, *OTHER_SENTENCES)
+        return wider
 
     @torch.no_grad()
     def likeness(self, pictures: Tensor) -> Tensor:

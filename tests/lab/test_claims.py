@@ -15,11 +15,13 @@ from lawn import PERSON, WIDTH, parse_by_colour, view
 from soundini import SoundiniPipeline, load_preset
 from soundini.cli import main
 from soundini.media.synthetic import FILE, sounds
+from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.stages import GROWTH
 from soundini.scene.parser import SceneParser
 from soundini_lab import claim_cases, claim_edits, claims
 from soundini_lab.claim_cases import RATE, Case, DemoClip, davis_cases, read_film
-from soundini_lab.claim_edits import AIDED, PLAIN, VARIANTS, Examiner
+from soundini_lab.claim_edits import AIDED, PLAIN, VARIANTS, Examiner, variants_of
 from soundini_lab.claim_votes import CONTESTS, sign_test
 from soundini_lab.steadiness import measure_film
 
@@ -41,8 +43,16 @@ def test_the_sign_test_is_the_binomial_one():
 
 def test_a_claim_holds_only_if_it_is_certain_visible_and_in_its_direction(monkeypatch):
     def result(case, name):
-        ours = {"probability": 5, "warp": 5, "outside": -0.1, "steadiness": 0.1 + (-1) ** case.seed}
+        ours = {
+            "probability": 5,
+            "named": 1,
+            "warp": 5,
+            "outside": -0.1,
+            "steadiness": 0.1 + (-1) ** case.seed,
+        }
         shown = {"edited": np.full((2, 2), 9 * (name == AIDED), np.uint8), "region": np.eye(2) > 0}
+        if name == "whole frame":
+            return FIGURES | shown | {"probability": 0.02, "edited": shown["edited"] + 50}
         return FIGURES | shown | (ours if name in (AIDED, "changing") else {})
 
     monkeypatch.setattr(claims, "shown_pictures", lambda _, figures: figures)
@@ -55,6 +65,17 @@ def test_a_claim_holds_only_if_it_is_certain_visible_and_in_its_direction(monkey
     assert holds("steadies the aided loop") == "**no**"
     assert holds("our temporal aids") == "unclear"
     assert holds("keeps the background") == holds("L_DSG") == "no visible effect"
+    assert holds("a whole frame") == "not recognised"
+
+
+def test_misheard_sounds_are_counted_in_each_part():
+    results = {
+        (case, name): {"misheard": name == "changing" and case.seed > 0}
+        for case in CASES
+        for name in variants_of(case)
+    }
+    counts = [row[1:] for row in claims.hearing_table(results)[1:]]
+    assert counts == [["3", "0"], ["3", "0"], ["3", "2"], ["3", "0"]]
 
 
 def test_a_frozen_film_is_steady_but_has_no_motion():
@@ -72,10 +93,9 @@ def test_a_frozen_film_is_steady_but_has_no_motion():
 
 def test_each_kind_of_edit_is_measured_once(davis, home, tmp_path, monkeypatch):
     paper_factory.import_tiny_clip(home)
-    monkeypatch.setattr(claim_edits, "STEPS", 2)
     with pytest.warns(UserWarning, match="phrases stand in"):
         pipe = SoundiniPipeline.from_pretrained()
-    pipe.config = config = pipe.config.replace(size=32, views__views=1)
+    pipe.config = config = pipe.config.replace(size=32, views__views=1, num_inference_steps=2)
     examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[2]
     names = AIDED, f"{AIDED} without L_SG", PLAIN, "Blended Diffusion"
     first = [examiner.task(case, name).finish() for name in names]
@@ -87,6 +107,9 @@ def test_each_kind_of_edit_is_measured_once(davis, home, tmp_path, monkeypatch):
     sounds.write_wav(tmp_path / "fire.wav", sounds.crackle(3))
     mislabelled = replace(case, recordings=(("sea", tmp_path / "fire.wav"),))
     assert examiner.task(mislabelled, "source").finish()["misheard"]
+    no_sheep = replace(case, recordings=(("sheep", tmp_path / "fire.wav"),), other="sheep")
+    assert examiner.task(no_sheep, "other source").finish()["misheard"]
+    assert isinstance(pipe.pack.denoiser, SlimDenoiser), "the baselines sample with this pack"
     monkeypatch.setattr(SoundiniPipeline, "__call__", None)
     assert [examiner.task(case, name).finish() for name in names] == first
 
@@ -119,7 +142,8 @@ def test_one_loss_is_turned_off_at_a_time():
 def test_the_baselines_get_the_settings_of_the_pipeline():
     config = PipelineConfig(lambda_sound=7, num_inference_steps=5, perceptual="none")
     recipe = claim_edits._recipe(CASES[0], VARIANTS["Blended Diffusion"], config)
-    assert (recipe.guidance.lambda_sound, recipe.sampling.steps) == (7, 5)
+    assert (recipe.guidance.lambda_sound, recipe.sampling.steps) == (7 * GROWTH, 5)
+    assert recipe.region.size == round(GROWTH * config.size)
     assert recipe.guidance.augment.views == config.views.views
 
 
@@ -170,6 +194,17 @@ def test_a_recording_in_the_folder_replaces_the_synthetic_sound_of_its_kind(davi
     assert np.array_equal(after.excerpt("sea", 1, peak_at=0), before.excerpt("sea", 1, peak_at=0))
 
 
+def test_other_sounds_go_to_the_sky_or_the_ground_if_they_have_recordings(davis):
+    for kind in ("crickets", "birdsong"):
+        (davis / "sounds" / kind).mkdir(parents=True)
+        sounds.write_wav(davis / "sounds" / kind / "0.wav", sounds.crackle(1))
+    cases = davis_cases(davis)
+    assert [case.other for case in cases] == ["crickets", "birdsong", ""]
+    assert ["other sound" in variants_of(case) for case in cases] == [True, True, False]
+    sky, ground = (read_film(case, "other")[1].mean(0) for case in cases[:2])
+    assert min(sky[:20, 50:].mean(), ground[32:, 50:].mean()) > 0.95
+
+
 @pytest.mark.parametrize(
     ("damage", "words"),
     [
@@ -203,7 +238,8 @@ def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     page = davis / "claims.md"
     page.write_text("| claim | measured | with | without | difference | holds |\n")
     assert main(command) == main(command) == 0
-    assert all(claim.words in page.read_text() for claim in claims.CLAIMS)
+    for claim in claims.CLAIMS:
+        assert (claim.words in page.read_text()) == (VARIANTS[claim.ours].course != "other")
     assert "paper --run FOLDER --data DATA`: 3 cases" in page.read_text()
     assert "| real surf |" in page.read_text()
     assert (davis / "claims.png").is_file()

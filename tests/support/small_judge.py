@@ -5,7 +5,7 @@ import torch.nn.functional as F
 from torch import nn
 
 from soundini.paper.perceptual.distances import SCALE_CHANNELS
-from soundini_lab.judge import Judge
+from soundini_lab.judge import OTHER_SENTENCES, Judge
 
 
 class _Network(nn.Module):
@@ -20,7 +20,8 @@ class _Network(nn.Module):
 def small_judge(**_):
     """Stand in for ``Judge.from_pretrained``."""
     sentences = torch.randn(len(Judge.classes), 8, generator=torch.Generator().manual_seed(1))
-    return Judge(_Network(), F.normalize(sentences, dim=-1), 5.0, "small")
+    sentences = F.normalize(sentences, dim=-1)
+    return Judge(_Network(), sentences, 5.0, "small", -sentences[: len(OTHER_SENTENCES)])
 
 
 class SmallClip:

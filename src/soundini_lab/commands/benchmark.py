@@ -37,8 +37,9 @@ class Benchmark:
     """Folder for the edits, jobs.csv and report.html."""
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder of the suite's videos and sounds. Default: the folder of the suite. For ``paper``, a folder in the layout of DAVIS,
-    whose clips are edited by the recordings in its sounds/fire, sounds/ocean_waves, sounds/underwater_bubbles and
-    sounds/thunderstorm. The videos in its folder real are measured for comparison."""
+    whose clips are edited by the recordings in its sounds/fire, sounds/ocean_waves, sounds/underwater_bubbles,
+    sounds/thunderstorm, sounds/birdsong, sounds/sheep, sounds/crickets and sounds/rooster. The videos in its folder real are
+    measured for comparison."""
     photographs: Annotated[Path | None, arg(metavar="DATA")] = None
     """A folder with images.csv. Also measures how far edits are from its held-out photographs of the sound's class."""
     i3d: Annotated[Path | None, arg(metavar="FILE")] = None
@@ -107,7 +108,7 @@ class Benchmark:
         from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
         from soundini_lab import claims
         from soundini_lab.claim_cases import davis_cases, demo_cases, real_films
-        from soundini_lab.claim_edits import VARIANTS, Examiner
+        from soundini_lab.claim_edits import Examiner, variants_of
         from soundini_lab.judge import Judge
         from soundini_lab.runs import run_tasks
 
@@ -121,7 +122,7 @@ class Benchmark:
             keep_other_files([page])
         pipe.set_progress_bar_config(disable=True)
         examiner = Examiner(pipe, Judge.from_pretrained(), self.run_folder / "edits")
-        edits = [(case, name) for case in cases for name in VARIANTS]
+        edits = [(case, name) for case in cases for name in variants_of(case)]
         events = run_tasks("edits", [examiner.task(*edit) for edit in edits])
         results = dict(zip(edits, with_progress(events), strict=True))
         claims.write_claims(results, real, examiner.folder, self._command(), page)

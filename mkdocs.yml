@@ -34,6 +34,7 @@ nav:
       - Common tasks: tasks.md
       - What to expect: expect.md
   - Edit:
+      - Edits by the paper's method: edits.md
       - The web app: web.md
       - Masks and regions: masks.md
       - Sounds: sounds.md
@@ -47,9 +48,10 @@ nav:
       - Python: api.md
       - HTTP: http-api.md
       - Commands: cli.md
+      - Plug-ins: plug-ins.md
   - Research:
       - The paper's method: method.md
       - Other models, and your own: models.md
-      - The models, measured: measured.md
+      - Measurements: measured.md
       - Model card: model-card.md
       - Decisions: decisions.md

@@ -2,7 +2,7 @@
 
     python bench/edit.py [--only effect material] [--clip clip.mp4] [--scale 1] [--output docs/measured.md]
 
-It needs an idle machine for up to fifteen minutes on two cores, and: soundini weights fetch paper-small objects
+It needs an idle machine for up to fifteen minutes on two cores, and: soundini weights fetch recommended
 With --only, it measures the rows whose way begins with one of these words, and only prints them.
 """
 
@@ -47,15 +47,18 @@ class Case:
 
 
 HALF_HD = 960, 540
-SAMPLED = "--models paper-small --mattes quick"
+SECONDS = 2
+QUICKER = (
+    Case("effect", HALF_HD, SECONDS, "--mattes quick"),
+    Case("effect", HALF_HD, SECONDS, "--mattes fine"),
+    Case("material", HALF_HD, SECONDS, "--text gold --mattes fine", sound=""),
+)
 CASES = (
-    Case("effect", HALF_HD, 4, "--mattes quick"),
-    Case("effect", HALF_HD, 4, "--mattes fine"),
-    Case("material", HALF_HD, 4, "--text gold --mattes fine", sound=""),
-    Case("keyframes", HALF_HD, 2, f"{SAMPLED} --region ground", sound="sea"),
-    Case("keyframes", HALF_HD, 2, SAMPLED, sound="fire"),
-    Case("material, followed by SAM", HALF_HD, 1, "--text gold --object subject", sound=""),
-    Case("effect", (1920, 1080), 4, "--mattes quick"),
+    *(
+        Case("the paper's method", HALF_HD, SECONDS, "--preset pipeline", sound)
+        for sound in ("fire", "sea", "birds")
+    ),
+    *QUICKER,
 )
 
 
@@ -100,21 +103,20 @@ def measure(case: Case, clip: Path, environment: dict[str, str] | None = None) -
 
 
 def row(case: Case, usage: Usage) -> str:
-    video = f"{case.seconds:g} s of {case.size[1]}p"
-    figures = f"{usage.seconds:.0f} | {usage.cpu_seconds:.0f} | {usage.peak_gb:.1f}"
-    return f"| {case.label} | {case.sound or 'none'} | `{case.options}` | {video} | {figures} |"
+    figures = f"{usage.cpu_seconds:.0f} | {usage.peak_gb:.1f}"
+    return f"| {case.label} | {case.sound or 'none'} | `{case.options}` | {figures} |"
 
 
-def report(rows: list[str]) -> str:
-    table = "\n".join(rows)
-    return f"""## Whole edits
+def report(rows: list[str], scale: float) -> str:
+    table, shown = "\n".join(rows), CASES[0].scaled(scale)
+    return f"""## Time and memory
 
-| way | sound | options | video | seconds on the clock | processor seconds | peak memory, GiB |
-|---|---|---|---|---:|---:|---:|
+| way | sound | options | processor seconds | peak memory, GiB |
+|---|---|---|---:|---:|
 {table}
 
-*By `python bench/edit.py` with release {__version__}, on {machine()}.
-Each row is one run of `soundini edit` with an empty store, on one enlarged shot at {FRAME_RATE} frames a second.*
+*By `python bench/edit.py` with release {__version__}, on {machine()}. Each row is one run of `soundini edit` with an \
+empty store, on {shown.seconds:g} s of {shown.size[1]}p at {FRAME_RATE} frames a second.*
 """
 
 
@@ -135,9 +137,9 @@ def main() -> None:
                 rows.append(row(case, measure(case, clip)))
                 print(rows[-1], file=sys.stderr, flush=True)
     if options.only:
-        print(report(rows))
+        print(report(rows, options.scale))
     else:
-        write_section(options.output, report(rows))
+        write_section(options.output, report(rows, options.scale))
 
 
 if __name__ == "__main__":

@@ -1,10 +1,9 @@
 """Draw the pictures of docs/ that show edits.
 
-    python bench/looks.py CLIPS [--only region amount ...] [-o docs/images]
+    python bench/looks.py CLIPS [--only effects amount ...] [-o docs/images]
 
-CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound; only
-`turning` and the sampled pictures leave the choice to hearing. Only `worst` is chosen. `sampled` and `canvases` need
-CLIP, and take most of the time.
+CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound.
+`sampled` needs CLIP, and takes most of the time.
 """
 
 from __future__ import annotations
@@ -14,7 +13,6 @@ from dataclasses import dataclass
 from functools import cache, cached_property
 from pathlib import Path
 from typing import Annotated
-from unittest.mock import patch
 
 import numpy as np
 import tyro
@@ -22,21 +20,18 @@ from PIL import Image, ImageDraw, ImageOps
 from tyro.conf import Positional, arg
 
 import soundini
-from soundini import Sound, SoundEditor, load_preset
+from soundini import SoundEditor, load_preset
 from soundini.base.resize import fit_within
 from soundini.config.presets import override
 from soundini.hearing.listener import NO_EFFECT
-from soundini.media.synthetic.sounds import RATE
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
-from soundini.sampling.keyframes.canvas_store import StoredCanvas
 from soundini_lab.data import CLASSES
 
 STREET = "01_dog.mp4"
 PALMS = "palmtrees_loop_512.mp4"
 CUPS = "02_cups.mp4"
 JUGGLER = "05_default_juggle.mp4"
-CHERRIES = "cherries_30_320x180.mp4"
 KINDS = tuple(name for name in CLASSES if name != NO_EFFECT)
 """The eight effects of fire, water and weather."""
 TEXTS = ("", "a meadow full of flowers", "glowing lava", "autumn leaves")
@@ -94,16 +89,6 @@ class Looks:
         result = self.editor(frames, sound, region=region, frame_rate=rate, recipe=recipe)
         return frames, result.frames
 
-    def over_time(self, name: str, halves: tuple[Sound, Sound], *settings: str) -> None:
-        """Write six moments of an edit by two sounds, one after the other."""
-        loop, rate = read_clip(self.clips / PALMS, 30, every=5)
-        frames = loop[np.arange(round(2 * SOUND_SECONDS * rate)) % len(loop)]
-        sound = Sound(np.concatenate([half.samples for half in halves], 1), RATE)
-        recipe = override(load_preset("fast"), list(settings))
-        edited = self.editor(frames, sound, frame_rate=rate, recipe=recipe).frames
-        tiles = [(f"{i / rate:.1f} s", edited[i]) for i in range(4, len(edited), 8)]
-        self.save(name, tiles, (180, 160), len(tiles))
-
     def save(
         self,
         name: str,
@@ -158,15 +143,6 @@ def effects(looks: Looks) -> None:
     looks.save("effects", tiles, (320, 180), 3)
 
 
-def worst(looks: Looks) -> None:
-    """Show three failures below their sources."""
-    failures = (("snow_wind", CHERRIES), ("explosion", PALMS), ("river", CUPS))
-    edits = {effect: looks.edit(clip, effect, 9, STEADY) for effect, clip in failures}
-    tiles = [("source", before[-1]) for before, _ in edits.values()]
-    tiles += [(effect, after[-1]) for effect, (_, after) in edits.items()]
-    looks.save("worst", tiles, (360, 202), 3)
-
-
 def amount(looks: Looks) -> None:
     """Show less and more of an effect."""
     tiles: list[Tile] = []
@@ -175,48 +151,6 @@ def amount(looks: Looks) -> None:
             after = looks.edit(STREET, effect, 9, STEADY, ON_THE_PATH, f"effect.amount={level}")
             tiles.append((f"{effect}, --amount {level}", after[1][-1]))
     looks.save("amount", tiles, (360, 202), 3)
-
-
-def region(looks: Looks) -> None:
-    """Show the same sound in several places."""
-    tiles: list[Tile] = []
-    for name in (None, "plants", "building"):
-        after = looks.edit(STREET, "fire", 9, STEADY, region=name)
-        tiles.append((f"--region {name}" if name else "no region", after[1][-1]))
-    looks.save("region", tiles, (360, 202), 3)
-
-
-def seed(looks: Looks) -> None:
-    """Show the same sound with other seeds."""
-    tiles: list[Tile] = []
-    for number in range(3):
-        after = looks.edit(STREET, "fire", 9, STEADY, ON_THE_PATH, f"seed={number}")
-        tiles.append((f"--seed {number}", after[1][-1]))
-    looks.save("seed", tiles, (360, 202), 3)
-
-
-def lightning(looks: Looks) -> None:
-    """Show the frames around the loudest moment of a storm."""
-    frames, rate = read_clip(looks.clips / PALMS, 30)
-    at = 10
-    clap = SYNTHETIC["thunderstorm"](1.5)
-    settings = ["effect.name=thunderstorm", f"sound.loudest_at={at}"]
-    recipe = override(load_preset("fast"), settings)
-    after = looks.editor(frames, clap, frame_rate=rate, recipe=recipe).frames
-    tiles = [(f"frame {i}", after[i]) for i in (at - 2, at, at + 1, at + 3, at + 14)]
-    looks.save("lightning", tiles, (216, 190), len(tiles))
-
-
-def loudness(looks: Looks) -> None:
-    """Show a fire whose sound falls to 0.3 of its level half-way."""
-    fire = SYNTHETIC["fire"](SOUND_SECONDS)
-    looks.over_time("loudness", (fire, Sound(0.3 * fire.samples, RATE)), "effect.name=fire")
-
-
-def turning(looks: Looks) -> None:
-    """Show a fire whose sound turns into rain."""
-    fire, rain = (SYNTHETIC[name](SOUND_SECONDS) for name in ("fire", "rain"))
-    looks.over_time("turning", (fire, rain), STEADY)
 
 
 def layer(looks: Looks) -> None:
@@ -245,46 +179,8 @@ def sampled(looks: Looks) -> None:
     looks.save("sampled", tiles, (640, 360), 2)
 
 
-def canvases(looks: Looks) -> None:
-    """Show what paper-small samples apart from the video, beside a quiet and a loud frame of the edit."""
-    editor = SoundEditor.from_pretrained("paper-small")
-    frames, rate = read_clip(looks.clips / STREET, 10, side=640)
-    growing = "sound.envelope=0s:0.3,0.2s:0.3,0.4s:1"
-    edits = (("tile", "sea", "ground", []), ("plate", "fire", None, [ON_THE_PATH]))
-    tiles: list[Tile] = []
-    for canvas, effect, region, settings in edits:
-        recipe = override(load_preset("paper-small"), [growing, *settings])
-        sound = SYNTHETIC[effect](SOUND_SECONDS)
-        with (
-            patch.object(StoredCanvas, "load_window", return_value=None),
-            patch.object(StoredCanvas, "save_window") as save,
-        ):
-            edited = editor(frames, sound, region=region, frame_rate=rate, recipe=recipe).frames
-        picture = (127.5 * (save.call_args_list[0].args[0].result[0] + 1)).astype(np.uint8)
-        padded = ImageOps.pad(
-            Image.fromarray(picture.transpose(1, 2, 0)), (640, 360), color="white", centering=(0, 0)
-        )
-        tiles.append((f"the sampled {canvas}", np.asarray(padded)))
-        tiles += [("a quiet frame", edited[2]), ("a loud frame", edited[-1])]
-    looks.save("canvases", tiles, (384, 216), 3)
-
-
 PICTURES: dict[str, Callable[[Looks], None]] = {
-    draw.__name__: draw
-    for draw in (
-        effects,
-        every_sound,
-        worst,
-        amount,
-        region,
-        seed,
-        lightning,
-        loudness,
-        turning,
-        layer,
-        sampled,
-        canvases,
-    )
+    draw.__name__: draw for draw in (effects, every_sound, amount, layer, sampled)
 }
 
 

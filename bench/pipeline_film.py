@@ -1,53 +1,84 @@
-"""Make the pictures of the paper's method: the README's film, unselected edits, and edits without each loss.
+"""Make the pictures of the paper's method: the README's film and sheet, unselected edits, and edits without each loss.
 
-    python bench/pipeline_film.py MEDIA [--only film unselected losses] [--keep FOLDER] [-o docs/images]
+    python bench/pipeline_film.py MEDIA [--only film range unselected losses] [--keep FOLDER] [-o docs/images]
 
-MEDIA is the folder of bench/front_page.py. It needs: soundini weights fetch paper-small recommended
+MEDIA is a folder with the clips and recordings that are named below; THIRD_PARTY.md says where they come from. Each recording
+gets a neutral file name. It needs: soundini weights fetch recommended
 """
 
+import subprocess
+import sys
 import tempfile
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
+import av
 import numpy as np
 import tyro
-from front_page import (
-    FRAME_RATE,
-    HEIGHT,
-    WIDTH,
-    Shot,
-    edit,
-    excerpt_of,
-    read_film,
-    with_waveform,
-    write_animation,
-    write_film,
-)
-from looks import CHERRIES, CUPS, JUGGLER, PALMS, STREET, Looks, Tile, read_clip
-from PIL import Image, ImageOps
+from looks import CUPS, JUGGLER, PALMS, STREET, Looks, Tile, read_clip
+from PIL import Image, ImageDraw, ImageOps
 from tyro.conf import Positional, arg
 
 from soundini import Sound, SoundiniPipeline
+from soundini.media.loudness import peaks
+from soundini.media.sound import load_sound, resample
+from soundini.media.synthetic.sounds import RATE, write_wav
 from soundini_lab.claim_edits import WITHOUT
 
-OPTIONS = "--preset pipeline"
-FILM = Shot(JUGGLER, "fireplace.ogg", 0, "", OPTIONS, shown=5)
+CHERRIES, COFFEE = "cherries_30_320x180.mp4", "04_coffee.mp4"
+SECONDS = 4
+"""Least length of a recording's excerpt, so that it can be recognised."""
+FRAME_RATE = 24
+EDITED_SIZE = 960, 540
+WIDTH, HEIGHT = 640, 360
+LANE = 40
+"""Height of the waveform below a picture."""
+
+
+class Shot(NamedTuple):
+    """The first seconds of a clip, and a recording from its second ``begin`` on."""
+
+    clip: str
+    recording: str
+    begin: float = 0
+    options: str = ""
+    seconds: int = 1
+
+
+FILM = Shot(JUGGLER, "fireplace", seconds=5)
 CROSSFADE = 1.9, 2.6
 """Seconds at which the fire begins to fade into the waves, and at which it is gone."""
 UNSELECTED = (
-    (STREET, "waves", 2),
-    (CHERRIES, "fireplace", 0),
-    (PALMS, "storm", 2),
-    (CUPS, "waves", 2),
-    ("04_coffee.mp4", "fireplace", 0),
-    (JUGGLER, "rain", 0),
+    Shot(STREET, "waves", 2),
+    Shot(CHERRIES, "fireplace"),
+    Shot(PALMS, "storm", 2),
+    Shot(CUPS, "waves", 2),
+    Shot(COFFEE, "fireplace"),
+    Shot(JUGGLER, "rain"),
+    Shot(JUGGLER, "birds", 2),
+    Shot(CHERRIES, "summer-night", 2),
+    Shot(CUPS, "wind", 2),
 )
-"""Clips, recordings, and the seconds at which these begin. They were listed before any edit was made."""
+"""They were listed before any edit was made."""
+RANGE = {
+    "waves": (UNSELECTED[0], 12),
+    "thunder": (UNSELECTED[2], 12),
+    "birdsong": (UNSELECTED[6], 12),
+    "a fire, with --object": (Shot(COFFEE, "fireplace", 2, "--object 0.34,0.42,0.18,0.46"), 12),
+    "crickets": (UNSELECTED[7], 12),
+    "wind": (UNSELECTED[8], 12),
+}
+"""The README's selection: a caption, an edit and one of its frames."""
+
+
+def excerpt_of(shot: Shot, media: Path) -> Sound:
+    whole = resample(load_sound(media / f"{shot.recording}.ogg").mono(), RATE).samples
+    samples = whole[:, round(shot.begin * RATE) :][:, : max(SECONDS, shot.seconds) * RATE]
+    return Sound(0.9 * samples / np.abs(samples).max(), RATE)
 
 
 def fire_then_waves(media: Path) -> Sound:
-    fire = excerpt_of(FILM, media)
-    waves = excerpt_of(FILM._replace(recording="waves.ogg"), media)
+    fire, waves = (excerpt_of(shot, media) for shot in (FILM, FILM._replace(recording="waves")))
     seconds = np.arange(fire.samples.size) / fire.sample_rate
     fade = np.interp(seconds, CROSSFADE, (0, np.pi / 2)).astype(np.float32)
     first, second = (sound.samples / sound.samples.std() for sound in (fire, waves))
@@ -55,25 +86,94 @@ def fire_then_waves(media: Path) -> Sound:
     return Sound(0.9 * mixed / np.abs(mixed).max(), fire.sample_rate)
 
 
-def film(media: Path, folder: Path, output: Path) -> None:
-    sound = fire_then_waves(media)
-    before, after = map(read_film, edit(FILM, sound, media, folder / "film"))
-    for source, frame in zip(before, after, strict=True):
-        frame.paste(ImageOps.expand(source.reduce(4), 1, "white"), (8, 8))
-    pictures = [with_waveform(frame, sound, "", i / len(after)) for i, frame in enumerate(after)]
+def write_excerpt(shot: Shot, media: Path, path: Path) -> None:
+    with av.open(str(media / shot.clip)) as clip:
+        step = float(clip.streams.video[0].average_rate or FRAME_RATE) / FRAME_RATE
+        wanted = {round(step * i) for i in range(shot.seconds * FRAME_RATE)}
+        frames = zip(range(max(wanted) + 1), clip.decode(video=0), strict=False)
+        pictures = [ImageOps.fit(f.to_image(), EDITED_SIZE) for i, f in frames if i in wanted]
+    write_film(pictures, None, path, crf=12)
+
+
+def read_film(path: Path) -> list[Image.Image]:
+    with av.open(str(path)) as film:
+        return [ImageOps.fit(frame.to_image(), (WIDTH, HEIGHT)) for frame in film.decode(video=0)]
+
+
+def write_film(
+    pictures: list[Image.Image],
+    sound: np.ndarray | None,
+    path: Path,
+    crf: int,
+) -> None:
+    with av.open(str(path), "w", options={"movflags": "faststart"}) as film:
+        video = film.add_stream("libx264", rate=FRAME_RATE, options={"crf": str(crf)})
+        video.width, video.height = pictures[0].size
+        if sound is not None:
+            audio = film.add_stream("aac", rate=RATE, layout="mono")
+            samples = av.AudioFrame.from_ndarray(sound, "fltp", "mono")
+            samples.sample_rate = RATE
+            film.mux([*audio.encode(samples), *audio.encode(None)])
+        for picture in pictures:
+            film.mux(video.encode(av.VideoFrame.from_image(picture)))
+        film.mux(video.encode(None))
+
+
+def edit(shot: Shot, media: Path, kept: Path) -> tuple[list[Image.Image], list[Image.Image]]:
+    """Return the frames of a shot and of its edit, which is made unless the folder has it."""
+    folder = kept / "-".join(map(str, shot)).replace(" ", "")
+    source, take, edited = (folder / name for name in ("in.mp4", "take.wav", "out.mp4"))
+    if not edited.exists():
+        folder.mkdir(parents=True, exist_ok=True)
+        write_excerpt(shot, media, source)
+        write_wav(take, fire_then_waves(media) if shot == FILM else excerpt_of(shot, media))
+        command = [sys.executable, "-m", "soundini", "edit", source, "--sound", take, "-o", edited]
+        subprocess.run([*command, "--preset", "pipeline", *shot.options.split()], check=True)
+    return read_film(source), read_film(edited)
+
+
+def with_source(frame: Image.Image, source: Image.Image) -> Image.Image:
+    frame.paste(ImageOps.expand(source.reduce(4), 1, "white"), (8, 8))
+    return frame
+
+
+def with_waveform(picture: Image.Image, sound: Sound, done: float) -> Image.Image:
+    """Put a waveform below a picture, bright as far as it has played."""
+    page = Image.new("RGB", (WIDTH, HEIGHT + LANE), "#18181b")
+    page.paste(picture)
+    pen = ImageDraw.Draw(page)
+    middle = HEIGHT + LANE / 2
+    for column, level in enumerate(peaks(sound, WIDTH)[1] * LANE / 2):
+        colour = "#fb923c" if column <= done * WIDTH else "#52525b"
+        pen.line([column, middle - level, column, middle + level], colour)
+    return page
+
+
+def film(media: Path, kept: Path, output: Path) -> None:
+    sound, (before, after) = fire_then_waves(media), edit(FILM, media, kept)
+    frames = map(with_source, after, before)
+    pictures = [with_waveform(frame, sound, i / len(after)) for i, frame in enumerate(frames)]
     write_film(pictures, sound.samples, output / "pipeline.mp4", crf=27)
-    write_animation(pictures, output / "pipeline.webp", scale=1, quality=32)
+    first, *others = pictures[1::2]
+    how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 32, "method": 5, "kmax": 1}
+    first.save(output / "pipeline.webp", save_all=True, append_images=others, **how)
 
 
-def unselected(media: Path, folder: Path, output: Path) -> None:
+def selected(media: Path, kept: Path, output: Path) -> None:
     tiles: list[Tile] = []
-    for place, (clip, recording, begin) in enumerate(UNSELECTED, 1):
-        shot = Shot(clip, f"{recording}.ogg", begin, "", OPTIONS, shown=1)
-        files = edit(shot, excerpt_of(shot, media), media, folder / f"unselected-{place}")
-        before, after = map(read_film, files)
-        tiles.append((f"the source; sound: {recording}", np.asarray(before[0])))
+    for caption, (shot, frame) in RANGE.items():
+        before, after = edit(shot, media, kept)
+        tiles.append((caption, np.asarray(with_source(after[frame], before[frame]))))
+    Looks(media, output=output).save("range", tiles, (400, 225), 3, largest=200_000)
+
+
+def unselected(media: Path, kept: Path, output: Path) -> None:
+    tiles: list[Tile] = []
+    for shot in UNSELECTED:
+        before, after = edit(shot, media, kept)
+        tiles.append((f"the source; sound: {shot.recording}", np.asarray(before[0])))
         tiles += [(f"{i / FRAME_RATE:.1f} s", np.asarray(after[i])) for i in (0, 12, 23)]
-    Looks(media, output=output).save("unselected", tiles, (320, 180), 4, largest=260_000)
+    Looks(media, output=output).save("unselected", tiles, (320, 180), 4, largest=400_000)
 
 
 def losses(media: Path, output: Path) -> None:
@@ -92,16 +192,15 @@ def losses(media: Path, output: Path) -> None:
 
 def main(
     media: Positional[Path],
-    only: tuple[str, ...] = ("film", "unselected", "losses"),
+    only: tuple[str, ...] = ("film", "range", "unselected", "losses"),
     keep: Path | None = None,
     output: Annotated[Path, arg(aliases=("-o",))] = Path("docs/images"),
 ) -> None:
     """Make the pictures. Edits in the folder of ``--keep`` are reused."""
-    with tempfile.TemporaryDirectory() as name:
-        if "film" in only:
-            film(media, keep or Path(name), output)
-        if "unselected" in only:
-            unselected(media, keep or Path(name), output)
+    with tempfile.TemporaryDirectory() as folder:
+        for name, make in (("film", film), ("range", selected), ("unselected", unselected)):
+            if name in only:
+                make(media, keep or Path(folder), output)
     if "losses" in only:
         losses(media, output)
 

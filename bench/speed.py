@@ -27,7 +27,7 @@ from statistics import fmean
 
 import av
 import cv2
-from edit import CASES, Case, measure, shot_of, write_case
+from edit import QUICKER, Case, measure, shot_of, write_case
 from measuring import Usage, machine, old_and_new, run_measured, with_empty_store, write_section
 
 from soundini.effects.registry import ENTRY_POINTS
@@ -52,7 +52,7 @@ def trivial(scene, canvas):
 }
 """The files of a package with that effect."""
 UPRIGHT = Case("upright", (1080, 1920), 1)
-COMPARED = CASES[:3]
+COMPARED = [replace(case, seconds=4) for case in QUICKER]
 """An effect with quick and with fine mattes, and a material with fine ones."""
 SOUNDINI = """
 import atexit, os, pathlib, runpy, time

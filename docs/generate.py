@@ -33,6 +33,10 @@ PART = re.compile(
 )
 ROLE = re.compile(r":(?:class|meth|func|data|attr|mod):`(?:~(?:\w+\.)+)?")
 LONGEST_LINE = 100
+RETIRED = {("train", "judge")}
+"""Commands that do nothing, and remain only for the scripts that call them."""
+OF_THE_PAGE = ("examples", "settings", "looking first")
+"""Groups of routes that mainly the web app needs."""
 
 
 def regenerated(page: str) -> str:
@@ -124,7 +128,7 @@ def _helps(command: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], str]]:
         parse([*command, "--help"])
     paper.seek(0)
     text = paper.read()
-    if command:
+    if command and command not in RETIRED:
         yield command, text
     for name in re.findall(r"^│ +• ([a-z][a-z -]*?)(?:  | *│)", text, re.MULTILINE):
         yield from _helps((*command, *name.split()))
@@ -240,17 +244,17 @@ def _list(title: str, items: list[tuple[object, str]]) -> str:
 
 
 def routes() -> str:
-    """Write a table for each group of routes, from their descriptions."""
+    """Write a table for each group of routes, from their descriptions. Those of the web app are only named."""
     paths = get_openapi(title="soundini", version="1", routes=make_router(None).routes)["paths"]
     groups: dict[str, list[tuple[str, ...]]] = {}
     for path, methods in paths.items():
         for method, route in methods.items():
             row = f"`{method.upper()} {path}`", route["description"].replace("``", "`")
             groups.setdefault(route["tags"][0], []).append(row)
+    named = ", ".join(route for tag in OF_THE_PAGE for route, _ in groups.pop(tag))
     head = "route", "what it does"
-    return "\n\n".join(
-        f"### {tag.capitalize()}\n\n{_table(head, rows)}" for tag, rows in groups.items()
-    )
+    tables = [f"### {tag.capitalize()}\n\n{_table(head, rows)}" for tag, rows in groups.items()]
+    return "\n\n".join([*tables, "### Examples, downloads and previews", f"{named}."])
 
 
 def _table(head: tuple[str, ...], rows: list[tuple[str, ...]]) -> str:

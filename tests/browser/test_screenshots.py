@@ -10,7 +10,8 @@ import numpy as np
 from PIL import Image
 
 import media_factory as make
-from web_visitor import DRAFT, SCREENS
+from soundini.media.synthetic.sounds import surf, write_wav
+from web_visitor import DRAFT, PLAYS, SCREENS
 
 
 def test_screenshot(visit, tmp_path):
@@ -18,17 +19,10 @@ def test_screenshot(visit, tmp_path):
     clip = Path(own) if own else make.write_video(tmp_path / "a.mp4", [make.field()] * 24, fps=4)
     visitor = visit(has_thumbnails=True, has_torch=True, **SCREENS["desktop"])
     page, path = visitor.page, Path(os.environ.get("SOUNDINI_SCREENSHOT") or tmp_path / "web.webp")
-    visitor.choose("video", clip)
-    visitor.frame(0)
-    if page.get_by_role("button", name="Select all").is_visible():
-        visitor.click("Select all")
-    frames = page.evaluate(f"{DRAFT}.video.facts.frames")
-    visitor.take("rain")
-    visitor.drag(".is-open .bar-end", -0.6 * page.locator(".track").bounding_box()["width"])
-    visitor.go_to(round(0.44 * frames))
-    visitor.click("Effect")
-    visitor.take("fire")
-    visitor.go_to(round(0.75 * frames))
+    write_wav(tmp_path / "waves.wav", surf(6.0))
+    visitor.bring((clip, tmp_path / "waves.wav")).until(PLAYS)
+    visitor.click("Pause")
+    visitor.go_to(round(0.3 * page.evaluate(f"{DRAFT}.video.facts.frames")))
     page.get_by_label("Wipe between source and edit").fill("30")
     visitor.drawn()
     visitor.settled()
@@ -37,7 +31,7 @@ def test_screenshot(visit, tmp_path):
     )
     page.locator(".tile[data-effect=pollen]").evaluate("tile => tile.remove()")  # of the tests
     page.mouse.move(0, 0)
-    assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))
+    assert all(map(visitor.in_sight, (".stage", ".generate", ".download", ".lanes", ".effect-settings")))
     page.screenshot(path=tmp_path / "web.png")
     with Image.open(tmp_path / "web.png") as picture:
         picture.save(path, quality=70)

@@ -37,6 +37,7 @@ from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipTowers
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.request.edit import EditRequest
+from thinning import extra
 
 pytestmark = [
     pytest.mark.long,
@@ -185,7 +186,8 @@ def test_the_losses_alone_make_what_is_heard(towers):
     assert flames(sampling__steps=2, guidance__strength=0) < 0.1
 
 
-def test_two_sounds_make_two_things_of_one_seed_and_neither_comes_without_l_sg(editor, towers):
+@pytest.mark.parametrize(("thing", "recording"), [extra(0, crackle), (1, surf)])
+def test_one_seed_shows_what_is_heard_but_not_without_l_sg(editor, towers, thing, recording):
     frames = (127.5 * (photograph(demo_clip(), int(START)) + 1)).byte().movedim(1, 3).numpy()
     mask = np.zeros((224, 224))
     mask[32:192, 32:192] = 1
@@ -206,12 +208,11 @@ def test_two_sounds_make_two_things_of_one_seed_and_neither_comes_without_l_sg(e
         region = torch.from_numpy(edited[:, 32:192, 32:192]).movedim(3, 1) / 127.5 - 1
         return (100 * towers.embed_images(region) @ sentences.T).softmax(1)[0]
 
-    for thing, sound in enumerate((crackle(3.0), surf(3.0))):
-        assert seen(sound)[thing] > 0.8
-        assert seen(sound, **WITHOUT_L_SG)[thing] < 0.1
+    assert seen(recording(3.0))[thing] > 0.8
+    assert seen(recording(3.0), **WITHOUT_L_SG)[thing] < 0.1
 
 
-@pytest.mark.parametrize("heard_as", ["fire", "sea"])
+@pytest.mark.parametrize("heard_as", ["fire", extra("sea")])
 def test_a_plate_and_a_tile_have_no_texture_without_l_sg(editor, heard_as):
     frames = np.full((1, 128, 128, 3), 110, np.uint8)
     mask = np.zeros((128, 128))

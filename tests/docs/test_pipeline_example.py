@@ -31,6 +31,10 @@ def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, mon
     changed = (np.stack(names["frames"]) != np.stack(names["video"])).any((0, 3))
     assert changed[names["mask"] == 1].mean() > 0.3
     assert not changed[names["mask"] == 0].any()
+    (short,) = (one for one in blocks_of(ROOT / "README.md") if one.language == "python")
+    given = {"video": names["video"][:2], "mask": names["mask"]}
+    exec(short.text, given)
+    assert (np.stack(given["frames"]) != np.stack(given["video"])).any()
     assert "dark" in names["result"].losses
     with Image.open("fire.gif") as film:
         assert film.n_frames == len(names["video"])

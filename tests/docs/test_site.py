@@ -92,7 +92,9 @@ def regenerated():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", ["api", "cli", "effects", "model-card", "settings"])
+@pytest.mark.parametrize(
+    "name", ["api", "cli", "effects", "http-api", "model-card", "plug-ins", "settings"]
+)
 def test_generated_parts_are_current(regenerated, name):
     page = (ROOT / "docs" / f"{name}.md").read_text()
     emptied = re.sub(r"(<!-- generated: .*?-->\n).*?(<!-- end -->)", r"\1\2", page, flags=re.DOTALL)

@@ -24,7 +24,7 @@ from soundini.errors import ConfigError
 from soundini.kit import effect
 from soundini.kit.testing import check_effect, sample_scene
 
-PAGE = Path(__file__).parents[2] / "docs" / "effects.md"
+PAGE = Path(__file__).parents[2] / "docs" / "plug-ins.md"
 EXAMPLE = dict(re.findall(r'```\w+ title="(.+?)"\n(.+?)```', PAGE.read_text("utf-8"), re.DOTALL))
 HEAD = "import numpy as np\nfrom soundini.kit import effect\n"
 

@@ -1,5 +1,7 @@
 """Tiles and plates, with a sampler that paints: waves on a plain colour, and whatever a plate starts from."""
 
+from itertools import product, starmap
+
 import cv2
 import numpy as np
 import pytest
@@ -16,11 +18,12 @@ from soundini.sampling.keyframes.planner import FLAME_NOISE
 from soundini.sampling.windows.plan import DETAIL_NOISE
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
-from thinning import crossed
+from thinning import crossed, extra
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 RATE = 12
 RECIPE = load_preset("paper-small").replace(region__size=64, region__feather=0, window__stride=4)
+SHAPES = (9, 17), (120, 31)
 GROUND, BOX = np.zeros((2, 96, 128), np.float32)
 GROUND[40:] = BOX[8:88, 32:96] = 1
 
@@ -199,7 +202,10 @@ def test_a_tile_repeats_without_a_seam_or_a_mirror():
 
 @pytest.mark.parametrize(
     ("heard_as", "size"),
-    crossed(["sea", "fire", "explosion", "thunderstorm"], [(9, 17), (120, 31)]),
+    [
+        *crossed(["sea", "fire"], SHAPES),
+        *starmap(extra, product(["explosion", "thunderstorm"], SHAPES)),
+    ],
 )
 def test_frames_of_any_shape_are_edited(pack, asked, heard_as, size):
     frames = np.stack([cv2.resize(make.texture(96, 128, 0) // 4, size[::-1])] * 3)
@@ -216,7 +222,7 @@ def test_a_plate_leaves_black_bars_black(pack, asked):
     assert np.abs(edited - 1.0 * frames)[:, 60:, 24:-24].mean() > 10
 
 
-@pytest.mark.parametrize("heard_as", ["fire", "explosion"])
+@pytest.mark.parametrize("heard_as", [extra("fire"), "explosion"])
 def test_the_strongest_guidance_is_within_the_limits_of_every_entry(pack, asked, heard_as):
     edit(pack, noise(0), heard_as, GROUND, guidance__strength=2, sound__times="0s")
     assert len(asked) > 1

@@ -31,6 +31,7 @@ from soundini.sampling.keyframes.regions import flow_between_boxes
 from soundini.sampling.keyframes.warm_start import match_colours, refill
 from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
 from soundini.scene.store import clear as clear_store
+from thinning import extra
 
 PRESET = load_preset("paper-small")
 RECIPE = PRESET.replace(
@@ -165,7 +166,7 @@ def test_a_region_that_appears_later_starts_from_noise(pack, fire, asked):
     assert frames[-1, 32, 48].min() > 200
 
 
-@pytest.mark.parametrize("warm", [True, False])
+@pytest.mark.parametrize("warm", [True, extra(False)])
 def test_a_short_time_between_keyframes_is_shown(pack, fire, asked, warm):
     settings = {"sound__during": "0.3s-0.8s", "window__stride": 10, "window__warm": warm}
     light = steady(pack, 11, fire, **settings)[:, 32, 48].mean(1)
@@ -319,7 +320,7 @@ def test_stages_share_the_steps_and_guide_more_pixels_less(size, steps):
     assert (np.diff([stage.recipe.guidance.strength for stage in stages]) < 0).all()
 
 
-@pytest.mark.parametrize("fill", [False, True, "auto"])
+@pytest.mark.parametrize("fill", [extra(False), True, extra("auto")])
 def test_an_edit_resumes_within_and_between_stages(tiny_pack, media, tmp_path, fill):
     recipe = RECIPE.replace(region__fill=fill, sound__heard_as="sea" if fill is True else "")
     recipe = recipe.replace(window__stride=2) if fill is True else recipe

@@ -17,6 +17,7 @@ from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.guidance.further import RangeGuidance
 from soundini.sampling.packs import with_objects
 from soundini.scene import store
+from thinning import extra
 
 RECIPE = load_preset("paper-small").replace(
     sampling__steps=2,
@@ -64,7 +65,7 @@ def test_each_loss_reaches_the_frames_of_a_fire(tiny_pack):
         assert (frames != usual).any(), name
 
 
-@pytest.mark.parametrize("heard_as", ["fire", "explosion"])
+@pytest.mark.parametrize("heard_as", ["fire", extra("explosion")])
 def test_one_plate_is_the_draft_of_keyframes_in_the_frame(pack, asked, heard_as):
     edit(pack, FIRE, 5, sound__heard_as=heard_as)
     assert list(map(shows_the_video, asked)) == [False, True, True, True]
@@ -96,7 +97,7 @@ def test_flames_move_as_much_at_a_keyframe_as_between_two(pack, asked):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("sound", [FIRE, SURF], ids=["fire", "surf"])
+@pytest.mark.parametrize("sound", [extra(FIRE), SURF], ids=["fire", "surf"])
 def test_a_users_loss_sees_the_video_and_the_loudness(tiny_pack, sound):
     seen = []
 
@@ -131,7 +132,7 @@ class _Clock:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("heard_as", ["fire", "explosion", "sea", "thunderstorm"])
+@pytest.mark.parametrize("heard_as", [*map(extra, ("fire", "explosion", "sea")), "thunderstorm"])
 def test_another_encoder_changes_only_the_targets(pack, asked, heard_as):
     plans = []
     for each in (pack, with_objects(pack, None, _Clock())):
@@ -143,7 +144,7 @@ def test_another_encoder_changes_only_the_targets(pack, asked, heard_as):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", ["Thunderstorm", "Explosion", "Ocean"])
+@pytest.mark.parametrize("name", [extra("Thunderstorm"), "Explosion", extra("Ocean")])
 def test_a_users_phrases_reach_every_target(pack, asked, name):
     targets = []
     for phrase in ("purple", "painted by van Gogh"):

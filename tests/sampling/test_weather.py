@@ -17,12 +17,22 @@ from soundini.events import FrameDone
 from soundini.legacy.jobs import as_begun_by
 from soundini.request.edit import EditRequest
 from soundini.scene.parser import SceneParser
+from thinning import extra
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 in_both_forms = pytest.mark.parametrize("preset", ["paper-small", "pipeline"])
 
 WALL = cloth(HEIGHT, WIDTH, (150, 150, 150), 3)
 PORTRAIT, FACE = with_person(WALL, 40, 44, np.s_[8:]), np.s_[20:50, 52:72]
+without_a_place = pytest.mark.parametrize(
+    ("preset", "scene"),
+    [
+        extra("paper-small", WALL),
+        ("paper-small", PORTRAIT),
+        ("pipeline", WALL),
+        ("pipeline", PORTRAIT),
+    ],
+)
 UPPER, LOWER = np.s_[:40, 96:], np.s_[58:, 96:]
 
 
@@ -66,8 +76,7 @@ def likeness(first, second):
     return np.corrcoef([(blur(x, 1) - blur(x, 3)).ravel() for x in greys])[0, 1]
 
 
-@in_both_forms
-@pytest.mark.parametrize("scene", [WALL, PORTRAIT], ids=["wall", "portrait"])
+@without_a_place
 def test_without_ground_water_fills_the_bottom(edit, preset, scene):
     source, edited, made = edit([scene] * 3, preset, "sea")
     change = np.abs(edited - source)[-1]
@@ -105,8 +114,7 @@ def test_a_later_sound_finds_its_own_part(edit, preset):
     assert not says(made, "no ground is seen")
 
 
-@in_both_forms
-@pytest.mark.parametrize("scene", [WALL, PORTRAIT], ids=["wall", "portrait"])
+@without_a_place
 def test_without_a_sky_a_storm_darkens_and_flashes(edit, preset, scene):
     source, edited, made = edit([scene] * 10, preset, "thunder", sound__times="0.5")
     light = np.array([x[LOWER].mean() for x in edited]) / source[0][LOWER].mean()

@@ -18,7 +18,14 @@ from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
 BICYCLE = "0.4,0.08,0.42,0.74"
 """A box around what burns in the demo's clip."""
-SOUNDS = {"fire": "fire", "rain": "rain", "thunder": "thunderstorm", "music": "music"}
+SOUNDS = {
+    "fire": "fire",
+    "rain": "rain",
+    "thunder": "thunderstorm",
+    "waves": "sea",
+    "birds": "birds",
+    "music": "music",
+}
 """The effect of each sound that the manual's examples name."""
 MASKS = {"a.png": (260, 60, 400, 200), "b.png": (280, 60, 420, 200)}
 """The left, top, right and bottom of the ellipse in each of their masks, in pixels."""

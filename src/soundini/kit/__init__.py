@@ -1,4 +1,4 @@
-"""What effects are made of. The names here are public; ``docs/effects.md`` shows how to use them."""
+"""What effects are made of. The names here are public; ``docs/plug-ins.md`` shows how to use them."""
 
 from soundini.base.pixels import blend, blur, lerp, smoothstep
 from soundini.config.section import Section as Settings

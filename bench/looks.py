@@ -3,7 +3,6 @@
     python bench/looks.py CLIPS [--only effects amount ...] [-o docs/images]
 
 CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound.
-`sampled` needs CLIP, and takes most of the time.
 """
 
 from __future__ import annotations
@@ -34,7 +33,6 @@ CUPS = "02_cups.mp4"
 JUGGLER = "05_default_juggle.mp4"
 KINDS = tuple(name for name in CLASSES if name != NO_EFFECT)
 """The eight effects of fire, water and weather."""
-TEXTS = ("", "a meadow full of flowers", "glowing lava", "autumn leaves")
 STEADY = "sound.envelope=off"
 ON_THE_PATH = "effect.place=0.68,0.8"
 SOUND_SECONDS = 4.0
@@ -166,21 +164,8 @@ def layer(looks: Looks) -> None:
     looks.save("layer", tiles, (360, 202), 3)
 
 
-def sampled(looks: Looks) -> None:
-    """Show what paper-cpu makes of waves, and of three texts."""
-    editor = SoundEditor.from_pretrained("paper-cpu")
-    frames, rate = read_clip(looks.clips / STREET, 7, every=1, side=960)
-    waves = SYNTHETIC["sea"](SOUND_SECONDS)
-    tiles: list[Tile] = []
-    for text in TEXTS:
-        recipe = override(load_preset("paper-cpu"), [STEADY]).replace(guidance__text=text)
-        edited = editor(frames, waves, frame_rate=rate, recipe=recipe).frames
-        tiles.append((f'--text "{text}"' if text else "the sound of waves", edited[-1]))
-    looks.save("sampled", tiles, (640, 360), 2)
-
-
 PICTURES: dict[str, Callable[[Looks], None]] = {
-    draw.__name__: draw for draw in (effects, every_sound, amount, layer, sampled)
+    draw.__name__: draw for draw in (effects, every_sound, amount, layer)
 }
 
 

@@ -7,10 +7,11 @@ import pytest
 from numpy.testing import assert_allclose
 
 from soundini.errors import ModelError
+from soundini.hearing.changes import find_changes
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.tagger import TAGGER_FILE, Tagger, embedded_tagger
 from soundini.media.sound import resample
-from soundini.media.synthetic.sounds import bubbles, crackle, shower, thunder
+from soundini.media.synthetic.sounds import bubbles, crackle, shower, surf, thunder
 from soundini.media.synthetic.synthetic import SYNTHETIC
 
 
@@ -44,6 +45,20 @@ def likeliest_effects(waveform, times):
     names = np.unique(listener.effects)
     shares = listener(waveform, times) @ (np.array(listener.effects)[:, None] == names)
     return names[shares.argmax(1)]
+
+
+def test_a_sudden_change_is_heard_in_a_sound_that_is_shorter_than_a_window():
+    sea, rain = (make(3).samples[0, :52_920] for make in (surf, shower))
+    waveform = np.concatenate([sea / sea.std(), rain / rain.std()])
+    heard = likeliest_effects(waveform / np.abs(waveform).max(), np.array([0, 1.0, 1.4, 9]))
+    assert heard.tolist() == ["sea", "sea", "rain", "rain"]
+
+
+def test_a_short_sound_stays_whole_if_one_of_its_parts_is_unclear():
+    fire = crackle(1.2).samples[0]
+    waveform = np.concatenate([fire, np.convolve(hiss(len(fire)), np.ones(16) / 16, "same")])
+    assert len(find_changes(waveform)) == 3
+    assert len(set(likeliest_effects(waveform, np.array([0, 2.0])))) == 1
 
 
 def samples_of(sound):

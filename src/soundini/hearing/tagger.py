@@ -20,6 +20,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from safetensors import safe_open
 
 from soundini.base.dnn import reading_weights
+from soundini.hearing.changes import find_changes
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
 from soundini.hearing.networks import STRIDE, FeatureNetwork
@@ -42,6 +43,8 @@ _CHANGE_PENALTY = 6.0
 """Log likelihood in nats that a change of kind must gain. Six windows overlap, so they repeat their evidence."""
 _LEAST_CONTRAST = 1.0
 """Contrast of two passages below which the guess has changed, and not the sound."""
+_SURE = 0.8
+"""Share of its kind that each part of a short sound needs, to count as a passage."""
 _DOUBT = 0.01
 """Share that every kind is given, so that a single certain moment makes no change."""
 _BLUR = 3
@@ -125,8 +128,34 @@ class Tagger:
         self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None
     ) -> np.ndarray:
         tags = self.cached_tags(waveform)
-        curves = [np.interp(times, tags.times, c) for c in self.shares(tags, window_seconds).T]
-        return np.stack(curves, 1).astype(np.float32)
+        shares = self.shares(tags, window_seconds)
+        may_hide_change = len(shares) <= 4 * _BLUR and (shares == shares[0]).all()
+        if window_seconds is None and may_hide_change and (parts := self._tell_apart(waveform)):
+            borders, means = parts
+            return means[np.searchsorted(borders, times, "right")].astype(np.float32)
+        return np.stack([np.interp(times, tags.times, c) for c in shares.T], 1).astype(np.float32)
+
+    def _tell_apart(self, waveform: np.ndarray) -> tuple[np.ndarray, np.ndarray] | None:
+        """Hear the parts between sudden changes alone, because every window of a short sound covers several of them.
+
+        Returns:
+            The seconds of the changes and the shares of each part, if all parts are clearly of different kinds.
+        """
+        borders = find_changes(waveform)[1:-1]
+        if not borders:
+            return None
+        parts = (part / np.abs(part).max(initial=1e-6) for part in np.split(waveform, borders))
+        means = np.array([self.shares(self.cached_tags(part)).mean(0) for part in parts])
+        kinds, of_kinds = self._by_kind(means)
+        heard = kinds[of_kinds.argmax(1)].tolist()
+        if of_kinds.max(1).min() < _SURE or len(set(heard)) < len(heard):
+            return None
+        return np.divide(borders, self.sample_rate), means
+
+    def _by_kind(self, shares: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Return the kinds of passage, and the sums of the shares of their classes."""
+        kinds, columns = np.unique([row.kind for row in self.table.values()], return_inverse=True)
+        return kinds, shares @ np.eye(len(kinds))[columns]
 
     def cached_tags(self, waveform: np.ndarray) -> Tags:
         """Tag a waveform, unless it is one of the last few."""
@@ -180,8 +209,8 @@ class Tagger:
         if window_seconds is not None:
             sums = hann_sums(shares * weights[:, None], round(window_seconds / MOMENT_SECONDS / 2))
             return sums / sums.sum(1, keepdims=True)
-        kinds, columns = np.unique([row.kind for row in self.table.values()], return_inverse=True)
-        borders = _borders(shares @ np.eye(len(kinds))[columns], kinds, weights, tags.levels)
+        kinds, of_kinds = self._by_kind(shares)
+        borders = _borders(of_kinds, kinds, weights, tags.levels)
         means = [_mean(shares, weights, *passage) for passage in pairwise(borders)]
         return np.repeat(means, np.diff(borders), 0)
 

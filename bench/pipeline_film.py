@@ -62,11 +62,11 @@ UNSELECTED = (
 """They were listed before any edit was made."""
 RANGE = {
     "waves": (UNSELECTED[0], 12),
-    "thunder": (UNSELECTED[2], 12),
+    "thunder": (UNSELECTED[2], 0),
     "birdsong": (UNSELECTED[6], 12),
     "a fire, with --object": (Shot(COFFEE, "fireplace", 2, "--object 0.34,0.42,0.18,0.46"), 12),
     "crickets": (UNSELECTED[7], 12),
-    "wind": (UNSELECTED[8], 12),
+    "a train, which brings coal": (Shot(CUPS, "train", 2), 12),
 }
 """The README's selection: a caption, an edit and one of its frames."""
 

@@ -31,7 +31,9 @@ def test_screenshot(visit, tmp_path):
     )
     page.locator(".tile[data-effect=pollen]").evaluate("tile => tile.remove()")  # of the tests
     page.mouse.move(0, 0)
-    assert all(map(visitor.in_sight, (".stage", ".generate", ".download", ".lanes", ".effect-settings")))
+    assert all(
+        map(visitor.in_sight, (".stage", ".generate", ".download", ".lanes", ".effect-settings"))
+    )
     page.screenshot(path=tmp_path / "web.png")
     with Image.open(tmp_path / "web.png") as picture:
         picture.save(path, quality=70)

@@ -31,12 +31,13 @@ def test_screenshot(visit, tmp_path):
     )
     page.locator(".tile[data-effect=pollen]").evaluate("tile => tile.remove()")  # of the tests
     page.mouse.move(0, 0)
-    assert all(
-        map(visitor.in_sight, (".stage", ".generate", ".download", ".lanes", ".effect-settings"))
-    )
+    assert all(map(visitor.in_sight, (".stage", ".generate", ".download", ".lanes")))
     page.screenshot(path=tmp_path / "web.png")
     with Image.open(tmp_path / "web.png") as picture:
         picture.save(path, quality=70)
         brightness = np.asarray(picture.convert("L"))
     assert np.median(brightness) > 150
     assert brightness.std() > 20
+    visitor.take("fire")
+    visitor.drawn()
+    assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))

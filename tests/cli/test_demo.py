@@ -50,7 +50,7 @@ def test_demo_adds_the_example_files_and_replaces_none(run, tmp_path, monkeypatc
     (tmp_path / "a.png").mkdir()
     code, told, _ = run("demo", "-o", tmp_path)
     assert code == 0
-    assert "now has street.jpg, fire.wav, thunder.wav, b.png." in told
+    assert "now has street.jpg, fire.wav, thunder.wav, waves.wav, birds.wav, b.png." in told
     assert {path.read_text() for path in own} == {"mine"}
     assert not (tmp_path / "rain.wav").exists()
     assert "now has" not in run("demo", "-o", tmp_path, "--force")[1]

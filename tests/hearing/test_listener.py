@@ -54,6 +54,12 @@ def test_a_sudden_change_is_heard_in_a_sound_that_is_shorter_than_a_window():
     assert heard.tolist() == ["sea", "sea", "rain", "rain"]
 
 
+def test_a_clap_in_a_short_rain_is_no_passage_of_its_own():
+    rain, clap = 0.1 * shower(1.5).samples[0], thunder(2.5, hits=[0.0]).samples[0]
+    waveform = np.concatenate([rain, clap])
+    assert len(set(likeliest_effects(waveform, np.array([0, 2.0])))) == 1
+
+
 def test_a_short_sound_stays_whole_if_one_of_its_parts_is_unclear():
     fire = crackle(1.2).samples[0]
     waveform = np.concatenate([fire, np.convolve(hiss(len(fire)), np.ones(16) / 16, "same")])

@@ -147,8 +147,9 @@ class Tagger:
         parts = (part / np.abs(part).max(initial=1e-6) for part in np.split(waveform, borders))
         means = np.array([self.shares(self.cached_tags(part)).mean(0) for part in parts])
         kinds, of_kinds = self._by_kind(means)
-        heard = kinds[of_kinds.argmax(1)].tolist()
-        if of_kinds.max(1).min() < _SURE or len(set(heard)) < len(heard):
+        heard = set(kinds[of_kinds.argmax(1)])
+        is_one_storm = {"rain", "thunderstorm"} <= heard
+        if of_kinds.max(1).min() < _SURE or len(heard) < len(means) or is_one_storm:
             return None
         return np.divide(borders, self.sample_rate), means
 

@@ -22,7 +22,7 @@ def test_screenshot(visit, tmp_path):
     write_wav(tmp_path / "waves.wav", surf(6.0))
     visitor.bring((clip, tmp_path / "waves.wav")).until(PLAYS)
     visitor.click("Pause")
-    visitor.go_to(round(0.3 * page.evaluate(f"{DRAFT}.video.facts.frames")))
+    visitor.go_to(round(0.08 * page.evaluate(f"{DRAFT}.video.facts.frames")))
     page.get_by_label("Wipe between source and edit").fill("30")
     visitor.drawn()
     visitor.settled()

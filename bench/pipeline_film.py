@@ -36,7 +36,7 @@ LANE = 40
 
 
 class Shot(NamedTuple):
-    """The first seconds of a clip, and a recording from its second ``begin`` on."""
+    """An edit of the first ``seconds`` of a clip. Its recording is skipped up to the second ``begin``."""
 
     clip: str
     recording: str
@@ -138,7 +138,7 @@ def with_source(frame: Image.Image, source: Image.Image) -> Image.Image:
 
 
 def with_waveform(picture: Image.Image, sound: Sound, done: float) -> Image.Image:
-    """Put a waveform below a picture, bright as far as it has played."""
+    """Draw the waveform below a picture, and highlight the share ``done`` that has already played."""
     page = Image.new("RGB", (WIDTH, HEIGHT + LANE), "#18181b")
     page.paste(picture)
     pen = ImageDraw.Draw(page)

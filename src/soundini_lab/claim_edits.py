@@ -146,12 +146,8 @@ class Examiner:
         kinds = case.kinds(variant.course)
         change = np.abs(edited.astype(np.float32) - source).mean(3)
         amounts = np.average(change, (1, 2), regions + 1e-9)
-        looks = (timeline.sound.look[end] for end in _ENDS)
-        heard = ({look.picture, getattr(look, "name", "")} for look in looks)
         return {
-            "misheard": not all(
-                _HEARD[kind] & each for kind, each in zip(kinds, heard, strict=True)
-            ),
+            "misheard": _is_misheard(kinds, timeline),
             "first_change": float(amounts[0]),
             "last_change": float(amounts[-1]),
             "outside": float((change * (1 - masks)).sum() / max((1 - masks).sum(), 1)),
@@ -180,6 +176,13 @@ class Examiner:
             "clip": float((embeds[_ENDS] * sentences).sum(1).mean()),
             "consistency": float((embeds[1:] * embeds[:-1]).sum(1).mean()),
         }
+
+
+def _is_misheard(kinds: tuple[str, str], timeline: Timeline) -> bool:
+    """Return whether the first or the last frame is taken for another sound than its own."""
+    looks = (timeline.sound.look[end] for end in _ENDS)
+    heard = ({look.picture, getattr(look, "name", "")} for look in looks)
+    return any(_HEARD[kind].isdisjoint(each) for kind, each in zip(kinds, heard, strict=True))
 
 
 def _run_baseline(

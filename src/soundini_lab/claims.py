@@ -40,7 +40,8 @@ HEADER = ["claim", "measure", "ours", "control", "difference", "films differ by"
 VISIBLE = 2.0
 """Mean difference in grey levels below which two films look alike."""
 RECOGNISED = 1 / 3
-"""Share of our frames that the judge has to name, for a claim about what they show. Chance is 1 in 9, or 1 in 13."""
+"""Share of the edited frames whose sound SigLIP has to guess, before a claim about their content can hold. It chooses among
+nine classes, or thirteen for the other sounds."""
 LEGEND = f"""These are means over all cases, with the 95 % interval of their paired differences. A claim is unclear if that
 includes 0. It has no visible effect if the films, or two measures in grey levels, differ by less than {VISIBLE:g}. A claim
 about what the films show is not recognised if SigLIP names less than {RECOGNISED:.2f} of our frames."""
@@ -197,7 +198,7 @@ def film_table(results: Results, real: Mapping[str, tuple[np.ndarray, float]]) -
 
 
 def hearing_table(results: Results) -> list[list[str]]:
-    """Count the cases of each part whose sound was misheard at the first frame or at the last."""
+    """Count the misheard sounds in each of :data:`PARTS`."""
     rows = [["part", "cases", "misheard"]]
     for part, variant in PARTS.items():
         if films := _of(results, variant):

@@ -154,7 +154,7 @@ class Tagger:
         return np.divide(borders, self.sample_rate), means
 
     def _by_kind(self, shares: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Return the kinds of passage, and the sums of the shares of their classes."""
+        """Add up the shares of the classes of each kind, such as crackling and fire. Return the kinds and their sums."""
         kinds, columns = np.unique([row.kind for row in self.table.values()], return_inverse=True)
         return kinds, shares @ np.eye(len(kinds))[columns]
 

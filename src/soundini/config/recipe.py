@@ -216,9 +216,10 @@ class EffectConfig(Section):
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
     look: int = Field(default=5, ge=1, le=max(ADDED))
-    """Rendering version, which lets stored recipes and jobs keep their appearance. Leave it unchanged for new edits. 1 draws
-    older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter only with ``window.chained``.
-    6 to 10 differ from 5 only in the preset ``pipeline``, where 7 gives the packs of the paper no aids."""
+    """Rendering version, which lets stored recipes and jobs keep what they sample, but not how it is composited. Leave it
+    unchanged for new edits. 1 draws older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter
+    only with ``window.chained``. 6 to 10 differ from 5 only in the preset ``pipeline``, where 7 gives the packs of the paper no
+    aids."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 

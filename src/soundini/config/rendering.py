@@ -26,7 +26,6 @@ Feature = Literal[
     "varied_things",
     "explosions_in_view",
     "lingering_flames",
-    "soft_figures",
 ]
 ADDED: dict[int, tuple[Feature, ...]] = {
     2: ("objects", "chains", "effects_without_props"),
@@ -36,7 +35,7 @@ ADDED: dict[int, tuple[Feature, ...]] = {
     6: ("foam", "close_ups", "sound_head"),
     8: ("any_sound",),
     9: ("backdrops", "sampled_things", "sampled_changes", "depths", "bursts", "fires_in_view"),
-    10: ("horizons", "varied_things", "explosions_in_view", "lingering_flames", "soft_figures"),
+    10: ("horizons", "varied_things", "explosions_in_view", "lingering_flames"),
 }
 UNAIDED = 7
 """The version of the pipeline's settings for the paper's own packs. No other has ``unaided_packs``."""

@@ -243,8 +243,7 @@ def _render_things(
         scene, things, near, sunlight(daylight(scene)), facing.shading * (not in_front)
     )
     if is_subdued:  # snow on the ground would turn grey
-        is_lit = wades and at.placement.recipe.effect.has("varied_things")
-        things = _subdued(things, 0 if is_lit else SUBDUED)
+        things = _subdued(things, 0 if wades else SUBDUED)
     picture = scene.picture.copy()
     decontaminate(picture, front, alpha)
     return at.with_scene(blend(picture, things, alpha), reach)

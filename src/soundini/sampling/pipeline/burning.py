@@ -105,11 +105,9 @@ class _Burning:
         face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
         dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
         tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE * face)
-        body = matte
-        if at.placement.recipe.effect.has("soft_figures"):
-            # Sunlit fur passes for a face too, but is larger than one.
-            is_face = min(1, (_LARGEST_FACE * matte.sum() / ((face * matte).sum() + 1)) ** 2)
-            body = matte * (1 - _roots(at, sprite, light) * (1 - is_face * face))
+        # Sunlit fur passes for a face too, but is larger than one.
+        is_face = min(1, (_LARGEST_FACE * matte.sum() / ((face * matte).sum() + 1)) ** 2)
+        body = matte * (1 - _roots(at, sprite, light) * (1 - is_face * face))
         layer *= lerp(smoothstep(light, *_EMBERS), tongues, body)[..., None]
         layer[..., 3] += _SINGED * matte * (1 - face) * (1 - layer[..., 3])
         return layer * opacity

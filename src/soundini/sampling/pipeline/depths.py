@@ -41,11 +41,7 @@ class _Depths(TakeLayer):
             water = cv2.resize(
                 to_array(picture), at.frame.mask.shape[::-1], interpolation=cv2.INTER_CUBIC
             )
-            if at.placement.recipe.effect.has("soft_figures"):
-                front, light = _immersed(scene)
-            else:
-                front = blur(scene.layers.front, 0.004 * scene.size[0])
-                light = tint(front, _LAMP)
+            front, light = _immersed(scene)
             haze = np.linspace(*_HAZE, len(front), dtype=np.float32)[:, None] * lerp(
                 1, _NEAR, front
             )

@@ -135,10 +135,8 @@ def _pan_ahead(at: CuedFrame, site: Site) -> float:
     return at.placement.carry(site, at.number, later).x - site.x
 
 
-def _turbulence(at: CuedFrame, age: float, amount: float = 1.0) -> Bend | None:
+def _turbulence(at: CuedFrame, age: float, amount: float = 1.0) -> Bend:
     """Fray the outline of a cloud with eddies that rise. The billows from which it is sampled are round."""
-    if not at.placement.recipe.effect.has("explosions_in_view"):
-        return None
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         reach = amount * _TURBULENCE * smoothstep(np.hypot(rows - 0.65, columns - 0.5), 0.05, 0.3)
@@ -150,7 +148,7 @@ def _turbulence(at: CuedFrame, age: float, amount: float = 1.0) -> Bend | None:
 
 def _reshaping(at: CuedFrame, sprite: Sprite) -> Bend | None:
     """Give each further fire an outline of its own. All of them show one picture."""
-    if not (sprite.number and at.placement.recipe.effect.has("varied_things")):
+    if not sprite.number:
         return None
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -202,7 +200,7 @@ def _further_fires(at: CuedFrame) -> list[Site]:
 
 def _add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> None:
     """Draw the glare of a bang into a layer. It reaches far beyond the crop that is sampled."""
-    if age > 5 * _FLASH or not at.placement.recipe.effect.has("bursts"):
+    if age > 5 * _FLASH:
         return
     rows, columns = (each / len(layer) for each in at.scene.coarse_grid)
     away = (
@@ -214,7 +212,7 @@ def _add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> No
 
 def _defocused(layer: np.ndarray, at: CuedFrame) -> np.ndarray:
     """Blur a layer like the background, unless the user has put it somewhere else."""
-    if at.placement.is_given or not at.placement.recipe.effect.has("close_ups"):
+    if at.placement.is_given:
         return layer
     sigma = defocus_of(grey(at.scene.picture), 1 - at.scene.layers.front)
     return blur(layer, sigma) if sigma else layer

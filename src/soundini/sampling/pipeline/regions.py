@@ -161,7 +161,7 @@ class SurfaceWindow(RegionWindow):
             self.box,
             self._look,
             bool(shares["thunderstorm"][0]),
-            bool(shares["water"][0]) and self.sampler.recipe.effect.has("foam"),
+            bool(shares["water"][0]),
         )
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
@@ -192,11 +192,10 @@ class SurfaceWindow(RegionWindow):
         light = frames.mean(1, keepdim=True)
         deep, waves = soften(light, 0.08), soften(light, 0.01)
         rough = ramp(per_frame(self.timeline.levels, frames), *CALM)
-        distant, crisp = (_DISTANT, _CRISP) if self.sampler.recipe.effect.has("foam") else (1, 1)
-        near = torch.linspace(distant, 1, light.shape[2]).to(light)[:, None]
+        near = torch.linspace(_DISTANT, 1, light.shape[2]).to(light)[:, None]
         for band, gain, (calm, loud) in (
             (waves - deep, near, _WAVES),
-            (light - waves, crisp, _RIPPLES),
+            (light - waves, _CRISP, _RIPPLES),
         ):
             frames = frames + (gain * (calm + rough * (loud - calm)) - 1) * band
         return frames

@@ -39,7 +39,7 @@ _FINER = {FLOOR: 0.82, CEILING: 0.55}
 """Factors on these sides, except in older jobs. Large things show their flaws, and large stars look like stains."""
 _BACKDROP = 1.35
 """Side of a swatch that is the backdrop of a close-up, as a multiple of the size of its region."""
-_GRADE, _OLDER_GRADE = (0.45, 0.12), (0.7, 0.0)
+_SHARPER, _FLATTER = 0.45, 0.12
 """Gain on the finest detail, and the share of its contrast that a picture loses. Strong guidance makes it harsh."""
 _COLOURFUL, _MUTED = (0.05, 0.08), 0.45
 """Deviations from the main hue between which other colours are meant, and the share that stays of those that are not."""
@@ -113,14 +113,13 @@ class StillWindow(SurfaceWindow):
         return start, FlowPairs.unoccluded(*flows.to(device))
 
     def pictures(self, sampled: Tensor) -> Tensor:
-        start, effect = self.start, self.sampler.recipe.effect
-        sharper, flatter = _GRADE if effect.has("varied_things") else _OLDER_GRADE
+        start = self.start
         frames = self.interpolate(sampled - start.frames[self.rows]).add_(start.frames)
         for frame in frames:  # in place, because they are large
-            frame.lerp_(frame.mean((1, 2), keepdim=True), flatter)
+            frame.lerp_(frame.mean((1, 2), keepdim=True), _FLATTER)
             light = frame.mean(0, keepdim=True)
             frame.lerp_(light, self.timeline.kind.greyer)
-            frame += sharper * (light - blurred(light[None], 1)[0])
+            frame += _SHARPER * (light - blurred(light[None], 1)[0])
         return frames
 
     def _find_plane(self, frame: int) -> np.ndarray:

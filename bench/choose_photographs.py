@@ -82,7 +82,7 @@ def embed(pack: ModelPack, crops: list[Photograph]) -> torch.Tensor:
 
 def best_crops(pack: ModelPack, embeds: torch.Tensor, subjects: list[str], count: int) -> list[int]:
     """Choose about as many crops for each class or phrase."""
-    table, ranks = pack.joint.tagger.table, []
+    table, ranks = pack.joint.ear.table, []
     for subject in subjects:
         phrases = table[subject].phrases if subject[0].isupper() else [subject]
         likeness = pack.looks.likeness(embeds, list(phrases)).mean(1)

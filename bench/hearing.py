@@ -1,236 +1,204 @@
-"""Measure the sound tagger and its second ear on held-out recordings, beside YAMNet.
+"""Measure the ear on held-out recordings, beside the tagger and the second ear of release 0.25.1.
 
-    python bench/hearing.py CACHE [WEIGHTS...] --own DATA [--ear [HEAD]] [--split dev|test] [--errors] [--listener CLAP]
+    python bench/hearing.py RUN DATA [--split test] [--ears new old]
 
-CACHE and DATA are those of `bench/train_tagger.py`, or with `--ear` those of `bench/train_ear.py`. WEIGHTS and HEAD are the
-package's by default. Choose between weights by the development split only.
-Each recording is judged whole, by the effect with the largest mean of the shares that an edit gets.
-Labels are those of ESC-50, or come from file names.
+RUN and DATA are the folders of `soundini train ear`. No file name helps. Choose between weights by the development split only.
+The old ears need: soundini weights fetch whisper_tiny
 """
 
-from __future__ import annotations
-
-import argparse
+import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import replace
-from itertools import cycle, product
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import cycle, islice
 from pathlib import Path
+from typing import Literal
 
 import numpy as np
 import torch
-from tagger.data import Clip, load_clips
-from tagger.sources import FULL_SCALE, MEL, OWN, PATCH_SAMPLES, RATE, SOURCES, read_sources
+import tyro
+from tyro.conf import Positional
 
 from soundini.config.sound import SoundConfig
-from soundini.editing.models import load_listener
+from soundini.hearing.ear import EAR_FILE, Ear
+from soundini.hearing.events import BANGS
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.mel import mel_spectrogram
-from soundini.hearing.second_ear import HEAD_FILE, KINDS, SecondEar
+from soundini.hearing.mel import MelConfig, mel_spectrogram
+from soundini.hearing.spectra import RATE
 from soundini.hearing.table import SAMPLED, read_table
-from soundini.hearing.tagger import TAGGER_FILE, Tagger
-from soundini.hearing.whisper import WhisperEncoder
+from soundini.hearing.tagger import Tagger
+from soundini.legacy.hearing.releases import BothEars
 from soundini.media.sound import Sound
-from soundini.models.store import WHISPER, ready_weights
-from soundini.paper.joint.embedded import EmbeddedJointSpace
-from soundini.soundtrack.hearing import hear
+from soundini.soundtrack.hearing import SoundTrack, hear
+from soundini_lab.ear.copies import ESC_FOLD, TEXTURES, labelled
+from soundini_lab.ear.corpus import Recording
+from soundini_lab.ear.labels import same_picture
+from soundini_lab.ear.splices import STEADY, evenness, splices, with_event
 from soundini_lab.field import as_by_phone, mixed, normalised
+from soundini_lab.recordings import rains_throughout
 from soundini_lab.report import markdown_table
 
 TABLE = read_table()
-NEW = (
-    *("music", "fireworks", "siren", "shatter", "birds", "night"),
-    *("applause", "smoke", "sparks", "quake", "gust", "impact"),
-)
+EFFECTS = np.array([row.effect for row in TABLE.values()])
+NATURE = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
+OTHERS = tuple(sorted({*EFFECTS} - {*NATURE, SAMPLED, NO_EFFECT}))
+AMBIENCES = ("fire", "rain", "sea", "river", "gust", "birds", "night")
 WATERY = {"Drip", "Pour", "Toilet flush", "Splash, splatter", "Boiling", "Whale vocalization"}
 """Classes that are sampled, but are not unrelated to water."""
-VOICES = 4
-"""Voices that are laid over each recording in turn. With one, the figure moves by eight points with the order of the files."""
+APPS = ("CyberOoHim/", "denberezovsky/", "akopachov/", "thetechjournal/")
+"""Apps for ambience, which are spliced with ESC-50."""
+WHOLE, ALTERED = 20 * RATE, 8 * RATE
+"""Samples that are heard of a recording as it is, and under a voice or with a phone's faults."""
 
-Judge = Callable[[Clip], str]
-
-
-def class_totals(tagger: Tagger, clip: Clip) -> np.ndarray:
-    """Sum the shares of each class over a recording. As in an edit, loud moments count more."""
-    tags = tagger.tag_waveform(clip.waveform())
-    return tags.power**0.25 @ tagger.shares(tags)
+Figures = Iterator[tuple[str, int, float]]
+"""What is measured, in how many cases, and the result."""
 
 
-def tagger_judge(tagger: Tagger) -> Judge:
-    """Name effects by a tagger."""
-    names = sorted(set(tagger.effects))
-    members = np.array(tagger.effects)[:, None] == names
-    return lambda clip: names[(class_totals(tagger, clip) @ members).argmax()]
+def effect_of(recording: Recording) -> str:
+    return TABLE[recording.labels[0]].effect
 
 
-def joint_judge(folder: Path) -> Judge:
-    """Name effects by the sound tower of a joint space."""
-    joint = EmbeddedJointSpace.from_folder(folder)
-    names = ["gust" if name == "snow_wind" else name for name in joint.sound_classes]
-
-    def judge(clip: Clip) -> str:
-        power = torch.from_numpy(mel_spectrogram(clip.waveform(), MEL))
-        return names[joint.step_shares(joint.listen(power)).mean(0).argmax()]
-
-    return judge
+def having(recordings: Iterable[Recording], *effects: str) -> list[Recording]:
+    return [each for each in recordings if effect_of(each) in effects]
 
 
-def listener_judge(name: str) -> Judge:
-    """Name effects with CLAP."""
-    listener = load_listener("embedded", name)
-
-    def judge(clip: Clip) -> str:
-        track = hear(Sound(clip.waveform()[None], RATE), listener, SoundConfig(called=""))
-        return next(iter(track.mean_predicted))
-
-    return judge
+def right_effects(recording: Recording) -> list[str]:
+    effects = [TABLE[name].effect for name in recording.labels]
+    if effects == ["thunderstorm"]:
+        power = mel_spectrogram(recording.waveform(0, WHOLE), MelConfig())
+        effects += ["rain"] * rains_throughout(torch.from_numpy(power))
+    return effects
 
 
-def teacher_judge(clip: Clip) -> str:
-    """Name the effect of the class of the table that YAMNet scores highest, with louder patches counting more."""
-    scores = np.sqrt(clip.levels) @ clip.scores
-    scores[list(TABLE).index("Silence")] = 0
-    return list(TABLE.values())[scores.argmax()].effect
+def heard_effect(ear: Tagger, waveform: np.ndarray) -> str:
+    """Name the effect with the largest mean share. As in an edit, loud moments count more."""
+    tags = ear.cached_tags(waveform)
+    totals = tags.power**0.25 @ ear(waveform, tags.times)
+    return EFFECTS[(totals @ np.equal.outer(EFFECTS, EFFECTS)).argmax()]
 
 
-def with_waveform(clip: Clip, waveform: np.ndarray) -> Clip:
-    """Replace the samples of a recording. What is right for it stays, and so do the teacher's scores."""
-    return replace(clip, samples=np.round(FULL_SCALE * normalised(waveform)).astype(np.int16))
+def track_of(ear: Tagger, waveform: np.ndarray) -> SoundTrack:
+    return hear(Sound(waveform[None], RATE), ear, SoundConfig(called=""))
 
 
-def talked_over(clips: Sequence[Clip], speech: Sequence[Clip], voices: int) -> Iterator[Clip]:
-    """Add speech of the same mean power to each recording, once with each of several voices."""
-    for (number, clip), turn in product(enumerate(clips), range(voices if speech else 0)):
-        voice = speech[(number + turn * len(speech) // voices) % len(speech)]
-        yield with_waveform(clip, mixed(clip.waveform(), voice.waveform(), 0))
+def shown(track: SoundTrack) -> np.ndarray:
+    """Return the picture that an edit shows at each moment, as the number of its first class."""
+    return same_picture().argmax(1)[track.chosen_classes.shares.argmax(1)]
 
 
-def with_clap(rain: Clip, thunder: Clip) -> Clip:
-    """Repeat rain for 20 s, and add 4 s of thunder in the middle. Its loudest second is 6 dB above the rain."""
-    sound = np.resize(rain.waveform(), 20 * PATCH_SAMPLES)
-    first = max(0, int(thunder.levels.argmax()) - 1) * PATCH_SAMPLES
-    gain = np.sqrt(4 * rain.levels.mean() / thunder.levels.max())
-    clap = gain * thunder.waveform(first, first + 4 * PATCH_SAMPLES)
-    sound[8 * PATCH_SAMPLES :][: len(clap)] += clap
-    return with_waveform(rain, sound)
+def share(title: str, cases: Sequence[bool | np.bool_]) -> tuple[str, int, float]:
+    return title, len(cases), sum(map(bool, cases)) / max(1, len(cases))
 
 
-class Figures:
-    """Rows of a table with a column for each judge."""
-
-    def __init__(self, judges: Mapping[str, Judge], clips: Sequence[Clip]) -> None:
-        self.right = {clip: clip.effects for clip in clips}
-        self.taken = {name: {c: judge(c) for c in clips} for name, judge in judges.items()}
-
-    def of(self, effects: Sequence[str]) -> list[Clip]:
-        """Return the recordings of some kinds."""
-        return [clip for clip, right in self.right.items() if right[0] in effects]
-
-    def recognised(self, title: str, clips: Sequence[Clip]) -> list[str]:
-        """Make a row with the share that is recognised, all kinds counting alike."""
-        counts = Counter(self.right[clip][0] for clip in clips)
-        weights = {clip: 1 / counts[self.right[clip][0]] / len(counts) for clip in clips}
-        shares = [
-            sum(weight for clip, weight in weights.items() if taken[clip] in self.right[clip])
-            for taken in self.taken.values()
-        ]
-        return self._row(title, clips, shares)
-
-    def false_alarms(self, title: str, clips: Sequence[Clip], effects: Sequence[str]) -> list[str]:
-        """Make a row with the share that is taken for one of some effects."""
-        counts = [sum(taken[clip] in effects for clip in clips) for taken in self.taken.values()]
-        return self._row(title, clips, [count / max(1, len(clips)) for count in counts])
-
-    def _row(self, title: str, clips: Sequence[Clip], shares: Sequence[float]) -> list[str]:
-        figures = [f"{share:.3f}" if clips else "-" for share in shares]
-        return [title, str(len(clips)), str(len({clip.source for clip in clips})), *figures]
+def pictures(ear: Tagger, title: str, recordings: Sequence[Recording]) -> Figures:
+    tracks = (track_of(ear, each.waveform(0, 10 * RATE)) for each in recordings)
+    main = (np.bincount(shown(track), track.strength).argmax() for track in tracks)
+    yield share(title, [each.right[n] for each, n in zip(recordings, main, strict=True)])
 
 
-def report(figures: Figures, spoken: Figures, rough: Figures, storms: Figures) -> str:
-    """Make the table of all figures."""
-    new, kinds = figures.of(NEW), figures.of(KINDS)
-    unrelated = [
-        clip
-        for clip in figures.of([SAMPLED])
-        if set(figures.right[clip]) == {SAMPLED} and not WATERY & set(clip.labels)
-    ]
-    unmixed = ["-"] * (len(figures.taken) - len(spoken.taken))
-    rows = [
-        ["", "recordings", "origins", *figures.taken],
-        figures.recognised("**new effects**", new),
-        figures.recognised("of these, ESC-50", [c for c in new if c.is_of_esc]),
-        figures.false_alarms("**unrelated sounds that get one of the eight**", unrelated, KINDS),
-        figures.false_alarms("of these, ESC-50", [c for c in unrelated if c.is_of_esc], KINDS),
-        figures.false_alarms("unrelated sounds that get a new effect", unrelated, NEW),
-        figures.false_alarms("unrelated sounds that get nothing", unrelated, [NO_EFFECT]),
-        figures.recognised("**the eight kinds**", kinds),
-        figures.recognised("of these, the labelled folder", [c for c in kinds if c.origin == OWN]),
-        figures.recognised("of these, other origins", [c for c in kinds if c.origin != OWN]),
-        figures.recognised("of these, ESC-50", [c for c in kinds if c.is_of_esc]),
-        figures.recognised("of these, all but ESC-50", [c for c in kinds if not c.is_of_esc]),
-        [*spoken.recognised("the eight kinds under speech", spoken.of(KINDS)), *unmixed],
-        [*rough.recognised("the eight kinds with a phone's faults", rough.of(KINDS)), *unmixed],
-        [*storms.recognised("rain with a clap of thunder", list(storms.right)), *unmixed],
-        figures.recognised("**speech**", figures.of([NO_EFFECT])),
-        *(figures.recognised(name, figures.of([name])) for name in dict.fromkeys(NEW + KINDS)),
-    ]
-    return markdown_table(rows)
+def effects(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
+    def recognised(title: str, among: Sequence[Recording], taken: Iterable[str]) -> Figures:
+        counts = Counter(map(effect_of, among))
+        right = (x for x, effect in zip(among, taken, strict=True) if effect in right_effects(x))
+        yield title, len(among), sum(1 / counts[effect_of(x)] / len(counts) for x in right)
 
-
-def errors(figures: Figures, column: str, tagger: Tagger) -> Iterator[str]:
-    """List the recordings that a tagger gets wrong, and count the classes to which each of the eight kinds is lost."""
-    lost = {kind: Counter[str]() for kind in KINDS}
-    for clip, taken in figures.taken[column].items():
-        if taken not in figures.right[clip]:
-            totals = class_totals(tagger, clip) * (np.array(tagger.effects) == taken)
-            kind, name = figures.right[clip][0], tagger.classes[totals.argmax()]
-            yield f"{clip.origin} {clip.name}: {kind} is taken for {taken} ({name})"
-            if kind in lost:
-                lost[kind][name] += 1
-    for kind, counts in lost.items():
-        if counts:
-            yield f"{kind} is lost to: " + "; ".join(f"{c} {n}" for c, n in counts.most_common())
-
-
-def main() -> None:
-    """Print the table."""
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter
+    taken = {each: heard_effect(ear, each.waveform(0, WHOLE)) for each in recordings}
+    rows = {"fire, water and weather": NATURE, "the other effects": OTHERS, "speech": [NO_EFFECT]}
+    for title, names in (rows | {name: [name] for name in ("music", *NATURE)}).items():
+        among = having(recordings, *names)
+        yield from recognised(title, among, map(taken.__getitem__, among))
+    nature, rng = having(recordings, *NATURE), np.random.default_rng(0)
+    voices = having(recordings, NO_EFFECT)
+    alterations = {
+        "with a phone's faults": lambda x: as_by_phone(x, rng),
+        "under speech": lambda x: mixed(x, voices[rng.integers(len(voices))].waveform(), 0),
+    }
+    for title, alter in alterations.items():
+        heard = (heard_effect(ear, normalised(alter(x.waveform(0, ALTERED)))) for x in nature)
+        yield from recognised(f"fire, water and weather {title}", nature, heard)
+    rains, claps = (
+        [x for x in nature if right_effects(x) == [n]] for n in ("rain", "thunderstorm")
     )
-    parser.add_argument("cache", type=Path)
-    parser.add_argument("weights", type=Path, nargs="*")
-    parser.add_argument("--own", type=Path, required=True)
-    parser.add_argument("--sources", type=Path, default=SOURCES)
-    parser.add_argument("--split", choices=("dev", "test"), default="dev")
-    parser.add_argument("--joint", type=Path, nargs="*", default=[], help="joint spaces to compare")
-    parser.add_argument("--errors", action="store_true", help="list those of the last weights")
-    parser.add_argument("--listener", help="a CLAP to compare, as for soundini hear")
-    parser.add_argument("--ear", type=Path, nargs="?", const=HEAD_FILE, help="add the second ear")
-    parser.add_argument("--voices", type=int, default=VOICES, help="for each recording")
-    args = parser.parse_args()
-    sources = [source for source in read_sources(args.sources) if source.ear or not args.ear]
-    clips = load_clips(args.cache, sources, args.own, list(TABLE))
-    clips = [clip for clip in clips if clip.split == args.split and clip.labels]
-    taggers = {str(path): Tagger(path) for path in args.weights} or {"tagger": Tagger(TAGGER_FILE)}
-    if args.ear:
-        taggers["second ear"] = SecondEar(WhisperEncoder(ready_weights(WHISPER)), args.ear)
-    judges = {name: tagger_judge(tagger) for name, tagger in taggers.items()}
-    judges |= {str(folder): joint_judge(folder) for folder in args.joint}
-    others: dict[str, Judge] = {"YAMNet": teacher_judge}
-    if args.listener:
-        others[args.listener] = listener_judge(args.listener)
-    figures = Figures(judges | others, clips)
-    kinds, rng = figures.of(KINDS), np.random.default_rng(0)
-    spoken = Figures(judges, list(talked_over(kinds, figures.of([NO_EFFECT]), args.voices)))
-    rough = Figures(judges, [with_waveform(c, as_by_phone(c.waveform(), rng)) for c in kinds])
-    claps = [clip for clip, right in figures.right.items() if right == ["thunderstorm"]]
-    rains = [clip for clip, right in figures.right.items() if right == ["rain"]]
-    storms = Figures(judges, list(map(with_clap, rains, cycle(claps))))
-    storms.right = {clip: ["thunderstorm"] for clip in storms.right}
-    print(report(figures, spoken, rough, storms))
-    if args.errors:
-        print(*errors(figures, *taggers.popitem()), sep="\n")
+    storms = (with_event(rain, clap, 20, 7) for rain, clap in zip(rains, cycle(claps)))
+    yield share(
+        "rain with a clap is a storm", [heard_effect(ear, x) == "thunderstorm" for x in storms]
+    )
+    unrelated = [
+        taken[x]
+        for x in recordings
+        if {*EFFECTS[x.right]} == {SAMPLED} and WATERY.isdisjoint(x.labels)
+    ]
+    yield share(
+        "unrelated sounds that get fire, water or weather", [x in NATURE for x in unrelated]
+    )
+    yield share("unrelated sounds that get another effect", [x in OTHERS for x in unrelated])
+
+
+def changes(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
+    found, named, false = [], [], []
+    for splice in splices(recordings, 24, np.random.default_rng(0)):
+        track = track_of(ear, splice.waveform)
+        times, numbers = track.aligned.times, shown(track)
+        heard = ((times[1:] + times[:-1]) / 2)[np.diff(numbers) != 0]
+        own = [np.abs(heard - border).min(initial=9) <= 0.5 for border in splice.borders]
+        parts = np.searchsorted(splice.borders, times)
+        once = (n for n, each in enumerate(splice.parts) if splice.parts.count(each) == 1)
+        named += [splice.parts[n].right[numbers[parts == n]].mean() > 0.5 for n in once]
+        found += own
+        false.append(len(heard) > sum(own))
+    yield share("splices: borders found within 0.5 s", found)
+    yield share("splices: passages named", named)
+    yield share("splices with a false change", false)
+
+
+def ambiences(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
+    shuffled = [recordings[n] for n in np.random.default_rng(0).permutation(len(recordings))]
+    steady = [x for x in shuffled if len(x.labels) == 1 and x.seconds >= 8 and evenness(x) > STEADY]
+    long = [x for x in steady if x.seconds >= 20 and effect_of(x) not in ("music", NO_EFFECT)][:40]
+    began = time.process_time()
+    changed = [len({*shown(track_of(ear, each.waveform()))}) > 1 for each in long]
+    cost = (time.process_time() - began) / sum(each.seconds for each in long)
+    yield share("steady recordings of 20 to 30 s with a false change", changed)
+    yield "processor seconds for a second of sound", len(long), cost
+    both, named = [], []
+    pairs = zip(having(steady, *AMBIENCES), cycle(having(shuffled, "explosion", "impact")))
+    for bed, bang in islice(pairs, 20):
+        track = track_of(ear, with_event(bed, bang, 8, 10))
+        numbers, during = shown(track), np.abs(track.aligned.times - 4.4) < 0.5
+        is_bang = np.isin(EFFECTS[numbers], BANGS)
+        both.append(is_bang[during].any() and numbers[0] == numbers[-1] and not is_bang[0])
+        named.append(both[-1] and bed.right[numbers[0]])
+    yield share("a bang 10 dB over an ambience: a bang is heard, and the ambience goes on", both)
+    yield share("the same, and the ambience is named rightly", named)
+
+
+def measure(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
+    fold = [each for each in recordings if each.origin == ESC_FOLD and "/4-" in each.name]
+    apps = [each for each in recordings if each.origin.startswith(APPS)]
+    yield from pictures(ear, "the textures", [x for x in recordings if x.origin == TEXTURES])
+    yield from pictures(ear, "ESC-50, fold 4", fold)
+    yield from effects(ear, [each for each in recordings if each.origin != TEXTURES])
+    yield from changes(ear, [*fold, *apps] or recordings)
+    yield from ambiences(ear, recordings)
+
+
+def main(
+    run: Positional[Path],
+    data: Positional[Path],
+    split: Literal["dev", "test"] = "dev",
+    ears: tuple[Literal["new", "old"], ...] = ("new",),
+    weights: Path = EAR_FILE,
+) -> None:
+    recordings, rows = labelled(run, data, split), {}
+    for name in ears:
+        ear = (
+            Ear(weights)
+            if name == "new"
+            else BothEars("0.25.1").for_sound(SoundConfig(second_ear=True))
+        )
+        for title, count, figure in measure(ear, recordings):
+            rows.setdefault(title, [title, str(count)]).append(f"{figure:.3f}")
+    print(markdown_table([["", "cases", *ears], *rows.values()]))
 
 
 if __name__ == "__main__":
-    main()
+    tyro.cli(main, description=__doc__)

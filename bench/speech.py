@@ -1,8 +1,8 @@
 """Measure how far a voice moves the strength of an effect, on held-out recordings.
 
-    python bench/speech.py CACHE --own DATA [--split dev|test]
+    python bench/speech.py RUN --own DATA [--split dev|test]
 
-CACHE and DATA are those of `bench/train_ear.py`. The second ear listens if it is downloaded.
+RUN and DATA are the folders of `soundini train ear`.
 """
 
 import argparse
@@ -11,14 +11,14 @@ from itertools import cycle
 from pathlib import Path
 
 import numpy as np
-from tagger.data import Clip, load_clips
-from tagger.sources import RATE, read_sources
 
 from soundini.config.sound import SoundConfig
 from soundini.hearing.table import read_table
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import PlacedSound
-from soundini_lab.field import mixed, normalised
+from soundini_lab.ear.copies import labelled
+from soundini_lab.ear.corpus import Recording
+from soundini_lab.field import RATE, mixed, normalised
 
 KINDS = ("fire", "rain", "thunderstorm", "sea", "river", "gust")
 RECORDINGS = 60
@@ -36,7 +36,7 @@ def strength(waveform: np.ndarray, speech: str) -> np.ndarray:
     return placed.along(np.arange(0.05, sound.duration, 0.1), (0, sound.duration)).strength()[1]
 
 
-def some_of(clips: Sequence[Clip]) -> list[np.ndarray]:
+def some_of(clips: Sequence[Recording]) -> list[np.ndarray]:
     """Return the beginnings of a random few recordings."""
     chosen = np.random.default_rng(0).permutation(len(clips))[:RECORDINGS]
     return [clips[number].waveform(0, SECONDS * RATE) for number in chosen]
@@ -48,9 +48,11 @@ def talked_over(sound: np.ndarray, voice: np.ndarray) -> np.ndarray:
     return np.concatenate([first, mixed(second, voice, VOICE_DB)])
 
 
-def report(clips: Sequence[Clip]) -> Iterator[str]:
+def report(clips: Sequence[Recording]) -> Iterator[str]:
     """Compare the strength of each mixture with the plain loudness of its sound alone."""
-    sounds = some_of([c for c in clips if c.effects[0] in KINDS and c.seconds >= SECONDS])
+    sounds = some_of(
+        [c for c in clips if read_table()[c.labels[0]].effect in KINDS and c.seconds >= SECONDS]
+    )
     voices = some_of([c for c in clips if c.labels == ("Speech",)])
     mixtures = list(map(talked_over, sounds, cycle(voices)))
     for title, heard, alone, speech in (
@@ -72,13 +74,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter
     )
-    parser.add_argument("cache", type=Path)
+    parser.add_argument("run", type=Path)
     parser.add_argument("--own", type=Path, required=True)
     parser.add_argument("--split", choices=("dev", "test"), default="dev")
     args = parser.parse_args()
-    sources = [source for source in read_sources() if source.ear]
-    clips = load_clips(args.cache, sources, args.own, list(read_table()))
-    print(*report([clip for clip in clips if clip.split == args.split and clip.labels]), sep="\n")
+    print(*report(labelled(args.run, args.own, args.split)), sep="\n")
 
 
 if __name__ == "__main__":

@@ -41,7 +41,7 @@ ground[120:] = 1
 box[50:, 130:380] = 1
 everything = np.ones((HEIGHT, WIDTH))
 
-# Our classifier hears three seconds at a time, so the sounds go on beyond the films.
+# The ear needs about a second of each sound, so the sounds go on beyond the films.
 time = np.arange(6 * RATE) / RATE
 fire, sea, bubbles = (
     make(6.0).samples[0] for make in (sounds.crackle, sounds.surf, sounds.bubbles)

@@ -25,6 +25,7 @@ DOORS = {
     ("drawing/draw.py", "soundini.legacy.effects"),
     ("sampling/keyframes/choice.py", "soundini.legacy.planner"),
     ("sampling/keyframes/choice.py", "soundini.baselines.filling"),
+    ("paper/joint/head.py", "soundini.legacy.hearing.second_ear"),
     ("sampling/windows/dispatch.py", "soundini.baselines.methods"),
 }
 """The only imports against the table: where a package loads what is built on it, once that is asked for."""
@@ -193,7 +194,9 @@ def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
     """It hears a sound as files do, and ``heard_as`` takes the words that effects declare."""
     apart = {"effects", "kit", "drawing", "materials", "cues", "placement", "editing"}
     apart |= {"baselines", "legacy", "sampling", "jobs"}
-    chains = reached_from("paper", ends=("effects/registry.py", "kit/effect.py"))
+    chains = reached_from(
+        "paper", ends=("effects/registry.py", "kit/effect.py", "legacy/hearing/second_ear.py")
+    )
     assert [way for path, way in chains.items() if package_of(path) in apart] == []
 
 
@@ -258,7 +261,7 @@ def test_nothing_else_needs_legacy():
     }
     assert found == {
         ("jobs/plans.py", "soundini.legacy.jobs"),
-        ("jobs/job.py", "soundini.legacy.hearing"),
+        ("jobs/job.py", "soundini.legacy.hearing.releases"),
     }
 
 

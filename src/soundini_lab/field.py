@@ -1,11 +1,11 @@
-"""Make clean recordings sound like those of a phone outdoors. All waveforms are mono, at the tagger's rate."""
+"""Make clean recordings sound like those of a phone outdoors. All waveforms are mono, at the ear's rate."""
 
+import av
 import numpy as np
 import soxr
 
-from soundini.hearing.tagger import Tagger
+from soundini.hearing.spectra import RATE
 
-RATE = Tagger.sample_rate
 _WIND_RATE = 4410
 
 
@@ -68,6 +68,26 @@ def narrowed(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
     """Keep a band of 8 kHz like a voice message, or sometimes of 4 kHz like a call."""
     rate = 16_000 if rng.random() < 0.7 else 8000
     return np.resize(soxr.resample(soxr.resample(waveform, RATE, rate), rate, RATE), len(waveform))
+
+
+def compressed(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """Encode and decode as MP3 or Opus at a low bit rate. The codec's delay of a few milliseconds stays."""
+    codec, rate, bits = (
+        ("mp3", 22_050, 32_000) if rng.random() < 0.5 else ("libopus", 48_000, 20_000)
+    )
+    encoder, decoder = (av.CodecContext.create(codec, mode) for mode in ("w", "r"))
+    assert isinstance(encoder, av.AudioCodecContext)
+    assert isinstance(decoder, av.AudioCodecContext)
+    encoder.sample_rate, encoder.bit_rate = rate, bits
+    encoder.layout = decoder.layout = "mono"
+    encoder.format = "fltp" if codec == "mp3" else "flt"
+    encoder.options = {"compression_level": "7" if codec == "mp3" else "2"}  # both quick
+    frame = av.AudioFrame.from_ndarray(normalised(waveform)[None] / 2, "flt", "mono")
+    frame.sample_rate = RATE
+    packets = [*encoder.encode(frame), *encoder.encode(None)]
+    parts = [each.to_ndarray()[0] for packet in packets for each in decoder.decode(packet)]
+    samples = np.concatenate(parts).astype(np.float32)
+    return normalised(np.resize(soxr.resample(samples, rate, RATE, "LQ"), len(waveform)))
 
 
 def as_by_phone(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:

@@ -50,6 +50,8 @@ def orthogonalise(matrix: Tensor) -> Tensor:
 
     The steps run on the Gram matrix, which is a ninth of the size of a flattened 3 x 3 kernel.
     """
+    if matrix.shape[0] > matrix.shape[1]:
+        return orthogonalise(matrix.T).T.contiguous()
     gram = matrix @ matrix.T
     scale = gram.norm().clamp(min=1e-20)
     gram /= scale

@@ -316,6 +316,23 @@ class SoundHeadRecipe(TrainRecipe):
     """The same for all others."""
 
 
+class EarRecipe(TrainRecipe):
+    """Settings of the ear. The losses against the teacher's features and classes have the weight 1."""
+
+    file: ClassVar[str] = "ear.yaml"
+
+    batch: int = Field(default=96, ge=2)
+    """Windows in a step. None is heard twice."""
+    steps: int = Field(default=1000, ge=1)
+    """Optimiser steps."""
+    map_weight: float = Field(default=2.0, ge=0)
+    """Weight of the teacher's inner feature maps in the first step. It falls to a tenth."""
+    label_weight: float = Field(default=0.3, ge=0)
+    """Weight of the labels. Only they teach the bands that the teacher does not hear."""
+    loaders: int = Field(default=1, ge=0)
+    """Processes that mix windows and ask the teacher. The result does not depend on their number."""
+
+
 RecipeT = TypeVar("RecipeT", bound=TrainRecipe)
 
 

@@ -3,7 +3,6 @@
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
 from pathlib import Path
 from typing import Self
 
@@ -13,8 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.errors import ConfigError
-from soundini.hearing.second_ear import FEATURES
-from soundini.hearing.tagger import embedded_tagger
+from soundini.hearing.ear import embedded_ear
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.joint.head import SoundHead
 from soundini.paper.joint.looks import Looks
@@ -24,8 +22,6 @@ from soundini_lab.loop import Trainer, TrainEvent, adamw, lr_factor
 from soundini_lab.recipes import SoundHeadRecipe
 from soundini_lab.sound_encoder import BATCH, clip_image, info_nce, middle_frame
 
-_COMPONENTS = (192, 128, 64)
-"""Principal components of Whisper's features, of the tagger's, and of its logits."""
 _NAMING = 15.0
 """Weight of a caption's likeness to the name of a class, beside the log probability of that class."""
 _PHOTOGRAPHS = 12
@@ -34,15 +30,14 @@ _PHOTOGRAPHS = 12
 
 @dataclass(frozen=True, eq=False)
 class HeadData:
-    """``N`` recordings, and the targets of the tagger's ``C`` classes.
+    """``N`` recordings, and the targets of the ear's ``C`` classes.
 
     Args:
         views: the features of each recording, ``[N, 2, F]``.
         captions: ``[N, D]``.
-        classes: the class that its caption and the tagger agree on, ``[N]``.
+        classes: the class that its caption and the ear agree on, ``[N]``.
         has_effect: whether its manifest names an effect, so that the class is certain, ``[N]``.
         chances: how often it is drawn. Recordings that share a caption are drawn less often.
-        names: ``[C, D]``.
         phrases: ``[C, D]``, without what all captions and photographs have in common.
         photographs: likewise, ``[C, P, D]``; 0 for a class without any.
     """
@@ -52,7 +47,6 @@ class HeadData:
     classes: Tensor
     has_effect: Tensor
     chances: Tensor
-    names: Tensor
     phrases: Tensor
     photographs: Tensor
 
@@ -66,11 +60,11 @@ class HeadData:
         clip: ClipTowers,
     ) -> Self:
         """Embed the targets of a manifest's rows, and pictures with the effects that they show."""
-        tagger, looks = embedded_tagger(), Looks(clip)
-        labels, effects = [row["label"] for row in rows], np.array(tagger.effects)
-        captions, names = (embed_texts(clip, each) for each in (labels, tagger.classes))
+        ear, looks = embedded_ear(), Looks(clip)
+        labels, effects = [row["label"] for row in rows], np.array(ear.effects)
+        captions, names = (embed_texts(clip, each) for each in (labels, ear.classes))
         phrases = looks.distinct(
-            torch.stack([embed_phrases(clip, row.phrases) for row in tagger.table.values()])
+            torch.stack([embed_phrases(clip, row.phrases) for row in ear.table.values()])
         )
         said = torch.from_numpy(
             np.array([row.get("effect") or "" for row in rows])[:, None] == effects
@@ -89,11 +83,13 @@ class HeadData:
             ]
         counts = Counter(labels)
         chances = torch.tensor([counts[label] for label in labels]) ** -0.5
-        return cls(views, captions, classes, said.any(1), chances, names, phrases, photographs)
+        return cls(
+            views[..., : -len(names)], captions, classes, said.any(1), chances, phrases, photographs
+        )
 
 
 def check_effects(names: Sequence[str]) -> None:
-    known = set(embedded_tagger().effects)
+    known = set(embedded_ear().effects)
     if unknown := sorted(set(names) - known):
         raise ConfigError(
             "there is no effect {name!r}; use one of {names}",
@@ -120,20 +116,11 @@ def _embed_middles(clip: ClipTowers, paths: Sequence[Path]) -> Tensor:
 
 
 def new_head(data: HeadData, recipe: SoundHeadRecipe) -> SoundHead:
-    """Make a head that returns the mixed names of the classes, and reads half-whitened components of the features."""
-    x, blocks = data.views.flatten(0, 1)[:, : -len(data.names)], []
-    borders = pairwise((0, FEATURES, -len(data.names), None))
+    """Make a head that returns the phrases of the classes. The ear's features are half whitened already."""
+    x = data.views.flatten(0, 1)
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(recipe.seed)
-        for (first, stop), count in zip(borders, _COMPONENTS, strict=True):
-            block = x[:, first:stop] - x[:, first:stop].mean(0)
-            deviation = block.std(0) + 0.02
-            _, sizes, axes = torch.pca_lowrank(block / deviation, min(count, len(x) - 1))
-            matrix = axes / sizes.clamp(min=1).sqrt() / deviation[:, None]
-            blocks.append(matrix / (block @ matrix).std())
-        head = SoundHead(
-            x.mean(0), torch.block_diag(*blocks), data.names - data.names.mean(0), recipe.width
-        )
+        head = SoundHead(x.mean(0), torch.eye(x.shape[1]) / x.std(), data.phrases, recipe.width)
     for parameter in head.out.parameters():
         torch.nn.init.zeros_(parameter)
     return head
@@ -145,12 +132,12 @@ def train_head(
     """Train the head, and yield after every step. A run resumes from ``folder``."""
     optimizer = adamw([(head.hidden, recipe.lr), (head.out, recipe.lr)], weight_decay=0.1)
     trainer = Trainer(head, optimizer, recipe, folder, recipe.steps, max_norm=None)
-    components, probabilities = head.project(data.views)
+    shares = F.one_hot(data.classes, len(data.phrases)).float()[:, None]
     for step in range(trainer.done, recipe.steps):
         with torch.random.fork_rng(devices=[]):
             torch.manual_seed(stable_seed(recipe.seed, step))
             rows = torch.multinomial(data.chances, recipe.batch)
-            z = head(components[rows], probabilities[rows], recipe.dropout)
+            z = head(data.views[rows], shares[rows], recipe.dropout)
             losses = _losses(z, data, rows, recipe)
         factor = lr_factor(step, recipe.steps, warmup=1 + recipe.steps // 10, decay=0.8)
         yield from trainer.learn(step, torch.stack([*losses.values()]).sum(), factor, losses)

@@ -8,8 +8,8 @@ import torch
 from torch import Tensor
 
 from soundini.base.files import file_hash
+from soundini.hearing.ear import embedded_ear
 from soundini.media.sound import load_sound, require_audible, resample
-from soundini.models.listeners import second_ear
 from soundini.paper.state_files import read_state
 from soundini_lab.field import RATE, as_by_phone
 from soundini_lab.loop import write_tensors
@@ -43,10 +43,16 @@ def cached_views(path: Path, cache: Path) -> Tensor:
         return read_state(stored)["views"].clone()
     waveform, rng = loudest(read_waveform(path), _AROUND), np.random.default_rng(int(key, 16))
     views = loudest(waveform, _SECONDS), _augmented(waveform, rng)
-    means = [np.average(x, 0, weights) for x, weights in map(second_ear().features, views)]
-    features = torch.from_numpy(np.stack(means)).float()
+    features = torch.from_numpy(np.stack([*map(_heard, views)]))
     write_tensors({"views": features}, stored)
     return features
+
+
+def _heard(waveform: np.ndarray) -> np.ndarray:
+    """Return the mean features of a sound, followed by the shares of the classes."""
+    windows = embedded_ear().tag_waveform(waveform)
+    rows, weights = windows.weights_in(0, len(windows.spectra))
+    return np.append(weights @ windows.features[rows], windows.span(0, len(windows.spectra)).shares)
 
 
 def _augmented(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:

@@ -1,4 +1,4 @@
-"""The published CLIP, Whisper and LPIPS. The tests are skipped where their weights cannot be downloaded."""
+"""The published CLIP and LPIPS. The tests are skipped where their weights cannot be downloaded."""
 
 import json
 import warnings
@@ -26,8 +26,6 @@ from soundini.media.video import Video
 from soundini.models.store import (
     OWN_SOUND_ENCODER,
     SOUND_HEAD,
-    WHISPER,
-    converted_file,
     downloads_folder,
     find_entry,
     mismatch,
@@ -44,7 +42,7 @@ pytestmark = [
     pytest.mark.filterwarnings("ignore::UserWarning:huggingface_hub.*"),
 ]
 
-FETCHED, WHISPER_FILE = downloads_folder(), converted_file(WHISPER)
+FETCHED = downloads_folder()
 """Published files that are already on this machine. The tests have a home of their own."""
 WITHOUT_L_SG = {"guidance__lambda_sound": 0, "guidance__gradient": "fast"}
 """The other losses still act, but without a backward pass through the prior."""
@@ -263,11 +261,7 @@ def test_lpips_equals_the_authors_package(vgg_file, monkeypatch):
 @pytest.fixture
 def pipe(editor):
     """The pipeline with our trained sound encoder."""
-    if not WHISPER_FILE.is_file():
-        pytest.skip("run: soundini weights fetch whisper_tiny")
-    (link := converted_file(WHISPER).parent).symlink_to(WHISPER_FILE.parent)
-    yield SoundiniPipeline(editor.pack)
-    link.unlink()
+    return SoundiniPipeline(editor.pack)
 
 
 def heard_by(pipe, *sounds, gain=1):

@@ -37,8 +37,8 @@ def test_the_registry_and_the_formats_agree():
 
 
 def test_every_pack_has_all_it_needs():
-    for pack, more in {"paper-small": ["whisper_tiny"], "paper-cpu": []}.items():
-        assert [entry.name for entry in entries() if pack in entry.packs] == [*more, "clip_vit_b32"]
+    for pack in ("paper-small", "paper-cpu"):
+        assert [entry.name for entry in entries() if pack in entry.packs] == ["clip_vit_b32"]
     for pack in set(PACKS) - {"paper-small", "paper-cpu"}:
         names = {entry.name for entry in entries() if pack in entry.packs}
         assert len(names) == 6

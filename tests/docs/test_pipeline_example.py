@@ -15,7 +15,6 @@ from .pages import ROOT, blocks_of
 @pytest.mark.long
 def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, monkeypatch):
     paper_factory.import_tiny_clip(home)
-    paper_factory.fake_whisper(monkeypatch)
     # A random CLIP makes no flames, so little noise has to leave the glow from which they start.
     brief = config.load_preset("pipeline").replace(
         sampling__steps=1, sampling__start=0.1, sampling__coarse=36

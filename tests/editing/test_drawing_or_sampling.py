@@ -178,7 +178,7 @@ def test_drawing_needs_no_torch_and_sampling_says_what_to_install(video):
 
 @pytest.mark.long
 def test_a_named_effect_needs_no_network_and_no_sound(video, monkeypatch):
-    monkeypatch.setattr("soundini.models.pack.embedded_tagger", None)
+    monkeypatch.setattr("soundini.models.pack.embedded_ear", None)
     assert main(["edit", "in.mp4", "--effect", "Downpour", "-o", "out.mp4"]) == 0
     assert load_sound("out.mp4").peak == pytest.approx(load_sound(video).peak, rel=0.2)
     assert main(["edit", "--recipe", "out.recipe.json", "-o", "again.mp4"]) == 0

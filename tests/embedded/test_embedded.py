@@ -7,8 +7,8 @@ import torch.nn.functional as F
 from safetensors.torch import save_file
 
 from soundini.errors import ModelError
-from soundini.hearing.networks import FeatureNetwork
-from soundini.hearing.tagger import TAGGER_FILE
+from soundini.legacy.hearing.networks import FeatureNetwork
+from soundini.legacy.hearing.tagger import TAGGER_FILE
 from soundini.models.config import embedded_folder
 from soundini.paper.joint.embedded import (
     EmbeddedJointSpace,

@@ -1,8 +1,8 @@
 import numpy as np
 from numpy.testing import assert_allclose
 
-from soundini.hearing.networks import STRIDE
 from soundini.paper.joint.pooling import (
+    STRIDE,
     TEXTURE_BANDS,
     SoundSteps,
     level_statistics,

@@ -7,7 +7,7 @@ import pytest
 from soundini.checkpoints.files import read_checkpoint
 from soundini.errors import ModelError
 from soundini.paper.diffusion.schedule import NoiseSchedule
-from soundini.paper.packs.networks import load_denoiser, read_config
+from soundini.paper.packs.priors import load_denoiser, read_config
 
 
 @pytest.mark.parametrize("content", ["[]", '{"name": 1}', "[" * 100_000, "null"])

@@ -1,18 +1,22 @@
 import subprocess
 import sys
+import tracemalloc
+from itertools import groupby
 
 import cv2
 import numpy as np
 import pytest
 from numpy.testing import assert_allclose
 
+from soundini.config.sound import SoundConfig
 from soundini.errors import ModelError
-from soundini.hearing.changes import find_changes
+from soundini.hearing.ear import EAR_FILE, Ear, embedded_ear
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.tagger import TAGGER_FILE, Tagger, embedded_tagger
-from soundini.media.sound import resample
+from soundini.hearing.spectra import RATE
+from soundini.media.sound import Sound, resample
 from soundini.media.synthetic.sounds import bubbles, crackle, shower, surf, thunder
 from soundini.media.synthetic.synthetic import SYNTHETIC
+from soundini.soundtrack.hearing import hear
 
 
 def hiss(samples):
@@ -21,7 +25,7 @@ def hiss(samples):
 
 @pytest.mark.parametrize("samples", [0, 1, 300, 5000, 100_000])
 def test_any_sound_has_probabilities_at_any_time(samples):
-    listener = embedded_tagger()
+    listener = embedded_ear()
     assert NO_EFFECT in listener.effects
     for waveform in (hiss(samples), np.zeros(samples)):
         shares = listener(waveform, np.array([-1.0, 0.0, 1.0, 60.0]))
@@ -32,7 +36,7 @@ def test_any_sound_has_probabilities_at_any_time(samples):
 
 @pytest.mark.long
 def test_a_change_of_class_is_heard_within_half_a_second():
-    listener = embedded_tagger()
+    listener = embedded_ear()
     sounds = [resample(make(5.0), listener.sample_rate).samples[0] for make in (crackle, bubbles)]
     times = np.arange(0.1, 10, 0.05)
     names = np.array(listener.effects)[listener(np.concatenate(sounds), times).argmax(1)]
@@ -41,13 +45,13 @@ def test_a_change_of_class_is_heard_within_half_a_second():
 
 
 def likeliest_effects(waveform, times):
-    listener = embedded_tagger()
+    listener = embedded_ear()
     names = np.unique(listener.effects)
     shares = listener(waveform, times) @ (np.array(listener.effects)[:, None] == names)
     return names[shares.argmax(1)]
 
 
-def test_a_sudden_change_is_heard_in_a_sound_that_is_shorter_than_a_window():
+def test_a_change_is_heard_between_two_short_sounds():
     sea, rain = (make(3).samples[0, :52_920] for make in (surf, shower))
     waveform = np.concatenate([sea / sea.std(), rain / rain.std()])
     heard = likeliest_effects(waveform / np.abs(waveform).max(), np.array([0, 1.0, 1.4, 9]))
@@ -60,15 +64,57 @@ def test_a_clap_in_a_short_rain_is_no_passage_of_its_own():
     assert len(set(likeliest_effects(waveform, np.array([0, 2.0])))) == 1
 
 
-def test_a_short_sound_stays_whole_if_one_of_its_parts_is_unclear():
-    fire = crackle(1.2).samples[0]
-    waveform = np.concatenate([fire, np.convolve(hiss(len(fire)), np.ones(16) / 16, "same")])
-    assert len(find_changes(waveform)) == 3
-    assert len(set(likeliest_effects(waveform, np.array([0, 2.0])))) == 1
+def part(effect, seconds):
+    samples = SYNTHETIC[effect](max(3.0, seconds)).samples[0, : round(seconds * RATE)]
+    return 0.02 * samples / samples.std()
+
+
+def passages_of(waveform):
+    heard = likeliest_effects(waveform, np.arange(0, len(waveform) / RATE, 0.25))
+    return [name for name, _ in groupby(heard)]
+
+
+def test_a_short_passage_is_found_in_a_long_sound():
+    rain = part("rain", 4)
+    assert passages_of(np.concatenate([rain, part("fire", 1), rain])) == ["rain", "fire", "rain"]
+
+
+@pytest.mark.parametrize("noise", [0, 1e-3])
+def test_a_pause_and_a_tail_are_no_new_sound(noise):
+    fire = part("fire", 2)
+    waveform = np.concatenate([fire, 0 * fire, fire, fire * np.geomspace(1, 1e-3, len(fire))])
+    assert passages_of(waveform + noise * hiss(len(waveform))) == ["fire"]
+
+
+def test_the_middle_of_a_crossfade_is_no_new_sound():
+    turned = np.linspace(-2.5, 3.5, 6 * RATE).clip(0, 1)
+    waveform = part("rain", 6) * np.sqrt(1 - turned) + part("underwater", 6) * np.sqrt(turned)
+    assert passages_of(waveform) == ["rain", "underwater"]
+
+
+def test_a_bang_over_an_ambience_is_heard_and_drawn_as_both():
+    waveform = part("night", 7)
+    waveform[3 * RATE : 5 * RATE] += 2 * part("explosion", 2)
+    assert passages_of(waveform) == ["night", "explosion", "night"]
+    track = hear(Sound(waveform[None], RATE), embedded_ear(), SoundConfig())
+    bang = track.at(np.flatnonzero(track.also_heard.shares.any(1)).tolist())
+    assert next(iter(bang.also_heard.mean)) == "Cricket"
+    assert [n for n, share in bang.mean_chosen.items() if share > 0.3] == ["explosion", "night"]
+
+
+@pytest.mark.long
+def test_a_long_sound_needs_hardly_more_memory_than_a_short_one():
+    peaks, ear = [], Ear()
+    for waveform in (hiss(25 * RATE), hiss(100 * RATE)):
+        tracemalloc.start()
+        ear(waveform, np.zeros(1))
+        peaks.append(tracemalloc.get_traced_memory()[1])
+        tracemalloc.stop()
+    assert peaks[1] < 1.15 * peaks[0]
 
 
 def samples_of(sound):
-    return resample(sound, Tagger.sample_rate).samples[0]
+    return resample(sound, Ear.sample_rate).samples[0]
 
 
 @pytest.mark.long
@@ -83,21 +129,21 @@ def test_rain_is_a_thunderstorm_around_a_clap_and_rain_far_from_it():
     rain, clap = samples_of(shower(32.0)) / 3, samples_of(thunder(3.0))
     times = np.arange(0.0, 32.0)
     assert set(likeliest_effects(rain, times)) == {"rain"}
-    rain[6 * Tagger.sample_rate :][: len(clap)] += clap
+    rain[6 * Ear.sample_rate :][: len(clap)] += clap
     heard = likeliest_effects(rain, times)
     assert set(heard[:16]) == {"thunderstorm"}
     assert set(heard[23:]) == {"rain"}
 
 
 def test_a_long_sound_is_processed_in_parts_that_fit_together(monkeypatch):
-    power = np.random.default_rng(0).random((96, 1096), np.float32)
-    whole = embedded_tagger().tag(power).logits
-    monkeypatch.setattr("soundini.hearing.tagger._CHUNK_COLUMNS", 256)
-    assert_allclose(embedded_tagger().tag(power).logits, whole, atol=1e-3)
+    whole = embedded_ear().tag_waveform(hiss(200_000))
+    monkeypatch.setattr("soundini.hearing.ear._CHUNK_COLUMNS", 100)
+    for name, rows in vars(embedded_ear().tag_waveform(hiss(200_000))).items():
+        assert_allclose(rows, getattr(whole, name), rtol=1e-4, atol=1e-3)
 
 
 def test_the_weights_are_small():
-    assert TAGGER_FILE.stat().st_size <= 5_000_000
+    assert EAR_FILE.stat().st_size <= 8_000_000
 
 
 def test_the_number_of_opencv_threads_changes_no_bit():
@@ -106,7 +152,7 @@ def test_the_number_of_opencv_threads_changes_no_bit():
     try:
         for threads in (1, 2, 5):
             cv2.setNumThreads(threads)
-            results.append(embedded_tagger()(hiss(200_000), np.arange(5.0)).tobytes())
+            results.append(Ear()(hiss(200_000), np.arange(5.0)).tobytes())
     finally:
         cv2.setNumThreads(before)
     assert len(set(results)) == 1
@@ -114,11 +160,11 @@ def test_the_number_of_opencv_threads_changes_no_bit():
 
 @pytest.mark.parametrize("kept_bytes", [None, 0, 100, -100])
 def test_a_missing_or_truncated_file_is_named_in_one_line(tmp_path, kept_bytes):
-    path = tmp_path / TAGGER_FILE.name
+    path = tmp_path / EAR_FILE.name
     if kept_bytes is not None:
-        path.write_bytes(TAGGER_FILE.read_bytes()[:kept_bytes])
+        path.write_bytes(EAR_FILE.read_bytes()[:kept_bytes])
     with pytest.raises(ModelError, match=path.name) as caught:
-        Tagger(path)
+        Ear(path)
     assert "\n" not in str(caught.value)
 
 
@@ -126,9 +172,9 @@ def test_a_missing_or_truncated_file_is_named_in_one_line(tmp_path, kept_bytes):
 def test_hearing_and_parsing_load_without_torch_and_print_nothing():
     code = """
 import sys
-from soundini.hearing.tagger import embedded_tagger
+from soundini.hearing.ear import embedded_ear
 from soundini.scene.parser import load_parser
-embedded_tagger()
+embedded_ear()
 load_parser()
 assert "torch" not in sys.modules
 """

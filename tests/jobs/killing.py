@@ -29,7 +29,7 @@ import torch
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.effects.registry import builtin_effects
-from soundini.hearing.tagger import embedded_tagger
+from soundini.hearing.ear import embedded_ear
 from soundini.jobs.job import RECORD, Job
 from soundini.jobs.window_files import STATE, WINDOWS
 from soundini.paper.loop.footprint import footprint
@@ -132,7 +132,7 @@ def main(asked: dict) -> dict:
     # Each child would spend most of its life importing and loading these.
     footprint(pack, requests[0].recipe, (32, 32))
     builtin_effects()
-    embedded_tagger()
+    embedded_ear()
     load_parser()
     gc.freeze()
     kills, found = 0, {"stages": Counter(), "jobs": [], "codes": []}

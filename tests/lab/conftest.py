@@ -1,14 +1,9 @@
 """A small data folder: coloured noise and tones under the labels of the embedded models."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 import media_factory as make
 from soundini_lab.data import SOUND_CLASS
-
-sys.path.append(str(Path(__file__).parents[2] / "bench"))  # for the tagger's trainer
 
 TINTS = {
     "fire": (1, 0.3, 0),

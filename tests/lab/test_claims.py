@@ -93,8 +93,7 @@ def test_a_frozen_film_is_steady_but_has_no_motion():
 
 def test_each_kind_of_edit_is_measured_once(davis, home, tmp_path, monkeypatch):
     paper_factory.import_tiny_clip(home)
-    with pytest.warns(UserWarning, match="phrases stand in"):
-        pipe = SoundiniPipeline.from_pretrained()
+    pipe = SoundiniPipeline.from_pretrained()
     pipe.config = config = pipe.config.replace(size=32, views__views=1, num_inference_steps=2)
     examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[2]
     names = AIDED, f"{AIDED} without L_SG", PLAIN, "Blended Diffusion"

@@ -7,7 +7,7 @@ from safetensors.torch import load_file
 from paper_factory import Blur
 from soundini.cli import main
 from soundini.config.presets import load_preset, override
-from soundini.paper.packs.networks import load_denoiser
+from soundini.paper.packs.priors import load_denoiser
 from soundini.request.edit import preset_for
 from soundini.sampling.packs import load_pack
 from soundini_lab.photographs import LabelledImages

@@ -1,4 +1,4 @@
-"""Training the head of our sound encoder, with a tiny random CLIP and without Whisper."""
+"""Training the head of our sound encoder, with a tiny random CLIP."""
 
 import pytest
 import torch
@@ -9,8 +9,9 @@ from paper_factory import fake_whisper
 from soundini.cli import main
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
 from soundini.models.store import CLIP, SOUND_HEAD, converted_file
-from soundini.paper.joint.head import HeadSpace
+from soundini.paper.joint.head import HeadSpace, SoundHead
 from soundini.paper.packs.networks import load_encoders
+from soundini_lab.loop import write_half
 
 pytestmark = pytest.mark.long
 
@@ -19,8 +20,8 @@ CAPTIONS = ["a burning log", "some drizzle on the tin roof of a shed"]
 
 
 @pytest.fixture
-def train(installed, tmp_path, monkeypatch):
-    fake_whisper(monkeypatch)
+def train(installed, tmp_path):
+    converted_file(CLIP).parents[1].mkdir(parents=True)
     converted_file(CLIP).parent.symlink_to(installed / "models" / CLIP)
     sounds, images = ["path,label,effect", "lost.wav,nothing,"], ["path,label"]
     for number, (effect, sound) in enumerate(SOUNDS.items()):
@@ -57,6 +58,19 @@ def test_a_trained_head_replaces_ours_and_matches_new_recordings_with_their_capt
         for x in SOUNDS.values()
     )
     assert torch.cosine_similarity(rain - fire, joint.embed_text(CAPTIONS).diff(dim=0)) > 0.4
+
+
+@pytest.mark.usefixtures("train")
+def test_a_head_that_was_trained_on_the_older_ears_still_reads_them(monkeypatch):
+    fake_whisper(monkeypatch)
+    features, dim = 3761, load_encoders("paper-small").joint.dim
+    head = SoundHead(torch.zeros(features), torch.ones(features, 4), torch.zeros(177, dim), 8)
+    write_half(
+        head.state_dict(), converted_file(CLIP).parents[1] / SOUND_HEAD / "model.safetensors"
+    )
+    joint = load_encoders("paper-small", sound_encoder=SOUND_HEAD).joint
+    z = joint.embed_sound(torch.from_numpy(crackle(2.0).samples[0]), torch.arange(3.0))
+    torch.testing.assert_close(z.norm(dim=1), torch.ones(3))
 
 
 def test_too_few_recordings_and_an_unknown_effect_are_refused(train, tmp_path, capsys):

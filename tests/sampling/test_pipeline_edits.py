@@ -24,16 +24,17 @@ from soundini.editing.overview import Overview
 from soundini.editing.passes import plan_pass
 from soundini.editing.warnings import overruled
 from soundini.events import FrameDone, StepDone
+from soundini.hearing.ear import Ear
 from soundini.jobs.job import Job
 from soundini.jobs.window_files import WindowFiles
-from soundini.legacy.hearing import hear_as
+from soundini.legacy.hearing.releases import hear_as
 from soundini.media.synthetic import demo_clip
 from soundini.models.config import SLIM_FILE
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
-from soundini.paper.packs.pack import PRIOR_FILES
+from soundini.paper.packs.priors import PRIOR_FILES
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.motion import add_own_motion
@@ -119,9 +120,18 @@ def change_of(prepared):
 
 
 @pytest.mark.parametrize(
-    ("heard_as", "rounding"), [("", 0), ("birdsong", 0), ("seaside", 1e-4), ("splash", 1e-4)]
+    ("heard_as", "encoder", "rounding"),
+    [
+        ("", "soundini_audio", 0),
+        ("", "auto", 1e-4),
+        ("birdsong", "auto", 0),
+        ("seaside", "auto", 1e-4),
+        ("splash", "auto", 1e-4),
+    ],
 )
-def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, heard_as, rounding):
+def test_one_window_gives_the_samples_of_the_pipeline(
+    prepare, samples, sound, heard_as, encoder, rounding
+):
     frames = [np.roll(STILL, 2 * i, 1) for i in range(4)]
     with prepare(
         frames,
@@ -131,12 +141,13 @@ def test_one_window_gives_the_samples_of_the_pipeline(prepare, samples, sound, h
         window__stride=1,
         window__frames=8,
         region__size=43,
+        joint__sound_encoder=encoder,
     ) as edit:
         video, sampler = sources(edit), edit.passes[0].sampler
         list(edit.run(video))
     pipe, steps = SoundiniPipeline(sampler.pack), []
     assert pipe.config == PipelineConfig.from_recipe(load_preset("pipeline")).replace(
-        sound_encoder="soundini_audio", second_ear=False
+        sound_encoder="soundini_head"
     )
     pipe.config = PipelineConfig.from_recipe(sampler.recipe).replace(size=24)
     pipe(
@@ -764,6 +775,30 @@ def test_a_job_that_began_with_the_embedded_prior_keeps_its_window(
     np.testing.assert_array_equal(frames_in(rest)[0], begun[0])
     assert any("other models" in str(each) for each in rest[-1].warnings)
     assert json.loads(rest[-1].recipe.read_text())["models"]["prior"] == "slim"
+
+
+@pytest.mark.parametrize("first", ["Fire", "Ocean", "Coin (dropping)"])
+def test_a_job_ends_as_it_began_although_the_ear_and_the_choices_have_changed(
+    on_lawn, prepare, tmp_path, monkeypatch, first
+):
+    def let_hear(before, after):
+        def shares(ear, _, times, __):
+            return np.float32(np.where(times < 0.5, before, after)[:, None] == ear.classes)
+
+        monkeypatch.setattr(Ear, "__call__", shares)
+
+    let_hear(first, "Stream")
+    with prepare([view()] * 8, "", {}) as edit, Job.create(edit, tmp_path / "job") as job:
+        whole = frames_in(edit.run(sources(edit)))
+        with closing(job.run(edit, 0)) as events:
+            next(x for x in events if isinstance(x, FrameDone))
+        let_hear("Thunder", "Thunder")
+        monkeypatch.setattr("soundini.editing.regions._suited", lambda *_: "sky")
+        monkeypatch.setattr("soundini.sampling.pipeline.plan.as_targets", lambda _, z, __: -z)
+        monkeypatch.setattr("soundini.soundtrack.dynamics.without_attack", lambda x, *_: x / 3)
+        rest = list(job.run(finish(job.preparing(pack=edit.pack))))
+    assert 0 < sum(isinstance(x, StepDone) for x in rest) < edit.steps
+    np.testing.assert_array_equal(frames_in(rest), whole)
 
 
 def test_clip_runs_only_in_guided_steps(prepare, pack, monkeypatch):

@@ -13,8 +13,10 @@ from soundini.cues.wind import with_wind
 from soundini.editing.files import prepare_edit
 from soundini.editing.passes import plan_pass
 from soundini.errors import ConfigError
+from soundini.hearing.ear import Ear, embedded_ear
 from soundini.hearing.said import short_name
-from soundini.hearing.tagger import Tagger, Tags, embedded_tagger
+from soundini.hearing.tagger import Tagger
+from soundini.hearing.windows import Windows
 from soundini.media.sound import Sound
 from soundini.models.pack import embedded_pack
 from soundini.placement.region import Region
@@ -24,7 +26,7 @@ from soundini.soundtrack.deciding import said_shares
 from soundini.soundtrack.hearing import listen
 from soundini.soundtrack.passages import passages, sound_doubts, times_of
 
-TAGGER = embedded_tagger()
+TAGGER = embedded_ear()
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 8000)
 TIMES = np.arange(0.05, 4, 0.1)
 SURF = {"Waves, surf": 0.62, "Thunder": 0.28, "Fire": 0.1}
@@ -57,10 +59,13 @@ def shown(track):
 
 
 def tags_of(guesses, tilts):
-    """Make the tags of equally loud moments, each with a guess and a slope of its spectrum."""
-    logits = np.stack([8 * row_of({name: 1}) - 6 for name in guesses])
-    levels = np.random.default_rng(0).normal(0, 0.1, (96, len(guesses)))
-    return Tags(logits, np.ones(len(guesses)), levels + np.linspace(-1, 1, 96)[:, None] * tilts)
+    """Make equally loud windows, each with a guess and a slope of its spectrum, which the features follow."""
+    scores, count = np.stack([12 * row_of({name: 1}) - 10 for name in guesses]), len(guesses)
+    slopes = tilts[:, None] * np.linspace(-2, 2, 20)
+    levels = np.random.default_rng(0).normal(np.repeat(slopes, 5, 0), 0.1)
+    return Windows(
+        (np.arange(count) + 0.5) / 4, scores, np.ones(count), slopes, scores, np.exp(levels)
+    )
 
 
 @pytest.mark.parametrize(("first", "then"), [("Ocean", "Thunder"), ("Dog", "Frog")])
@@ -75,11 +80,11 @@ def test_the_guess_changes_only_when_the_sound_does(first, then, is_same_sound):
 @pytest.mark.long
 @pytest.mark.parametrize("models", ["embedded", "materials"])
 def test_a_short_clip_is_decided_by_the_recording_beyond_its_end(tmp_path, monkeypatch, models):
-    def tag(_, power):
-        count = round(2 * power.shape[1] * Tagger.mel.hop_length / Tagger.sample_rate)
-        return tags_of(["Ocean" if i < 24 else "Thunder" for i in range(count)], np.ones(count))
+    def tag(_, waveform):
+        count = round(4 * len(waveform) / Tagger.sample_rate)
+        return tags_of(["Ocean" if i < 48 else "Thunder" for i in range(count)], np.ones(count))
 
-    monkeypatch.setattr(Tagger, "tag", tag)
+    monkeypatch.setattr(Ear, "tag_waveform", tag)
     monkeypatch.setattr(TAGGER, "_heard", type(TAGGER._heard)())
     request = EditRequest(
         video=make.write_video(tmp_path / "in.mp4", 4),

@@ -3,8 +3,9 @@ import pytest
 
 from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
+from soundini.hearing.ear import embedded_ear
 from soundini.hearing.said import CROSS_FADE
-from soundini.hearing.tagger import Tagger, embedded_tagger
+from soundini.hearing.tagger import Tagger
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.models.pack import sound_classes
 from soundini.soundtrack.hearing import hear
@@ -113,7 +114,7 @@ def test_a_name_counts_where_it_names_the_sound_itself(called, classes):
     ],
 )
 def test_a_name_settles_a_doubt_for_a_class_without_an_effect(monkeypatch, called, rain, meant):
-    tagger = embedded_tagger()
+    tagger = embedded_ear()
     guesses = {"Rain": rain} | dict.fromkeys(("Bee, wasp, etc.", "Sound effect"), (1 - rain) / 2)
     shares = np.float32([guesses.get(name, 0) for name in tagger.classes])
     monkeypatch.setattr(Tagger, "__call__", lambda _, w, times, s: np.tile(shares, (len(times), 1)))

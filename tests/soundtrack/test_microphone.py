@@ -9,7 +9,7 @@ import torch
 from soundini.config.recipe import Recipe
 from soundini.config.sound import SoundConfig
 from soundini.editing.passes import track_of
-from soundini.hearing.tagger import embedded_tagger
+from soundini.hearing.ear import embedded_ear
 from soundini.media.sound import Sound
 from soundini.media.synthetic.hits import explosion
 from soundini.media.synthetic.sounds import crackle, shower, surf, thunder, wind
@@ -81,8 +81,7 @@ def test_an_effect_with_hits_follows_every_bang():
     np.testing.assert_array_equal(track.strength, strength(sound, speech="followed"))
 
 
-def test_a_chosen_effect_needs_no_second_ear(monkeypatch):
-    monkeypatch.setattr("soundini.models.listeners.has_second_ear", pytest.fail)
+def test_a_chosen_effect_does_not_follow_bumps():
     track = track_of(Mock(), Recipe().replace(effect__name="rain"), along(bumped(shower(6.0))))
     assert track.strength[5:].min() > 0.8
 
@@ -91,7 +90,7 @@ def test_a_chosen_effect_needs_no_second_ear(monkeypatch):
 def test_the_sound_is_classified_without_the_noise(settings):
     noisy = bumped(shower(6.0))
     without, followed = (
-        listen(along(noisy, speech=speech, **settings), embedded_tagger()).mean_predicted["rain"]
+        listen(along(noisy, speech=speech, **settings), embedded_ear()).mean_predicted["rain"]
         for speech in ("auto", "followed")
     )
     assert without > followed + 0.1

@@ -4,14 +4,14 @@ import pytest
 
 from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
-from soundini.hearing.tagger import embedded_tagger
+from soundini.hearing.ear import embedded_ear
 from soundini.media.synthetic import sounds
 from soundini.soundtrack.hearing import check_table, hear
 
 
 def heard(effect):
     config = SoundConfig(table=f"class,effect\nDog,{effect}\n")
-    return hear(sounds.crackle(1.0), embedded_tagger(), config)
+    return hear(sounds.crackle(1.0), embedded_ear(), config)
 
 
 @pytest.mark.parametrize(
@@ -32,6 +32,6 @@ def test_a_typing_error_is_refused_unless_a_stored_recipe_has_it(text, words):
     with pytest.raises(ConfigError, match=words):
         check_table(text)
     assert (
-        hear(sounds.crackle(1.0), embedded_tagger(), SoundConfig(table=text)).main_class.effect
+        hear(sounds.crackle(1.0), embedded_ear(), SoundConfig(table=text)).main_class.effect
         == "fire"
     )

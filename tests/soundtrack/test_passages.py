@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from cue_factory import aligned
-from soundini.hearing.tagger import embedded_tagger
+from soundini.hearing.ear import embedded_ear
 from soundini.media.sound import Sound
 from soundini.soundtrack.hearing import listen
 from soundini.soundtrack.passages import passages, sound_doubts
@@ -25,7 +25,7 @@ MUDDLE = {
 
 def heard(monkeypatch, *parts):
     """Return the track of a steady noise in which the tagger hears some classes, each for some seconds."""
-    tagger = embedded_tagger()
+    tagger = embedded_ear()
     rows = [
         [shares.get(name, 0) for name in tagger.classes]
         for shares, seconds in parts
@@ -60,7 +60,7 @@ def test_an_unclear_sound_names_its_runners_up_and_is_not_sampled(monkeypatch):
 
 
 def test_a_heap_of_guesses_is_not_sampled(monkeypatch):
-    undrawn = [name for name, row in embedded_tagger().table.items() if row.effect == "sampled"]
+    undrawn = [name for name, row in embedded_ear().table.items() if row.effect == "sampled"]
     track = heard(monkeypatch, (dict.fromkeys(undrawn[:10], 0.1), 3))
     assert not passages(track)[0].is_sampled
     assert "not clear" in str(next(sound_doubts(track)))

@@ -21,7 +21,7 @@ from soundini.checkpoints.formats import (
 from soundini.checkpoints.importing import checkpoints_in, import_checkpoint
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
-from soundini.hearing.second_ear import FEATURES, SecondEar
+from soundini.legacy.hearing.second_ear import FEATURES, SecondEar
 from soundini.models.store import WHISPER, converted_file
 from soundini.paper.diffusion.adm import AdmConfig
 from soundini.paper.diffusion.prior import Prior
@@ -154,7 +154,7 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
 def fake_whisper(monkeypatch) -> Path:
     """Install a Whisper whose tokens only repeat samples in the test's home, and return its file."""
     ear = SecondEar(lambda waveform: np.resize(waveform, (len(waveform) // 320, FEATURES // 2)))
-    monkeypatch.setattr("soundini.models.listeners._load", lambda _: ear)
+    monkeypatch.setattr("soundini.legacy.hearing.second_ear._load", lambda _: ear)
     path = converted_file(WHISPER)
     path.parent.mkdir(parents=True)
     path.touch()

@@ -13,10 +13,10 @@ import torch.nn.functional as F
 from timm.models.swin_transformer import SwinTransformer
 
 import media_factory as make
-from soundini.hearing.networks import STRIDE
 from soundini.paper.diffusion.adm import unet_class
 from soundini.paper.joint.embedded import SoundHead
 from soundini.paper.joint.paper import SwinSoundEncoder
+from soundini.paper.joint.pooling import STRIDE
 from soundini.paper.packs.debug import debug_pack
 from soundini_lab.composites import CompositeCrops
 from soundini_lab.data import CLASSES

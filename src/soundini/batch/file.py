@@ -98,7 +98,7 @@ class RowSettings(SoundSettings):
     prior: str = ""
     """Another diffusion model for keyframes: a folder, or owner/model that is downloaded."""
     listener: str = ""
-    """A CLAP that hears in place of the tagger, named likewise."""
+    """A CLAP that hears in place of the ear, named likewise."""
     start: str | None = None
     """First frame of the part to edit (48), or time (2.0s, 1:10)."""
     end: str | None = None

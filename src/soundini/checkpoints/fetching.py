@@ -214,7 +214,7 @@ def _candidates(names: Sequence[str], sound_encoder: str | None) -> list[tuple[E
             names=", ".join((*SOUND_ENCODERS, *OWN_ENCODERS)),
         )
     candidates: dict[str, tuple[Entry, ...]] = {}
-    for name in (*names, store.WHISPER) if sound_encoder == store.SOUND_HEAD else names:
+    for name in names:
         if name not in PACKS:
             candidates |= {entry.name: (entry,) for entry in store.fetched_as(name)}
             continue

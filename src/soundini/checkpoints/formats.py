@@ -14,7 +14,6 @@ from soundini.base.installed import fitting_library
 from soundini.baselines.vqgan import CONFIG_FILE, OFFICIAL, VQGAN, VQGANConfig
 from soundini.checkpoints.files import Layout, Shape, layout_of, read_checkpoint, strip_prefix
 from soundini.errors import ModelError
-from soundini.hearing import whisper
 from soundini.models.store import LARGE_PARSER, OBJECTS, WHISPER
 from soundini.paper.diffusion.adm import (
     GUIDED_256_UNCOND,
@@ -345,12 +344,12 @@ def _parser_backbone() -> nn.Module:
 
 
 def _ear_backbone() -> nn.Module:
-    """Build the layers of Whisper that the second ear runs, likewise."""
+    """Build the layers of Whisper that older jobs run, likewise."""
     with fitting_library():
         from transformers.models.whisper.configuration_whisper import WhisperConfig
         from transformers.models.whisper.modeling_whisper import WhisperEncoder
     with torch.random.fork_rng(devices=[]):
-        encoder = WhisperEncoder(WhisperConfig(encoder_layers=whisper.LAYERS))
+        encoder = WhisperEncoder(WhisperConfig(encoder_layers=2))
     encoder.add_module("layer_norm", nn.Identity())
     return encoder
 
@@ -417,9 +416,9 @@ FORMATS = (
     ),
     Format(
         WHISPER,
-        {f"{whisper.PREFIX}conv1.weight": (whisper.WIDTH, whisper.MEL.n_mels, 3)},
+        {"model.encoder.conv1.weight": (384, 80, 3)},
         _ear_backbone,
-        published=lambda key: whisper.PREFIX + key,
+        published=lambda key: f"model.encoder.{key}",
         left_out=r"^(proj_out|model\.(decoder|encoder\.(layer_norm|layers\.[23])))\.",
     ),
 )

@@ -2,7 +2,6 @@
 
 import io
 import os
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
@@ -48,7 +47,7 @@ class Demo:
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack."""
     sampled: bool = False
-    """Then also edit it by the paper's method. This downloads CLIP and Whisper (756 MB) if they are missing."""
+    """Then also edit it by the paper's method. This downloads CLIP (605 MB) if it is missing."""
     force: Force = False
     """Replace files that soundini did not write."""
     device: Device = "auto"
@@ -162,9 +161,9 @@ def write_examples(folder: Path) -> list[str]:
 
 
 def _has_clip() -> bool:
-    """Download CLIP and Whisper if they are missing. Without CLIP, say so and return False."""
+    """Download CLIP if it is missing. Without it, say so and return False."""
     from soundini.cli.fetching import fetch
-    from soundini.models.store import CLIP, WHISPER, has_second_ear
+    from soundini.models.store import CLIP
     from soundini.paper.joint.paper import import_open_clip
 
     print("\nNow the paper's method: guided diffusion with CLIP, which takes minutes.")
@@ -175,7 +174,4 @@ def _has_clip() -> bool:
     except SoundiniError as error:
         print_warning(f"the sampled edit is left out: {shown(error.message)}")
         return False
-    if not has_second_ear():
-        with suppress(SoundiniError):  # the edit then says that it uses the phrases
-            fetch([WHISPER], yes=True)
     return True

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from soundini.cli.options import Device, Force, Models, Output, OwnPrior
 from soundini.errors import SoundiniError, message_of
-from soundini.models.store import SMALL_PACK, SOUND_HEAD, has_second_ear
+from soundini.models.store import SMALL_PACK, SOUND_HEAD
 
 if TYPE_CHECKING:
     from soundini.paper.packs.pack import ModelPack
@@ -236,9 +236,7 @@ def _weights(pack: ModelPack) -> None:
         _print_row("none", "the models are random")
         return
     if pack.sound_encoder:
-        trained = f"; {SOUND_HEAD} for the pipeline" * (
-            pack.name == SMALL_PACK and has_second_ear()
-        )
+        trained = f"; {SOUND_HEAD} for the pipeline" * (pack.name == SMALL_PACK)
         _print_row("sound encoder (auto)", pack.sound_encoder + trained)
     _print_row("flow (auto)", _chosen(pack.flow, "RAFT is used where its weights are"))
     perceptual = load_perceptual("auto", pack.perceptual_folder)

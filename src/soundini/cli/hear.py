@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -43,7 +43,7 @@ class Hear:
     plot: Annotated[Path | None, option("FILE.png")] = None
     """A PNG with the waveform, the level of the effect and the share of each class over time; needs matplotlib."""
     json: FlagCreatePairsOff[bool] = False
-    """Print one JSON object a file and line: file, mean, times, shares, classes, phrase."""
+    """Print one JSON object a file and line: file, mean, times, shares, classes, also, phrase."""
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack that listens."""
     listener: OwnListener = None
@@ -105,9 +105,21 @@ def _table(path: Path, heard: SoundTrack) -> str:
         span = f"{each.begin:.1f} to {each.end:.1f} s"
         line = f"  {span:>16}  {name:<12} {share:>4.0%}  {format_shares(also, _LEAST_SHOWN)}"
         lines.append(line.rstrip())
+        lines += (f"  {'':16}  with {also}" for also in _second_sounds(each.track))
     if heard.phrase:
         lines.append(f'  in words: "{heard.phrase}"')
     return "\n".join(lines)
+
+
+def _second_sounds(track: SoundTrack) -> Iterator[str]:
+    from soundini.base.runs import runs
+    from soundini.hearing.said import short_name
+
+    if (also := track.also_heard) is None:
+        return
+    for first, _ in runs(also.shares.max(1) > 0):
+        name = short_name(also.names[also.shares[first].argmax()])
+        yield f"{name} at {track.aligned.times[first]:.1f} s"
 
 
 def _json_line(path: Path, heard: SoundTrack) -> str:
@@ -118,6 +130,7 @@ def _json_line(path: Path, heard: SoundTrack) -> str:
             "times": [round(time, 3) for time in heard.aligned.times.tolist()],
             "shares": _columns(heard.predicted_effects, 0.0),
             "classes": _columns(heard.predicted_classes, _LEAST_SHOWN),
+            "also": _columns(heard.also_heard, _LEAST_SHOWN) if heard.also_heard else {},
             "phrase": heard.phrase,
         }
     )

@@ -54,7 +54,7 @@ class SoundConfig(Section):
     """Name of the sound, which helps to recognise its kind: ``auto`` for its file name and tags, or your words; empty to ignore
     names."""
     second_ear: Literal["auto"] | bool = "auto"
-    """Whether Whisper helps to recognise fire, water and weather. With ``auto`` it does if it is downloaded."""
+    """No effect on new edits. An older job that has ``true`` here needs Whisper to resume."""
     table: str = Field(default="", max_length=200_000)
     """CSV rows that override the built-in table, which maps each class of sound to an effect or a material."""
     track: int = Field(default=0, ge=0, le=999)

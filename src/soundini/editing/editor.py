@@ -436,7 +436,7 @@ def edit_file(
         prior: another diffusion model: a folder, ``"owner/model"`` that was fetched from the Hub, or a :class:`~soundini.Prior`.
             Like ``encoder`` and ``terms``, it implies keyframes. A recipe cannot store a Python object. Stable Diffusion
             has only run with random weights.
-        listener: a CLAP model that replaces the tagger, as a folder or a name on the Hub. CLAP has only run with random weights.
+        listener: a CLAP model that replaces the ear, as a folder or a name on the Hub. CLAP has only run with random weights.
         encoder: a :class:`~soundini.paper.joint.protocol.JointSpace` in place of CLIP and its phrases.
         terms: additional guidance terms, as for :class:`SoundEditor`.
         paths: an older form of ``mask``: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.

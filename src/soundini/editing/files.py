@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -31,6 +31,7 @@ from soundini.request.edit import EditRequest
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs
 from soundini.sampling.windows.store import WindowStore
+from soundini.soundtrack.hearing import Decided
 
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
@@ -59,12 +60,14 @@ def preparing_edit(
     reading: Reading | None = None,
     terms: tuple[OwnTerm, ...] = (),
     adapt: Callable[[Pack], Pack] = lambda pack: pack,
+    decided: Sequence[Decided | None] = (),
 ) -> Generator[MaskMade, None, FileEdit]:
     """Prepare an edit and yield the progress. Stop iterating to cancel.
 
     Args:
         new_folder: whether the folder of the output may be missing, because it is created before the edit runs.
         adapt: changes the models once they are loaded.
+        decided: what a job holds about each of its sounds.
     """
     if new_folder and not request.output.parent.is_dir():
         check_new_folder(request.output)
@@ -76,7 +79,7 @@ def preparing_edit(
         return adapt(loaded)
 
     began = time.perf_counter()
-    edit = yield from reading_edit(request, load, reading, terms)
+    edit = yield from reading_edit(request, load, reading, terms, decided)
     edit = replace(edit, reading_seconds=time.perf_counter() - began)
     with on_failure(edit.close):
         passes = tuple(map(fit_to_memory, edit.passes))

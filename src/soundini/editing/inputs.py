@@ -17,7 +17,6 @@ import numpy as np
 from soundini.base.resize import size_within
 from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
-from soundini.editing.models import with_prior_for
 from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
 from soundini.editing.sounds import load_sounds, sound_notes
@@ -40,8 +39,8 @@ from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import LAPTOP_PACKS
-from soundini.request.ears import with_ears, with_encoder
 from soundini.request.edit import EditRequest, way_of
+from soundini.request.encoder import with_encoder
 from soundini.request.mattes import with_mattes
 from soundini.request.part import FootageKey, key_of
 from soundini.request.paths import keyed_path
@@ -51,7 +50,7 @@ from soundini.scene.objects.followed import follow_figures
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.deciding import meanings
-from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.hearing import Decided, SoundTrack
 
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
@@ -94,6 +93,7 @@ def reading_edit(
     load: Callable[[], Pack],
     reading: Reading | None = None,
     terms: tuple[OwnTerm, ...] = (),
+    decided: Sequence[Decided | None] = (),
 ) -> Generator[MaskMade, None, FileEdit]:
     """Read and check the inputs of an edit. Stop iterating to cancel.
 
@@ -119,7 +119,9 @@ def reading_edit(
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
         sounds = [load_sounds(alone, reader, whole[0], span) for alone in request.each]
         notes += (note for alone in request.each for note in sound_notes(alone))
-        request, passes = yield from planning(request, clip, sounds, load, notes, terms)
+        request, passes = yield from planning(
+            request, clip, sounds, load, notes, terms, decided=decided
+        )
     footage = passes[0].footage
     unrefined = footage if footage.mattes is plain else replace(footage, mattes=plain)
     reading.known[key[0], clip.first, clip.stop] = unrefined
@@ -127,7 +129,9 @@ def reading_edit(
     encoder = request.recipe.joint.sound_encoder
     return FileEdit(
         request=request,
-        pack=with_prior_for(load().with_sound_encoder(encoder), request.recipe),
+        pack=load()
+        .with_sound_encoder(encoder)
+        .with_prior_for(pipeline=request.recipe.window.is_pipeline),
         info=reader.info,
         passes=tuple(passes),
         times=tuple(time - times[0] for time in times),
@@ -146,16 +150,19 @@ def planning(
     notes: list[Message],
     terms: tuple[OwnTerm, ...] = (),
     array: np.ndarray | None = None,
+    decided: Sequence[Decided | None] = (),
 ) -> Generator[MaskMade, None, tuple[EditRequest, list[Pass]]]:
     """Choose the mattes, make the masks of each sound, and plan its pass. The frames are those of a file or of an array.
 
     Args:
         sounds: each sound, and the one that drives it.
         array: masks in place of those of the request.
+        decided: what a job holds about each sound. That sound is not heard again, and keeps its region.
 
     Returns:
-        The request with the mattes and the ears that were chosen, and the passes.
+        The request with the mattes and the sound encoder that were chosen, and the passes.
     """
+    decided = decided or [None] * len(sounds)
 
     def pack() -> Pack:
         return load().with_sound_encoder(request.recipe.joint.sound_encoder)
@@ -164,7 +171,8 @@ def planning(
     def hear(number: int) -> SoundTrack:
         alone, times = request.each[number], clip.reader.read(FLOW_SIDE).times
         with _naming_sound(alone, request):
-            return track_of(load(), alone.recipe, sounds[number][0].along(*moments_of(times)))
+            sound = sounds[number][0].along(*moments_of(times))
+            return track_of(load(), alone.recipe, sound, decided[number])
 
     check_names(request, clip)
     covers_ground = False
@@ -172,8 +180,8 @@ def planning(
         yield from clip.reading()
         covers_ground = any(_covers_ground(x, partial(hear, i)) for i, x in enumerate(request.each))
     if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
-        request = with_encoder(request, load().sound_encoder, notes)
-    request = with_ears(with_mattes(request, notes, covers_ground=covers_ground), notes)
+        request = with_encoder(request, load().sound_encoder)
+    request = with_mattes(request, notes, covers_ground=covers_ground)
     if _follows_figures(request):  # which takes long, so a silent sound is refused first
         yield from clip.reading()
         deque(map(hear, range(len(sounds))), 0)
@@ -184,7 +192,9 @@ def planning(
     for i, (alone, asked, (_, driver)) in enumerate(zip(request.each, own, sounds, strict=True)):
         recipe, mask, suited = alone.recipe, alone.mask, SuitedRegions()
         maker = MaskMaker(clip, recipe, notes, resolved)
-        if array is None and not (mask.has_region or mask.whole_frame):
+        if stored := decided[i]:
+            suited = SuitedRegions(stored.regions)
+        elif array is None and not (mask.has_region or mask.whole_frame):
             kept = yield from maker.resolving(mask.keep, "keep")
             suited = suited_regions(pack(), recipe, partial(hear, i), clip.reader, kept)
         if clip.whole is not None and recipe.region.track:

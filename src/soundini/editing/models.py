@@ -106,21 +106,12 @@ def _samples(request: EditRequest) -> bool:
     return any(is_sampled(recipe, request.models) for recipe in request.recipes)
 
 
-def with_prior_for(pack: Pack, recipe: Recipe) -> Pack:
-    """Return a pack with the one of its priors that a recipe samples."""
-    if not pack.has_prior:
-        return pack
-    from soundini.paper.packs.networks import with_small_prior
-
-    return with_small_prior(with_prior(pack), for_pipeline=recipe.window.is_pipeline)
-
-
 def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
     files = {} if recipes else pack.weight_files()
     for recipe in recipes:
         pack = pack.with_sound_encoder(recipe.joint.sound_encoder)
     for recipe in recipes:
-        files |= with_prior_for(pack, recipe).weight_files()
+        files |= pack.with_prior_for(pipeline=recipe.window.is_pipeline).weight_files()
         if recipe.guidance.words and not pack.reads_texts:
             from soundini.paper.packs.pack import clip_file
 

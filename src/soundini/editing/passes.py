@@ -46,7 +46,7 @@ from soundini.sampling.windows.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
 from soundini.scene.mattes import MatteSource
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, listen
+from soundini.soundtrack.hearing import Classes, Decided, SoundTrack, choose_classes, listen
 from soundini.soundtrack.names import described_kind
 from soundini.soundtrack.passages import times_of
 from soundini.soundtrack.strikes import has_hits
@@ -336,9 +336,10 @@ def plan_pass(
     """
     placements = Placements(footage, recipe, region)
     _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
-    if track.table and (zone := placements.first.zone):
-        track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
-    track = with_wind(track, footage, recipe)
+    if not track.is_final:
+        if track.table and (zone := placements.first.zone):
+            track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
+        track = with_wind(track, footage, recipe)
     driving = track.aligned if driver is None else driver.along(*moments_of(footage.times))
     method = choose_method(pack, recipe, track, has_terms=bool(terms), is_object=region.is_object)
     unsampled = ()
@@ -412,8 +413,14 @@ def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
     return pack.samples_materials and recipe.method != "drawn" and not recipe.effect.name
 
 
-def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
-    """Listen to a sound. The effect, the kind of sound or the text of the recipe count before what is heard, in this order."""
+def track_of(
+    pack: Pack, recipe: Recipe, sound: AlignedSound, decided: Decided | None = None
+) -> SoundTrack:
+    """Listen to a sound. The effect, the kind of sound or the text of the recipe count before what is heard, in this order.
+
+    Args:
+        decided: what a job heard when it began, which takes the place of listening.
+    """
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
         track = listen(replace(sound, shows_hits=has_hits(find_effect(name))), None)
@@ -423,6 +430,11 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
         if recipe.guidance.words and pack.is_described:  # words replace what is heard
             return listen(sound, None)
         raise ConfigError("name a sound, or an effect with {option}", option=Option("effect.name"))
+    track = decided.along(sound) if decided else _listen_with(pack, recipe, sound)
+    return replace(track, strength=track.strength * _followed(track))
+
+
+def _listen_with(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
     listener = pack.listener
     known = all_effects().keys() & (listener.effects if listener else ())
     said = recipe.sound.heard_as
@@ -431,10 +443,8 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
         described = described_kind(
             recipe.guidance.words, cast("Encoders", pack).text_space.embed_text
         )
-    track = replace(
-        listen(sound, listener, said or described, rows=pack.earlier_rows), described=described
-    )
-    return replace(track, strength=track.strength * _followed(track))
+    track = listen(sound, listener, said or described, rows=pack.earlier_rows)
+    return replace(track, described=described)
 
 
 def _followed(track: SoundTrack) -> np.ndarray:

@@ -14,7 +14,7 @@ PAUSE_STEPS = 3
 
 
 def band_powers(waveform: np.ndarray) -> np.ndarray:
-    """Compute the powers ``[bands, steps]`` of a mono waveform at the tagger's rate. None of them is 0."""
+    """Compute the powers ``[bands, steps]`` of a mono waveform at the ear's rate. None of them is 0."""
     return cv2.blur(mel_spectrogram(waveform, BANDS), (PAUSE_STEPS, 1)).clip(1e-9)
 
 

@@ -11,21 +11,20 @@ from transformers import ClapModel, ClapProcessor
 
 from soundini.base.pretrained import quiet_loading
 from soundini.errors import ModelError
-from soundini.hearing.tagger import TAGGER_FILE, Tagger, Tags
+from soundini.hearing.ear import Ear
+from soundini.hearing.windows import Windows
 
 PROMPT = "This is a sound of {}."
 WINDOW_SECONDS = 5.0
 """Length of the sound that is scored at once, as in ESC-50."""
 HOP_SECONDS = 1.0
-BEST_LOGIT = 1.0
-"""Logit of the likeliest class, about that of a sound which the tagger recognises."""
 SHARPNESS = 2.0
-"""Factor on the distance from it. A class then outweighs "no effect" from 0.3 of the best score on."""
+"""Exponent of the scores, which share a total of 1 among many similar classes."""
 _LEAST = 1e-6
 
 
-class ClapListener(Tagger):
-    """Scores the classes of the table by their names, on the CPU. Shares and changes follow from that as with the tagger.
+class ClapListener(Ear):
+    """Scores the classes of the table by their names, on the CPU. Shares and changes follow from that as with the ear.
 
     Args:
         folder: a ``ClapModel`` and its processor, as transformers saves them.
@@ -33,7 +32,7 @@ class ClapListener(Tagger):
     """
 
     def __init__(self, folder: Path, variant: str | None = None) -> None:
-        super().__init__(TAGGER_FILE)
+        super().__init__()
         try:
             self._model, self._processor = _load(folder, variant)
         except Exception as error:  # a damaged file can raise anything
@@ -55,19 +54,15 @@ class ClapListener(Tagger):
         embeds = self._model.get_audio_features(**heard).pooler_output
         return (self._texts @ torch.nn.functional.normalize(embeds)[0]).softmax(0).numpy()
 
-    def tag_waveform(self, waveform: np.ndarray) -> Tags:
-        tags = super().tag_waveform(soxr.resample(waveform, self.sample_rate, self.mel.sample_rate))
+    def tag_waveform(self, waveform: np.ndarray) -> Windows:
+        tags = super().tag_waveform(soxr.resample(waveform, self.sample_rate, Ear.sample_rate))
         length = min(len(waveform), round(WINDOW_SECONDS * self.sample_rate))
         spare = len(waveform) - length
         starts = np.linspace(0, spare, 1 + round(spare / self.sample_rate / HOP_SECONDS), dtype=int)
         scores = np.stack([self.scores(waveform[start : start + length]) for start in starts])
         centres = (starts + length / 2) / self.sample_rate
         curves = np.stack([np.interp(tags.times, centres, each) for each in scores.T], 1)
-        # The scores share a total of 1 among many similar classes, so a low one counts by its ratio to the best.
-        curves = curves.clip(_LEAST, 1 - _LEAST)
-        relative = BEST_LOGIT + SHARPNESS * np.log(curves / curves.max(1, keepdims=True))
-        logits = np.maximum(relative, np.log(curves / (1 - curves)))
-        return replace(tags, logits=logits.astype(np.float32))
+        return replace(tags, scores=SHARPNESS * np.log(curves.clip(_LEAST), dtype=np.float32))
 
 
 def _load(folder: Path, variant: str | None) -> tuple[Any, Any]:

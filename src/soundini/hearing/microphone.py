@@ -13,7 +13,7 @@ import numpy as np
 
 from soundini.base.runs import runs
 from soundini.hearing.bands import STEP, apply_gains, band_powers
-from soundini.hearing.tagger import embedded_tagger
+from soundini.hearing.tagger import Tagger
 
 STEADY = ("fire", "rain", "river", "sea", "applause")
 """Effects of sounds that keep their spectrum as they swell."""
@@ -34,7 +34,9 @@ FAINTEST = 1e-3
 PLAUSIBLE = 0.05
 """Share from which a steady sound may lie beneath the noise."""
 LIKELY = 0.15
-"""Share from which a file's name is believed, and a rumble deserves a warning. The rain of a clear thunderstorm has less."""
+"""Share from which a file's name is believed. The rain of a clear thunderstorm has less."""
+SUSPECT = 0.12
+"""Share from which a rumble deserves a warning. A storm leaves that much if four fifths of it sound like plain rain."""
 BANG_LOGIT = -1.0
 """Logit of the tagger from which an explosion or music is heard."""
 DECAYED = 0.03
@@ -61,7 +63,7 @@ class MicrophoneNoise:
 
 
 def find_microphone_noise(
-    waveform: np.ndarray, named: Collection[str] = (), *, is_said: bool = False
+    tagger: Tagger, waveform: np.ndarray, named: Collection[str] = (), *, is_said: bool = False
 ) -> MicrophoneNoise:
     """Find noise in each passage that may be a steady sound.
 
@@ -72,13 +74,12 @@ def find_microphone_noise(
     """
     if not set(named) <= set(STEADY):
         return MicrophoneNoise()
-    tagger = embedded_tagger()
     tags, effects = tagger.cached_tags(waveform), np.array(tagger.effects)
     shares = tagger.shares(tags) @ (effects[:, None] == STEADY)
     if shares.max() < PLAUSIBLE or _noise_gains(bands := band_powers(waveform)) is None:
         return MicrophoneNoise()
     gains, suspected_over = np.ones(bands.shape[1], np.float32), ""
-    moments = np.searchsorted(tags.times, STEP * np.arange(len(gains)), "right") - 1
+    moments = np.searchsorted(tags.times, STEP * np.arange(len(gains)), "right").clip(1) - 1
     kinds = tagger.likeliest_effects(tags)[moments]
     for begin, end in pairwise([0, *np.flatnonzero(kinds[1:] != kinds[:-1]) + 1, len(gains)]):
         passage, during = bands[:, begin:end], slice(moments[begin], moments[end - 1] + 1)
@@ -88,7 +89,7 @@ def find_microphone_noise(
         if found is None or steady.max() < PLAUSIBLE or bang >= BANG_LOGIT:
             continue
         named_share = steady @ [each in named for each in STEADY]
-        is_suspect = named_share >= PLAUSIBLE or steady.sum() >= LIKELY
+        is_suspect = named_share >= PLAUSIBLE or steady.sum() >= SUSPECT
         if named_share >= (PLAUSIBLE if is_said else LIKELY) or _is_brief(passage, found):
             gains[begin:end] = found
         elif is_suspect and _noise_gains(passage, DISTURBING) is not None:

@@ -69,13 +69,6 @@ def _sum_of_squares(rows: np.ndarray) -> float:
     return float(np.square(rows - rows.mean(1, keepdims=True)).sum())
 
 
-def contrast(before: np.ndarray, after: np.ndarray) -> float:
-    """Return how far two log spectrograms ``[bands, steps]`` are apart, in deviations within them. Loudness does not count."""
-    before, after = before - before.mean(0), after - after.mean(0)
-    within = (before.var(1).mean() + after.var(1).mean()) / 2
-    return float(np.sqrt(np.square(before.mean(1) - after.mean(1)).mean() / (within + 1e-6)))
-
-
 def smooth(shares: np.ndarray, length: int) -> np.ndarray:
     """Average shares ``[steps, classes]`` over neighbouring steps.
 
@@ -84,3 +77,16 @@ def smooth(shares: np.ndarray, length: int) -> np.ndarray:
     half = length // 2
     padded = np.pad(shares, ((half, half), (0, 0)), mode="edge")
     return sliding_window_view(padded, length, axis=0).mean(-1)
+
+
+def hann_sums(rows: np.ndarray, reach: int) -> np.ndarray:
+    """Sum each row with some on either side, under a Hann window."""
+    padded = np.pad(rows, ((reach, reach), (0, 0)))
+    return sliding_window_view(padded, 2 * reach + 1, axis=0) @ np.hanning(2 * reach + 3)[1:-1]
+
+
+def interpolated(times: np.ndarray, known: np.ndarray, rows: np.ndarray) -> np.ndarray:
+    """Interpolate linearly between rows at known times. The first and the last go on beyond them."""
+    at = np.interp(times, known, np.arange(len(rows)))
+    below, above = rows[at.astype(int)], rows[np.ceil(at).astype(int)]
+    return below + (at % 1)[:, None] * (above - below)

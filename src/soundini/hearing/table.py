@@ -4,9 +4,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, replace
 from difflib import get_close_matches
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from pathlib import Path
 from types import MappingProxyType
+from typing import Self
 
 import numpy as np
 
@@ -32,8 +33,6 @@ PARTS = (
     *("sky", "ground", "water", "plants", "building", "mountain"),
     *("person", "animal", "vehicle", "background"),
 )
-NONE_LOGIT = -1.5
-"""Logit that a class must exceed to outweigh ``NO_EFFECT``."""
 
 
 @dataclass(frozen=True)
@@ -236,41 +235,27 @@ def _split(cell: str) -> tuple[str, ...]:
     return tuple(part.strip() for part in cell.split("|") if part.strip())
 
 
-class EffectShares:
-    """Turns the logits of classes into shares of effects.
+@dataclass(frozen=True)
+class Kinds:
+    """The :attr:`SoundClass.kind` of each class of a table."""
 
-    An effect is as likely as its likeliest class, so it gains nothing from having many. Classes without an effect do not compete:
-    they get what is left when nothing else is heard, so speech hides no other sound. Without speech or silence, that is sampled.
+    of_class: tuple[str, ...]
 
-    Args:
-        effects: the effect of each class.
+    @classmethod
+    def of(cls, table: Mapping[str, SoundClass]) -> Self:
+        return cls(tuple(row.kind for row in table.values()))
 
-    Attributes:
-        names: the effects, sorted, including ``NO_EFFECT``.
-        members: which classes count for each effect, ``bool [effects, classes]``.
-    """
+    @cached_property
+    def names(self) -> list[str]:
+        return sorted(set(self.of_class))
 
-    def __init__(self, effects: Sequence[str]) -> None:
-        self.names = tuple(sorted({*effects, NO_EFFECT}))
-        self.members = np.array([[NO_EFFECT != name == e for e in effects] for name in self.names])
-        self._columns = np.array([self.names.index(effect) for effect in effects])
+    @cached_property
+    def _members(self) -> np.ndarray:
+        return np.equal.outer(self.of_class, self.names).astype(np.float32)
 
-    def shares(self, logits: np.ndarray) -> np.ndarray:
-        """Compute shares that add up to 1: ``[T, classes]`` -> ``[T, effects]``."""
-        best = np.where(self.members, logits[:, None], -np.inf).max(2)
-        none = self.names.index(NO_EFFECT)
-        best[:, none] = NONE_LOGIT
-        odds = np.exp(best - best.max(1, keepdims=True))
-        if SAMPLED in self.names:
-            quiet = logits[:, self._columns == none].max(1, initial=-np.inf)
-            unknown = odds[:, none] * (1 - np.tanh((quiet - NONE_LOGIT) / 2)) / 2
-            odds[:, none] -= unknown
-            odds[:, self.names.index(SAMPLED)] += unknown
-        return (odds / odds.sum(1, keepdims=True)).astype(np.float32)
+    def totals(self, shares: np.ndarray) -> np.ndarray:
+        """Add up the shares of the classes of each kind, such as crackling and fire: ``[..., classes]`` -> ``[..., kinds]``."""
+        return shares @ self._members
 
-    def of_classes(self, shares: np.ndarray, logits: np.ndarray) -> np.ndarray:
-        """Divide the share of each effect among its classes, ``[T, classes]``."""
-        odds = np.exp(logits.astype(np.float64).clip(-40, 40))
-        own = self._columns
-        totals = odds @ (own[:, None] == np.arange(len(self.names)))
-        return shares[:, own] * odds / totals[:, own]
+    def likeliest(self, shares: np.ndarray) -> str:
+        return self.names[self.totals(shares).argmax()]

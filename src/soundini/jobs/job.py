@@ -27,15 +27,16 @@ from soundini.editing.models import weight_hashes
 from soundini.errors import ConfigError, MediaError, Message, on_failure
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.jobs.cues import stored_cues
+from soundini.jobs.heard import read_decided, with_stored_hearing
 from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
 from soundini.jobs.moved import Moves
 from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
-from soundini.legacy.hearing import hear_as
+from soundini.legacy.hearing.releases import hear_as
 from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
-from soundini.models.store import WHISPER, ready_weights
+from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
 from soundini.request.edit import EditRequest, preset_for
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Plugin, hash_inputs
@@ -45,7 +46,7 @@ JOB_PATIENCE = 0.5
 """Seconds to wait for a lock. Processes that check whether a job is running hold it briefly."""
 SECONDS_BETWEEN_STATES = 5.0
 _LOCK = "lock"
-_WINDOW_FILES = r"(\d{5,}|(cues|places|plan)-\d+)\.safetensors"
+_WINDOW_FILES = r"(\d{5,}|(cues|heard|places|plan)-\d+)\.safetensors"
 _FILES = "|".join(map(re.escape, (STATE, RECORD, LOG, LOSSES)))
 _MARKS = {
     RECORD: rb'"token": "[0-9a-f]{8}",\s*"created": |"created": "[^"]*",\s*"request": \{\s*"video": ',
@@ -309,8 +310,6 @@ class Job:
         """
         record = self.record
         require_plugins(record.plugins)
-        if record.request.needs_second_ear:
-            ready_weights(WHISPER)  # without it, the rest could be heard as something else
         moves = Moves.search(record.request, record.inputs, self.folder, moved_to)
         request = moves.of_request(record.request)
         inputs = moves.of_hashes(record.inputs)
@@ -319,13 +318,17 @@ class Job:
             layer = request.layer if request.has_film else place
             request = request.model_copy(update={"output": place, "layer": layer})
         self._refuse(differences(inputs, hash_inputs(request)))
-        edit = yield from preparing_edit(request, pack, adapt=partial(hear_as, self._release))
+        numbers = range(len(request.each))
+        decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
+        adapt = partial(hear_as, __version__ if all(decided) else self._release)
+        edit = yield from preparing_edit(request, pack, adapt=adapt, decided=decided)
         with on_failure(edit.close):
             weights = weight_hashes(edit.pack, *edit.request.recipes)
             notes = [*moves.notes, *edit.notes]
             changed = differences(record.weights, weights)
             self._refuse([name for name in changed if not edit.pack.is_shipped(name)])
-            if changed:
+            # What was heard is stored, or heard again by the same ear, and so are its phrases.
+            if {*changed} - {*(OWN_ENCODERS if all(decided) else [OWN_SOUND_ENCODER])}:
                 # each window needs a single set of weights
                 delete_own(self.folder / STATE, _FILES)
                 notes.append(
@@ -407,14 +410,13 @@ class Job:
                 raise
 
     def as_stored(self, edit: FileEdit) -> FileEdit:
-        """Return an edit with the cue sheets and the plans with which the job began. A new job stores them."""
+        """Return an edit with the hearing, the cue sheets and the plans with which the job began. A new job stores them."""
         folder = make_windows_folder(self.folder)
-        passes = (
-            with_stored_plan(
-                one.cued(stored_cues(one.cues, folder, number)), folder, number, self._release
-            )
-            for number, one in enumerate(edit.passes)
-        )
+        passes = []
+        for number, planned in enumerate(edit.passes):
+            one = with_stored_hearing(planned, folder, number)
+            one = one.cued(stored_cues(one.cues, folder, number))
+            passes.append(with_stored_plan(one, folder, number, self._release))
         return replace(edit, passes=tuple(passes))
 
     def _note_end(self, log: JobLog, error: BaseException | None) -> None:

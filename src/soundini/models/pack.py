@@ -11,9 +11,9 @@ from safetensors import SafetensorError, safe_open
 
 from soundini.base.files import file_hash, is_of_system
 from soundini.errors import Message, ModelError
+from soundini.hearing.ear import embedded_ear
 from soundini.hearing.listener import Listener
 from soundini.hearing.table import SoundClass
-from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import EMBEDDED, embedded_folder
 from soundini.models.ready import READY_PACK, TABLE
 from soundini.models.store import OWN_SOUND_ENCODER, PACKS, SOUND_HEAD, UNETS
@@ -59,7 +59,7 @@ class Pack:
     @property
     def listener(self) -> Listener | None:
         """What tells the kinds of sound apart, or None if the pack has no words for them."""
-        return self.own_listener or embedded_tagger()
+        return self.own_listener or embedded_ear()
 
     @property
     def has_prior(self) -> bool:
@@ -76,6 +76,10 @@ class Pack:
 
     def with_sound_encoder(self, name: str) -> Self:
         """Return the pack with one of our two sound encoders, if it has the other. Both share all large networks."""
+        return self
+
+    def with_prior_for(self, *, pipeline: bool) -> Self:
+        """Return the pack with its prior for the pipeline, or for all else. Only ``paper-small`` has two."""
         return self
 
     def weight_files(self) -> dict[str, Path]:

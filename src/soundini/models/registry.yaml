@@ -27,10 +27,9 @@ dinov2_small:
         - https://huggingface.co/facebook/dinov2-small/resolve/ed25f3a31f01632728cabb09d1542f84ab7b0056/model.safetensors
 
 whisper_tiny:
-  purpose: tells fire, water and weather apart, and feeds our sound encoder (two layers of OpenAI's Whisper, tiny)
+  purpose: only for older jobs and sound encoders that were made with it (two layers of OpenAI's Whisper, tiny)
   licence: Apache-2.0
   numbers: 37760640
-  packs: [paper-small]
   copied: [model.encoder.conv, model.encoder.embed_positions., model.encoder.layers.0., model.encoder.layers.1.]
   sources:
     - file: whisper-tiny.safetensors

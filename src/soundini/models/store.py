@@ -12,7 +12,7 @@ from pydantic.dataclasses import dataclass
 from soundini.base.files import file_hash, home_folder
 from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_yaml
-from soundini.errors import Message, ModelError
+from soundini.errors import ModelError
 
 LIGHT_PACK = "paper-cpu"
 """The pack of the paper whose prior needs no weights."""
@@ -41,10 +41,10 @@ SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audi
 """Published sound encoders for the space of CLIP ViT-B/32, in order of preference."""
 
 OWN_SOUND_ENCODER = "soundini_audio"
-"""The phrases of the tagger's classes, in the same space. They take the place of a missing encoder."""
+"""The phrases of the ear's classes, in the same space. They take the place of a missing encoder."""
 
 SOUND_HEAD = "soundini_head"
-"""Our trained sound encoder, which needs :data:`WHISPER`. One in the models folder takes the place of the package's."""
+"""Our trained sound encoder. One in the models folder takes the place of the package's."""
 
 OWN_ENCODERS = (OWN_SOUND_ENCODER, SOUND_HEAD)
 
@@ -55,11 +55,7 @@ LARGE_PARSER = "dinov2_small"
 """The backbone of the large parser."""
 
 WHISPER = "whisper_tiny"
-"""The backbone of the second ear and of our sound encoder."""
-
-WITHOUT_WHISPER = Message(
-    "phrases stand in for the trained sound encoder, which needs Whisper; run: soundini weights fetch paper-small"
-)
+"""The backbone of the second ear, which only ``legacy`` runs."""
 
 RECOMMENDED = "recommended"
 """Stands for the checkpoints that improve everyday edits, as far as this installation can run them."""
@@ -162,7 +158,7 @@ def fetched_as(name: str) -> list[Entry]:
     """Return the checkpoints that are fetched by a name. The large parser comes with the network for objects."""
     names = [name, LARGE_PARSER] if name == OBJECTS else [name]
     if name == RECOMMENDED:
-        names = [entry.name for entry in entries() if entry.copied]
+        names = [LARGE_PARSER]
         names += [OBJECTS] * can_run_network() + [CLIP] * bool(find_spec("open_clip"))
     return [find_entry(each) for each in names]
 
@@ -248,17 +244,13 @@ def inventory(*, check: bool = False) -> list[Status]:
 def converted_file(name: str) -> Path:
     """Return the path of a converted checkpoint, which may not exist."""
     if name == OWN_SOUND_ENCODER:
-        from soundini.hearing.tagger import TAGGER_FILE  # slow, and --help imports this file
+        from soundini.hearing.ear import EAR_FILE  # slow, and --help imports this file
 
-        return TAGGER_FILE
+        return EAR_FILE
     listed = (entry.converted for entry in entries() if entry.name == name)
     path = models_folder() / (next(listed, "") or f"{name}/model.safetensors")
     is_shipped = name == SOUND_HEAD and not path.is_file()
     return Path(__file__).with_name("sound_head.safetensors") if is_shipped else path
-
-
-def has_second_ear() -> bool:
-    return converted_file(WHISPER).is_file()
 
 
 def ready_weights(name: str, pack: str = "") -> Path:

@@ -26,7 +26,6 @@ from soundini.models.store import (
     SMALL_PACK,
     SOUND_HEAD,
     UNETS,
-    has_second_ear,
 )
 from soundini.request.paths import (
     changed_mask,
@@ -198,7 +197,7 @@ class EditRequest(Section):
         recipe: all settings.
         models: ``embedded``, ``debug`` or a pack's folder.
         prior: takes the place of the pack's: a folder, or ``owner/model@commit`` on the Hub; empty for none.
-        listener: a CLAP that hears in place of the pack's tagger, named in the same way.
+        listener: a CLAP that hears in place of the pack's ear, named in the same way.
         start: first frame (``"48"``) or time (``"2.0s"``) of the part to edit.
         end: one past the last frame, or time.
         also: more sounds, each with its place; each changes the result of those before it.
@@ -303,11 +302,6 @@ class EditRequest(Section):
         """Return the same request with absolute paths, so that it can be used in any folder."""
         return self.with_paths(lambda name: str(Path(name).absolute()))
 
-    @property
-    def needs_second_ear(self) -> bool:
-        """Whether a recipe says that the second ear listens, and does not leave it open."""
-        return any(recipe.sound.second_ear is True for recipe in self.recipes)
-
     def is_same(self, recorded: EditRequest) -> bool:
         """Return whether a recorded edit has the same paths and settings.
 
@@ -334,15 +328,13 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
         window = window.model_copy(update={"frames": theirs.window.frames})
     compute = ours.compute.model_copy(update=chosen)
     mattes = theirs.mattes if ours.mattes == "auto" else ours.mattes
-    sound = ours.sound
-    if sound.second_ear == "auto" or (sound.second_ear and not has_second_ear()):
-        sound = sound.model_copy(update={"second_ear": theirs.sound.second_ear})
+    sound = ours.sound.model_copy(update={"second_ear": theirs.sound.second_ear})
     if sound.speech == "auto":
         sound = sound.model_copy(update={"speech": theirs.sound.speech})
     filled = {"compute": compute, "window": window, "mattes": mattes, "sound": sound}
     encoder = ours.joint.sound_encoder
     is_open = (encoder == "auto" and window.is_pipeline) or (
-        encoder == SOUND_HEAD and not has_second_ear()
+        encoder == SOUND_HEAD and not theirs.sound.second_ear  # which once needed Whisper
     )
     if is_open and theirs.joint.sound_encoder in OWN_ENCODERS:
         filled["joint"] = theirs.joint

@@ -18,8 +18,8 @@ from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK, UNETS
-from soundini.request.ears import with_open_encoder
 from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, drawing_preset, preset_for
+from soundini.request.encoder import with_open_encoder
 
 FIRST_PIPELINE = {"effect.look": 5, "effect.figures": "parsed", "guidance.min_change": 0.05}
 _EARLIER_PIPELINE = (("effect.look", 6), ("effect.look", 8), ("compute.chunk", 0))

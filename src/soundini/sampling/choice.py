@@ -8,7 +8,6 @@ from soundini.kit.effect import Effect
 from soundini.materials.painting import Painting
 from soundini.paper.loop.setup import check_settings
 from soundini.paper.loop.window import OwnTerm
-from soundini.paper.packs.networks import with_small_prior
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.targets import (
     embed_passages,
@@ -48,7 +47,7 @@ def plan_sampling(
     Raises:
         SoundiniError: the models cannot do what the recipe asks for.
     """
-    pack = with_small_prior(pack, for_pipeline=recipe.window.is_pipeline)
+    pack = pack.with_prior_for(pipeline=recipe.window.is_pipeline)
     cues, bounds = write_cues(()), placements.region.bounds
     common = {
         "pack": pack,

@@ -15,8 +15,9 @@ from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.joint.protocol import JointSpace
-from soundini.paper.packs.networks import add_prior, load_denoiser, load_encoders
+from soundini.paper.packs.networks import add_prior, load_encoders
 from soundini.paper.packs.pack import Encoders, ModelPack, check_sound_encoder
+from soundini.paper.packs.priors import load_denoiser
 from soundini.sampling.textures.prior import MaterialDecoder, light_denoiser
 
 

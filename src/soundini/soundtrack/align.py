@@ -16,6 +16,7 @@ from soundini.config.written import parse_band, parse_envelope, parse_points
 from soundini.effects.registry import all_effects
 from soundini.errors import UnheardError
 from soundini.hearing.bands import apply_gains
+from soundini.hearing.ear import embedded_ear
 from soundini.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
 from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger
 from soundini.media.decoding import AUDIBLE_PEAK
@@ -109,6 +110,7 @@ class AlignedSound:
         began: second of the video at which the first frame begins.
         shows_hits: whether the user has chosen an effect with hits. Then no bang is taken for a bump on the microphone.
         after_silence: whether its beginning is an onset.
+        tagger: finds speech and microphone noise in place of the embedded ear.
     """
 
     sound: Sound | None
@@ -119,6 +121,7 @@ class AlignedSound:
     began: float = 0.0
     shows_hits: bool = False
     after_silence: bool = True
+    tagger: Tagger | None = None
 
     @cached_property
     def given_times(self) -> np.ndarray | None:
@@ -205,11 +208,12 @@ class AlignedSound:
         if self.sound is None or self.config.speech == "followed" or self.config.band:
             return None, MicrophoneNoise()
         waveform = resample(self._context().mono(), Tagger.sample_rate).samples[0]
-        of_speech, said = speech_gains(waveform, self.config.second_ear), self.config.heard_as
+        tagger = self.tagger or embedded_ear()
+        of_speech, said = speech_gains(tagger, waveform, self.config), self.config.heard_as
         if self.shows_hits:
             return of_speech, MicrophoneNoise()
         named = named_classes(said or self.called, all_effects())
-        return of_speech, find_microphone_noise(waveform, named, is_said=bool(said))
+        return of_speech, find_microphone_noise(tagger, waveform, named, is_said=bool(said))
 
     @property
     def microphone_noise(self) -> MicrophoneNoise:

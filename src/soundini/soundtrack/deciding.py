@@ -14,7 +14,6 @@ from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.said import faded_shares, tag_of
 from soundini.hearing.table import MOTIONS, SAMPLED, SoundClass
-from soundini.hearing.tagger import MOMENT_SECONDS
 from soundini.soundtrack.names import class_of, sayable, snowy_forms, synonyms
 
 CLOSE = 0.25
@@ -24,6 +23,8 @@ UNSURE = 0.6
 another."""
 CONCEIVABLE = 0.02
 """Probability from which a guess that suits the region replaces an unsure one that does not."""
+SHORTEST_PASSAGE = 0.5
+"""Seconds that a kind must lead between two others to be shown."""
 
 Table = Mapping[str, SoundClass]
 
@@ -62,7 +63,7 @@ def decided(
     for run in runs_of(kinds):
         # While one sound fades into the next, the second guess of both can lead.
         is_inside = chosen and run[-1] + 1 < len(times)
-        if is_inside and times[run[-1] + 1] - times[run[0]] < MOMENT_SECONDS:
+        if is_inside and times[run[-1] + 1] - times[run[0]] < SHORTEST_PASSAGE:
             chosen += chosen[-1:] * len(run)
         else:
             chosen += [_choose(tags[run].mean(0), kinds[run[0]], rows, parts)] * len(run)

@@ -11,11 +11,12 @@ import numpy as np
 from soundini.config.sound import SoundConfig
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError
+from soundini.hearing.ear import Ear
+from soundini.hearing.events import BANGS
 from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.table import SAMPLED, SoundClass, check_columns, read_table
 from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
-from soundini.models.listeners import with_second_ear
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.deciding import Table, decided, meanings, said_shares, with_effects
 from soundini.soundtrack.names import (
@@ -33,6 +34,8 @@ UNNAMED_WEIGHT = 0.03
 """Weight of effects that the sound's name does not mention, if it mentions one."""
 NO_EFFECT_WEIGHT = 0.3
 """Weight of "no effect" then: a name chooses between effects, but hardly says that there is one."""
+AMBIENCE_SHARE = 0.47
+"""Share of an ambience under a bang. The cue sheet favours the likeliest effect, and leaves it about 0.3."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -73,6 +76,8 @@ class SoundTrack:
         is_labelled: whether the user or a text says what the sound is.
         table: what each class looks like; empty if the listener has no table.
         described: class that the edit's text describes, if any.
+        also_heard: the classes of a second sound, such as the ambience beneath a bang; 0 where there is none.
+        is_final: whether it comes from a job, so that nothing is chosen again.
     """
 
     aligned: AlignedSound
@@ -86,6 +91,8 @@ class SoundTrack:
     is_labelled: bool = False
     table: Mapping[str, SoundClass] = field(default_factory=dict)
     described: str = ""
+    also_heard: Classes | None = None
+    is_final: bool = False
 
     @property
     def mean_predicted(self) -> dict[str, float]:
@@ -130,6 +137,7 @@ class SoundTrack:
             predicted_classes=self.predicted_classes[frames],
             chosen_effects=self.chosen_effects[frames],
             chosen_classes=self.chosen_classes[frames],
+            also_heard=self.also_heard and self.also_heard[frames],
         )
 
     def select(self, frames: list[int], span: tuple[float, float]) -> SoundTrack:
@@ -139,6 +147,29 @@ class SoundTrack:
             begin, end = (round(second * sound.sample_rate) for second in span)
             sound = Sound(sound.samples[:, begin:end].copy(), sound.sample_rate)
         return replace(self.at(frames), sound=sound)
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Decided:
+    """What a job has heard and chosen. Most fields are those of :class:`SoundTrack`.
+
+    Args:
+        regions: the parts of the scene that were chosen for each frame, if the user named none.
+    """
+
+    predicted_effects: Classes
+    predicted_classes: Classes
+    chosen_effects: Classes
+    chosen_classes: Classes
+    named: tuple[str, ...]
+    is_labelled: bool
+    table: Mapping[str, SoundClass]
+    regions: tuple[str, ...]
+
+    def along(self, aligned: AlignedSound) -> SoundTrack:
+        """Measure a sound again, and give it these classes."""
+        kept = {name: value for name, value in vars(self).items() if name != "regions"}
+        return SoundTrack(aligned, *aligned.strength(), **kept, is_final=True)
 
 
 def listen(
@@ -161,23 +192,29 @@ def listen(
         UnheardError: the sound is silent along the frames.
         ConfigError: ``said`` names an unknown class.
     """
+    if isinstance(listener, Tagger) and not isinstance(listener, Ear):  # that of an older job
+        aligned = replace(aligned, tagger=listener)
     sound, strength = aligned.strength()
-    predicted_effects = predicted_classes = nothing = Classes(
+    predicted_effects = predicted_classes = also_heard = nothing = Classes(
         (), np.zeros((len(strength), 0), np.float32)
     )
     named: tuple[str, ...] = ()
     table: Mapping[str, SoundClass] = {}
     if listener is not None and aligned.sound is not None:
         if isinstance(listener, Tagger):
-            listener = with_second_ear(listener, aligned.config.second_ear)
-            listener = listener.with_table(aligned.config.table, _effect_named)
+            listener = listener.for_sound(aligned.config).with_table(
+                aligned.config.table, _effect_named
+            )
             table = listener.table
             table = {
                 **table,
                 **{n: x for n, x in (rows or {}).items() if table[n] == read_table()[n]},
             }
         once = aligned.for_tagger() if table else aligned
-        shares = listener(*once.for_network(listener.sample_rate, listener.window_seconds))
+        waveform, times, window = once.for_network(listener.sample_rate, listener.window_seconds)
+        shares = listener(waveform, times, window)
+        if isinstance(listener, Tagger) and window is None:
+            also_heard = Classes(listener.classes, listener.also_heard(waveform, times))
         effects = effects_of(listener)
         called = aligned.called
         if named := tuple(named_classes(called, effects)):
@@ -191,7 +228,7 @@ def listen(
         )
     predicted = predicted_effects, predicted_classes
     track = SoundTrack(aligned, sound, strength, *predicted, nothing, nothing, named, table=table)
-    return choose_classes(track, said, parts)
+    return choose_classes(replace(track, also_heard=also_heard), said, parts)
 
 
 def choose_classes(track: SoundTrack, said: str, parts: Sequence[str]) -> SoundTrack:
@@ -228,6 +265,7 @@ def choose_classes(track: SoundTrack, said: str, parts: Sequence[str]) -> SoundT
         chosen_effects = Classes(
             chosen_effects.names, np.where(is_overruled[:, None], chosen, chosen_effects.shares)
         )
+        chosen_effects = _with_ambience(chosen_effects, track)
     elif said:
         names = sayable(predicted_effects.names)
         chosen_effects = Classes(names, labelled_shares(said, aligned.moments.tolist(), names))
@@ -238,6 +276,20 @@ def choose_classes(track: SoundTrack, said: str, parts: Sequence[str]) -> SoundT
         is_labelled=bool(said),
         table=table,
     )
+
+
+def _with_ambience(effects: Classes, track: SoundTrack) -> Classes:
+    """Keep drawing the effect of an ambience while a bang is heard over it."""
+    if track.also_heard is None or not track.also_heard.shares.any():
+        return effects
+    names, each = np.array(effects.names), np.eye(len(effects.names), dtype=np.float32)
+    beneath = _by_effect(track.also_heard, track.table, effects.names).shares
+    main, second = effects.shares.argmax(1), beneath.argmax(1)
+    are_both = (
+        beneath.any(1) & np.isin(names[main], BANGS) & np.isin(names[second], [*all_effects()])
+    )
+    mixed = (1 - AMBIENCE_SHARE) * each[main] + AMBIENCE_SHARE * each[second]
+    return Classes(effects.names, np.where(are_both[:, None], mixed, effects.shares))
 
 
 def _by_effect(

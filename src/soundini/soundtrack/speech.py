@@ -1,15 +1,13 @@
 """Measure a sound between the words of somebody who talks over it."""
 
-from typing import Literal
-
 import cv2
 import numpy as np
 
+from soundini.config.sound import SoundConfig
 from soundini.hearing.bands import STEP, band_powers
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED
-from soundini.hearing.tagger import embedded_tagger
-from soundini.models.listeners import with_second_ear
+from soundini.hearing.tagger import Tagger
 
 LASTING = (
     *("fire", "rain", "thunderstorm", "sea", "river", "gust", "underwater"),
@@ -18,15 +16,13 @@ LASTING = (
 """Effects of sounds that go on between words. Hits are as short as words, and a singer is part of the music."""
 LASTING_SHARE = 0.25
 """Fraction of a recording that must be of such sounds. Otherwise the voice is what was recorded."""
-SPEECH_LOGIT = -0.5
-"""Logit of the tagger from which somebody speaks."""
 WORD_STEPS = 53
 """Steps within which a voice pauses in every band: 1.2 s. What stays loud for longer, such as a wave or thunder, is kept."""
 FAINTEST = 0.005
 """Power between words, as a fraction of that with them, below which there is only the noise of a room."""
 
 
-def speech_gains(waveform: np.ndarray, second_ear: Literal["auto"] | bool) -> np.ndarray | None:
+def speech_gains(tagger: Tagger, waveform: np.ndarray, config: SoundConfig) -> np.ndarray | None:
     """Compute gains that turn words down to the level of the sound beneath them, one for each :data:`STEP`.
 
     Args:
@@ -35,12 +31,11 @@ def speech_gains(waveform: np.ndarray, second_ear: Literal["auto"] | bool) -> np
     Returns:
         None if nobody speaks, or if there is no lasting sound beneath the voice.
     """
-    tagger = embedded_tagger()
     tags = tagger.cached_tags(waveform)
-    speaks = tags.logits[:, tagger.classes.index("Speech")] > SPEECH_LOGIT
+    speaks = tags.logits[:, tagger.classes.index("Speech")] > tagger.speech_logit
     if not speaks.any():
         return None
-    tagger = with_second_ear(tagger, second_ear)
+    tagger = tagger.for_sound(config)
     effects = tagger.likeliest_effects(tagger.cached_tags(waveform))
     lasts = np.isin(effects, LASTING)
     if lasts.mean() < LASTING_SHARE or not (speaks & lasts).any():

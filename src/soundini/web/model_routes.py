@@ -48,7 +48,7 @@ def add_model_routes(router: APIRouter, service: EditService) -> None:
 
     @router.get("/recommended", tags=["settings"])
     def recommended() -> ClipView:
-        """Say whether all models of the paper's method are installed: CLIP, SAM, DINOv2 and Whisper."""
+        """Say whether all models of the paper's method are installed: CLIP, SAM and DINOv2."""
         return service.recommended.view()
 
     @router.post("/recommended/download", status_code=202, tags=["settings"])

@@ -17,8 +17,8 @@ from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
 from soundini.models.ready import DESCRIBED_PACKS, READY_PACK
 from soundini.models.store import SMALL_PACK
-from soundini.request.ears import with_open_encoder
 from soundini.request.edit import SELF, AddedSound, preset_for, recipe_of_next_sound
+from soundini.request.encoder import with_open_encoder
 from soundini.request.part import part_bounds
 from soundini.request.paths import is_mask_file, keyed_path, sidecar_path
 from soundini.request.record import Record, read_request

@@ -243,6 +243,52 @@ class TrainSceneParser(RunOptions):
 
 
 @dataclass(frozen=True, kw_only=True)
+class TrainEar(RunOptions):
+    """Train the ear, which names sounds, from scratch. The shipped recipe takes over three processor hours.
+
+    It learns YAMNet's features and classes on altered mixtures. Then its head is fitted on the labels. The decoded recordings
+    are kept in the run's folder cache/.
+    """
+
+    data: Positional[Annotated[Path, arg(metavar="DATA")]]
+    """A folder with sounds.csv (columns path and label)."""
+    clones: Annotated[Path, arg(metavar="FOLDER")]
+    """Holds a clone of each source, in OWNER/NAME."""
+    teacher: Annotated[Path, arg(metavar="FILE.tflite")]
+    """YAMNet, from tensorflow/tflite-support. Reading it needs the package ai-edge-litert."""
+    output: Annotated[Path, arg(metavar="FILE.safetensors", aliases=("-o",))]
+    """The weights to write."""
+    sources: Annotated[Path | None, arg(metavar="CSV")] = None
+    """The repositories with recordings. Default: ear-sources.csv in soundini_lab/recipes."""
+
+    def run(self) -> int:
+        from soundini_lab.ear.copies import without_copies
+        from soundini_lab.ear.corpus import load_recordings
+        from soundini_lab.ear.head import VOICED, fit_outputs, hear_examples, write_ear
+        from soundini_lab.ear.mixtures import Mixtures
+        from soundini_lab.ear.sources import CACHE, SOURCES, fill_cache, read_sources
+        from soundini_lab.ear.teacher import Teacher
+        from soundini_lab.ear.training import Lessons, distil, new_network
+        from soundini_lab.recipes import EarRecipe
+
+        recipe, cache = self.settings(EarRecipe), self.run_folder / CACHE
+        sources, teacher = read_sources(self.sources or SOURCES), Teacher.read(self.teacher)
+        watch(fill_cache(sources, self.clones, self.data, teacher, cache), self.run_folder, "ear")
+        recordings = without_copies(load_recordings(cache, sources, self.data), cache)
+        mixtures = Mixtures([each for each in recordings if each.split == "train"])
+        lessons = Lessons(mixtures, teacher, recipe)
+        network = new_network(lessons, recipe.seed)
+        watch(distil(network, lessons, recipe, self.run_folder), self.run_folder, "ear")
+        labelled = Mixtures(
+            [each for each in mixtures.recordings if each.labels and each.seconds >= 2], VOICED
+        )
+        examples = hear_examples(network, labelled, recipe.seed)
+        write_ear(network, fit_outputs(network, examples, recipe.seed), self.output)
+        print(self.output)
+        return 0
+
+
+@dataclass(frozen=True, kw_only=True)
 class TrainSoundEncoder(RunOptions):
     """Train the paper's sound encoder on VGG-Sound, for: soundini weights import FILE.
 
@@ -301,6 +347,7 @@ class TrainSoundEncoder(RunOptions):
         import torch
 
         from soundini.cli.progress import counter
+        from soundini.hearing.ear import EAR_FILE
         from soundini.paper.joint.paper import ClipTowers
         from soundini_lab.data import read_manifest
         from soundini_lab.loop import write_half
@@ -313,7 +360,7 @@ class TrainSoundEncoder(RunOptions):
         }
         check_effects([*pictures.values(), *(row["effect"] for row in rows if row.get("effect"))])
         clip = ClipTowers.from_folder(ready_weights(self.clip).parent)
-        cache = (self.cache or home_folder()) / "sound_views"
+        cache = (self.cache or home_folder()) / "sound_views" / file_hash(EAR_FILE)[:16]
         views, damaged = [], {}
         with counter() as progress:
             for row in progress.track(rows, description="listening to recordings"):
@@ -369,6 +416,7 @@ What = (
     Annotated[TrainPrior, tyro.conf.subcommand("prior")]
     | Annotated[TrainJoint, tyro.conf.subcommand("joint")]
     | Annotated[TrainSoundEncoder, tyro.conf.subcommand("sound-encoder")]
+    | Annotated[TrainEar, tyro.conf.subcommand("ear")]
     | Annotated[TrainJudge, tyro.conf.subcommand("judge")]
     | Annotated[TrainSceneParser, tyro.conf.subcommand("scene-parser")]
     | Annotated[TrainVqgan, tyro.conf.subcommand("vqgan")]

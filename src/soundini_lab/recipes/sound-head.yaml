@@ -1,12 +1,12 @@
 network: head
-steps: 600
+steps: 400
 batch: 192
 lr: 3.0e-3
 ema: 0.98
-width: 768
+width: 384
 dropout: 0.35
 temperature: 0.025
 image_weight: 0.1
 self_weight: 0.1
-look_weight: 12
+look_weight: 5
 guessed_look_weight: 1

@@ -9,7 +9,7 @@ from soundini.media.video import Video
 from soundini.models.config import slim_folder
 from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
 from soundini.paper.geometry import to_model
-from soundini.paper.packs.networks import load_denoiser
+from soundini.paper.packs.priors import load_denoiser
 
 NOISE = torch.randn(1, 3, 64, 112, generator=torch.Generator().manual_seed(0))
 

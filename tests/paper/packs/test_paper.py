@@ -14,7 +14,7 @@ from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.paper import PaperJointSpace
 from soundini.paper.joint.protocol import EmbedsText, OffloadsTowers
-from soundini.paper.packs.networks import load_denoiser
+from soundini.paper.packs.priors import load_denoiser
 from soundini.paper.perceptual.distances import LPIPS, ImageNetDistance, load_perceptual
 from soundini.sampling.packs import load_pack
 

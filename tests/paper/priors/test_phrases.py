@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from soundini.config.sound import SoundConfig
-from soundini.hearing.tagger import embedded_tagger
+from soundini.hearing.ear import embedded_ear
 from soundini.media.synthetic.sounds import crackle
 from soundini.sampling.phrases import phrases_of
 from soundini.scene.parts import PARTS
@@ -16,7 +16,7 @@ from soundini.soundtrack.hearing import hear
 
 @pytest.fixture(scope="module")
 def heard():
-    return hear(crackle(0.5), embedded_tagger(), SoundConfig())
+    return hear(crackle(0.5), embedded_ear(), SoundConfig())
 
 
 @pytest.mark.parametrize(

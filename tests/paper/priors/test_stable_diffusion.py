@@ -15,7 +15,8 @@ from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.loop.window import WindowInputs, count_steps, sample_window
-from soundini.paper.packs.networks import load_denoiser, load_encoders
+from soundini.paper.packs.networks import load_encoders
+from soundini.paper.packs.priors import load_denoiser
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.sampling import trial
 from soundini.sampling.keyframes.planner import LATENT_OVERLAY

@@ -16,12 +16,10 @@ from torch import Tensor, nn
 from soundini.base.dnn import softmax
 from soundini.base.settings_files import read_json
 from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
-from soundini.hearing.networks import STRIDE
 from soundini.hearing.segments import segment_steps, sharpen, smooth
-from soundini.hearing.tagger import TAG_LAYERS
 from soundini.models.config import embedded_folder
 from soundini.models.pack import joint_folder
-from soundini.paper.joint.pooling import SoundSteps, pool_around, pooled_width
+from soundini.paper.joint.pooling import STRIDE, SoundSteps, pool_around, pooled_width
 from soundini.paper.joint.spectrogram import log_power, mel_power, sliding_windows
 from soundini.paper.state_files import loading
 
@@ -254,7 +252,7 @@ class EmbeddedJointSpace(nn.Module):
     """
 
     is_tagged = False
-    """Whether the embedded tagger hears for it."""
+    """Whether the embedded ear hears for it."""
 
     def __init__(
         self,
@@ -419,8 +417,12 @@ class EarlyJointSpace(EmbeddedJointSpace):
 
 
 def without_tags(state: Mapping[str, Tensor]) -> dict[str, Tensor]:
-    """Leave the tagger's own layers out of the weights of a sound network."""
-    return {name: value for name, value in state.items() if not name.startswith(TAG_LAYERS)}
+    """Leave the old tagger's own layers out of the weights of a sound network."""
+    return {
+        name: value
+        for name, value in state.items()
+        if not name.startswith(("wide", "hidden", "out"))
+    }
 
 
 def _floats(path: Path) -> dict[str, Tensor]:

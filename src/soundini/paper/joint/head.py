@@ -1,6 +1,5 @@
-"""Our sound encoder f_s: a trained head that maps the frozen features of the tagger and of Whisper into CLIP's space."""
+"""Our sound encoder f_s: a trained head that maps the frozen features of the ear into CLIP's space."""
 
-from itertools import pairwise
 from pathlib import Path
 from typing import Self
 
@@ -9,26 +8,24 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from soundini.hearing.changes import find_changes
-from soundini.hearing.tagger import MOMENT_SECONDS, Tagger, embedded_tagger, hann_sums
-from soundini.models.listeners import second_ear
-from soundini.models.store import SOUND_HEAD, converted_file, has_second_ear
+from soundini.hearing.ear import Ear, embedded_ear
+from soundini.models.store import SOUND_HEAD, converted_file
 from soundini.paper.joint.paper import ClipTowers
-from soundini.paper.joint.phrases import PhraseSpace
+from soundini.paper.joint.phrases import PhraseSpace, sharpen_probabilities
 from soundini.paper.state_files import loading, read_state
 
 _RESIDUAL = 0.03
-"""Factor on the output of the hidden layer, so that early steps stay near the names of the classes."""
-_REACH = 1.0
+"""Factor on the output of the hidden layer, so that early steps stay near the vectors of the classes."""
+_REACH = 2.0
 """Seconds on either side of a moment whose windows are averaged."""
 
 
 class SoundHead(nn.Module):
-    """Mixes the names of the classes by their probabilities, and adds what a hidden layer reads in all features.
+    """Mixes a vector for each class by its share, and adds what a hidden layer reads in the features.
 
     Attributes:
-        projection: to the principal components of the features, less their ``mean``.
-        names: their embeddings less the mean one. Only the two layers are trained.
+        projection: standardises the features, less their ``mean``.
+        names: the vectors of the classes, which are their phrases in CLIP. Only the two layers are trained.
     """
 
     mean: Tensor
@@ -54,56 +51,47 @@ class SoundHead(nn.Module):
             head.load_state_dict(state, assign=True)
         return head.requires_grad_(False)
 
-    def project(self, features: Tensor) -> tuple[Tensor, Tensor]:
-        """Return the components and the probabilities of :meth:`~soundini.hearing.second_ear.SecondEar.features`."""
-        features, probabilities = features.tensor_split([len(self.mean)], -1)
-        return (features - self.mean) @ self.projection, probabilities
-
-    def forward(self, components: Tensor, probabilities: Tensor, dropout: float = 0.0) -> Tensor:
+    def forward(self, features: Tensor, shares: Tensor, dropout: float = 0.0) -> Tensor:
+        components = (features - self.mean) @ self.projection
         hidden = F.dropout(F.gelu(self.hidden(F.dropout(components, dropout))), dropout)
-        named = F.normalize(probabilities @ self.names, dim=-1)
+        named = F.normalize(shares @ self.names, dim=-1)
         return F.normalize(named + _RESIDUAL * self.out(hidden), dim=-1)
 
 
 class HeadSpace(PhraseSpace):
     """CLIP's towers, with our trained sound encoder. The phrases remain for sounds that a user names."""
 
-    def __init__(self, clip: ClipTowers, tagger: Tagger, head: Path) -> None:
-        super().__init__(clip, tagger)
+    def __init__(self, clip: ClipTowers, ear: Ear, head: Path) -> None:
+        super().__init__(clip, ear)
         self.head = SoundHead.from_file(head)
-        self.window_seconds = 10.0
-        # Without Whisper it still loads, so that an edit can go on with the phrases.
-        self._ear = second_ear() if has_second_ear() else None
 
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
     ) -> Tensor:
-        """Embed a window of 3 s that slides between sudden changes, and never across one.
+        """Embed the windows around each time, and none beyond a change of sound.
 
         Args:
             window_seconds: how far on either side these windows are averaged.
         """
-        samples, seconds = waveform.numpy(force=True), times.cpu()
-        changes = find_changes(samples)
-        parts = torch.bucketize(seconds * self.sample_rate, torch.tensor(changes[1:-1]), right=True)
-        z = torch.zeros(len(times), self.dim)
-        for number, (first, stop) in enumerate(pairwise(changes)):
-            if (rows := parts == number).any():
-                moments = self._embed_moments(samples[first:stop], window_seconds or _REACH)
-                at = (seconds[rows] - first / self.sample_rate) / MOMENT_SECONDS
-                at = at.float().clamp(0, len(moments) - 1)
-                z[rows] = moments[at.long()].lerp(moments[at.ceil().long()], at.frac()[:, None])
-        return F.normalize(z).to(waveform.device)
+        samples, seconds = waveform.numpy(force=True), times.numpy(force=True)
+        shares = sharpen_probabilities(self.ear(samples, seconds), self.ear.table)
+        return self.embed_heard(shares, samples, seconds, window_seconds).to(waveform.device)
 
-    def _embed_moments(self, samples: np.ndarray, seconds: float) -> Tensor:
-        features, weights = (self._ear or second_ear()).features(samples)
-        z = self.head(*self.head.project(torch.from_numpy(features).to(self.head.mean)))
-        sums = hann_sums(z.numpy(force=True) * weights[:, None], round(seconds / MOMENT_SECONDS))
-        return F.normalize(torch.from_numpy(sums)).float()
+    def embed_heard(
+        self, shares: np.ndarray, samples: np.ndarray, times: np.ndarray, reach: float | None
+    ) -> Tensor:
+        """Embed a sound whose classes are already decided, ``[T, classes]``. The result is on the CPU."""
+        ear = self.ear
+        if len(self.head.mean) != ear.feature_count:  # a user trained it on the older ears
+            from soundini.legacy.hearing.second_ear import second_ear
+
+            ear = second_ear()
+        features = ear.features_at(samples, times, reach or _REACH)
+        return self.head(*map(self.head.mean.new_tensor, (features, shares))).cpu()
 
 
 def own_space(name: str, clip: ClipTowers) -> PhraseSpace:
     """Build the joint space of ``soundini_head`` or ``soundini_audio`` around a loaded CLIP."""
     if name == SOUND_HEAD:
-        return HeadSpace(clip, embedded_tagger(), converted_file(name))
-    return PhraseSpace(clip, embedded_tagger())
+        return HeadSpace(clip, embedded_ear(), converted_file(name))
+    return PhraseSpace(clip, embedded_ear())

@@ -7,10 +7,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.hearing.ear import Ear
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SoundClass
-from soundini.hearing.tagger import Tagger
-from soundini.models.listeners import with_second_ear
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
 from soundini.paper.joint.protocol import EmbedsText
 
@@ -36,20 +35,19 @@ def embed_phrases(space: EmbedsText, phrases: Sequence[str]) -> Tensor:
 
 
 class PhraseSpace(ClipSpace):
-    """CLIP's towers, with the tagger as the sound encoder."""
+    """CLIP's towers, with the ear as the sound encoder."""
 
-    def __init__(self, clip: ClipTowers, tagger: Tagger) -> None:
+    def __init__(self, clip: ClipTowers, ear: Ear) -> None:
         super().__init__(clip)
-        self.tagger = tagger
-        self.sample_rate = tagger.sample_rate
-        self.window_seconds = tagger.window_seconds
+        self.ear = ear
+        self.sample_rate = ear.sample_rate
+        self.window_seconds = ear.window_seconds
 
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
     ) -> Tensor:
-        listener = with_second_ear(self.tagger)
-        shares = listener(waveform.numpy(force=True), times.numpy(force=True), window_seconds)
-        return self.embed_classes(shares, self.tagger.table).to(waveform.device)
+        shares = self.ear(waveform.numpy(force=True), times.numpy(force=True), window_seconds)
+        return self.embed_classes(shares, self.ear.table).to(waveform.device)
 
     def embed_classes(self, shares: np.ndarray, table: Mapping[str, SoundClass]) -> Tensor:
         """Mix the phrases of the classes of a table: ``[T, classes]`` -> ``[T, dim]``, on the CPU."""

@@ -10,8 +10,8 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.hearing.networks import STRIDE
-
+STRIDE = 8
+"""Columns of the spectrogram in a step of the sound network."""
 BANDS = 6
 """Number of bands whose level is measured, in addition to the total level."""
 

@@ -1,19 +1,13 @@
 """Load the networks of a pack: the embedded one, one of the paper's, or a folder."""
 
-from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
-from weakref import WeakKeyDictionary
 
 import torch
-from torch import nn
 
-from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
-from soundini.hearing.tagger import embedded_tagger
-from soundini.models.config import SLIM_FILE, embedded_folder, read_config, slim_folder
-from soundini.models.hub import SLIM_UNET, variant_in
+from soundini.hearing.ear import embedded_ear
+from soundini.models.config import embedded_folder, read_config
 from soundini.models.pack import find_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import (
@@ -27,139 +21,13 @@ from soundini.models.store import (
     paper_weights,
     ready_weights,
 )
-from soundini.paper.arithmetic import pick_memory_format
-from soundini.paper.diffusion.adm import TIMESTEP_KEY, WEIGHTS_FILE, load_unet, unet_class
-from soundini.paper.diffusion.denoiser import ConditionEmbedding, UNetDenoiser, precision_of
-from soundini.paper.diffusion.prior import Prior
-from soundini.paper.diffusion.schedule import NoiseSchedule
-from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.head import own_space
 from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
-from soundini.paper.packs.pack import PRIOR_FILES, Encoders, ModelPack, check_sound_encoder
-from soundini.paper.state_files import loading, read_state
-
-_MAX_LAYERS = 32
-_MAX_LEVELS = 16
-"""Limits of a U-Net, well above those of the largest known one."""
-_OTHER_PRIORS: WeakKeyDictionary[Prior, Prior] = WeakKeyDictionary()
-"""For a loaded prior of ``paper-small``, its other one."""
-
-
-def load_denoiser(
-    folder: Path,
-    config: Mapping[str, Any],
-    dtype: torch.dtype | None,
-    device: torch.device | str = "cpu",
-    *,
-    half: bool = False,
-) -> UNetDenoiser:
-    """Load a pixel-space U-Net in diffusers format, an ADM or a slim prior.
-
-    Args:
-        folder: a folder with ``unet/`` and ``scheduler/``, or with ``config.json``, ``scheduler_config.json`` and the weights. It
-            also has ``condition.safetensors`` if the network takes an embedding.
-        config: settings from ``pack.json``: ``unshuffle``, ``clip_xstart``, ``sees_source``, ``needs``.
-        dtype: arithmetic of the network: None for float32, otherwise the type for autocast.
-        half: store the weights in ``dtype`` instead of using autocast. This halves the memory of weights and activations.
-    """
-    layout = pick_memory_format(torch.device(device))
-    unet_folder = folder / "unet" if (folder / "unet").is_dir() else folder
-    remedy = "it must be in diffusers format, with safetensors weights and a scheduler_config.json"
-    with loading("a diffusion model", folder, remedy):
-        settings = read_json(unet_folder / "config.json")
-        if settings.get("_class_name") == SLIM_UNET:
-            return _load_slim(unet_folder, settings, config, dtype).to(device)
-        scheduler_file = folder / "scheduler" / "scheduler_config.json"
-        if not scheduler_file.exists():
-            scheduler_file = folder / "scheduler_config.json"
-        scheduler = read_json(scheduler_file)
-        unshuffle = int(config.get("unshuffle", 1))
-        sees_source = bool(config.get("sees_source", False))
-        channels = settings["in_channels"] // unshuffle**2
-        expected = 7 if sees_source else 3
-        if channels != expected:
-            raise ValueError(
-                f"unshuffled by {unshuffle} it takes {channels} channels, not {expected}"
-            )
-        _check_settings(settings)
-        unet = _load_unet(unet_folder, settings, layout)
-        if half and dtype is not None:
-            unet = nn.Module.to(unet, dtype)
-            dtype = None
-        denoiser = UNetDenoiser(
-            unet,
-            NoiseSchedule.from_diffusers(scheduler),
-            prediction_type=scheduler.get("prediction_type", "epsilon"),
-            unshuffle=unshuffle,
-            stride=unshuffle * 2 ** (len(settings["block_out_channels"]) - 1),
-            autocast=dtype,
-            clip_xstart=bool(config.get("clip_xstart", scheduler.get("clip_sample", False))),
-            num_classes=settings.get("num_class_embeds"),
-            condition=ConditionEmbedding.from_folder(folder),
-            sees_source=sees_source,
-            memory_format=layout,
-        )
-        denoiser.needs = frozenset(config.get("needs", ()))
-        return denoiser.to(device)
-
-
-def _load_slim(
-    folder: Path, settings: Mapping[str, Any], config: Mapping[str, Any], dtype: torch.dtype | None
-) -> SlimDenoiser:
-    widths, depths = settings["widths"], settings["depths"]
-    _check_settings({"block_out_channels": widths, "layers_per_block": max(depths)})
-    with torch.device("meta"):
-        unet = SlimUNet(widths, depths)
-    state = read_state(folder / WEIGHTS_FILE)
-    unet.load_state_dict({name: value.float() for name, value in state.items()}, assign=True)
-    denoiser = SlimDenoiser(unet, dtype)
-    denoiser.needs = frozenset(config.get("needs", ()))
-    return denoiser
-
-
-def _check_settings(settings: Any) -> None:
-    """Refuse a configuration from which no network can be built."""
-    layers = settings.get("layers_per_block", 1)
-    if not (isinstance(layers, int) and 0 < layers <= _MAX_LAYERS):
-        raise ValueError(f"layers_per_block {layers} is not from 1 to {_MAX_LAYERS}")
-    if not 0 < len(settings["block_out_channels"]) <= _MAX_LEVELS:
-        raise ValueError(f"block_out_channels must have 1 to {_MAX_LEVELS} levels")
-
-
-def _load_unet(folder: Path, settings: Mapping[str, Any], layout: torch.memory_format) -> nn.Module:
-    try:
-        return _copied(load_unet(folder), layout)
-    except (OSError, RuntimeError):
-        if TIMESTEP_KEY in settings:  # an ADM U-Net, which diffusers may not be able to build
-            raise
-    # the weights are in several files or in half precision, or use the layer names of early checkpoints
-    unet = unet_class().from_pretrained(
-        folder,
-        variant=variant_in(folder),
-        use_safetensors=True,
-        torch_dtype=torch.float32,
-        low_cpu_mem_usage=False,
-    )
-    if not isinstance(unet, unet_class()):
-        raise ValueError("it is not a UNet2DModel")
-    return unet
-
-
-def _copied(unet: nn.Module, layout: torch.memory_format) -> nn.Module:
-    """Copy memory-mapped weights as float32.
-
-    The memory format is the best one for the device. A single tensor that is still mapped would keep the whole file in memory.
-    """
-    for parameter in unet.parameters():
-        memory_format = layout if parameter.ndim == 4 else torch.contiguous_format
-        parameter.data = parameter.detach().to(
-            torch.float32, memory_format=memory_format, copy=True
-        )
-    return unet
-
+from soundini.paper.packs.pack import Encoders, ModelPack, check_sound_encoder
+from soundini.paper.packs.priors import SmallPriors, load_denoiser, with_prior_files
 
 _RAFT_ITERATIONS = 20
 
@@ -172,12 +40,15 @@ def add_prior(
     *,
     for_pipeline: bool = False,
 ) -> ModelPack:
-    """Load the U-Net of the pack whose encoders these are. ``paper-small`` has one for the pipeline, and one for all else."""
+    """Load the U-Net of the pack whose encoders these are. Of the two of ``paper-small``, the other can follow later."""
     if isinstance(encoders, ModelPack):
         return encoders
     if str(name) == SMALL_PACK:
-        encoders = replace(encoders, weights=_small_weights(encoders, for_pipeline))
-        return ModelPack(**vars(encoders), denoiser=_load_small(for_pipeline, device, dtype))
+        encoders = replace(
+            encoders, weights=with_prior_files(encoders.weight_files(), for_pipeline)
+        )
+        prior = (priors := SmallPriors()).load(for_pipeline, device, dtype)
+        return ModelPack(**vars(encoders), denoiser=prior, priors=priors)
     if encoders.folder is None:
         unet = models_folder() / UNETS[encoders.name]
         small = converted_file("secondary")
@@ -197,33 +68,6 @@ def add_prior(
             sound_dim=encoders.joint.dim,
         )
     return ModelPack(**vars(encoders), denoiser=denoiser)
-
-
-def with_small_prior(pack: ModelPack, *, for_pipeline: bool) -> ModelPack:
-    """Change between the two priors of ``paper-small``. Any other prior stays."""
-    prior = pack.denoiser
-    if not prior.is_shipped or isinstance(prior, SlimDenoiser) == for_pipeline:
-        return pack
-    dtype, other = precision_of(prior), _OTHER_PRIORS.get(prior)
-    if other is None or (other.device, precision_of(other)) != (prior.device, dtype):
-        autocast = None if dtype == torch.float32 else dtype
-        other = _OTHER_PRIORS[prior] = _load_small(for_pipeline, pack.device, autocast)
-    return replace(pack, denoiser=other, weights=_small_weights(pack, for_pipeline))
-
-
-@torch.inference_mode(False)
-def _load_small(for_pipeline: bool, device: torch.device | str, dtype: torch.dtype | None) -> Prior:
-    folder = slim_folder() if for_pipeline else embedded_folder()
-    prior = load_denoiser(folder, read_config(folder), dtype, device)
-    prior.is_shipped = True
-    return prior
-
-
-def _small_weights(encoders: Encoders, for_pipeline: bool) -> dict[str, Path]:
-    slim = {SLIM_FILE: slim_folder() / WEIGHTS_FILE}
-    embedded = {name: embedded_folder() / name for name in PRIOR_FILES}
-    others = {n: file for n, file in encoders.weight_files().items() if n not in slim | embedded}
-    return others | (slim if for_pipeline else embedded)
 
 
 def load_encoders(
@@ -275,7 +119,7 @@ def _paper_encoders(
         perceptual_folder=models_folder() / "lpips",
         weights=weights,
         sound_encoder=sound_encoder,
-        own_listener=embedded_tagger() if name == SMALL_PACK else None,
+        own_listener=embedded_ear() if name == SMALL_PACK else None,
         is_described=name in LAPTOP_PACKS,
     )
 

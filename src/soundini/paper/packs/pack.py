@@ -10,12 +10,12 @@ import torch
 from safetensors.torch import load_file
 
 from soundini.errors import ModelError, Option
+from soundini.hearing.ear import embedded_ear
 from soundini.hearing.listener import Listener
-from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import SLIM_FILE, embedded_folder
 from soundini.models.pack import Pack
 from soundini.models.store import CLIP, OWN_ENCODERS, SMALL_PACK, converted_file, models_folder
-from soundini.paper.diffusion.denoiser import CONDITION_FILE
+from soundini.paper.diffusion.denoiser import precision_of
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.flow.protocol import FlowEstimator
@@ -25,10 +25,8 @@ from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.joint.protocol import EmbedsText, JointSpace, NamesSounds
+from soundini.paper.packs.priors import PRIOR_FILES, SmallPriors, with_prior_files
 from soundini.paper.state_files import read_state
-
-PRIOR_FILES = ("unet/diffusion_pytorch_model.safetensors", CONDITION_FILE)
-"""The weights of the embedded prior, in its folder."""
 
 
 class TextureDecoder(Protocol):
@@ -63,7 +61,7 @@ class Encoders(Pack):
         if self.own_listener is not None:
             return self.own_listener
         if getattr(self.joint, "is_tagged", False) or isinstance(self.joint, PhraseSpace):
-            return embedded_tagger()
+            return embedded_ear()
         return JointListener(self.joint) if isinstance(self.joint, NamesSounds) else None
 
     @property
@@ -121,12 +119,21 @@ class ModelPack(Encoders):
         secondary_file: weights of a small denoiser for gradients, or None.
         decoder: turns what the prior samples into materials, or None if it samples frames.
         has_objects: whether a program has put in networks that no weight file describes.
+        priors: both priors of ``paper-small``, of which ``denoiser`` is one.
     """
 
     denoiser: Prior = field(kw_only=True)
     secondary_file: Path | None = field(default=None, kw_only=True)
     decoder: TextureDecoder | None = field(default=None, kw_only=True)
     has_objects: bool = field(default=False, kw_only=True)
+    priors: SmallPriors | None = field(default=None, kw_only=True)
+
+    def with_prior_for(self, *, pipeline: bool) -> Self:
+        if self.priors is None or not self.denoiser.is_shipped:
+            return self
+        prior = self.priors.load(pipeline, self.device, precision_of(self.denoiser))
+        weights = with_prior_files(self.weight_files(), pipeline)
+        return self if prior is self.denoiser else replace(self, denoiser=prior, weights=weights)
 
     @property
     def has_looks(self) -> bool:

@@ -15,12 +15,12 @@ from soundini.errors import ConfigError, ModelError
 from soundini.models.compute import pick_device
 from soundini.models.hub import latent_refused
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LIGHT_PACK, SMALL_PACK, WITHOUT_WHISPER, has_second_ear
+from soundini.models.store import LIGHT_PACK
 from soundini.paper.arithmetic import check_sampling
 from soundini.paper.diffusion.denoiser import UNetDenoiser, precision_of
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow
-from soundini.paper.packs.networks import add_prior, load_encoders, with_small_prior
+from soundini.paper.packs.networks import add_prior, load_encoders
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo
@@ -33,7 +33,7 @@ class BasePipeline:
     def __init__(self, pack: ModelPack) -> None:
         check_pixel_model(pack)
         self._given_prior = pack.denoiser  # it moves too, since it shares the other networks
-        self.pack = pack = with_small_prior(pack, for_pipeline=True)
+        self.pack = pack = pack.with_prior_for(pipeline=True)
         self.config = PipelineConfig.of(pack)
         pack.with_sound_encoder(self.config.sound_encoder)  # loads it now, like the other networks
         self._progress_bar_config: dict[str, Any] = {}
@@ -64,8 +64,6 @@ class BasePipeline:
         pack = add_prior(encoders, name, device, autocast, for_pipeline=True)
         for note in pack.substitutes():
             warnings.warn(str(note), stacklevel=3)
-        if pack.name == SMALL_PACK and not has_second_ear():
-            warnings.warn(str(WITHOUT_WHISPER), stacklevel=3)
         return cls(pack).to(dtype)
 
     @torch.inference_mode(False)

@@ -12,11 +12,9 @@ from soundini.config.section import Section, settings_from
 from soundini.models.config import read_config
 from soundini.models.store import (
     OWN_ENCODERS,
-    OWN_SOUND_ENCODER,
     SMALL_PACK,
     SOUND_HEAD,
     UNETS,
-    has_second_ear,
 )
 from soundini.paper.guidance.views import AugmentConfig
 from soundini.paper.joint.phrases import PhraseSpace
@@ -61,7 +59,7 @@ class PipelineConfig(Section):
     """Our trained encoder or the phrases of a classifier, as in ``joint.sound_encoder``. ``auto`` is the pack's own, and a
     pack with somebody else's encoder keeps that."""
     second_ear: bool = True
-    """Let Whisper help that classifier, if it is installed."""
+    """No effect. It is kept for programs that set it."""
     segment_seconds: float | None = None
     """Length of the sound around a frame, or None for the encoder's own, which is ten seconds with ``paper-256``.
     ``soundini_head`` averages its windows this far on either side."""
@@ -98,10 +96,7 @@ class PipelineConfig(Section):
         config = cls.from_recipe(load_preset(PIPELINE))
         if pack.sound_encoder not in OWN_ENCODERS or not isinstance(pack.joint, PhraseSpace):
             return config
-        is_there = has_second_ear()
-        return config.replace(
-            sound_encoder=SOUND_HEAD if is_there else OWN_SOUND_ENCODER, second_ear=is_there
-        )
+        return config.replace(sound_encoder=SOUND_HEAD)
 
     @classmethod
     def from_recipe(cls, recipe: Recipe) -> PipelineConfig:

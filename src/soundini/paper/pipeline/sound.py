@@ -8,7 +8,6 @@ from torch import Tensor
 from soundini.config.presets import PIPELINE, load_preset
 from soundini.errors import ConfigError
 from soundini.media.sound import Sound, resample
-from soundini.models.store import SOUND_HEAD
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.joint.samples import embed_samples
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, scale_to_reference
@@ -36,7 +35,6 @@ def hear_audio(
         update={
             "heard_as": said,
             "envelope": "loudness" if config.follow_loudness else "off",
-            "second_ear": config.second_ear or config.sound_encoder == SOUND_HEAD,
             "window": config.segment_seconds or 0,
         }
     )
@@ -47,7 +45,7 @@ def hear_audio(
 def embed_audio(pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray) -> Tensor:
     pack = pack.with_sound_encoder(config.sound_encoder)
     if isinstance(joint := pack.joint, PhraseSpace):
-        track = hear_audio(pack, config, sound, times)  # the tagger remembers what it has heard
+        track = hear_audio(pack, config, sound, times)  # the ear remembers what it has heard
         return as_targets(pack, embed_moments(track, pack), choose_looks(track, pack, "").by_frame)
     waveform = resample(sound, joint.sample_rate).samples[0]
     if getattr(joint, "front_end", None) is PAPER_FRONT_END:

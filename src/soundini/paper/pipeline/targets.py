@@ -12,9 +12,7 @@ from torch import Tensor
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import LOOKS, ShownLooks, blazes, is_sky, is_water
 from soundini.hearing.table import SAMPLED, Look, SoundClass, read_table
-from soundini.hearing.tagger import MOMENT_SECONDS, Tagger
-from soundini.models.listeners import with_second_ear
-from soundini.paper.geometry import ramp
+from soundini.hearing.tagger import Tagger
 from soundini.paper.joint.head import HeadSpace
 from soundini.paper.joint.looks import TEMPLATES, Looks
 from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
@@ -34,8 +32,8 @@ ENCODER_WINDOW = 3.0
 """Seconds of sound around a frame that a published encoder gets, unless ``sound.window`` says otherwise."""
 PASSAGE_SHARE = 0.3
 """Probability that the class of a passage gets in addition at each moment. It decides where nothing like it is heard."""
-AGREEMENT = (0.25, 0.55)
-"""Cosines with the phrases of the class between which the trained encoder takes over."""
+MOMENT_SECONDS = 0.5
+"""Time between the guesses from which the phrases of a frame are mixed."""
 SHARE_STEPS = 16
 """Steps to which the shares of classes are rounded, so that a steady sound has a steady target."""
 LOUD = ("intense, dramatic and powerful", "a huge bright burst", "a dazzling flash")
@@ -79,7 +77,9 @@ def embed_moments(track: SoundTrack, pack: ModelPack, words: str = "") -> Tensor
     """Embed like :func:`embed_passages`, but let our own encoders follow the sound within a passage."""
     if words or not isinstance(pack.joint, PhraseSpace):
         return embed_passages(track, pack, words)
-    return with_trained_encoder(embed_track(follow_moments(track, pack), pack.joint), track, pack)
+    if isinstance(pack.joint, HeadSpace):
+        return with_trained_encoder(embed_track(track, pack.joint), track, pack)
+    return embed_track(follow_moments(track, pack), pack.joint)
 
 
 def embed_passages(track: SoundTrack, pack: ModelPack, words: str) -> Tensor:
@@ -130,27 +130,17 @@ def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -
 def with_trained_encoder(phrases: Tensor, track: SoundTrack, pack: ModelPack) -> Tensor:
     """Replace the embeddings of the phrases by those of our trained encoder, if the pack has it.
 
-    What a user says stays: by ``heard_as``, or in a row of the table.
+    The encoder is given the class of each passage, by which the region and the compositor go too. What a user says stays: by
+    ``heard_as``, or in a row of the table.
     """
     joint = pack.joint
-    may_listen = track.table and track.aligned.config.second_ear and not track.is_labelled
-    if not (isinstance(joint, HeadSpace) and may_listen):
+    if not (isinstance(joint, HeadSpace) and track.table) or track.is_labelled:
         return phrases
-    z = embed_samples(joint, *track.aligned.for_network(joint.sample_rate, joint.window_seconds))
-    shipped = read_table()
-    is_shipped = np.array([row == shipped.get(name) for name, row in track.table.items()])
-    classes, times = track.chosen_classes.shares.argmax(1), track.aligned.times
-    is_open = torch.from_numpy(is_shipped[classes, None])
-    # The region and the compositor go by the class, so the picture must not contradict it.
-    # The encoder times a change more exactly, so near one it may show either class.
-    near = np.searchsorted(times[:-1], times + MOMENT_SECONDS * np.array([[-1], [0], [1]]))
-    near = torch.from_numpy(np.where(classes[near] == classes, near[1], near))
-    agreement = (
-        (pack.looks.distinct(z) * pack.looks.distinct(phrases)[near]).sum(2, keepdim=True).amax(0)
-    )
-    return F.normalize(
-        phrases.lerp(pack.looks.as_captions(z), is_open * ramp(agreement, *AGREEMENT))
-    )
+    around = track.aligned.for_tagger().for_network(joint.sample_rate, joint.window_seconds)
+    z = joint.embed_heard(_shares_of(track.chosen_classes, joint.ear.classes), *around)
+    is_shipped = np.array([row == read_table().get(name) for name, row in track.table.items()])
+    is_open = torch.from_numpy(is_shipped[track.chosen_classes.shares.argmax(1), None])
+    return torch.where(is_open, pack.looks.as_captions(z), phrases)
 
 
 def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
@@ -161,7 +151,7 @@ def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
     tagger, aligned = pack.listener, track.aligned
     if track.is_labelled or not (track.table and isinstance(tagger, Tagger)):
         return track
-    tagger = with_second_ear(tagger, aligned.config.second_ear)
+    tagger = tagger.for_sound(aligned.config)
     waveform, times, window = aligned.for_network(tagger.sample_rate, tagger.window_seconds)
     # The median drops a guess of one moment, and the mean of three medians smooths the rest.
     times, rows = np.unique(np.round(4 * times) / 4, return_inverse=True)

@@ -6,12 +6,11 @@ import torch
 from safetensors.numpy import load_file, save_file
 
 from soundini.errors import ModelError
-from soundini.hearing.second_ear import FEATURES, HEAD_FILE, KINDS, SecondEar
-from soundini.hearing.tagger import embedded_tagger
-from soundini.hearing.whisper import LAYERS, PREFIX, WIDTH, WhisperEncoder, input_features
+from soundini.legacy.hearing.second_ear import FEATURES, HEAD_FILE, KINDS, SecondEar, second_ear
+from soundini.legacy.hearing.tagger import old_tagger
+from soundini.legacy.hearing.whisper import LAYERS, PREFIX, WIDTH, WhisperEncoder, input_features
 from soundini.media.synthetic.sounds import shower
 from soundini.media.synthetic.synthetic import SYNTHETIC
-from soundini.models.listeners import with_second_ear
 from soundini.models.store import WHISPER, converted_file
 from voices import RATE, voice
 
@@ -96,7 +95,7 @@ def test_the_head_is_small():
 
 def test_the_head_overrules_the_tagger_and_a_table_still_applies(hearing_only):
     ear, rain = hearing_only("sea"), shower(3.0).samples[0]
-    assert (effect_of(embedded_tagger(), rain), effect_of(ear, rain)) == ("rain", "sea")
+    assert (effect_of(old_tagger(), rain), effect_of(ear, rain)) == ("rain", "sea")
     assert (
         effect_of(ear.with_table('class,effect\nOcean,smoke\n"Waves, surf",smoke'), rain) == "smoke"
     )
@@ -118,11 +117,8 @@ def test_whisper_hears_a_sound_once_in_short_blocks(seconds, blocks):
     assert encoder.lengths == [16_000 * block for block in blocks]
 
 
-def test_the_tagger_is_alone_without_the_download_and_a_damaged_one_is_named():
-    tagger = embedded_tagger()
-    assert with_second_ear(tagger) is tagger
+def test_a_damaged_download_is_named():
     converted_file(WHISPER).parent.mkdir(parents=True)
     converted_file(WHISPER).write_bytes(b"junk")
-    assert with_second_ear(tagger, False) is tagger
     with pytest.raises(ModelError, match=r"is damaged.*weights fetch whisper_tiny"):
-        with_second_ear(tagger)
+        second_ear()

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from soundini.hearing.changes import find_changes
+from soundini.legacy.hearing.changes import find_changes
 
 RATE = 44_100
 SECONDS = np.arange(6 * RATE) / RATE

@@ -1,1 +1,0 @@
-"""The data and the training of the sound tagger. ``bench/train_tagger.py`` runs them."""

@@ -1,9 +1,0 @@
-steps: 4200
-frozen: 200
-fixed_layers: 5
-batch: 32
-lr: 2e-3
-trunk_lr: 0.015
-decay: 0.45
-ema: 0.99
-save_every: 100

@@ -1,0 +1,140 @@
+"""The ear: one small network that names sounds second by second. ``soundini train ear`` trains it."""
+
+import json
+from collections.abc import Iterator, Sequence
+from functools import cache
+from pathlib import Path
+
+import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
+from safetensors import safe_open
+
+from soundini.base.dnn import reading_weights, softmax
+from soundini.hearing.network import WindowNetwork
+from soundini.hearing.passages import Division, divide
+from soundini.hearing.segments import hann_sums, interpolated
+from soundini.hearing.spectra import (
+    BANDS,
+    COLUMN_RATE,
+    COLUMN_SAMPLES,
+    WINDOW_COLUMNS,
+    band_magnitudes,
+    band_power,
+    network_input,
+)
+from soundini.hearing.table import Kinds
+from soundini.hearing.tagger import Tagger
+from soundini.hearing.windows import HOP, HOP_COLUMNS, STEP, STEP_COLUMNS, Span, Windows
+
+EAR_FILE = Path(__file__).parents[1] / "models" / "ear.safetensors"
+OUTPUTS = ("logits", "features", "scores")
+"""The linear layers that read the hidden one, named after the fields of :class:`~soundini.hearing.windows.Windows`."""
+_CHUNK_COLUMNS = 40 * HOP_COLUMNS
+"""Columns that are analysed at once, which limits the memory."""
+_MARGIN = 2
+"""Columns at the ends of a chunk that would hear its padding."""
+_POOLED_BANDS = 4
+_FADE = 0.2
+"""Seconds in which the shares of one passage turn into those of the next."""
+
+
+class Ear(Tagger[Windows]):
+    """Hears windows of about a second, four times a second. The gain makes no difference."""
+
+    speech_logit = -2.5
+
+    def __init__(self, path: Path = EAR_FILE) -> None:
+        with reading_weights(path, "the ear") as weights, safe_open(path, "np") as file:
+            super().__init__(tuple(json.loads(file.metadata()["classes"])))
+            self._network = WindowNetwork(weights)
+            self._layers = {n: (weights[f"{n}.weight"].T, weights[f"{n}.bias"]) for n in OUTPUTS}
+
+    @property
+    def feature_count(self) -> int:
+        return len(self._layers["features"][1])
+
+    def tag_waveform(self, waveform: np.ndarray) -> Windows:
+        chunks = list(self._tag_chunks(waveform))
+        return Windows(**{name: np.concatenate([x[name] for x in chunks]) for name in chunks[0]})
+
+    def divide(self, tags: Windows) -> Division:
+        return divide(tags, Kinds.of(self.table))
+
+    def shares(self, tags: Windows) -> np.ndarray:
+        passages = self.divide(tags).passages
+        return np.array([each.shares for each in passages])[_numbers_at(passages, tags.times)]
+
+    def shares_at(
+        self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None
+    ) -> np.ndarray:
+        tags = self.cached_tags(waveform)
+        if window_seconds is not None:
+            scores = _running_mean(tags.scores, np.sqrt(tags.power), window_seconds / 2)
+            return interpolated(times, tags.times, softmax(scores, 1))
+        spans = self.divide(tags).foreground
+        fades = [min(_FADE, each.seconds) / 2 for each in spans]
+        ends = [(x.first * STEP + n, x.stop * STEP - n) for x, n in zip(spans, fades, strict=True)]
+        return interpolated(times, np.ravel(ends), np.repeat([x.shares for x in spans], 2, 0))
+
+    def also_heard(self, waveform: np.ndarray, times: np.ndarray) -> np.ndarray:
+        shares = super().also_heard(waveform, times)
+        for each in self.divide(self.cached_tags(waveform)).background:
+            shares[(times >= each.first * STEP) & (times < each.stop * STEP)] = each.shares
+        return shares
+
+    def features_at(self, waveform: np.ndarray, times: np.ndarray, reach: float) -> np.ndarray:
+        """Average the features for some seconds on either side of each time, but never across a change of sound: ``[T, F]``."""
+        tags = self.cached_tags(waveform)
+        spans = self.divide(tags).foreground
+        numbers = _numbers_at(spans, times)
+        features = np.zeros((len(times), self.feature_count), np.float32)
+        for number in np.unique(numbers):
+            rows, weights = tags.weights_in(spans[number].first, spans[number].stop)
+            means, inside = _running_mean(tags.features[rows], weights, reach), numbers == number
+            features[inside] = interpolated(times[inside], tags.times[rows], means)
+        return features
+
+    def _listen(self, windows: np.ndarray) -> dict[str, np.ndarray]:
+        hidden = self._network(network_input(windows))
+        return {name: hidden @ weight + bias for name, (weight, bias) in self._layers.items()}
+
+    def _tag_chunks(self, waveform: np.ndarray) -> Iterator[dict[str, np.ndarray]]:
+        """Yield the fields of :class:`Windows` in parts. A sound that is shorter than a window is followed by silence."""
+        if (missing := WINDOW_COLUMNS * COLUMN_SAMPLES - len(waveform)) > 0:
+            waveform = np.pad(waveform, (0, missing))
+        last = len(waveform) // COLUMN_SAMPLES - WINDOW_COLUMNS
+        starts = np.append(np.arange(0, last - HOP_COLUMNS // 2, HOP_COLUMNS), last)
+        for first in range(0, last + 1, _CHUNK_COLUMNS):
+            stop, before = first + _CHUNK_COLUMNS, min(first, _MARGIN)
+            begin, end = np.multiply(
+                (first - before, stop + WINDOW_COLUMNS + _MARGIN), COLUMN_SAMPLES
+            )
+            columns = band_magnitudes(waveform[begin:end])[before:]
+            own = starts[(starts >= first) & (starts < stop)]
+            windows = sliding_window_view(columns, (WINDOW_COLUMNS, BANDS))[own - first, 0]
+            yield {
+                "times": (own + WINDOW_COLUMNS / 2) / COLUMN_RATE,
+                "power": np.square(windows).mean((1, 2)),
+                "spectra": _pooled(columns if stop > last else columns[:_CHUNK_COLUMNS]),
+                **self._listen(windows),
+            }
+
+
+def _pooled(columns: np.ndarray) -> np.ndarray:
+    steps = len(columns) // STEP_COLUMNS
+    power = band_power(columns[: steps * STEP_COLUMNS])
+    return power.reshape(steps, STEP_COLUMNS, -1, _POOLED_BANDS).mean((1, 3))
+
+
+def _numbers_at(spans: Sequence[Span], times: np.ndarray) -> np.ndarray:
+    return np.searchsorted([each.first * STEP for each in spans[1:]], times, "right")
+
+
+def _running_mean(rows: np.ndarray, weights: np.ndarray, seconds: float) -> np.ndarray:
+    column, reach = weights[:, None] + 1e-12, round(seconds / HOP)
+    return hann_sums(rows * column, reach) / hann_sums(column, reach)
+
+
+@cache
+def embedded_ear() -> Ear:
+    return Ear()

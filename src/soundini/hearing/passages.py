@@ -1,0 +1,158 @@
+"""Divide a sound of any length into passages of one kind each.
+
+Viterbi proposes a border wherever the guess of the windows changes, and the spectrum places it exactly. Then the weakest
+borders are removed one by one, and each joined passage is named anew, until the sound itself changes at all that remain.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from itertools import pairwise
+
+import cv2
+import numpy as np
+
+from soundini.base.dnn import softmax
+from soundini.base.runs import runs
+from soundini.hearing.borders import evidence_of_change, is_crossfade
+from soundini.hearing.events import BANGS, STORM, Event, find_events
+from soundini.hearing.segments import segment_steps, sharpen
+from soundini.hearing.table import Kinds
+from soundini.hearing.windows import HOP, STEP, WINDOW, Span, Windows
+
+_PENALTY = 2.0
+"""Log likelihood in nats that a proposed border must gain."""
+_DOUBT = 0.01
+"""Share that every kind is given, so that a single certain window proposes nothing."""
+_REACH = round(0.6 / STEP)
+"""Steps by which a proposed border may move."""
+_AROUND, _AUDIBLE = round(4 / HOP) + 1, 0.1
+"""Windows among which the loudest is found, and the fraction of its amplitude below which a window counts less."""
+_CLAP, _FAINT_CLAP, _RUMBLE = 0.5, 0.02, 6.0
+"""Shares of thunder from which a second of rain holds a clap: in any case, and if its bass rises by this factor."""
+_STORM_STEPS = round(10 / STEP)
+"""Steps on either side of a clap in which rain is a thunderstorm."""
+_STORM_SHARE = 0.85
+"""Most of the rain that becomes a thunderstorm. With the rest, a file that is called rain stays rain."""
+
+
+@dataclass(frozen=True)
+class Division:
+    """What is heard along a sound.
+
+    Args:
+        passages: cover the sound, without the events over them.
+        foreground: the same, interrupted by bangs.
+        background: the second sound wherever there are two.
+    """
+
+    passages: Sequence[Span]
+    foreground: Sequence[Span]
+    background: Sequence[Span]
+
+
+@lru_cache(maxsize=4)
+def divide(windows: Windows, kinds: Kinds) -> Division:
+    events = list(find_events(windows, kinds))
+    calm = _without_bangs(windows, events)
+    one_storm = with_one_storm(kinds)
+    joined = _joined(calm, one_storm, propose_passages(calm, one_storm))
+    passages = [part for each in joined for part in _with_storms(calm, kinds, each)]
+    foreground, background = passages, []
+    for event in events:
+        sound = event.sound
+        around = next(each for each in passages if each.stop > (sound.first + sound.stop) // 2)
+        leads = event.is_bang or kinds.likeliest(around.shares) == kinds.likeliest(sound.shares)
+        background.append(event.ambience if leads else sound)
+        if event.is_bang and kinds.likeliest(around.shares) not in BANGS:
+            before = [
+                replace(x, stop=min(x.stop, sound.first))
+                for x in foreground
+                if x.first < sound.first
+            ]
+            after = [
+                replace(x, first=max(x.first, sound.stop))
+                for x in foreground
+                if x.stop > sound.stop
+            ]
+            foreground = [*before, sound, *after]
+    return Division(passages, foreground, background)
+
+
+def with_one_storm(kinds: Kinds) -> Kinds:
+    """Count thunder as rain, so that a clap is no passage of its own."""
+    return Kinds(tuple(STORM[0] if kind in STORM else kind for kind in kinds.of_class))
+
+
+def _without_bangs(windows: Windows, events: Sequence[Event]) -> Windows:
+    """Silence the windows that hear a bang, so that it neither names nor divides its ambience."""
+    power = windows.power.copy()
+    for bang in (each.sound for each in events if each.is_bang):
+        reached = bang.first * STEP - WINDOW / 2, bang.stop * STEP + WINDOW / 2
+        power[slice(*np.searchsorted(windows.times, reached))] = 0
+    return replace(windows, power=power)
+
+
+def propose_passages(windows: Windows, kinds: Kinds) -> list[Span]:
+    amplitudes = np.sqrt(windows.power)[:, None]
+    loudest = cv2.dilate(amplitudes, np.ones((_AROUND, 1), np.uint8))
+    weights = (amplitudes / (_AUDIBLE * loudest + 1e-12)).clip(max=1)
+    weights[[0, -1]] *= 2  # they alone hear the ends
+    shares = kinds.totals(softmax(windows.scores, 1))
+    rows = segment_steps(weights * np.log(shares + _DOUBT), _PENALTY)[1:]
+    firsts = [0, *(round((windows.times[row] - HOP / 2) / STEP) for row in rows)]
+    borders = {*sharpen(windows.decibels.T, firsts, _REACH), len(windows.spectra)}
+    return [windows.span(*ends) for ends in pairwise(sorted(borders))]
+
+
+def _joined(windows: Windows, kinds: Kinds, spans: list[Span]) -> list[Span]:
+    """Remove the weakest border until all are evident, and then the passages that only mix their neighbours."""
+
+    @lru_cache(maxsize=4 * len(spans))
+    def evidence(before: Span, after: Span) -> float:
+        return evidence_of_change(windows, kinds, before, after)
+
+    while len(spans) > 1:
+        weakest, at = min((evidence(*pair), n) for n, pair in enumerate(pairwise(spans)))
+        mixed = (n for n in range(len(spans) - 2) if is_crossfade(windows, *spans[n : n + 3]))
+        if weakest < 0:
+            spans[at : at + 2] = [windows.span(spans[at].first, spans[at + 1].stop)]
+        elif (at := next(mixed, None)) is not None:
+            before, middle, after = spans[at : at + 3]
+            border = (middle.first + middle.stop) // 2
+            spans[at : at + 3] = replace(before, stop=border), replace(after, first=border)
+        else:
+            break
+    return spans
+
+
+def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span]:
+    """Count the rain around a clap of thunder as a thunderstorm. In a mean over time, a few claps would be lost."""
+    is_rain, is_thunder = (np.equal(kinds.of_class, kind) for kind in STORM)
+    if kinds.likeliest(passage.shares) not in STORM:
+        yield passage
+        return
+    length, second = passage.stop - passage.first, round(1 / STEP)
+    is_stormy = np.zeros(length, bool)
+    bass = windows.spectra[passage.steps, :3].sum(1)
+    usual = np.median(bass + 0.1 * windows.spectra[passage.steps].sum(1))
+    for step in range(0, length, second // 2):
+        first, rumbles = passage.first + step, bass[step : step + second].mean() > _RUMBLE * usual
+        thunder = windows.span(first, min(first + second, passage.stop)).shares @ is_thunder
+        if thunder > (_FAINT_CLAP if rumbles else _CLAP):
+            is_stormy[max(0, step - _STORM_STEPS) : step + _STORM_STEPS] = True
+    if not is_stormy.any():
+        yield passage
+        return
+    for first, stop in runs(~is_stormy):
+        lull = windows.span(passage.first + first, passage.first + stop)
+        is_stormy[first:stop] = (
+            stop - first < _STORM_STEPS or kinds.likeliest(lull.shares) != STORM[0]
+        )
+    for first, stop in pairwise([0, *(np.flatnonzero(np.diff(is_stormy)) + 1).tolist(), length]):
+        part = windows.span(passage.first + first, passage.first + stop)
+        moved, thunder = (
+            _STORM_SHARE * is_stormy[first] * is_rain * part.shares,
+            is_thunder * (part.shares + 1e-9),
+        )
+        yield replace(part, shares=part.shares - moved + moved.sum() * thunder / thunder.sum())

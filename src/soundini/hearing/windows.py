@@ -1,0 +1,81 @@
+"""What the ear hears in the windows of a sound, and in any span of them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from soundini.base.dnn import softmax
+from soundini.hearing.spectra import COLUMN_RATE, WINDOW_COLUMNS
+from soundini.hearing.tagger import Tags
+
+WINDOW = WINDOW_COLUMNS / COLUMN_RATE
+HOP_COLUMNS, STEP_COLUMNS = 25, 5
+HOP, STEP = HOP_COLUMNS / COLUMN_RATE, STEP_COLUMNS / COLUMN_RATE
+"""Seconds from one window to the next, and from one spectrum to the next."""
+_OVERHANG = 0.07
+"""Seconds by which a window reaches beyond a span for its weight to fall by a factor of e."""
+
+
+@dataclass(frozen=True, eq=False)
+class Windows(Tags):
+    """The tags of the ear.
+
+    Args:
+        features: centred, and independent of the gain, ``[windows, F]``.
+        scores: logits of a softmax that chooses the main sound, ``[windows, classes]``.
+        spectra: power of a few bands at every :data:`STEP`, ``[steps, bands]``.
+    """
+
+    features: np.ndarray
+    scores: np.ndarray
+    spectra: np.ndarray
+
+    @cached_property
+    def decibels(self) -> np.ndarray:
+        """The spectra, down to 60 dB below their peak."""
+        return 10 * np.log10(self.spectra + 1e-6 * self.spectra.max() + 1e-20)
+
+    def weights_in(self, first: int, stop: int) -> tuple[slice, np.ndarray]:
+        """Return the windows that describe some steps, and weights that add up to 1.
+
+        Louder windows count more, so the pause between two knocks is still heard as knocking. Those that also hear the
+        neighbours only count if there are no others.
+        """
+        begin, end = first * STEP, stop * STEP
+        rows = slice(*np.searchsorted(self.times, (begin - WINDOW, end + WINDOW)))
+        before, after = begin - self.times[rows], self.times[rows] - end
+        outside = (before + WINDOW / 2).clip(0) + (after + WINDOW / 2).clip(0)
+        weights = (np.sqrt(self.power[rows]) + 1e-9) * np.exp(-outside / _OVERHANG)
+        return rows, (weights / weights.sum()).astype(np.float32)
+
+    def span(self, first: int, stop: int) -> Span:
+        rows, weights = self.weights_in(first, stop)
+        features = weights @ self.features[rows]
+        features /= np.linalg.norm(features) + 1e-9
+        return Span(first, stop, softmax(weights @ self.scores[rows], 0), features)
+
+
+@dataclass(frozen=True, eq=False)
+class Span:
+    """Some steps of a sound, heard as a whole.
+
+    Args:
+        shares: the probability of each class.
+        features: of unit length.
+    """
+
+    first: int
+    stop: int
+    shares: np.ndarray
+    features: np.ndarray
+
+    @property
+    def steps(self) -> slice:
+        return slice(self.first, self.stop)
+
+    @property
+    def seconds(self) -> float:
+        return (self.stop - self.first) * STEP

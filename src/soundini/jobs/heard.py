@@ -1,0 +1,100 @@
+"""Store what a job heard and chose to show, so that its finished samples still fit when a later release hears otherwise."""
+
+from contextlib import suppress
+from dataclasses import fields, replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from pydantic import TypeAdapter
+
+from soundini.base.sealed import read_sealed, write_sealed
+from soundini.editing.passes import Pass
+from soundini.hearing.looks import Flowing
+from soundini.hearing.table import Look, SoundClass
+from soundini.soundtrack.dynamics import Dynamics
+from soundini.soundtrack.hearing import Classes, Decided
+
+_CLASSES = ("predicted_effects", "predicted_classes", "chosen_effects", "chosen_classes")
+_CURVES = tuple(each.name for each in fields(Dynamics) if each.name not in ("look", "flowing"))
+_TABLE, _LOOKS = TypeAdapter(dict[str, SoundClass]), TypeAdapter(list[SoundClass | Look])
+_FLOWING = TypeAdapter(list[Flowing])
+_DAMAGED = (FileNotFoundError, NotADirectoryError, LookupError, TypeError, ValueError)
+
+_Stored = tuple[dict[str, np.ndarray], dict[str, Any]]
+
+
+def read_decided(folder: Path, number: int, frames: int) -> Decided | None:
+    """Return what a job holds about the sound of one of its passes, or None if that is missing or damaged."""
+    with suppress(*_DAMAGED):
+        arrays, facts = read_sealed(_file(folder, number)) or ({}, {})
+        classes = {n: Classes(tuple(facts[n]), arrays[n][arrays[f"{n}.rows"]]) for n in _CLASSES}
+        if all(each.shares.shape == (frames, len(each.names)) for each in classes.values()):
+            return Decided(
+                **classes,
+                named=tuple(facts["named"]),
+                is_labelled=facts["is_labelled"],
+                table=_TABLE.validate_python(facts["table"]),
+                regions=tuple(facts["regions"]),
+            )
+    return None
+
+
+def with_stored_hearing(one: Pass, folder: Path, number: int) -> Pass:
+    """Return a pass whose sampler has the targets and the dynamics with which its job began. A new job stores all it heard."""
+    with suppress(*_DAMAGED):
+        if read_decided(folder, number, len(one.cues)):
+            return _restored(one, *read_sealed(_file(folder, number)) or ({}, {}))
+    (arrays, facts), (more_arrays, more_facts) = _of_track(one), _of_sampler(one)
+    write_sealed(_file(folder, number), arrays | more_arrays, facts | more_facts)
+    return one
+
+
+def _file(folder: Path, number: int) -> Path:
+    return folder / f"heard-{number}.safetensors"
+
+
+def _of_track(one: Pass) -> _Stored:
+    track, arrays = one.track, {}
+    facts = {
+        "named": track.named,
+        "is_labelled": track.is_labelled,
+        "table": _TABLE.dump_python(dict(track.table), mode="json"),
+        "regions": one.region.suited,
+    }
+    for name in _CLASSES:  # the frames of a passage share one row
+        classes: Classes = getattr(track, name)
+        is_new = np.append(True, np.diff(classes.shares, axis=0).any(1))
+        arrays |= {name: classes.shares[is_new], f"{name}.rows": is_new.cumsum() - 1}
+        facts[name] = classes.names
+    return arrays, facts
+
+
+def _of_sampler(one: Pass) -> _Stored:
+    arrays = {"embeds": one.sampler.embeds.float().numpy(force=True)} if one.sampler else {}
+    if not (sampler := one.scene_sampler):
+        return arrays, {}
+    dynamics = sampler.dynamics
+    numbers = {look: number for number, look in enumerate(dict.fromkeys(dynamics.look))}
+    arrays |= {name: getattr(dynamics, name) for name in _CURVES}
+    arrays |= {"look": np.array([*map(numbers.get, dynamics.look)]), "overlaid": sampler.overlaid}
+    return arrays, {
+        "looks": _LOOKS.dump_python([*numbers], mode="json"),
+        "flowing": _FLOWING.dump_python([*dynamics.flowing], mode="json"),
+        "kinds": [*sampler.kinds],
+    }
+
+
+def _restored(one: Pass, arrays: dict[str, np.ndarray], facts: dict[str, Any]) -> Pass:
+    if one.sampler is None:
+        return one
+    embeds = one.sampler.embeds.new_tensor(arrays["embeds"])
+    if one.scene_sampler is None:
+        return replace(one, sampler=replace(one.sampler, embeds=embeds))
+    dynamics = Dynamics(
+        **{name: arrays[name] for name in _CURVES},
+        look=np.fromiter(_LOOKS.validate_python(facts["looks"]), object)[arrays["look"]],
+        flowing=np.fromiter(_FLOWING.validate_python(facts["flowing"]), object),
+    )
+    shown = {"dynamics": dynamics, "kinds": facts["kinds"], "overlaid": arrays["overlaid"]}
+    return replace(one, sampler=replace(one.scene_sampler, embeds=embeds, **shown))

@@ -1,0 +1,61 @@
+"""Label recordings by their paths, with the rules of ``recipes/ear-labels.yaml``."""
+
+import re
+from functools import cache
+from pathlib import Path, PurePosixPath
+from typing import Any
+
+import numpy as np
+
+from soundini.base.settings_files import read_yaml
+from soundini.hearing.table import SAMPLED, read_table
+
+LABELS = Path(__file__).parents[1] / "recipes" / "ear-labels.yaml"
+_ESC_FILE = re.compile(r"(?<![\d-])[1-5]-\d+-[A-Z]-([1-4]?\d)\b")
+
+
+def labels_of(origin: str, path: str, seconds: float, *, is_test: bool) -> tuple[str, ...]:
+    """Return the classes that a path names, in the order of their words. Any of them is right."""
+    rules, whole_path = _rules(), f"{origin}/{path}"
+    if patterns := rules["collections"].get(origin):
+        found = (names for text, names in patterns.items() if re.search(text, path, re.IGNORECASE))
+        return tuple(next(found, ()))
+    if numbered := _ESC_FILE.search(path):
+        return tuple(rules["esc50"][int(numbered[1])])
+    for name, rule in rules["paths"].items():
+        if _whole_words(rule["words"]).search(_words(whole_path)):
+            return (name,) if seconds >= float(rule["seconds"]) else ()
+    file = PurePosixPath(whole_path)
+    stem, with_folder = _words(file.stem), _words(f"{file.parent.name} {file.stem}")
+    if _whole_words(rules["unsure"]).search(with_folder):
+        return ()
+    named = _named("classes", stem) or _named("classes", with_folder)
+    return named if is_test else named or _named("more", stem)
+
+
+@cache
+def same_picture() -> np.ndarray:
+    """Return which classes have the same effect or first phrase, ``bool [classes, classes]``. Confusing them costs nothing."""
+    shown = [r.phrases[0] if r.effect == SAMPLED else r.effect for r in read_table().values()]
+    return np.equal.outer(shown, shown)
+
+
+@cache
+def _named(section: str, text: str) -> tuple[str, ...]:
+    found = {name: _whole_words(rule).search(text) for name, rule in _rules()[section].items()}
+    places = {name: match.start() for name, match in found.items() if match}
+    return tuple(sorted(places, key=places.__getitem__))
+
+
+@cache
+def _rules() -> Any:
+    return read_yaml(LABELS)
+
+
+@cache
+def _whole_words(pattern: str) -> re.Pattern[str]:
+    return re.compile(rf"\b(?:{pattern.replace('| ', '|')})\b")
+
+
+def _words(text: str) -> str:
+    return " ".join(re.findall(r"[a-z]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", text).lower()))

@@ -1,0 +1,79 @@
+"""The ear's network for training. ``soundini.hearing.network`` runs its weights without torch."""
+
+import torch
+from torch import Tensor, nn
+
+from soundini.hearing.spectra import BANDS, MIDDLE
+from soundini_lab.ear.teacher import Lesson
+
+FEATURES = 512
+_FINE, _COARSE, _TOP, _WIDE = 112, 224, 768, 96
+
+
+def _unit(
+    inputs: int, outputs: int, size: int | tuple[int, int] = 3, stride: int = 1
+) -> nn.Sequential:
+    rows, columns = (size, size) if isinstance(size, int) else size
+    convolution = nn.Conv2d(inputs, outputs, size, stride, (rows // 2, columns // 2), bias=False)
+    return nn.Sequential(convolution, nn.BatchNorm2d(outputs), nn.ReLU(inplace=True))
+
+
+class _Residual(nn.Module):
+    def __init__(self, channels: int, hidden: int) -> None:
+        super().__init__()
+        self.narrow, self.widen = _unit(channels, hidden), _unit(hidden, channels, 1)[:2]
+
+    def forward(self, x: Tensor) -> Tensor:
+        return x + self.widen(self.narrow(x))
+
+
+class EarNetwork(nn.Module):
+    """A residual network on the teacher's bands, beside a small one that takes all bands as channels.
+
+    Args:
+        lesson: an example, which gives the sizes of the outputs.
+    """
+
+    def __init__(self, lesson: Lesson) -> None:
+        super().__init__()
+        self.fine = nn.Sequential(
+            _unit(1, 16, 5, stride=2),
+            _unit(16, 48, stride=2),
+            _Residual(48, 32),
+            _unit(48, _FINE, stride=2),
+            *(_Residual(_FINE, 64) for _ in range(2)),
+        )
+        self.coarse = nn.Sequential(
+            _unit(_FINE, _COARSE, stride=2), *(_Residual(_COARSE, 128) for _ in range(3))
+        )
+        self.top = nn.Sequential(_unit(_COARSE, 320, stride=2), _unit(320, _TOP, 1))
+        self.wide = nn.Sequential(
+            _unit(BANDS, 48, (5, 1), 2), _unit(48, 64, (3, 1), 2), _unit(64, _WIDE, (3, 1), 2)
+        )
+        self.hidden = _unit(_FINE + _COARSE + _TOP + _WIDE, FEATURES, 1)
+        self.tags = nn.Linear(FEATURES, lesson.logits.shape[1])
+        self.labels = nn.Linear(FEATURES, lesson.logits.shape[1])
+        self.to_fine = nn.Linear(_FINE, lesson.fine.shape[1])
+        self.to_coarse = nn.Linear(_COARSE, lesson.coarse.shape[1])
+        self.to_features = nn.Linear(FEATURES, lesson.features.shape[1])
+        self.to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
+
+    def forward(self, windows: Tensor) -> tuple[Tensor, Lesson]:
+        """Return the features of windows ``[N, columns, BANDS]``, and what the teacher is expected to say."""
+        x = (windows + 1.5) / 2
+        # The teacher pads after its input. Reversed, our cells lie on its cells.
+        fine = self.fine(x[:, None, :, MIDDLE].flip(2, 3))
+        coarse = self.coarse(fine)
+        maps = fine, coarse, self.top(coarse), self.wide(x.mT[..., None])
+        pooled = torch.cat([each.mean((2, 3), keepdim=True) for each in maps], 1)
+        features = self.hidden(pooled).flatten(1)
+        return features, Lesson(
+            self.to_fine(fine.movedim(1, 3).flip(1, 2)).movedim(3, 1),
+            self.to_coarse(coarse.movedim(1, 3).flip(1, 2)).movedim(3, 1),
+            self.to_features(features),
+            self.logits(features),
+        )
+
+    def logits(self, features: Tensor) -> Tensor:
+        """Predict the teacher's logits, most of which lie far below 0."""
+        return 3 * self.tags(features) - 8

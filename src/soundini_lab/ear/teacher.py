@@ -1,0 +1,99 @@
+"""YAMNet as plain convolutions, so that its inner layers can be read and no logit is rounded."""
+
+import importlib
+import zipfile
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple, Self
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.errors import ConfigError
+from soundini.hearing.spectra import MIDDLE
+from soundini.hearing.table import read_table
+
+_LAYERS = 27
+_STRIDED = (0, 3, 7, 11, 23)
+_POOLED = (10, 16, 22, 26)
+_FINE, _COARSE = 10, 22
+_FIRST_TENSOR, _CLASSIFIER_TENSOR = 33, 116
+"""Indices in the file. Each layer has a kernel, a bias and an output."""
+_BATCH = 8
+"""Windows whose activations fit the processor's cache."""
+
+
+class Lesson(NamedTuple):
+    """What the teacher says of ``N`` windows, or what the student takes it to say."""
+
+    fine: Tensor
+    """An early feature map, ``[N, C, 12, 8]``."""
+    coarse: Tensor
+    """A late one, ``[N, C, 6, 4]``."""
+    features: Tensor
+    logits: Tensor
+    """Of the classes of the table."""
+
+
+@dataclass(frozen=True, eq=False)
+class Teacher:
+    """A MobileNet, given by the kernel and the bias of each layer."""
+
+    layers: Sequence[tuple[Tensor, Tensor]]
+    classifier: tuple[Tensor, Tensor]
+
+    @classmethod
+    def read(cls, path: Path) -> Self:
+        """Read the quantised file of tensorflow/tflite-support."""
+        try:
+            with zipfile.ZipFile(path) as archive:
+                names = archive.read("yamnet_label_list.txt").decode().splitlines()
+            model = importlib.import_module("ai_edge_litert.interpreter").Interpreter(str(path))
+        except (OSError, KeyError, zipfile.BadZipFile):
+            raise ConfigError(
+                "{file} is not YAMNet with its labels; name the .tflite file of tensorflow/tflite-support",
+                file=path,
+            ) from None
+        except ImportError:
+            raise ConfigError(
+                "the teacher needs its runtime; install it with: pip install ai-edge-litert"
+            ) from None
+        details = {each["index"]: each for each in model.get_tensor_details()}
+
+        def tensor(index: int) -> Tensor:
+            x, steps = model.get_tensor(index), details[index]["quantization_parameters"]
+            axis = steps["quantized_dimension"] if x.ndim > 1 else 0
+            x = (np.moveaxis(x, axis, -1) - steps["zero_points"]) * steps["scales"]
+            return torch.from_numpy(np.moveaxis(x, -1, axis)).float()
+
+        layers = []
+        for number in range(_LAYERS):
+            index = _FIRST_TENSOR + 3 * number
+            kernel = tensor(index).permute((3, 0, 1, 2) if number % 2 else (0, 3, 1, 2))
+            layers.append((kernel.clone(memory_format=torch.channels_last), tensor(index + 1)))
+        rows = [names.index(name) for name in read_table()]
+        return cls(layers, (tensor(_CLASSIFIER_TENSOR)[rows], tensor(_CLASSIFIER_TENSOR + 1)[rows]))
+
+    @torch.no_grad()
+    def __call__(self, windows: Tensor) -> Lesson:
+        """Listen to inputs of the ear's network, ``[N, columns, bands]``."""
+        parts = map(self._listen, windows[:, None, :, MIDDLE].split(_BATCH))
+        return Lesson(*map(torch.cat, zip(*parts, strict=True)))
+
+    def _listen(self, x: Tensor) -> Lesson:
+        maps = {}
+        for number, (kernel, bias) in enumerate(self.layers):
+            groups = len(kernel) if number % 2 else 1
+            if number in _STRIDED:
+                x = F.conv2d(F.pad(x, (0, 1, 0, 1)), kernel, bias, stride=2, groups=groups)
+            else:
+                x = F.conv2d(x, kernel, bias, padding=kernel.shape[2] // 2, groups=groups)
+            x.clamp_(0, 6)
+            if number in _POOLED:
+                maps[number] = x
+        means = [each.mean((2, 3)) for each in maps.values()]
+        logits = F.linear(means[-1], *self.classifier)
+        return Lesson(maps[_FINE], maps[_COARSE], torch.cat(means, 1).sqrt(), logits)

@@ -34,7 +34,7 @@ def test_it_prints_a_json_object_for_each_file(run, fire):
     assert code == 0
     one, two = (json.loads(line) for line in out.splitlines())
     assert one == two
-    assert set(one) == {"file", "mean", "times", "shares", "classes", "phrase"}
+    assert set(one) == {"file", "mean", "times", "shares", "classes", "also", "phrase"}
     assert one["file"] == str(fire)
     assert set(one["mean"]) == set(one["shares"]) >= set(sound_classes("embedded"))
     assert next(iter(one["mean"])) == "fire"

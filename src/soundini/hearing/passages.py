@@ -17,7 +17,7 @@ from soundini.base.runs import runs
 from soundini.hearing.borders import evidence_of_change, is_crossfade
 from soundini.hearing.events import BANGS, STORM, Event, find_events
 from soundini.hearing.segments import segment_steps, sharpen
-from soundini.hearing.table import Kinds
+from soundini.hearing.table import Kinds, read_table
 from soundini.hearing.windows import HOP, STEP, WINDOW, Span, Windows
 
 _PENALTY = 2.0
@@ -30,6 +30,8 @@ _AROUND, _AUDIBLE = round(4 / HOP) + 1, 0.1
 """Windows among which the loudest is found, and the fraction of its amplitude below which a window counts less."""
 _CLAP, _FAINT_CLAP, _RUMBLE = 0.5, 0.02, 6.0
 """Shares of thunder from which a second of rain holds a clap: in any case, and if its bass rises by this factor."""
+_SILENT, _PAUSE = 1e-7, round(1.5 / STEP)
+"""Fraction of the highest power below which there is silence, and the steps of it that belong to the sound beside it."""
 _STORM_STEPS = round(10 / STEP)
 """Steps on either side of a clap in which rain is a thunderstorm."""
 _STORM_SHARE = 0.85
@@ -42,7 +44,7 @@ class Division:
 
     Args:
         passages: cover the sound, without the events over them.
-        foreground: the same, interrupted by bangs.
+        foreground: the same, interrupted by bangs and long silences.
         background: the second sound wherever there are two.
     """
 
@@ -65,18 +67,25 @@ def divide(windows: Windows, kinds: Kinds) -> Division:
         leads = event.is_bang or kinds.likeliest(around.shares) == kinds.likeliest(sound.shares)
         background.append(event.ambience if leads else sound)
         if event.is_bang and kinds.likeliest(around.shares) not in BANGS:
-            before = [
-                replace(x, stop=min(x.stop, sound.first))
-                for x in foreground
-                if x.first < sound.first
-            ]
-            after = [
-                replace(x, first=max(x.first, sound.stop))
-                for x in foreground
-                if x.stop > sound.stop
-            ]
-            foreground = [*before, sound, *after]
+            foreground = _interrupted(foreground, sound)
+    for silence in _silences(windows):
+        foreground = _interrupted(foreground, silence)
     return Division(passages, foreground, background)
+
+
+def _interrupted(spans: Sequence[Span], by: Span) -> list[Span]:
+    before = (replace(x, stop=min(x.stop, by.first)) for x in spans if x.first < by.first)
+    after = (replace(x, first=max(x.first, by.stop)) for x in spans if x.stop > by.stop)
+    return [*before, by, *after]
+
+
+def _silences(windows: Windows) -> Iterator[Span]:
+    """Yield the middle of each silence that is too long for a pause."""
+    power, shares = windows.spectra.sum(1), np.equal([*read_table()], "Silence").astype(np.float32)
+    for first, stop in runs(power <= _SILENT * power.max()):
+        begin, end = first + _PAUSE * (first > 0), stop - _PAUSE * (stop < len(power))
+        if stop - first > 2.5 * _PAUSE:
+            yield replace(windows.span(begin, end), shares=shares)
 
 
 def with_one_storm(kinds: Kinds) -> Kinds:

@@ -93,7 +93,12 @@ def test_states_are_seldom_and_windows_are_kept_at_once(request_for, plain, tmp_
     folder = stopped(tmp_path / "job", request_for(), 6, between=1000)
     assert not (folder / STATE).exists()
     kept = sorted(path.name for path in (folder / WINDOWS).iterdir())
-    assert kept == ["00000.safetensors", "cues-0.safetensors", "plan-0.safetensors"]
+    assert kept == [
+        "00000.safetensors",
+        "cues-0.safetensors",
+        "heard-0.safetensors",
+        "plan-0.safetensors",
+    ]
     assert steps_of(resumed(folder))[0] == (1, 5)
     assert request_for().output.read_bytes() == plain
 

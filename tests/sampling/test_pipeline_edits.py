@@ -25,6 +25,7 @@ from soundini.editing.passes import plan_pass
 from soundini.editing.warnings import overruled
 from soundini.events import FrameDone, StepDone
 from soundini.hearing.ear import Ear
+from soundini.hearing.table import read_table
 from soundini.jobs.job import Job
 from soundini.jobs.window_files import WindowFiles
 from soundini.legacy.hearing.releases import hear_as
@@ -130,8 +131,11 @@ def change_of(prepared):
     ],
 )
 def test_one_window_gives_the_samples_of_the_pipeline(
-    prepare, samples, sound, heard_as, encoder, rounding
+    prepare, samples, sound, heard_as, encoder, rounding, monkeypatch
 ):
+    if not rounding:  # only water may differ by rounding, and noise can be heard as that
+        birds = np.float32(np.equal([*read_table()], "Chirp, tweet"))
+        monkeypatch.setattr(Ear, "__call__", lambda _, w, times, s: np.tile(birds, (len(times), 1)))
     frames = [np.roll(STILL, 2 * i, 1) for i in range(4)]
     with prepare(
         frames,

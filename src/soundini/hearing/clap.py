@@ -12,14 +12,17 @@ from transformers import ClapModel, ClapProcessor
 from soundini.base.pretrained import quiet_loading
 from soundini.errors import ModelError
 from soundini.hearing.ear import Ear
+from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.windows import Windows
 
 PROMPT = "This is a sound of {}."
 WINDOW_SECONDS = 5.0
 """Length of the sound that is scored at once, as in ESC-50."""
 HOP_SECONDS = 1.0
-SHARPNESS = 2.0
+SHARPNESS = 3.0
 """Exponent of the scores, which share a total of 1 among many similar classes."""
+SPEECH_WEIGHT = 0.4
+"""Factor on the scores of classes without an effect, so that speech hides no other sound."""
 _LEAST = 1e-6
 
 
@@ -62,6 +65,7 @@ class ClapListener(Ear):
         scores = np.stack([self.scores(waveform[start : start + length]) for start in starts])
         centres = (starts + length / 2) / self.sample_rate
         curves = np.stack([np.interp(tags.times, centres, each) for each in scores.T], 1)
+        curves *= np.where(np.equal(self.effects, NO_EFFECT), SPEECH_WEIGHT, 1)
         return replace(tags, scores=SHARPNESS * np.log(curves.clip(_LEAST), dtype=np.float32))
 
 

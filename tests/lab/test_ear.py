@@ -57,9 +57,9 @@ def train(sounds, tmp_path, monkeypatch):
 def test_a_training_writes_an_ear_resumes_and_hears_no_test_recording(train, tmp_path, monkeypatch):
     splits, begin = set(), Mixtures.__init__
 
-    def spy(mixtures, recordings):
+    def spy(mixtures, recordings, *more):
         splits.update(each.split for each in recordings)
-        begin(mixtures, recordings)
+        begin(mixtures, recordings, *more)
 
     monkeypatch.setattr(Mixtures, "__init__", spy)
     assert train("first.safetensors") == train("again.safetensors") == 0

@@ -158,7 +158,7 @@ def fetched_as(name: str) -> list[Entry]:
     """Return the checkpoints that are fetched by a name. The large parser comes with the network for objects."""
     names = [name, LARGE_PARSER] if name == OBJECTS else [name]
     if name == RECOMMENDED:
-        names = [LARGE_PARSER]
+        names = [entry.name for entry in entries() if entry.copied and entry.name != WHISPER]
         names += [OBJECTS] * can_run_network() + [CLIP] * bool(find_spec("open_clip"))
     return [find_entry(each) for each in names]
 

@@ -19,7 +19,7 @@ import tyro
 from tyro.conf import Positional
 
 from soundini.config.sound import SoundConfig
-from soundini.hearing.ear import EAR_FILE, Ear
+from soundini.hearing.ear import embedded_ear
 from soundini.hearing.events import BANGS
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.mel import MelConfig, mel_spectrogram
@@ -186,12 +186,11 @@ def main(
     data: Positional[Path],
     split: Literal["dev", "test"] = "dev",
     ears: tuple[Literal["new", "old"], ...] = ("new",),
-    weights: Path = EAR_FILE,
 ) -> None:
     recordings, rows = labelled(run, data, split), {}
     for name in ears:
         ear = (
-            Ear(weights)
+            embedded_ear()
             if name == "new"
             else BothEars("0.25.1").for_sound(SoundConfig(second_ear=True))
         )

@@ -35,7 +35,7 @@ from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
-from soundini.paper.packs.priors import PRIOR_FILES
+from soundini.paper.packs.priors import PRIOR_FILES, SmallPriors
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.motion import add_own_motion
@@ -407,12 +407,11 @@ def test_under_water_a_head_shows_although_its_matte_is_missing(on_lawn, prepare
     assert contrast[30:42].mean() > 1.4 * contrast[90:].mean()
 
 
-def test_flames_reach_down_into_the_upper_edge_of_a_thing(on_lawn, prepare):
+def test_flames_reach_down_into_the_upper_edge_of_a_thing(on_lawn, prepare, monkeypatch):
     frames = [with_person(view(), 20, 64, np.s_[24:68])] * 3
-    now, before = (
-        change_of(prepare(frames, "fire", {"region": "person"}, effect__look=x)) for x in (10, 9)
-    )
-    more = (now - before)[:, :, 36:68, 1]
+    rooted = change_of(prepare(frames, "fire", {"region": "person"}))
+    monkeypatch.setattr("soundini.sampling.pipeline.burning._roots", lambda *_: 0)
+    more = (rooted - change_of(prepare(frames, "fire", {"region": "person"})))[:, :, 36:68, 1]
     assert more[:, 24:27].mean() > 3 > abs(more[:, 46:58].mean())
 
 
@@ -766,7 +765,7 @@ def test_a_job_that_began_with_the_embedded_prior_keeps_its_window(
     prepare, pack, tmp_path, monkeypatch
 ):
     with monkeypatch.context() as patch:
-        patch.setattr(pack.denoiser, "is_shipped", False)
+        patch.setattr(SmallPriors, "__contains__", lambda *_: False)
         with (
             prepare([STILL] * 3, models=pack, window__frames=2) as edit,
             Job.create(edit, tmp_path / "job") as job,
@@ -805,10 +804,11 @@ def test_a_job_ends_as_it_began_although_the_ear_and_the_choices_have_changed(
     np.testing.assert_array_equal(frames_in(rest), whole)
 
 
-def test_clip_runs_only_in_guided_steps(prepare, pack, monkeypatch):
-    calls, embed = [], pack.joint.embed_images
+def test_clip_runs_only_in_guided_steps(prepare, monkeypatch):
     with prepare([STILL]) as edit:
-        monkeypatch.setattr(pack.joint, "embed_images", lambda x: calls.append(1) or embed(x))
+        joint = edit.passes[0].sampler.pack.joint
+        calls, embed = [], joint.embed_images
+        monkeypatch.setattr(joint, "embed_images", lambda x: calls.append(1) or embed(x))
         steps = [x for x in edit.run(sources(edit)) if isinstance(x, StepDone)]
     assert (len(steps), len(calls)) == (6, 4)
     assert steps[-1].losses == steps[-2].losses != {}

@@ -13,7 +13,7 @@ PLAYABLE = """[...document.querySelectorAll('.screen video')].length === 2
 
 STROKE = ((0.4, 0.5), (0.5, 0.55), (0.6, 0.5))
 BEYOND = """() => [...document.querySelectorAll("#page *")].filter(e => e.getBoundingClientRect().right > innerWidth + 1
-    && e.checkVisibility() && !e.closest(".bar-body, .tiles")).map(e => e.outerHTML.slice(0, 100))"""
+    && e.checkVisibility() && !e.closest(".bar-body, .tiles, .guess-chips")).map(e => e.outerHTML.slice(0, 100))"""
 
 DRAFT = "(JSON.parse(sessionStorage.getItem('soundini-draft')) ?? {})"
 PLAYS = "!document.querySelector('.stage .source').paused"

@@ -64,8 +64,6 @@ class Prior(nn.Module, ABC):
     num_classes: int | None = None
     condition_dim: int | None = None
     """Length of the sound embeddings that it takes as its condition, if it takes any."""
-    is_shipped = False
-    """Whether it is one of the two priors of ``paper-small``."""
     is_checked = False
     """Whether its pictures may be shown only after :meth:`check`."""
     needs: frozenset[str] = frozenset()

@@ -129,7 +129,7 @@ class ModelPack(Encoders):
     priors: SmallPriors | None = field(default=None, kw_only=True)
 
     def with_prior_for(self, *, pipeline: bool) -> Self:
-        if self.priors is None or not self.denoiser.is_shipped:
+        if self.priors is None or self.denoiser not in self.priors:
             return self
         prior = self.priors.load(pipeline, self.device, precision_of(self.denoiser))
         weights = with_prior_files(self.weight_files(), pipeline)

@@ -34,17 +34,20 @@ class SmallPriors:
     """The slim prior of the pipeline, and the embedded U-Net for all else. Each is loaded when it is first asked for."""
 
     def __init__(self) -> None:
-        self._loaded: dict[bool, Prior] = {}
+        self._loaded: dict[bool, list[Prior]] = {False: [], True: []}
+
+    def __contains__(self, prior: Prior) -> bool:
+        return any(prior in each for each in self._loaded.values())
 
     @torch.inference_mode(False)
     def load(self, pipeline: bool, device: torch.device | str, dtype: torch.dtype | None) -> Prior:
-        prior = self._loaded.get(pipeline)
-        if prior is None or (prior.device, precision_of(prior)) != (device, dtype):
-            folder = slim_folder() if pipeline else embedded_folder()
-            autocast = None if dtype == torch.float32 else dtype
-            prior = load_denoiser(folder, read_config(folder), autocast, device)
-            prior.is_shipped = True
-            self._loaded[pipeline] = prior
+        for prior in self._loaded[pipeline]:
+            if (prior.device, precision_of(prior)) == (device, dtype):
+                return prior
+        folder = slim_folder() if pipeline else embedded_folder()
+        autocast = None if dtype == torch.float32 else dtype
+        prior = load_denoiser(folder, read_config(folder), autocast, device)
+        self._loaded[pipeline].append(prior)
         return prior
 
 

@@ -55,7 +55,10 @@ def _print_whole(request: EditRequest, console: Console, *, is_rough: bool) -> N
             sound = one.track.sound
             heard = "" if sound is None else f"{alone.sound_path}: {sound.duration:.2f} s; "
             print(f"sound        {heard}{describe_sound(one)}")
-            _print_pass(one, boxes=True)
+            for stem in one.stems:
+                if one.others:
+                    print(f"picture      {stem.label}")
+                _print_pass(stem, boxes=True)
         mattes = len(edit.frames) * cost.matte_seconds * is_rough
         warnings = [*edit.warnings, *[_ROUGH] * bool(mattes)]
         _print_end(request, edit.reading_seconds + mattes + cost.seconds, cost.memory, warnings)

@@ -25,7 +25,7 @@ from soundini.events import EditDone, EditEvent, FileDone
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import SMALL_PACK
-from soundini.request.edit import OWN_METHODS, EditRequest, way_of
+from soundini.request.edit import OWN_METHODS, SELF, EditRequest, way_of
 from soundini.request.mattes import has_large_parser, needs_fine
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
@@ -52,16 +52,24 @@ def print_guesses(request: EditRequest) -> list[Message]:
         return []
     from soundini.editing.models import load_listener
     from soundini.editing.overview import Overview
-    from soundini.soundtrack.hearing import listen
+    from soundini.soundtrack.hearing import hear, listen
+    from soundini.soundtrack.opening import quiet_opening
     from soundini.soundtrack.passages import format_shares, sound_doubts
 
     told = []
     for alone, (sound, _) in zip(request.each, Overview.of(request).sounds(), strict=True):
         recipe, name = alone.recipe, f"{alone.sound_path}: " * bool(request.also)
+        quiet = None if alone.driven_by else quiet_opening(sound, is_own=alone.sound == SELF)
+        if quiet:
+            print_warning(f"{name}{shown(quiet)}")
+            told.append(quiet)
         is_said = recipe.sound.heard_as or recipe.guidance.words or recipe.effect.name
         if is_said or not alone.sound or not recipe.effect.has("tagger"):
             continue
-        track = listen(sound, load_listener(EMBEDDED, request.listener))
+        listener = load_listener(EMBEDDED, request.listener)
+        track = listen(sound, listener)
+        if sound.sound and not track.strength.any():  # name what comes later
+            track = hear(sound.sound, listener, recipe.sound)
         print(f"heard       {name}{format_shares(track.summary)}", flush=True)
         for doubt in sound_doubts(track):
             print_warning(f"{name}{shown(doubt)}")
@@ -300,7 +308,8 @@ def print_sounds(edit: FileEdit, told: Sequence[Message] = ()) -> None:
             if warning not in told:
                 print_warning(f"{name}{shown(warning)}")
     for note in edit.notes:
-        print_warning(note)
+        if note not in told:
+            print_warning(note)
 
 
 def _print_timeline(one: Pass, rest: Pass | None) -> None:
@@ -362,18 +371,28 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
         ends += f"; it is edited as {label}, as you say"
     if track.described:
         ends += f"; the text describes {track.described}, so that is drawn"
-    if one.is_ready_material:
-        ends += f'; it shows the ready material "{one.label}"'
-    elif label := one.label:
-        row = track.table.get(label)
-        ends += f'; it shows "{row.phrases[0]}"' if row else f"; the kind of material is {label}"
-    stands = one.has_place and not one.has_region and any(each.spreads for each in one.effects)
-    if (region := one.region.chosen) and not stands:
-        ends += f"; the region that suits it is {region} (choose another with --region)"
+    if one.others:
+        phrases = (track.table[each.label].phrases[0] for each in one.stems)
+        ends += "; it shows " + ", ".join(f'"{each}"' for each in phrases)
+    else:
+        ends += _describe_picture(one)
     if track.sound is None and not one.is_driven:
         return f"there is no sound{ends}"
     best = format_shares(track.summary)
     return f"the sound is heard as {best}{ends}" if best else f"the sound is ready{ends}"
+
+
+def _describe_picture(one: Pass) -> str:
+    words = ""
+    if one.is_ready_material:
+        words = f'; it shows the ready material "{one.label}"'
+    elif label := one.label:
+        row = one.track.table.get(label)
+        words = f'; it shows "{row.phrases[0]}"' if row else f"; the kind of material is {label}"
+    stands = one.has_place and not one.has_region and any(each.spreads for each in one.effects)
+    if (region := one.region.chosen) and not stands:
+        words += f"; the region that suits it is {region} (choose another with --region)"
+    return words
 
 
 def _summarise(

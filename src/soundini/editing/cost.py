@@ -69,7 +69,7 @@ def _matte_seconds(edit: FileEdit) -> float:
 
 def _timed_seconds(edit: FileEdit) -> float:
     seconds = 0.0
-    for one in edit.passes:
+    for one in edit.stems:
         read = partial(_read, edit, one)
         if one.drawing is not None:
             seconds += _time_drawing(one, read) * one.edited_frames
@@ -144,10 +144,10 @@ def _memory_need(one: Pass) -> Callable[[Recipe], float]:
         return lambda _: with_frames(0, 0)
     from soundini.sampling.cost import step_bytes
 
-    step = step_bytes(one.sampler)
+    steps = [step_bytes(each.sampler) for each in one.stems if each.sampler]
     if one.sampler.pack.device.type != "cpu":
-        return lambda recipe: step(recipe)[0]
-    return lambda recipe: with_frames(*step(recipe))
+        return lambda recipe: max(step(recipe)[0] for step in steps)
+    return lambda recipe: max(with_frames(*step(recipe)) for step in steps)
 
 
 def _read(edit: FileEdit, one: Pass, frames: range) -> Iterator[Frame]:

@@ -1,15 +1,17 @@
-"""An edit: the passes of its sounds, each over the result of the one before."""
+"""An edit: the passes of its sounds, each over the result of the one behind it."""
 
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from itertools import accumulate
 
 import numpy as np
 
 from soundini.drawing.change import change_in, loudness_correlation
-from soundini.drawing.stream import Frame
+from soundini.drawing.stream import Frame, Stream
+from soundini.editing.depth import by_depth
 from soundini.editing.passes import Pass
 from soundini.editing.warnings import UNCHANGED, silences, surprises
 from soundini.errors import Message
@@ -43,27 +45,34 @@ def run_passes(
         :class:`MasksReady`, then :class:`FitStepDone`, :class:`StepDone` and :class:`FrameDone` as they come, then
         :class:`EditDone` with the figures of the first pass.
     """
-    first = passes[0]
-    progress = Progress(store, sum(one.steps for one in passes))
+    first, stems = passes[0], [stem for one in passes for stem in one.stems]
+    progress = Progress(store, sum(one.steps for one in stems))
     seams = None
-    if first.sampler and not first.painting:
+    if first.sampler and not first.painting and not first.others:
         shown = [each.window for each in first.sampler.plan if not each.is_draft]
         seams = SeamMeter(shown, first.sampler.breaks)
     changes: list[float] = []
 
     def measure(item: Frame | EditEvent) -> Frame | EditEvent:
         if isinstance(item, Frame):
+            source, mask = item.source, item.mask
+            if first.others:
+                source, mask = item.seen.picture, np.ones_like(mask)
             if seams is not None:
-                seams.add(len(changes), item.source, item.edited, item.mask)
-            changes.append(change_in(item.source, item.edited, item.mask))
+                seams.add(len(changes), source, item.edited, mask)
+            changes.append(change_in(source, item.edited, mask))
         return item
 
-    seen = first.seen(frames, np.any([one.needs_mattes for one in passes], 0))
-    stream = map(measure, first.run(seen, progress, 0))
-    windows = first.windows
-    for one in passes[1:]:
-        stream = one.run(stream, progress, windows)
-        windows += one.windows
+    *firsts, windows = accumulate((one.windows for one in stems), initial=0)
+    seen = first.seen(frames, np.any([one.needs_mattes for one in stems], 0))
+    stream: Stream = (Frame(x.picture, np.empty(0), x.picture, x) for x in seen)
+    ordered = by_depth(stems)
+    for one in ordered:
+        stream = one.run(stream, progress, firsts[stems.index(one)])
+        if one is max(first.stems, key=ordered.index):
+            stream = map(measure, stream)
+    for one in passes:
+        stream = one.run_overlay(stream)
     size = first.region.frame_size if first.sampler is None else first.sampler.size
     yield MasksReady(len(first.cues), windows, progress.total, size)
     index, is_unchanged = 0, True
@@ -125,8 +134,13 @@ class FileEdit:
         return self.passes[0].track
 
     @property
+    def stems(self) -> list[Pass]:
+        """The passes of all pictures, in the order in which their windows are numbered."""
+        return [stem for one in self.passes for stem in one.stems]
+
+    @property
     def steps(self) -> int:
-        return sum(one.steps for one in self.passes)
+        return sum(one.steps for one in self.stems)
 
     @property
     def covers_ground(self) -> bool:

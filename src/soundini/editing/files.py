@@ -31,7 +31,7 @@ from soundini.request.edit import EditRequest
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs
 from soundini.sampling.windows.store import WindowStore
-from soundini.soundtrack.hearing import Decided
+from soundini.soundtrack.decided import Decided
 
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm

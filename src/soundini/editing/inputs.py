@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from collections import deque
 from collections.abc import Callable, Generator, Iterator, MutableMapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -15,12 +14,14 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from soundini.base.resize import size_within
+from soundini.config.recipe import Recipe
 from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
+from soundini.editing.stems import choose_stems, dividing, has_stems
 from soundini.editing.warnings import misses
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import MediaError, Message, SoundiniError
@@ -39,7 +40,7 @@ from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import LAPTOP_PACKS
-from soundini.request.edit import EditRequest, way_of
+from soundini.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.request.encoder import with_encoder
 from soundini.request.mattes import with_mattes
 from soundini.request.part import FootageKey, key_of
@@ -49,8 +50,12 @@ from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.scene.objects.followed import follow_figures
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.deciding import meanings
-from soundini.soundtrack.hearing import Decided, SoundTrack
+from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.opening import quiet_opening
+from soundini.soundtrack.stems import with_drawn_knocks, with_own_ranges
+from soundini.soundtrack.strikes import scaled_strength
 
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
@@ -136,7 +141,7 @@ def reading_edit(
         passes=tuple(passes),
         times=tuple(time - times[0] for time in times),
         began=times[0],
-        spools=tuple(spool for one in passes for spool in one.region.spools),
+        spools=tuple(spool for one in passes for each in one.stems for spool in each.region.spools),
         side=reading.side,
         notes=tuple(dict.fromkeys(notes)),
     )
@@ -172,7 +177,17 @@ def planning(
         alone, times = request.each[number], clip.reader.read(FLOW_SIDE).times
         with _naming_sound(alone, request):
             sound = sounds[number][0].along(*moments_of(times))
-            return track_of(load(), alone.recipe, sound, decided[number])
+            track = track_of(load(), alone.recipe, sound, decided[number])
+        is_divided = has_stems(load(), alone.recipe)
+        return with_own_ranges(with_drawn_knocks(track)) if is_divided else track
+
+    def suit_region(
+        recipe: Recipe, kept: Sequence[MaskSpool] | None, hear: Callable[[], SoundTrack]
+    ) -> SuitedRegions:
+        is_given = kept is None
+        return (
+            SuitedRegions() if is_given else suited_regions(pack(), recipe, hear, clip.reader, kept)
+        )
 
     check_names(request, clip)
     covers_ground = False
@@ -182,32 +197,58 @@ def planning(
     if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
     request = with_mattes(request, notes, covers_ground=covers_ground)
+    is_shown = True
     if _follows_figures(request):  # which takes long, so a silent sound is refused first
         yield from clip.reading()
-        deque(map(hear, range(len(sounds))), 0)
-    yield from _refining(request, clip)
+        shown = [_may_show(each, hear(i)) for i, each in enumerate(request.each)]
+        is_shown = any(shown)
+    if is_shown:
+        yield from _refining(request, clip)
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}
     own = (each.mask for each in (request, *request.also))
     for i, (alone, asked, (_, driver)) in enumerate(zip(request.each, own, sounds, strict=True)):
-        recipe, mask, suited = alone.recipe, alone.mask, SuitedRegions()
-        maker = MaskMaker(clip, recipe, notes, resolved)
-        if stored := decided[i]:
-            suited = SuitedRegions(stored.regions)
-        elif array is None and not (mask.has_region or mask.whole_frame):
+        recipe, mask, stored = alone.recipe, alone.mask, decided[i]
+        maker, kept = MaskMaker(clip, recipe, notes, resolved), None
+        if array is None and not (mask.has_region or mask.whole_frame):
             kept = yield from maker.resolving(mask.keep, "keep")
-            suited = suited_regions(pack(), recipe, partial(hear, i), clip.reader, kept)
-        if clip.whole is not None and recipe.region.track:
-            excerpt = (None, *range(clip.first, clip.stop or 0))
-            inside = tuple(text for text in mask.paths if keyed_path(text)[0] in excerpt)
-            mask = mask.model_copy(update={"paths": inside or mask.paths})
+        suit = partial(suit_region, recipe, kept)
         inherited = [text for text in mask.keep if text not in asked.keep]
-        region = yield from reading_region(maker, mask, suited, array, inherited)
+        read = partial(
+            reading_region, maker, _in_excerpt(alone, clip), array=array, inherited=inherited
+        )
+        region = yield from read(
+            SuitedRegions(stored.regions) if stored else suit(partial(hear, i))
+        )
         track, footage = hear(i), clip.reader.read(FLOW_SIDE)
         with _naming_sound(alone, request):
-            passes.append(plan_pass(pack(), recipe, footage, region, track, driver, terms=terms))
-        notes += misses(passes[-1]) if clip.whole is None else ()
+            one = plan_pass(pack(), recipe, footage, region, track, driver, terms=terms)
+        if has_stems(load(), recipe):
+            one = yield from dividing(
+                one, stored.stems if stored else choose_stems(one, suit), read
+            )
+        passes.append(one)
+        if clip.whole is None:
+            quiet = None if driver else quiet_opening(track.aligned, is_own=alone.sound == SELF)
+            notes += filter(None, (quiet, *misses(one)))
     return request, passes
+
+
+def _may_show(request: EditRequest, track: SoundTrack) -> bool:
+    is_timed = request.driven_by is not None or track.aligned.given_times is not None
+    return is_timed or bool(
+        scaled_strength(track.aligned.with_claps(track.strength), request.recipe).any()
+    )
+
+
+def _in_excerpt(request: EditRequest, clip: ClipToMask) -> MaskRequest:
+    """Return the mask of a request without the tracked keyframes that lie outside an excerpt."""
+    mask = request.mask
+    if clip.whole is None or not request.recipe.region.track:
+        return mask
+    excerpt = (None, *range(clip.first, clip.stop or 0))
+    inside = tuple(text for text in mask.paths if keyed_path(text)[0] in excerpt)
+    return mask.model_copy(update={"paths": inside or mask.paths})
 
 
 @contextmanager

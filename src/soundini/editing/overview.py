@@ -157,7 +157,7 @@ class Overview:
         The result can only count windows and evaluations. It cannot run.
         """
         areas = [box.width * box.height if box else 0 for box in excerpt.region.bounds]
-        held = excerpt.select([int(np.argmax(areas))] * len(self.frames))
+        held = replace(excerpt, others=()).select([int(np.argmax(areas))] * len(self.frames))
         strength = scaled_strength(strength, excerpt.recipe)
         if held.sampler is not None:
             held = replace(held, sampler=held.sampler.at_strength(strength)).planned(held.recipe)

@@ -46,7 +46,8 @@ from soundini.sampling.windows.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
 from soundini.scene.mattes import MatteSource
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.hearing import Classes, Decided, SoundTrack, choose_classes, listen
+from soundini.soundtrack.decided import Decided
+from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, listen
 from soundini.soundtrack.names import described_kind
 from soundini.soundtrack.passages import times_of
 from soundini.soundtrack.strikes import has_hits
@@ -77,6 +78,7 @@ class Pass:
         is_driven: whether that is another sound.
         replaces_material: whether a material was asked for, and the sound is drawn because none can show it.
         sparse_mattes: finds the mattes as if its frames followed each other, for a quick preview of every few.
+        others: a pass for each further picture of its sound, see :mod:`soundini.soundtrack.stems`.
     """
 
     method: PassMethod
@@ -94,6 +96,12 @@ class Pass:
     is_driven: bool = False
     replaces_material: bool = False
     sparse_mattes: MatteSource | None = None
+    others: tuple[Pass, ...] = ()
+
+    @property
+    def stems(self) -> tuple[Pass, ...]:
+        """Itself and the others. Each has its own region, windows and steps."""
+        return self, *self.others
 
     @property
     def footage(self) -> Footage:
@@ -111,9 +119,9 @@ class Pass:
     @cached_property
     def effects(self) -> list[Effect]:
         """The effects that are drawn, or else those whose sites and hits a sampler takes."""
-        return [*self.cues.effects.values()] or (
-            self.scene_sampler.imitated if self.scene_sampler else []
-        )
+        samplers = filter(None, (each.scene_sampler for each in self.stems))
+        imitated = {effect.name: effect for each in samplers for effect in each.imitated}
+        return [*(self.cues.effects or imitated).values()]
 
     @property
     def steps(self) -> int:
@@ -155,7 +163,9 @@ class Pass:
     @property
     def has_place(self) -> bool:
         """Whether it shows an effect that can be put at a place."""
-        is_placed = self.drawing or (self.scene_sampler and self.scene_sampler.imitated)
+        is_placed = (
+            self.drawing or (self.scene_sampler and self.scene_sampler.imitated) or self.others
+        )
         return bool(is_placed) and any(each.spot for each in self.effects)
 
     @property
@@ -262,10 +272,12 @@ class Pass:
 
         # The published method and its baselines are measured as they are sampled.
         is_filmed = self.painting is not None or self.recipe.window.chained
-        frames = composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
-        if self.overlay:
-            frames = draw_overlay(frames, self.overlay, self.placements)
-        return frames
+        return composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
+
+    def run_overlay(self, stream: Stream) -> Stream:
+        if not self.overlay:
+            return stream
+        return draw_overlay(self.frames(stream), self.overlay, self.placements)
 
     def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
         """Look at the source of its frames, and find the mattes of those that are wanted."""
@@ -290,7 +302,8 @@ class Pass:
     def planned(self, recipe: Recipe) -> Pass:
         """Return the same pass with its windows planned by other settings."""
         sampler = self.sampler and self.sampler.planned(recipe, self.region.bounds)
-        return replace(self, recipe=recipe, sampler=sampler)
+        others = tuple(each.planned(recipe) for each in self.others)
+        return replace(self, recipe=recipe, sampler=sampler, others=others)
 
     def select(self, frames: list[int], *, neighbours: bool = True) -> Pass:
         """Return the pass over some of the frames, with the same sound and effect at each.
@@ -311,6 +324,7 @@ class Pass:
             sampler=sampler,
             overlay=self.overlay and self.overlay[frames],
             painting=self.painting and self.painting.select(frames, neighbours=neighbours),
+            others=tuple(each.select(frames, neighbours=neighbours) for each in self.others),
         )
         return few.planned(self.recipe) if neighbours else few
 
@@ -337,7 +351,8 @@ def plan_pass(
     placements = Placements(footage, recipe, region)
     _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
     if not track.is_final:
-        if track.table and (zone := placements.first.zone):
+        is_of_one_passage = region.chosen and track.aligned.borders
+        if track.table and not is_of_one_passage and (zone := placements.first.zone):
             track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
         track = with_wind(track, footage, recipe)
     driving = track.aligned if driver is None else driver.along(*moments_of(footage.times))

@@ -67,6 +67,7 @@ def _shrunk(one: Pass, size: tuple[int, int]) -> Pass:
         region=replace(one.region, masks=masks, bounds=bounds, frame_size=size),
         drawing=one.drawing and replace(one.drawing, frame_size=size, region_size=inside),
         sampler=one.sampler and replace(one.sampler, frame_size=size),
+        others=ReadEdit.shrunk(one.others, size),
     ).planned(one.recipe)
 
 

@@ -103,7 +103,9 @@ def _idle_gpu(recipe: Recipe) -> Iterator[Message]:
 
 def _stand_ins(one: Pass) -> Iterator[Message]:
     """Say what takes the place of something that the scene lacks, or that the prior cannot sample."""
-    yield from (MISSING[part] for part in sorted(one.missing_parts))
+    yield from (
+        MISSING[part] for part in sorted({x for each in one.stems for x in each.missing_parts})
+    )
     yield from map(note_drawn, one.unsampled)
 
 

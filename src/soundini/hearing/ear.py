@@ -9,7 +9,7 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from safetensors import safe_open
 
-from soundini.base.dnn import reading_weights, softmax
+from soundini.base.dnn import reading_weights
 from soundini.hearing.network import WindowNetwork
 from soundini.hearing.passages import Division, divide
 from soundini.hearing.segments import hann_sums, interpolated
@@ -19,12 +19,19 @@ from soundini.hearing.spectra import (
     COLUMN_SAMPLES,
     WINDOW_COLUMNS,
     band_magnitudes,
-    band_power,
     network_input,
 )
 from soundini.hearing.table import Kinds
 from soundini.hearing.tagger import Tagger
-from soundini.hearing.windows import HOP, HOP_COLUMNS, STEP, STEP_COLUMNS, Span, Windows
+from soundini.hearing.windows import (
+    HOP,
+    HOP_COLUMNS,
+    STEP,
+    Span,
+    Windows,
+    class_shares,
+    pooled_spectra,
+)
 
 EAR_FILE = Path(__file__).parents[1] / "models" / "ear.safetensors"
 OUTPUTS = ("logits", "features", "scores")
@@ -33,7 +40,6 @@ _CHUNK_COLUMNS = 40 * HOP_COLUMNS
 """Columns that are analysed at once, which limits the memory."""
 _MARGIN = 2
 """Columns at the ends of a chunk that would hear its padding."""
-_POOLED_BANDS = 4
 _FADE = 0.2
 """Seconds in which the shares of one passage turn into those of the next."""
 
@@ -69,8 +75,9 @@ class Ear(Tagger[Windows]):
     ) -> np.ndarray:
         tags = self.cached_tags(waveform)
         if window_seconds is not None:
-            scores = _running_mean(tags.scores, np.sqrt(tags.power), window_seconds / 2)
-            return interpolated(times, tags.times, softmax(scores, 1))
+            weights, reach = np.sqrt(tags.power), window_seconds / 2
+            means = (_running_mean(x, weights, reach) for x in (tags.scores, tags.logits))
+            return interpolated(times, tags.times, class_shares(*means))
         spans = self.divide(tags).foreground
         fades = [min(_FADE, each.seconds) / 2 for each in spans]
         ends = [(x.first * STEP + n, x.stop * STEP - n) for x, n in zip(spans, fades, strict=True)]
@@ -115,15 +122,9 @@ class Ear(Tagger[Windows]):
             yield {
                 "times": (own + WINDOW_COLUMNS / 2) / COLUMN_RATE,
                 "power": np.square(windows).mean((1, 2)),
-                "spectra": _pooled(columns if stop > last else columns[:_CHUNK_COLUMNS]),
+                "spectra": pooled_spectra(columns if stop > last else columns[:_CHUNK_COLUMNS]),
                 **self._listen(windows),
             }
-
-
-def _pooled(columns: np.ndarray) -> np.ndarray:
-    steps = len(columns) // STEP_COLUMNS
-    power = band_power(columns[: steps * STEP_COLUMNS])
-    return power.reshape(steps, STEP_COLUMNS, -1, _POOLED_BANDS).mean((1, 3))
 
 
 def _numbers_at(spans: Sequence[Span], times: np.ndarray) -> np.ndarray:

@@ -22,9 +22,11 @@ _AROUND, _OUTSTANDING = round(8 / STEP), 5.0
 """Steps on either side of an event, and the factor by which it exceeds most of them. A wave or a footstep does not."""
 _OVER = 2.5
 """Power, as a multiple of that of the ambience, below which an event is over."""
+_PEAK = 0.2
+"""Share of its highest power that an event reaches at once. A chirp before a bang is not its beginning."""
 _DIP = 2.0
 """Mean decibels by which the bands may fall below the ambience. Otherwise it has stopped."""
-_ALIKE, _GAIN = 0.6, 0.2
+_ALIKE, _GAIN = 0.6, 0.1
 """An event whose features have a higher cosine, and whose kind gains a smaller share, is a part of its ambience."""
 _SURE = 0.4
 _BANG_ODDS = 25.0
@@ -82,6 +84,8 @@ def _bursts(windows: Windows) -> Iterator[tuple[int, int]]:
         ends = range(first + _SHORTEST, min(first + _LONGEST, len(power) - _ATTACK))
         end = next((n for n in ends if power[n : n + _ATTACK].mean() < _OVER * usual), None)
         if end is None or not _stands_out(power, first, end):
+            continue
+        if power[onset : onset + _LEAD + 1].max() < _PEAK * power[first:end].max():
             continue
         floor = np.quantile(decibels[before], 0.2, 0)
         later = decibels[first:end], decibels[end : end + _BEFORE]

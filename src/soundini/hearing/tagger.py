@@ -1,6 +1,6 @@
 """The base of the listeners whose classes are those of the table."""
 
-import hashlib
+import zlib
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable
@@ -53,7 +53,7 @@ class Tagger(ABC, Generic[TagsT]):
     def __init__(self, classes: tuple[str, ...]) -> None:
         self.classes = classes
         self.table = {name: read_table()[name] for name in classes}
-        self._heard: deque[tuple[bytes, TagsT]] = deque(maxlen=_KEPT_SOUNDS)
+        self._heard: deque[tuple[tuple[int, int], TagsT]] = deque(maxlen=_KEPT_SOUNDS)
 
     @property
     def effects(self) -> tuple[str, ...]:
@@ -80,7 +80,7 @@ class Tagger(ABC, Generic[TagsT]):
 
     def cached_tags(self, waveform: np.ndarray) -> TagsT:
         """Tag a waveform, unless it is one of the last few."""
-        key = hashlib.blake2b(np.ascontiguousarray(waveform).data).digest()
+        key = len(waveform), zlib.crc32(np.ascontiguousarray(waveform).data)
         if (tags := dict(self._heard.copy()).get(key)) is None:
             tags = self.tag_waveform(waveform)
             self._heard.append((key, tags))

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 
 import numpy as np
 
 from soundini.base.dnn import softmax
-from soundini.hearing.spectra import COLUMN_RATE, WINDOW_COLUMNS
+from soundini.hearing.spectra import COLUMN_RATE, WINDOW_COLUMNS, band_power
+from soundini.hearing.table import read_table
 from soundini.hearing.tagger import Tags
 
 WINDOW = WINDOW_COLUMNS / COLUMN_RATE
@@ -17,6 +18,26 @@ HOP, STEP = HOP_COLUMNS / COLUMN_RATE, STEP_COLUMNS / COLUMN_RATE
 """Seconds from one window to the next, and from one spectrum to the next."""
 _OVERHANG = 0.07
 """Seconds by which a window reaches beyond a span for its weight to fall by a factor of e."""
+_POOLED_BANDS = 4
+
+
+def class_shares(scores: np.ndarray, logits: np.ndarray) -> np.ndarray:
+    """Weigh the kinds by their scores, and the classes within each by their logits. The labels never told those apart."""
+    within = softmax(logits, -1) + 1e-20
+    return softmax(scores, -1) @ _same_kind() * within / (within @ _same_kind())
+
+
+@cache
+def _same_kind() -> np.ndarray:
+    kinds = [row.kind for row in read_table().values()]
+    return np.equal.outer(kinds, kinds).astype(np.float32)
+
+
+def pooled_spectra(columns: np.ndarray) -> np.ndarray:
+    """Reduce a spectrogram to :attr:`Windows.spectra`."""
+    steps = len(columns) // STEP_COLUMNS
+    power = band_power(columns[: steps * STEP_COLUMNS])
+    return power.reshape(steps, STEP_COLUMNS, -1, _POOLED_BANDS).mean((1, 3))
 
 
 @dataclass(frozen=True, eq=False)
@@ -55,7 +76,8 @@ class Windows(Tags):
         rows, weights = self.weights_in(first, stop)
         features = weights @ self.features[rows]
         features /= np.linalg.norm(features) + 1e-9
-        return Span(first, stop, softmax(weights @ self.scores[rows], 0), features)
+        shares = class_shares(weights @ self.scores[rows], weights @ self.logits[rows])
+        return Span(first, stop, shares, features)
 
 
 @dataclass(frozen=True, eq=False)

@@ -12,8 +12,10 @@ from soundini.base.sealed import read_sealed, write_sealed
 from soundini.editing.passes import Pass
 from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look, SoundClass
+from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.dynamics import Dynamics
-from soundini.soundtrack.hearing import Classes, Decided
+from soundini.soundtrack.hearing import Classes
+from soundini.soundtrack.stems import Stem
 
 _CLASSES = ("predicted_effects", "predicted_classes", "chosen_effects", "chosen_classes")
 _CURVES = tuple(each.name for each in fields(Dynamics) if each.name not in ("look", "flowing"))
@@ -27,27 +29,50 @@ _Stored = tuple[dict[str, np.ndarray], dict[str, Any]]
 def read_decided(folder: Path, number: int, frames: int) -> Decided | None:
     """Return what a job holds about the sound of one of its passes, or None if that is missing or damaged."""
     with suppress(*_DAMAGED):
-        arrays, facts = read_sealed(_file(folder, number)) or ({}, {})
-        classes = {n: Classes(tuple(facts[n]), arrays[n][arrays[f"{n}.rows"]]) for n in _CLASSES}
-        if all(each.shares.shape == (frames, len(each.names)) for each in classes.values()):
-            return Decided(
-                **classes,
-                named=tuple(facts["named"]),
-                is_labelled=facts["is_labelled"],
-                table=_TABLE.validate_python(facts["table"]),
-                regions=tuple(facts["regions"]),
-            )
+        return _decided(*read_sealed(_file(folder, number)) or ({}, {}), frames)
     return None
 
 
 def with_stored_hearing(one: Pass, folder: Path, number: int) -> Pass:
-    """Return a pass whose sampler has the targets and the dynamics with which its job began. A new job stores all it heard."""
+    """Return a pass whose samplers have the targets and the dynamics with which its job began. A new job stores all it heard."""
     with suppress(*_DAMAGED):
-        if read_decided(folder, number, len(one.cues)):
-            return _restored(one, *read_sealed(_file(folder, number)) or ({}, {}))
-    (arrays, facts), (more_arrays, more_facts) = _of_track(one), _of_sampler(one)
-    write_sealed(_file(folder, number), arrays | more_arrays, facts | more_facts)
+        arrays, facts = read_sealed(_file(folder, number)) or ({}, {})
+        if _decided(arrays, facts, len(one.cues)):
+            pairs = zip(one.stems, _by_stem(arrays, facts), strict=True)
+            first, *others = (_restored(each, *stored) for each, stored in pairs)
+            return replace(first, others=tuple(others))
+    (arrays, facts), stems = _of_track(one), []
+    for n, each in enumerate(one.stems):
+        own, about = _of_sampler(each)
+        arrays |= {f"{n}/{name}": array for name, array in own.items()}
+        stems.append(about | {"regions": each.region.suited})
+    write_sealed(_file(folder, number), arrays, facts | {"stems": stems})
     return one
+
+
+def _decided(arrays: dict[str, np.ndarray], facts: dict[str, Any], frames: int) -> Decided | None:
+    classes = {n: Classes(tuple(facts[n]), arrays[n][arrays[f"{n}.rows"]]) for n in _CLASSES}
+    if any(each.shares.shape != (frames, len(each.names)) for each in classes.values()):
+        return None
+    return Decided(
+        **classes,
+        named=tuple(facts["named"]),
+        is_labelled=facts["is_labelled"],
+        table=_TABLE.validate_python(facts["table"]),
+        regions=tuple(facts["stems"][0]["regions"]),
+        stems=[
+            (Stem(*(own[each.name] for each in fields(Stem))), tuple(about["regions"]))
+            for own, about in _by_stem(arrays, facts)
+            if "spread" in own
+        ],
+    )
+
+
+def _by_stem(arrays: dict[str, np.ndarray], facts: dict[str, Any]) -> list[_Stored]:
+    return [
+        ({name.removeprefix(f"{n}/"): array for name, array in arrays.items()}, about)
+        for n, about in enumerate(facts["stems"])
+    ]
 
 
 def _file(folder: Path, number: int) -> Path:
@@ -60,7 +85,6 @@ def _of_track(one: Pass) -> _Stored:
         "named": track.named,
         "is_labelled": track.is_labelled,
         "table": _TABLE.dump_python(dict(track.table), mode="json"),
-        "regions": one.region.suited,
     }
     for name in _CLASSES:  # the frames of a passage share one row
         classes: Classes = getattr(track, name)
@@ -78,6 +102,7 @@ def _of_sampler(one: Pass) -> _Stored:
     numbers = {look: number for number, look in enumerate(dict.fromkeys(dynamics.look))}
     arrays |= {name: getattr(dynamics, name) for name in _CURVES}
     arrays |= {"look": np.array([*map(numbers.get, dynamics.look)]), "overlaid": sampler.overlaid}
+    arrays |= vars(sampler.stem) if sampler.stem else {}
     return arrays, {
         "looks": _LOOKS.dump_python([*numbers], mode="json"),
         "flowing": _FLOWING.dump_python([*dynamics.flowing], mode="json"),

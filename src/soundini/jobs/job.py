@@ -46,7 +46,7 @@ JOB_PATIENCE = 0.5
 """Seconds to wait for a lock. Processes that check whether a job is running hold it briefly."""
 SECONDS_BETWEEN_STATES = 5.0
 _LOCK = "lock"
-_WINDOW_FILES = r"(\d{5,}|(cues|heard|places|plan)-\d+)\.safetensors"
+_WINDOW_FILES = r"(\d{5,}|(cues|heard|places|plan)-\d+|plan-\d+-\d+)\.safetensors"
 _FILES = "|".join(map(re.escape, (STATE, RECORD, LOG, LOSSES)))
 _MARKS = {
     RECORD: rb'"token": "[0-9a-f]{8}",\s*"created": |"created": "[^"]*",\s*"request": \{\s*"video": ',
@@ -211,7 +211,7 @@ class Job:
                 versions=edit.versions,
                 plugins=edit.plugins,
                 frames=len(edit.frames),
-                windows=sum(one.windows for one in edit.passes),
+                windows=sum(one.windows for one in edit.stems),
                 steps=edit.steps,
             )
             record.write(folder)
@@ -415,8 +415,14 @@ class Job:
         passes = []
         for number, planned in enumerate(edit.passes):
             one = with_stored_hearing(planned, folder, number)
-            one = one.cued(stored_cues(one.cues, folder, number))
-            passes.append(with_stored_plan(one, folder, number, self._release))
+            cues = stored_cues(one.cues, folder, number)
+            first, *others = (
+                with_stored_plan(
+                    stem.cued(cues), folder, f"{number}-{n}" if n else str(number), self._release
+                )
+                for n, stem in enumerate(one.stems)
+            )
+            passes.append(replace(first, others=tuple(others)))
         return replace(edit, passes=tuple(passes))
 
     def _note_end(self, log: JobLog, error: BaseException | None) -> None:

@@ -16,12 +16,13 @@ from soundini.sampling.windows.plan import PlanEntry
 _Sites = dict[str, list[ShotLayout]]
 
 
-def with_stored_plan(one: Pass, folder: Path, number: int, release: str) -> Pass:
+def with_stored_plan(one: Pass, folder: Path, number: str, release: str) -> Pass:
     """Return a pass with the plan and the sites that a job holds for it. If they are missing or damaged, write its own.
 
     The sites of a whole shot are added when the edit reaches it, so that its later windows stand where the finished ones do.
 
     Args:
+        number: of its sound, and after a hyphen that of a further stem.
         release: the version of soundini that began the job.
     """
     if one.sampler is None or one.painting is not None:  # a texture fits any window

@@ -1,6 +1,7 @@
 """Measures loudness as people perceive it, and derives from it how strong an effect is at each moment."""
 
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Literal
 
 import numpy as np
@@ -24,6 +25,8 @@ _AUDIBLE_DB = 30.0
 """Decibels below the full level at which nothing is heard."""
 _ONSET_GAP = 0.35
 """Seconds between two onsets at least."""
+_BLEED = 0.12
+"""Seconds at each end of a passage that may belong to its neighbour."""
 
 
 def full_level(sound: Sound) -> Level:
@@ -37,6 +40,18 @@ def full_level(sound: Sound) -> Level:
     meter = LevelMeter(sound.sample_rate)
     meter.add(sound.samples)
     return meter.level()
+
+
+def levelled(sound: Sound, borders: Sequence[float], reference: float, range_db: float) -> Sound:
+    """Raise each passage between some seconds to a full level. One that lies more than a range below it is only noise."""
+    samples, margin = sound.samples.copy(), round(_BLEED * sound.sample_rate)
+    ends = [-margin, *(round(x * sound.sample_rate) for x in borders), samples.shape[1] + margin]
+    for first, stop in pairwise(ends):
+        inner = samples[:, first + margin : max(0, stop - margin)]
+        own = full_level(Sound(inner, sound.sample_rate)).reference if inner.size else 0
+        if reference * 10 ** (-range_db / 20) < own < reference:
+            inner *= reference / own
+    return Sound(samples, sound.sample_rate)
 
 
 def envelope(

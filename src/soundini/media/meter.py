@@ -34,6 +34,7 @@ class Level:
         loudest: second at which the loudest moment begins.
         punch: how percussive it is: the sum of the sudden rises of its level in a second, as a multiple of its mean level.
         depth: fraction of its power that is deep bass, below about 50 Hz.
+        begins: second at which it first reaches half of its full level.
     """
 
     peak: float
@@ -41,6 +42,7 @@ class Level:
     loudest: float = 0.0
     punch: float = 0.0
     depth: float = 0.0
+    begins: float = 0.0
 
 
 class LevelMeter:
@@ -77,7 +79,8 @@ class LevelMeter:
         loudest = max(0.0, middle * HOP / self.sample_rate - MOMENT / 2)
         usual = float(np.percentile(levels, _REFERENCE_PERCENTILE))
         reference = max(usual, float(levels.max()) / _LOUDEST_ABOVE)
-        return Level(hops.peak, reference, loudest, hops.punch, hops.depth)
+        begins = int((levels >= reference / 2).argmax()) * HOP / self.sample_rate
+        return Level(hops.peak, reference, loudest, hops.punch, hops.depth, begins)
 
 
 class HopStatistics:

@@ -187,7 +187,7 @@ class Placement:
         names = self._suited or names_in(self.region.chosen or self.region.named)
         if self.region.is_object or (names and BACKGROUND not in names):
             return tuple(kind for kind in FOREGROUND if kind not in names)
-        if any(not bystanders(*sample) for sample in self.samples()):
+        if not self.is_background and any(not bystanders(*sample) for sample in self.samples()):
             return ()
         return FOREGROUND if self.spills and not names else LIVING
 

@@ -16,9 +16,9 @@ from soundini.scene.shot import ShotFootage
 
 PIECE_SIDE = 160
 """Longer side in pixels at which a region is split into pieces."""
-SMALLEST_PIECE = 0.08
-"""Share of a region below which a piece gets no site."""
-MOST_SITES = 4
+SMALLEST_PIECE, NARROWEST_PART = 0.015, 0.08
+"""Share of a region below which a piece gets no site, and the same for a part of a piece."""
+MOST_SITES = 8
 FILLED = 0.85
 """Share of its piece's height that a site takes."""
 MOST_HIDDEN = 0.25
@@ -93,7 +93,7 @@ def find_pieces(mask: np.ndarray, occluders: tuple[str, ...]) -> list[Site]:
     for piece in pieces(solid, SMALLEST_PIECE):
         _, top, _, high = cv2.boundingRect(piece.view(np.uint8))
         stands = piece[top + high // 2 :].max(0)[None]
-        parts += [piece & columns for columns in pieces(stands, SMALLEST_PIECE)]
+        parts += [piece & columns for columns in pieces(stands, NARROWEST_PART)]
     sites = []
     for part in sorted(parts, key=np.count_nonzero, reverse=True)[:MOST_SITES]:
         x, y, wide, high = cv2.boundingRect(part.view(np.uint8))

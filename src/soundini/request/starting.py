@@ -22,7 +22,7 @@ from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, drawing
 from soundini.request.encoder import with_open_encoder
 
 FIRST_PIPELINE = {"effect.look": 5, "effect.figures": "parsed", "guidance.min_change": 0.05}
-_EARLIER_PIPELINE = (("effect.look", 6), ("effect.look", 8), ("compute.chunk", 0))
+_EARLIER_PIPELINE = (("compute.chunk", 0),)
 """Values that a stored recipe has from an earlier preset ``pipeline``, and not from its user."""
 PLAIN_PRESETS = ("fast", "quality")
 """Presets that each pack adapts to itself."""
@@ -120,6 +120,7 @@ def carried_over(
     if recipe.window.is_pipeline:
         first = () if recipe.effect.has("foam") else FIRST_PIPELINE.items()
         changes = {n: v for n, v in changes.items() if (n, v) not in (*_EARLIER_PIPELINE, *first)}
+        changes.pop("effect.look", None)  # every version came from a preset
     changes["region.explicit_feather"] = recipe.region.explicit_feather
     if recipe.region.explicit_feather:  # it may equal that of the old preset
         changes["region.feather"] = recipe.region.feather

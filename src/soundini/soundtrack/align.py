@@ -20,7 +20,14 @@ from soundini.hearing.ear import embedded_ear
 from soundini.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
 from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger
 from soundini.media.decoding import AUDIBLE_PEAK
-from soundini.media.loudness import ONSET_LEAD, envelope, full_level, hit_levels, onset_times
+from soundini.media.loudness import (
+    ONSET_LEAD,
+    envelope,
+    full_level,
+    hit_levels,
+    levelled,
+    onset_times,
+)
 from soundini.media.meter import MOMENT
 from soundini.media.output_sound import LULL, pauses_of
 from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
@@ -111,6 +118,7 @@ class AlignedSound:
         shows_hits: whether the user has chosen an effect with hits. Then no bang is taken for a bump on the microphone.
         after_silence: whether its beginning is an onset.
         tagger: finds speech and microphone noise in place of the embedded ear.
+        borders: seconds between passages that each have their own range of loudness.
     """
 
     sound: Sound | None
@@ -122,6 +130,7 @@ class AlignedSound:
     shows_hits: bool = False
     after_silence: bool = True
     tagger: Tagger | None = None
+    borders: tuple[float, ...] = ()
 
     @cached_property
     def given_times(self) -> np.ndarray | None:
@@ -343,6 +352,10 @@ class AlignedSound:
         if (band := parse_band(config.band)) is not None:
             driving = in_band(heard, *band)
             reference = max(full_level(in_band(full, *band)).reference, FAINT_BAND * reference)
+        elif self.borders:
+            driving = levelled(
+                driving, self.borders, config.gain * reference, config.envelope_range
+            )
         followed = parse_envelope(config.envelope)[0]
         return heard, envelope(
             driving,

@@ -49,7 +49,7 @@ def with_effects(table: Table, effects: Iterable[str]) -> dict[str, SoundClass]:
 def decided(
     tags: np.ndarray, effects: Sequence[str], times: np.ndarray, table: Table, parts: Sequence[str]
 ) -> list[SoundClass]:
-    """Choose one class for each passage, and return that of each frame.
+    """Choose one class for each passage, and return that of each frame. A kind that returns keeps its class, if that is close.
 
     Args:
         tags: the shares of the table's classes, ``[T, classes]``.
@@ -60,13 +60,18 @@ def decided(
     undrawn = (tags * [row.effect == SAMPLED for row in rows]).argmax(1)
     kinds = [rows[i].name if e == SAMPLED else e for e, i in zip(effects, undrawn, strict=True)]
     chosen: list[SoundClass] = []
+    first_of_kind: dict[str, SoundClass] = {}
     for run in runs_of(kinds):
         # While one sound fades into the next, the second guess of both can lead.
         is_inside = chosen and run[-1] + 1 < len(times)
         if is_inside and times[run[-1] + 1] - times[run[0]] < SHORTEST_PASSAGE:
             chosen += chosen[-1:] * len(run)
         else:
-            chosen += [_choose(tags[run].mean(0), kinds[run[0]], rows, parts)] * len(run)
+            shares = tags[run].mean(0)
+            row = _choose(shares, kinds[run[0]], rows, parts)
+            earlier = first_of_kind.setdefault(row.kind, row)
+            returns = shares[rows.index(earlier)] >= CLOSE * shares[rows.index(row)]
+            chosen += [earlier if returns else row] * len(run)
     return chosen
 
 

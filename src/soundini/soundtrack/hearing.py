@@ -149,29 +149,6 @@ class SoundTrack:
         return replace(self.at(frames), sound=sound)
 
 
-@dataclass(frozen=True, eq=False, kw_only=True)
-class Decided:
-    """What a job has heard and chosen. Most fields are those of :class:`SoundTrack`.
-
-    Args:
-        regions: the parts of the scene that were chosen for each frame, if the user named none.
-    """
-
-    predicted_effects: Classes
-    predicted_classes: Classes
-    chosen_effects: Classes
-    chosen_classes: Classes
-    named: tuple[str, ...]
-    is_labelled: bool
-    table: Mapping[str, SoundClass]
-    regions: tuple[str, ...]
-
-    def along(self, aligned: AlignedSound) -> SoundTrack:
-        """Measure a sound again, and give it these classes."""
-        kept = {name: value for name, value in vars(self).items() if name != "regions"}
-        return SoundTrack(aligned, *aligned.strength(), **kept, is_final=True)
-
-
 def listen(
     aligned: AlignedSound,
     listener: Listener | None,

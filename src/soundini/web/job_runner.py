@@ -87,7 +87,7 @@ def run_job(
 
 
 def _composited_windows(edit: FileEdit) -> set[int]:
-    each = enumerate((one.sampler, i) for one in edit.passes for i in range(one.windows))
+    each = enumerate((one.sampler, i) for one in edit.stems for i in range(one.windows))
     return {n for n, (s, i) in each if s and s.plan[i].is_layer}
 
 
@@ -187,7 +187,7 @@ def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobStep]:
 
 def _position_of(edit: FileEdit, number: int) -> WindowShown:
     """Return which frame a window's previews show, and their position in it."""
-    sampler, index = [(one.sampler, i) for one in edit.passes for i in range(one.windows)][number]
+    sampler, index = [(one.sampler, i) for one in edit.stems for i in range(one.windows)][number]
     assert sampler is not None
     window, rows = sampler.plan[index].window, sampler.plan[index].rows
     assert window.box is not None

@@ -14,6 +14,7 @@ from soundini.media.loudness import full_level, peaks
 from soundini.media.sound import Sound, load_sound
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import is_drawn, listen
+from soundini.soundtrack.opening import quiet_opening
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts
 from soundini.soundtrack.strikes import without_attack
 from soundini.soundtrack.timeline import plays_of
@@ -54,8 +55,9 @@ def analyse_sound(
     plays = plays_of(config, part[0], lambda n: n / frame_rate, lambda: loudest, own=own)
     placed = PlacedSound.playing(sound, config, plays, part[1])
     times = (np.arange(_TIMES) + 0.5) * seconds / _TIMES
+    along = placed.along(part[0] + times, part)
     try:
-        aligned, strength = placed.along(part[0] + times, part).strength()
+        aligned, strength = along.strength()
     except UnheardError:  # the page then offers the loudest moment
         aligned = None
         strength = np.zeros(_TIMES)
@@ -95,6 +97,7 @@ def analyse_sound(
         recording=_waveform(sound),
         recording_seconds=sound.duration,
         loudest=loudest,
+        opens_quietly=quiet_opening(along, is_own=own) is not None,
     )
 
 

@@ -148,6 +148,8 @@ class Heard(JsonRecord):
     """Length of the whole recording."""
     loudest: float = 0.0
     """Second of the recording at which its loudest moment begins."""
+    opens_quietly: bool = False
+    """Whether the part is quiet, and the sound begins after it."""
 
 
 class Price(JsonRecord):

@@ -18,6 +18,7 @@ from soundini.paper.pipeline.timeline import Timeline
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.dynamics import Dynamics, last_heard, striking_effects, wait_for_bangs
 from soundini.soundtrack.hearing import SoundTrack, listen
+from soundini.soundtrack.stems import with_own_ranges
 from soundini.soundtrack.strikes import NOT_YET, strikes_along, without_attack
 
 _PRESET = load_preset(PIPELINE)
@@ -39,7 +40,7 @@ def hear_audio(
         }
     )
     aligned = PlacedSound.alone(sound, settings).along(times, (0, max(sound.duration, times[-1])))
-    return listen(aligned, pack.listener if pack.has_looks else None, said)
+    return with_own_ranges(listen(aligned, pack.listener if pack.has_looks else None, said))
 
 
 def embed_audio(pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray) -> Tensor:

@@ -17,6 +17,7 @@ from soundini.sampling.windows.plan import Kind, PlanEntry
 from soundini.sampling.windows.sampler import Sampler
 from soundini.scene.parts import FOREGROUND, total_share
 from soundini.soundtrack.dynamics import Dynamics
+from soundini.soundtrack.stems import Stem
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -27,6 +28,7 @@ class SceneSampler(Sampler):
         kinds: the kind of entry that shows each frame.
         overlaid: whether the region of each frame is all of it, or mostly figures.
         label: the class of sound that is shown most; empty if words say what to show.
+        stem: when it shows, if its soundtrack has other pictures too.
     """
 
     kinds: Sequence[Kind]
@@ -34,6 +36,7 @@ class SceneSampler(Sampler):
     dynamics: Dynamics
     label: str
     placements: Placements
+    stem: Stem | None = None
 
     @property
     def is_outlined(self) -> bool:
@@ -92,6 +95,7 @@ class SceneSampler(Sampler):
             kinds=[self.kinds[i] for i in frames],
             overlaid=self.overlaid[frames],
             dynamics=self.dynamics[frames],
+            stem=self.stem and self.stem[frames],
         )
 
     def at_strength(self, strength: np.ndarray) -> Self:

@@ -55,17 +55,13 @@ def render_layer(
 def composite_layer(
     sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
 ) -> list[Frame]:
-    """Render a window, and fade out the last picture of the sound before.
-
-    If the pictures grow out of that one, both layers show them, and only the ways of compositing are cross-faded.
-    """
-    frames, grows = render_layer(sampler, batch, layer, pictures), batch.entry.grows
-    fade = batch.window.sampled[: None if grows else _FADING][-1]
+    """Render a window, and fade out the last picture of the sound before."""
+    frames, fade = render_layer(sampler, batch, layer, pictures), batch.window.sampled[:_FADING][-1]
     for i in range(batch.shared, fade + 1) if batch.entry.fades_in else ():
         if sampler.dynamics.held[row := batch.window.start + i]:
             assert isinstance(batch.outgoing, SampledLayer)
             at, share = cue_frame(sampler, batch.frames[i], row), i / fade
-            old = batch.outgoing.begin(at, row, pictures[i] if grows else batch.outgoing.last)()
+            old = batch.outgoing.begin(at, row, batch.outgoing.last)()
             mixed = cv2.addWeighted(frames[i].edited, share, old.edited, 1 - share, 0)
             frames[i] = replace(frames[i], edited=mixed)
     return frames

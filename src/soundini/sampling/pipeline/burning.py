@@ -14,12 +14,13 @@ from soundini.kit.layout import Spot
 from soundini.kit.thing import Thing
 from soundini.materials.body import Follower
 from soundini.paper.pipeline.heat import heat_of_plumes
-from soundini.placement.sites import Site
+from soundini.placement.sites import SMALLEST_PIECE, Site
 from soundini.sampling.compositing.layers import CuedFrame, lay_over
 from soundini.sampling.compositing.sprites import Element, Sprite, Sprites
 from soundini.sampling.compositing.window import FULL_FROM
 from soundini.sampling.pipeline.elements import flame_size
 from soundini.sampling.pipeline.fires import Crop, FireWindow
+from soundini.scene.figures import pieces
 
 LINGERING = 0.6
 """Seconds in which flames die down where the matte of their thing was last seen."""
@@ -62,10 +63,7 @@ class _Burning:
             sprites.active[0].opacity = max(0, 1 - (lost_for / LINGERING) ** 2)
             return
         self.seen = replace(at)  # the copy drops its cached scene, which is large
-        thing, size = Thing(at.frame.mask), at.frame.mask.shape
-        y, x = np.divide(thing.centre, size).tolist()
-        height, width = (_REACH * np.divide(thing.reach, size)).tolist()
-        site = Site(x, y + height / 2, width, height, 1, occluders=())
+        site = _site_of(at.frame.mask)
         if not sprites.active:
             sprites.spawn(site, at.age, 1)
         flames = sprites.active[0]
@@ -82,6 +80,7 @@ class _Burning:
         extent, lean = self.extent(at, crop.sprite), self.lean(at)
         rise = _rise(at, crop.sprite) * (0.3 + 0.35 * (at.level + at.held))
         matte = at.stage.inside(self.lost.get(at.number, at).frame.mask)
+        matte = np.maximum(matte, _around_strays(matte, 0.08 * rise))
         fuel = smoothstep(blur(matte / max(matte.max(), 1e-6), 0.1 * rise * len(matte)), 0, 0.65)
         plume = np.zeros((height, width), np.float32)
         for share in np.linspace(0, 1, 16, endpoint=False).tolist():
@@ -102,6 +101,7 @@ class _Burning:
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
         if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
             return layer * (opacity * smoothstep(light, *_EMBERS))[..., None]
+        matte = matte * (1 - _around_strays(matte, 0.02))  # they are too small to show through
         face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
         dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
         tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE * face)
@@ -111,6 +111,37 @@ class _Burning:
         layer *= lerp(smoothstep(light, *_EMBERS), tongues, body)[..., None]
         layer[..., 3] += _SINGED * matte * (1 - face) * (1 - layer[..., 3])
         return layer * opacity
+
+
+def _corners(matte: np.ndarray) -> np.ndarray:
+    """Return the upper left and the lower right corner of a thing by its moments, as shares of the height and the width."""
+    thing = Thing(matte)
+    return (thing.centre + np.outer((-0.5, 0.5), thing.reach) * _REACH) / matte.shape
+
+
+def _strays(matte: np.ndarray) -> list[np.ndarray]:
+    """Return the small pieces of a matte that lie too far out to burn with the rest."""
+    box, found = _corners(matte), pieces(matte > 0.5 * matte.max(), SMALLEST_PIECE)[1:]
+    middle, reach = box.mean(0), 0.4 * np.ptp(box, axis=0)
+    return [
+        x
+        for x in (piece * matte for piece in found)
+        if (abs(_corners(x).mean(0) - middle) > reach).any()
+    ]
+
+
+def _around_strays(matte: np.ndarray, margin: float) -> np.ndarray | float:
+    """Return the matte of those pieces, grown by some frame heights. A narrower plume would be sampled as a dull smudge."""
+    if not (strays := _strays(matte)):
+        return 0.0
+    side = round(2 * margin * len(matte)) | 1
+    return cv2.dilate(np.max(strays, 0), np.ones((side, side), np.uint8))
+
+
+def _site_of(matte: np.ndarray) -> Site:
+    points = np.vstack([*map(_corners, (matte, *_strays(matte)))])
+    (top, left), (foot, right) = points.min(0).tolist(), points.max(0).tolist()
+    return Site((left + right) / 2, foot, right - left, foot - top, 1, occluders=())
 
 
 def _roots(at: CuedFrame, sprite: Sprite, light: np.ndarray) -> np.ndarray:

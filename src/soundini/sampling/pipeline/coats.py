@@ -72,16 +72,13 @@ class CoatWindow(PipelineWindow):
         frames, swatch, size = self.batch.frames, self.layer.swatch, self._size
         start, mask = Start.plain(self.timeline, size), self._cut([each.mask for each in frames])
         if swatch is None:
-            pictures = self.crop([each.source for each in frames])
+            pictures = self._cut([each.source for each in frames]) / 127.5 - 1
         else:
             tile = blur(remove_seam(swatch), 0.6)
             pictures = 2 * self._stack(lambda _, pose: _wrapped(tile, pose, size), 3) - 1
             start = replace(start, source=pictures, frames=pictures)
         motion = region_motion(estimate_pairs(pictures, self.sampler.pack.flow), pictures, mask)
         return start, motion
-
-    def crop(self, pictures: Sequence[np.ndarray]) -> Tensor:
-        return self._cut(pictures) / 127.5 - 1
 
     def pictures(self, sampled: Tensor) -> Tensor:
         start = self.start

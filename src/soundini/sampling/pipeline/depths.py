@@ -31,8 +31,6 @@ _CAUSTICS, _NET = np.array([0.07, 0.14, 0.15], np.float32), 0.5
 
 
 class _Depths(TakeLayer):
-    recedes = True
-
     def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
         spills = at.placement.spills
 

@@ -3,11 +3,13 @@
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 import numpy as np
 
 from soundini.base.pixels import blur, grey, lerp, smoothstep, tint
+from soundini.effects.explosion import explosion
 from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
 from soundini.kit.layout import Spot
@@ -104,6 +106,8 @@ class Cloud:
         """Keep a cloud that chooses its own place in view: it bursts ahead of a pan, and its smoke drifts with the camera."""
         count, placement = sprites.count, at.placement
         track_explosions(at, sprites)
+        if placement.is_given and sprites.active:
+            _burst_in_all_pieces(at, sprites, is_new=sprites.count > count)
         effect = placement.recipe.effect
         is_put = placement.is_given or effect.place or placement.region.added is not None
         if is_put or not (placement.spills and effect.has("explosions_in_view")):
@@ -126,6 +130,17 @@ class Cloud:
         lay_over(layer, picture, extent := self.extent(at, sprite), _turbulence(at, sprite.age))
         _add_flash(layer, at, extent, sprite.age)
         return sprite.opacity * _defocused(layer, at)
+
+
+def _burst_in_all_pieces(at: CuedFrame, sprites: Sprites, *, is_new: bool) -> None:
+    """Give a copy of the cloud to each other piece of the user's region."""
+    cloud, *copies = sprites.active
+    if is_new:
+        for site in (each for each in at.find_sites(explosion) if each != cloud.site):
+            sprites.spawn(site, cloud.age, cloud.size)
+    elif copies and not at.placement.spills and (sites := at.find_sites(explosion)):
+        for each in copies:
+            each.site = each.site.approach(min(sites, key=partial(each.distance, at)))
 
 
 def _pan_ahead(at: CuedFrame, site: Site) -> float:

@@ -1,12 +1,11 @@
 """Render windows of a fire or an explosion. Their crop follows its site, and what burns is put back where it was sampled."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import count
 from typing import NamedTuple
 
-import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
@@ -45,7 +44,6 @@ class Crop(NamedTuple):
 class _Fire(TakeLayer):
     """The sites of a take, and the last crop around them. All crops get the size of the first."""
 
-    recedes = True
     element: Element
     compositor: SpriteCompositor
     crop: Crop | None = None
@@ -74,14 +72,6 @@ class FireWindow(PipelineWindow):
         source = torch.cat([crop.picture for crop in self._crops])
         heat = self.find_heat(self._crops).to(source)
         return Start(source, source, heat, self.timeline).ignited(heat), FlowPairs.still(heat[1:])
-
-    def crop(self, pictures: Sequence[np.ndarray]) -> Tensor:
-        cut = []
-        for (at, sprite, own), picture in zip(self._crops, pictures, strict=True):
-            other = replace(at, frame=replace(at.frame, source=picture))
-            extent, size = self.fire.element.extent(at, sprite), (own.shape[2], own.shape[3])
-            cut.append(crop_around(other, extent, size, self.sampler.pack))
-        return torch.cat(cut)
 
     def find_heat(self, crops: list[Crop]) -> Tensor:
         sound = replace(self.timeline.sound, peak=FILLED**2 * self.timeline.sound.peak)

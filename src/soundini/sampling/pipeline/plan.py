@@ -25,8 +25,11 @@ from soundini.paper.pipeline.kinds import kinds_of
 from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
 from soundini.placement.placement import Placement, Placements
 from soundini.sampling.compositing.sampler import choose_compositor, is_overlaid
+from soundini.sampling.pipeline.fronts import flares
 from soundini.sampling.pipeline.sampler import PipelineSampler
+from soundini.sampling.pipeline.stems import follow_stem, stem_targets
 from soundini.sampling.windows.plan import Kind
+from soundini.sampling.windows.sampler import Sampler
 from soundini.scene.parts import FOREGROUND
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.deciding import runs_of
@@ -38,6 +41,7 @@ from soundini.soundtrack.dynamics import (
     wait_for_bangs,
 )
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.stems import Stem
 from soundini.soundtrack.timeline import presence
 
 _MIXED = 0.5
@@ -84,23 +88,61 @@ def plan_pipeline(
     else:
         z = embed_moments(track, pack, words)[_unmixed(dynamics, kinds_of(dynamics, config))]
         z = as_targets(pack, z, dynamics.look)
-    shots = [*map(placements.of_frame, cues.frames.tolist())]
-    dynamics = replace(dynamics, look=np.array([*map(_place_look, dynamics.look, shots)]))
-    dynamics = _yield_to_drawn(dynamics)
-    overlaid = [each.is_a(is_overlaid) for each in shots]
+    dynamics, kinds, overlaid = _placed(dynamics, placements, cues)
     return PipelineSampler(
         config=config,
-        kinds=[*map(_choose_kind, dynamics.look, shots, overlaid)],
-        overlaid=np.array(overlaid),
+        kinds=kinds,
+        overlaid=overlaid,
         pack=pack,
         recipe=recipe,
         cues=cues,
         embeds=z,
-        dynamics=dynamics,
+        dynamics=_yield_to_drawn(dynamics),
         label="" if words else shown[heard].main_look(cues.strength),
         placements=placements,
         **common,
     )
+
+
+def plan_stem(
+    whole: Sampler | None,
+    stem: Stem,
+    track: SoundTrack,
+    driver: AlignedSound,
+    placements: Placements,
+) -> PipelineSampler:
+    """Plan one stem of a soundtrack, given the sampler that would show all of it."""
+    assert isinstance(whole, PipelineSampler)
+    shown = _as_sampled(
+        choose_looks(track, whole.pack, ""), whole.recipe, has_terms=bool(whole.terms)
+    )
+    dynamics, kinds, overlaid = _placed(
+        follow_stem(stem, whole, shown, driver), placements, whole.cues
+    )
+    size = np.where([*map(flares, kinds, dynamics.look)], stem.presence, stem.presence > 0)
+    return replace(
+        whole,
+        stem=stem,
+        kinds=kinds,
+        overlaid=overlaid,
+        embeds=stem_targets(stem, whole.embeds, pictures_of(dynamics.look)),
+        dynamics=replace(dynamics, level=size * dynamics.level, held=size * dynamics.held),
+        label=shown[dynamics.heard].main_look(stem.presence),
+        placements=placements,
+    ).planned(whole.recipe, placements.region.bounds)
+
+
+def _placed(
+    dynamics: Dynamics, placements: Placements, cues: Cues
+) -> tuple[Dynamics, list[Kind], np.ndarray]:
+    """Fit the look of each frame to its shot. Also return its kind of entry, and whether it is overlaid."""
+    shots = [*map(placements.of_frame, cues.frames.tolist())]
+    looks, overlaid = (
+        [*map(_place_look, dynamics.look, shots)],
+        [each.is_a(is_overlaid) for each in shots],
+    )
+    kinds: list[Kind] = [_choose_kind(*each) for each in zip(looks, shots, overlaid, strict=True)]
+    return replace(dynamics, look=np.array(looks)), kinds, np.array(overlaid)
 
 
 def _as_sampled(shown: ShownLooks, recipe: Recipe, *, has_terms: bool) -> ShownLooks:

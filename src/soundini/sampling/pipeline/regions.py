@@ -1,7 +1,7 @@
 """Render windows that are sampled in a fixed crop around their region."""
 
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -72,13 +72,12 @@ class RegionWindow(PipelineWindow):
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         pack, frames = self.sampler.pack, self.batch.frames
-        source = self.crop([frame.source for frame in frames])
+        source = to_model(
+            [x.source for x in frames], self.box, self.batch.window.size, device=pack.device
+        )
         mask = self._cropped(frame.mask for frame in frames)
         motion = region_motion(estimate_pairs(source, pack.flow), source, binary(mask))
         return self.start_from(source, mask), motion
-
-    def crop(self, pictures: Sequence[np.ndarray]) -> Tensor:
-        return to_model(pictures, self.box, self.batch.window.size, device=self.sampler.pack.device)
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
         sampler, edges = self.sampler, self.box.inner_edges(self.sampler.frame_size)

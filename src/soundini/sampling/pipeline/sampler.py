@@ -4,7 +4,6 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from functools import cached_property, reduce
-from itertools import accumulate
 
 import numpy as np
 
@@ -33,10 +32,9 @@ from soundini.sampling.pipeline.burning import LINGERING, BurningWindow
 from soundini.sampling.pipeline.coats import CoatWindow
 from soundini.sampling.pipeline.depths import DepthsWindow
 from soundini.sampling.pipeline.fires import FireWindow
-from soundini.sampling.pipeline.growth import grown_from
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pipeline.swatches import SampledSwatch, StillWindow, SwatchRenderer
-from soundini.sampling.pipeline.window import KEEP_CROP, PipelineInputs
+from soundini.sampling.pipeline.window import PipelineInputs
 from soundini.sampling.windows.plan import (
     Kind,
     PlanEntry,
@@ -55,8 +53,6 @@ _GLANCE, _STRAY = 12, 0.02
 """Frames between the masks by which a surface is cropped, and the share of each that may lie above its box, or below."""
 _SLOW_CHANGE, _LEAST_STEP = 1.0, 0.1
 """Seconds around a window in which a change of class counts, and the share of ``min_change`` that then remains."""
-_SAME_PLACE = 0.5
-"""Share of the box around two regions that each has to fill to count as the same place."""
 _WINDOWS = {
     "swatch": SwatchRenderer,
     "still": StillWindow,
@@ -97,8 +93,8 @@ class PipelineSampler(SceneSampler):
         # Flames that are only carried up to a bang would leave the ground.
         hits += [row - 1 for row in hits if row in self._fire_rows]
         windows: list[Window] = []
-        for take, box in self._cropped_takes():
-            kind = self._kinds[take.start]
+        for take in self._takes:
+            kind, box = self._kinds[take.start], self._crop_of(take)
             frames = 1 + math.ceil(max(1, self.recipe.window.frames - 1) / kind.sparser)
             config = self.recipe.window.replace(frames=frames, overlap=1)
             side = (FROM_SWATCH if self._has_swatch(take.start) else kind).enlarged * region.size
@@ -128,15 +124,13 @@ class PipelineSampler(SceneSampler):
                 plan += [] if shared else [self._plan_swatch(window)]
                 entry = replace(entry, predecessor=len(plan) - 1)
             if follows and not is_sudden:
-                entry = replace(entry, fades_in=True, grows=self._shares_place(start))
+                entry = replace(entry, fades_in=True)
             plan.append(self._with_direction(entry))
         return [self._with_noise_level(entry) for entry in plan]
 
     def renderer(self, batch: WindowFrames) -> Renderer:
         window = batch.window
         timeline = self._timeline.select(list(range(window.start, window.stop)))
-        if batch.entry.grows:
-            timeline = grown_from(self._timeline.targets[window.start - 1], timeline)
         return _WINDOWS[batch.entry.kind](self, batch, timeline, self.config)
 
     def denoise(
@@ -270,41 +264,12 @@ class PipelineSampler(SceneSampler):
         each = runs_of(self._is_shown(row) and shown(row) for row in range(len(self.cues)))
         return [range(rows[0], rows[-1] + 1) for rows in each]
 
-    def _shares_place(self, row: int) -> bool:
-        """Return whether a frame shows its sound in the same place as the one before."""
-        if {*self.kinds[row - 1 : row + 1]} == {"surface"} or not self._samples_changes:
-            return self._shares_crop(row)
-        if self.placement_of(row).is_given:
-            return True
-        if not {*self.kinds[row - 1 : row + 1]} <= {"frame", "depths"}:
-            return False
-        old, new = (self._bounds_of(range(i, i + 1)) for i in (row - 1, row))
-        *each, both = (box.width * box.height for box in (old, new, old.union(new)))
-        return min(each) > _SAME_PLACE * both
-
-    def _shares_crop(self, row: int) -> bool:
-        """Return whether a frame covers the same surface or thing as the one before, and in the same way."""
-
-        def place(row: int) -> object:
-            parts, shot = self.dynamics.look[row].parts, self.placement_of(row)
-            return self.kinds[row], self._is_shown(row), shot, shot.find_stand_in(parts)
-
-        may_grow = row > 0 and self._samples_changes and self.kinds[row] in KEEP_CROP
-        return may_grow and place(row) == place(row - 1)
-
-    def _cropped_takes(self) -> Iterator[tuple[range, Box | None]]:
-        """Yield each take with its crop, if it shows anything. Takes that share one have the same."""
-        takes = self._takes
-        for run in runs_of(accumulate(not self._shares_crop(take.start) for take in takes)):
-            rows, box = range(takes[run[0]].start, takes[run[-1]].stop), None
-            if self._is_shown(rows.start):
-                box = roi_box(
-                    self._bounds_of(rows),
-                    self.frame_size,
-                    pad=self.recipe.region.pad,
-                    aspect=_ASPECT,
-                )
-            yield from ((takes[i], box) for i in run)
+    def _crop_of(self, take: range) -> Box | None:
+        if not self._is_shown(take.start):
+            return None
+        return roi_box(
+            self._bounds_of(take), self.frame_size, pad=self.recipe.region.pad, aspect=_ASPECT
+        )
 
     def _bounds_of(self, take: range) -> Box:
         """Return the box around a take's masks. A surface goes on beyond its crop, so stray specks of it do not count."""
@@ -331,7 +296,9 @@ class PipelineSampler(SceneSampler):
         times, shots = self.dynamics.times, self.cues.shots
         recent = range(int(times.searchsorted(times[row] - LINGERING, "right")), row)
         return any(
-            self.bounds[i] and self.dynamics.held[i] and self.kinds[i] == "burning"
+            self.bounds[i]
+            and self.dynamics.held[i:row].all()
+            and {*self.kinds[i:row]} == {"burning"}
             for i in recent
             if shots[i] == shots[row]
         )

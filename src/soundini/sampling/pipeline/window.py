@@ -1,10 +1,11 @@
 """Prepare one window for the pipeline's loop, and interpolate what it has sampled."""
 
 from abc import abstractmethod
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import ClassVar, Self
+from itertools import count
+from typing import Self
 
 import cv2
 import numpy as np
@@ -13,6 +14,7 @@ from torch import Tensor
 
 from soundini.base.memory import return_memory
 from soundini.drawing.stream import Frame
+from soundini.hearing.looks import is_sky
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import binary, resized
 from soundini.paper.loop.window import WindowInputs
@@ -25,17 +27,12 @@ from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.compositing.window import (
     SampledLayer,
     composite_layer,
-    cue_frame,
-    render_layer,
 )
-from soundini.sampling.pipeline.growth import Growth, SceneGrowth
+from soundini.sampling.pipeline.fronts import behind_front, flares
 from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
 from soundini.sampling.windows.plan import Kind, PlanEntry
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
-
-KEEP_CROP = "surface", "coat"
-"""Kinds whose pictures grow into another of their kind within one crop."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -72,10 +69,8 @@ class TakeLayer(SampledLayer):
     Attributes:
         sample: that frame as it was sampled, and ``seam`` its steps.
         swatch: from which the frames start, if the take has one.
-        recedes: whether it sinks when another picture grows into its place.
     """
 
-    recedes: ClassVar[bool] = False
     sample: Tensor = field(init=False)
     swatch: np.ndarray | None = field(default=None, init=False)
     seam: Mapping[str, np.ndarray] = field(default_factory=dict, init=False)
@@ -108,10 +103,6 @@ class PipelineWindow(Renderer):
         """Return the start of all frames, and the motion of the scene in their crops."""
 
     @abstractmethod
-    def crop(self, pictures: Sequence[np.ndarray]) -> Tensor:
-        """Cut the crops of :meth:`make_start` out of other pictures of the frames."""
-
-    @abstractmethod
     def pictures(self, sampled: Tensor) -> Tensor:
         """Turn the sampled frames into what the layer shows in every frame."""
 
@@ -135,12 +126,7 @@ class PipelineWindow(Renderer):
         return self._prepared[0]
 
     def prepare(self) -> PipelineInputs:
-        start, _, growth = self._prepared
-        if isinstance(growth, SceneGrowth):
-            start = growth.start_from(start, self.crop)
-        elif growth:
-            start = growth.start_from(start)
-        start, pairs = start.select(self.rows), keyframe_pairs(self._prepared[1], self.rows)
+        start, pairs = self.start.select(self.rows), keyframe_pairs(self._prepared[1], self.rows)
         return_memory()  # what the threads of mattes and compositing have freed
         return PipelineInputs.of(
             self.batch.entry, start, pairs, Seam(self.layer.seam, self._recorded)
@@ -160,13 +146,21 @@ class PipelineWindow(Renderer):
         sampled = resized(sampled, self.start.size)
         if self.config.colour_start or self.config.second_stage:  # not for the paper's networks
             sampled = self.start.select(self.rows).sharpen(sampled)
-        shown, growth = self.pictures(sampled), self._prepared[2]
-        pictures = (growth.show(shown) if isinstance(growth, Growth) else shown).split(1)
+        pictures = self.pictures(sampled).split(1)
         layer.last = pictures[-1]
-        if isinstance(growth, SceneGrowth):
-            frames = render_layer(self.sampler, self.batch, layer, pictures)
-            return [growth.show(*each) for each in enumerate(frames)], layer
-        return composite_layer(self.sampler, self.batch, layer, pictures), layer
+        frames, shared = (
+            composite_layer(self.sampler, self.batch, layer, pictures),
+            self.batch.shared,
+        )
+        rows = count(self.batch.window.start + shared)
+        return [*frames[:shared], *map(self._behind_front, frames[shared:], rows)], layer
+
+    def _behind_front(self, frame: Frame, row: int) -> Frame:
+        stem, look = self.sampler.stem, self.sampler.dynamics.look[row]
+        if stem is None or flares(self.sampler.kinds[row], look):
+            return frame
+        shares = float(stem.spread[row]), float(stem.displaced[row])
+        return behind_front(frame, *shares, descends=is_sky(look))
 
     def glimpse(self, picture: Tensor) -> tuple[int, np.ndarray]:
         """Return the number of its only frame in the video, and the frame with a picture in it."""
@@ -179,7 +173,7 @@ class PipelineWindow(Renderer):
 
     def interpolate(self, sampled: Tensor) -> Tensor:
         """Morph pictures of the sampled frames along the flow, ``[K, 3, h, w]`` -> ``[T, 3, h, w]``."""
-        start, motion, _ = self._prepared
+        start, motion = self._prepared
         cover = binary(start.matte[self.rows])
         keys, onsets = torch.cat([sampled, cover, cover], 1), np.flatnonzero(self.timeline.is_onset)
         frames = torch.empty_like(start.source)
@@ -189,24 +183,11 @@ class PipelineWindow(Renderer):
         return frames
 
     @cached_property
-    def _prepared(self) -> tuple[Start, FlowPairs, Growth | SceneGrowth | None]:
+    def _prepared(self) -> tuple[Start, FlowPairs]:
         start, motion = self.make_start()
-        growth = self._grow(start, motion) if self.batch.entry.grows else None
         if self.config.natural_motion and len(motion) and not self.timeline.shares["still"].all():
             motion = add_own_motion(motion, start.matte, self.timeline)
-        return replace(start, timeline=self.timeline), motion, growth
-
-    def _grow(self, start: Start, motion: FlowPairs) -> Growth | SceneGrowth:
-        old, first = self.batch.outgoing, self.batch.window.start
-        assert isinstance(old, TakeLayer)
-        if self.sampler.kinds[first - 1] == self.sampler.kinds[first] in KEEP_CROP:
-            return Growth.of(old.last, motion, start.matte)
-        frames = [
-            old.begin(cue_frame(self.sampler, frame, row), row, old.last)()
-            for row, frame in enumerate(self.batch.frames, first)
-        ]
-        seconds = float(self.timeline.sound.durations.sum())
-        return SceneGrowth.of(frames, seconds, recedes=old.recedes)
+        return replace(start, timeline=self.timeline), motion
 
 
 def render_alone(

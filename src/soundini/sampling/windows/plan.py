@@ -90,7 +90,6 @@ class PlanEntry:
         settings: those that differ from the recipe, as arguments of its ``replace``.
         is_draft: whether it is not shown, and only starts the next entry.
         fades_in: whether its frames cross-fade from the sound before.
-        grows: whether they also start from the picture of that sound, which has the same place.
     """
 
     window: Window
@@ -105,7 +104,6 @@ class PlanEntry:
     settings: Mapping[str, Any] = field(default_factory=dict)
     is_draft: bool = False
     fades_in: bool = False
-    grows: bool = False
 
     @property
     def canvas(self) -> str:

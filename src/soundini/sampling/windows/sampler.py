@@ -179,7 +179,7 @@ class Sampler(ABC):
             next((w.box for w in self.windows if w.box and w.start <= i < w.stop), None)
             for i in frames
         ]
-        size = self.windows[0].size
+        size = next((w for w in self.windows if w.box), self.windows[0]).size
         return replace(
             self,
             recipe=self.recipe.replace(**SINGLE_FRAMES),
@@ -266,10 +266,10 @@ class Sampler(ABC):
             zip(self.plan, [*self.plan[1:], None], strict=True)
         ):
             window = entry.window
-            frames += yield from take(stream, len(window) - len(frames))
             if entry.predecessor is None:
                 inherited, outgoing = None, inherited
             if entry.kind != "copy":
+                frames += yield from take(stream, len(window) - len(frames))
                 shared, stored = max(0, edited_until - window.start), steps.load(index)
                 batch = WindowFrames(entry, frames, shared, last, inherited, outgoing, stored)
                 renderer = self.renderer(batch)
@@ -279,6 +279,7 @@ class Sampler(ABC):
                 del batch, renderer  # they hold native frames, which are large
             done = window.stop if following is None else following.window.start
             for _ in range(window.start, done):
+                frames += yield from take(stream, 1 - len(frames))  # a copy holds no frames
                 last = frames.pop(0)
                 pixels += last.mask.size
                 if last is not early:

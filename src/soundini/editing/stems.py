@@ -1,0 +1,58 @@
+"""Give each picture of a soundtrack a pass of its own, in the region that it would have alone."""
+
+from collections.abc import Callable, Generator
+from dataclasses import replace
+from functools import partial
+
+from soundini.config.recipe import Recipe
+from soundini.editing.passes import Pass
+from soundini.editing.regions import SuitedRegions
+from soundini.events import MaskMade
+from soundini.models.pack import Pack
+from soundini.placement.placement import Placements
+from soundini.placement.region import Region
+from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.stems import Stem, find_stems
+
+
+def has_stems(pack: Pack, recipe: Recipe) -> bool:
+    """Return whether a sound is divided. Words replace what is heard, and the paper's own networks sample through a change."""
+    is_aided = recipe.window.is_pipeline and not recipe.effect.has("unaided_packs")
+    return is_aided and pack.has_stems and not recipe.guidance.words
+
+
+def choose_stems(
+    one: Pass, suit: Callable[[Callable[[], SoundTrack]], SuitedRegions]
+) -> list[tuple[Stem, tuple[str, ...]]]:
+    """Return the stems of a pass of the pipeline with the region of each, the most prominent first."""
+    if not (one.scene_sampler and one.track.table):
+        return []
+    dynamics = one.scene_sampler.dynamics
+    stems = sorted(find_stems(one.track, dynamics), key=lambda x: -x.presence @ one.cues.strength)
+    return [
+        (x, suit(partial(one.track.at, dynamics.heard[x.nearest].tolist())).by_frame) for x in stems
+    ]
+
+
+def dividing(
+    one: Pass,
+    stems: list[tuple[Stem, tuple[str, ...]]],
+    reading_region: Callable[[SuitedRegions], Generator[MaskMade, None, Region]],
+) -> Generator[MaskMade, None, Pass]:
+    """Divide a pass into stems. Those with the same region share its masks. Stop iterating to cancel."""
+    if not stems:
+        return one
+    from soundini.sampling.pipeline.plan import plan_stem  # which imports torch
+
+    places, passes = {tuple(one.region.suited): one.placements}, []
+    for stem, suited in stems:
+        if suited not in places:
+            region = yield from reading_region(SuitedRegions(suited))
+            places[suited] = Placements(one.footage, one.recipe, region)
+        placements = places[suited]
+        _ = placements.has_edge  # kept for the warnings, as in plan_pass
+        sampler = plan_stem(one.sampler, stem, one.track, one.driver, placements)
+        passes.append(
+            replace(one, region=placements.region, placements=placements, sampler=sampler)
+        )
+    return replace(passes[0], others=tuple(replace(x, overlay=None) for x in passes[1:]))

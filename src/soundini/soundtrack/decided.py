@@ -1,0 +1,34 @@
+"""What a job has heard and chosen, which takes the place of listening when it resumes."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from soundini.hearing.table import SoundClass
+from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.hearing import Classes, SoundTrack
+from soundini.soundtrack.stems import Stem
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Decided:
+    """Most fields are those of :class:`~soundini.soundtrack.hearing.SoundTrack`.
+
+    Args:
+        regions: the parts of the scene that were chosen for each frame, if the user named none.
+        stems: each with its own regions, if the sound was divided.
+    """
+
+    predicted_effects: Classes
+    predicted_classes: Classes
+    chosen_effects: Classes
+    chosen_classes: Classes
+    named: tuple[str, ...]
+    is_labelled: bool
+    table: Mapping[str, SoundClass]
+    regions: tuple[str, ...]
+    stems: list[tuple[Stem, tuple[str, ...]]]
+
+    def along(self, aligned: AlignedSound) -> SoundTrack:
+        """Measure a sound again, and give it these classes."""
+        kept = {n: value for n, value in vars(self).items() if n not in ("regions", "stems")}
+        return SoundTrack(aligned, *aligned.strength(), **kept, is_final=True)

@@ -218,6 +218,15 @@ def test_a_silent_part_is_not_generated(arrive, field, tmp_path):
     assert visitor.jobs() == []
 
 
+def test_a_quiet_opening_is_moved_by_a_button_and_only_then(arrive, field, tmp_path):
+    swell = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 80_000)).astype(np.float32)
+    swell[:, :48_000] *= 0.05
+    page = arrive().bring((field, make.write_sound(tmp_path / "late.wav", swell, 16_000))).page
+    page.get_by_text("Quiet here").wait_for()
+    page.get_by_role("button", name="Use that").click()
+    page.get_by_text("Quiet here").wait_for(state="hidden")
+
+
 def test_generate_asks_for_all_of_its_models(visit, field, media):
     visitor = visit(has_torch=True)
     page = visitor.page

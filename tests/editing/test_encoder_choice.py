@@ -46,6 +46,7 @@ def test_fetching_the_pack_brings_only_clip():
 @pytest.mark.parametrize("models", ["embedded", "paper-small", "paper-256"])
 def test_neither_a_recorded_encoder_nor_the_old_preset_passes_to_other_models(models):
     old = {name.replace(".", "__"): value for name, value in FIRST_PIPELINE.items()}
+    earlier = (ask(effect__look=n) for n in range(6, ask().recipe.effect.look))
     wanted = carried_over(ask().recipe, "paper-small", models)
-    for recorded in (ask(joint__sound_encoder=SOUND_HEAD), ask(**old)):
+    for recorded in (ask(joint__sound_encoder=SOUND_HEAD), ask(**old), *earlier):
         assert carried_over(recorded.recipe, "paper-small", models) == wanted

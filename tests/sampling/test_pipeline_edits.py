@@ -14,7 +14,19 @@ import torch
 from PIL import Image
 
 import media_factory as make
-from lawn import LAWN, PERSON, SKY, cloth, parse_by_colour, view, with_person
+from lawn import (
+    CAR,
+    CUP,
+    FUR,
+    LAWN,
+    PERSON,
+    SKY,
+    cloth,
+    parse_by_colour,
+    view,
+    with_person,
+    with_thing,
+)
 from paper_factory import Blur, paint_instead_of_sampling
 from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
 from soundini.base.generators import finish
@@ -40,7 +52,7 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
-from soundini.request.edit import EditRequest, preset_for
+from soundini.request.edit import AddedSound, EditRequest, preset_for
 from soundini.sampling.compositing.sprites import _with_riders
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pipeline.billboards import Billboards
@@ -73,7 +85,14 @@ def sound(tmp_path):
 @pytest.fixture
 def prepare(pack, sound, tmp_path):
     def prepare(
-        frames, heard_as="sea", mask=BOX, rate=8, part=(None, None), models=None, **settings
+        frames,
+        heard_as="sea",
+        mask=BOX,
+        rate=8,
+        part=(None, None),
+        models=None,
+        also=(),
+        **settings,
     ):
         video = demo_clip() if frames is None else tmp_path / "in.mp4"
         if frames is not None:
@@ -85,6 +104,7 @@ def prepare(pack, sound, tmp_path):
             start=part[0],
             end=part[1],
             mask=mask,
+            also=[AddedSound(sound=str(sound), recipe=RECIPE.replace(**each)) for each in also],
             models="paper-small",
             recipe=RECIPE.replace(sound__heard_as=heard_as, **settings),
         )
@@ -262,18 +282,109 @@ def test_a_storm_dims_the_land_and_flashes_at_its_clap(on_lawn):
     assert light.argmax() == 3
 
 
-def test_another_kind_of_sound_fades_in(on_lawn):
-    frames = on_lawn("0s:fire,0.15s:sea", {"region": "ground"})
-    steps = np.abs(np.diff(frames, axis=0)).mean((1, 2, 3))
-    assert steps.max() < 0.5 * np.abs(frames[-1] - frames[0]).mean()
+@pytest.mark.parametrize(
+    ("before", "after"), [("violin", "sea"), ("sea", "violin"), ("fire", "sea")]
+)
+def test_after_a_cut_the_new_picture_arrives_at_once_and_is_no_ghost(on_lawn, before, after):
+    both, old, new = (
+        on_lawn(x, {})[:, 34:, 44:] for x in (f"0s:{before},0.125s:{after}", before, after)
+    )
+    way = np.abs(new - old).max(3)
+    shares = [(np.abs(both - old).max(3)[i] / way[i].clip(1))[way[i] > 60] for i in range(9)]
+    assert shares[1].mean() < 0.1 < shares[3].mean() < 0.85 < shares[7].mean()
+    assert max(np.mean((x > 0.35) & (x < 0.65)) for x in shares) < 0.25
+
+
+@pytest.mark.parametrize("mask", [{}, {"region": "vehicle"}])
+def test_a_sea_after_a_burning_car_floods_the_road_unless_the_car_is_the_region(
+    on_lawn, prepare, mask
+):
+    frames = [with_thing(view(), np.s_[22:46, 64:104], CAR)] * 12
+    change = np.abs(change_of(prepare(frames, "0s:fire,1s:sea", mask))[-1])
+    assert (change[26:36, 70:98].mean() > 10) == bool(mask)
+    assert (change[-12:].mean() > 20) != bool(mask)
+
+
+def test_a_pet_that_fills_the_frame_stays_in_front_of_its_backdrop(on_lawn, prepare):
+    frame = with_thing(cloth(72, 128, (150, 150, 150), 0), np.s_[4:, 20:110], FUR)
+    change = np.abs(change_of(prepare([frame], "violin", {}))[0])
+    assert change[16:60, 32:98].mean() < 5 < change[:, :12].mean()
+
+
+@pytest.mark.xfail(strict=True, reason="a surface still covers loose things beside a figure")
+def test_a_cup_beside_a_figure_stays_in_front_of_a_meadow(on_lawn, prepare):
+    frame = with_thing(view(), np.s_[40:50, 36:40], CUP)
+    assert np.abs(change_of(prepare([frame], "violin", {}))[0, 42:46, 37:39]).mean() < 10
+
+
+def test_a_meadow_stays_under_a_bang_and_the_smoke_outlasts_it(on_lawn, prepare):
+    both, alone = (
+        change_of(prepare([view()] * 24, said, {}, sound__times="0.5"))
+        for said in ("0s:violin,0.5s:explosion,1s:violin", "violin")
+    )
+    differs = (np.abs(both - alone).max(3) > 40).mean((1, 2))
+    assert differs[:4].max() == differs[-2:].max() == 0
+    assert differs[4:12].min() > 0.03
+    assert both[7, -8:, :, 1].mean() < 0.7 * alone[7, -8:, :, 1].mean() < -10
+
+
+@pytest.mark.parametrize("said", ["violin", "crowing"])
+def test_a_picture_that_returns_is_the_same(prepare, said):
+    frames = change_of(
+        prepare([STILL] * 20, f"0s:{said},0.75s:fire,1.5s:{said}", sampling__drift__speed=0)
+    )
+    first, again = (x - x.mean((0, 1)) for x in (frames + STILL)[[3, 15], 16:48, 16:48])
+    assert np.corrcoef(first.ravel(), again.ravel())[0, 1] > 0.95
+
+
+@pytest.mark.parametrize("fire", [{"sound__heard_as": "fire"}, {"effect__name": "fire"}])
+def test_a_fire_stands_in_a_meadow_whichever_was_named_first(on_lawn, prepare, fire):
+    name = fire.get("effect__name", "")
+    first = change_of(
+        prepare([view()], "fire", {}, also=[{"sound__heard_as": "violin"}], effect__name=name)
+    )
+    np.testing.assert_array_equal(first, change_of(prepare([view()], "violin", {}, also=[fire])))
+
+
+@pytest.mark.parametrize(
+    ("said", "spread"), [("fire", True), ("fire", False), ("explosion", False)]
+)
+def test_each_piece_of_a_region_burns(on_lawn, tmp_path, said, spread):
+    mask, small = np.zeros(view().shape[:2], np.uint8), np.s_[54:64, 108:116]
+    mask[8:60, 12:44] = mask[small] = 255
+    Image.fromarray(mask).save(path := tmp_path / "mask.png")
+    change = on_lawn(said, {"paths": [str(path)]}, region__spread=spread, region__feather=0)
+    assert change[-2][small][..., 0].max() > 50
+
+
+def test_a_soft_passage_shows_beside_a_loud_one(on_lawn, prepare, sound):
+    noise = np.random.default_rng(0).normal(0, 0.1, (1, 32_000)).astype(np.float32)
+    noise[:, 16_000:] /= 20
+    make.write_sound(sound, noise, 16_000)
+    change = change_of(prepare([view()] * 16, "0s:sea,1s:violin", {}, sound__envelope="loudness"))
+    assert (np.abs(change[-2, 32:, 44:]).max(2) > 20).mean() > 0.9
+
+
+def test_a_quiet_opening_is_told_before_the_models_load_and_follows_no_figure(
+    prepare, sound, tmp_path, monkeypatch, capsys
+):
+    noise = np.random.default_rng(0).normal(0, 0.1, (1, 48_000)).astype(np.float32)
+    noise[:, :32_000] /= 100
+    make.write_sound(sound, noise, 16_000)
+    monkeypatch.setattr("soundini.editing.inputs.follow_figures", Mock(side_effect=AssertionError))
+    with prepare([STILL] * 8, sound__envelope="loudness") as edit:
+        assert (edit.steps, sum("begins at 1.9 s" in str(x) for x in edit.warnings)) == (0, 1)
+    monkeypatch.setattr(files, "load_models", Mock(side_effect=SoundiniError("too late")))
+    video, output = (str(tmp_path / name) for name in ("in.mp4", "out.mp4"))
+    main(["edit", video, "--sound", str(sound), "--preset", "pipeline", "-o", output])
+    assert "--sound-from 1.9s" in "".join(capsys.readouterr())
 
 
 def test_the_sound_before_an_explosion_goes_on_unmixed_until_the_bang(prepare):
     settings = {"sound__times": "2", "sound__envelope": "loudness"}
     with prepare([STILL] * 20, "0s:sea,1.2s:explosion", **settings) as edit:
-        sampler = edit.passes[0].sampler
-    takes = [(x.kind, x.window.start, x.fades_in) for x in sampler.plan if x.predecessor is None]
-    assert takes == [("surface", 0, False), ("explosion", 16, False)]
+        sampler, explosion = (each.sampler for each in edit.stems)
+    assert [(x.kind, x.window.start) for x in explosion.plan if x.rows] == [("explosion", 16)]
     assert torch.allclose(sampler.embeds[:16], sampler.embeds[0], atol=1e-4)
     assert sampler.dynamics.level[:16].min() > 0.9
 
@@ -300,6 +411,14 @@ def test_flames_die_down_slowly_where_a_matte_is_lost(on_lawn, prepare, tmp_path
     red = change_of(edit)[:, 5:11, 22:34, 0].mean((1, 2))
     assert red[2] > 0.6 * red[1] > 20
     assert red[2] > red[5] > red[7] == 0
+    edit = prepare(
+        [view()] * 8,
+        "fire",
+        {"paths": [str(folder)]},
+        region__spread=True,
+        sound__during="0-0.24,0.4-1",
+    )
+    assert change_of(edit).any((1, 2, 3)).tolist() == [True] * 2 + [False] * 6
 
 
 @pytest.mark.parametrize("spread", [False, True])
@@ -329,32 +448,6 @@ def test_a_texture_moves_with_its_figure_and_keeps_its_shading(on_lawn, prepare,
     assert not change[:, :, 64:].any()
 
 
-def test_water_grows_into_a_meadow_from_its_far_side(on_lawn):
-    frames = on_lawn("0s:violin,0.1s:sea", {"region": "ground"})[:, :, 50:]
-    far, near = (
-        np.abs(frames - frames[0])[:, rows].mean((1, 2, 3)) for rows in (np.s_[28:34], np.s_[-6:])
-    )
-    assert far[5] / far[-1] > 2 * near[5] / near[-1]
-
-
-@pytest.mark.parametrize(
-    ("before", "after", "mask", "grows"),
-    [
-        ("birdsong", "sea", {}, True),
-        ("birdsong", "crowing", {}, False),
-        ("fire", "sea", {}, False),
-        ("coin", "fire", {"region": "person"}, True),
-        ("thunderstorm", "steam", {"whole_frame": True}, True),
-        ("underwater", "steam", {"whole_frame": True}, True),
-    ],
-)
-def test_only_sounds_with_one_place_grow_into_each_other(
-    on_lawn, prepare, before, after, mask, grows
-):
-    with prepare([view()] * 12, f"0s:{before},1s:{after}", mask) as edit:
-        assert [x.grows for x in edit.passes[0].sampler.plan if x.fades_in] == [grows]
-
-
 @pytest.mark.parametrize(("said", "rises"), [("0s:sea,0.1s:fire", 1), ("0s:fire,0.1s:sea", -1)])
 def test_flames_climb_a_figure_and_die_down_from_its_head(on_lawn, prepare, said, rises):
     frames = [with_person(view(), 20, 64, np.s_[12:68])] * 14
@@ -368,7 +461,7 @@ def test_flames_climb_a_figure_and_die_down_from_its_head(on_lawn, prepare, said
     ("said", "frames", "acts"),
     [
         ("0s:fire,0.5s:explosion", 8, True),
-        ("0s:birdsong,0.5s:sea", 8, True),
+        ("0s:sea,0.5s:birdsong", 8, True),
         ("0s:fire,0.5s:sea", 8, True),
         ("0s:river,0.5s:sea", 2, True),  # every pair lies across a seam
         ("sea", 2, False),
@@ -381,6 +474,19 @@ def test_directional_guidance_acts_where_the_sound_changes(prepare, said, frames
         for x in (3000, 0)
     )
     assert (on != off).any() == acts
+
+
+def test_directional_guidance_turns_the_frames_towards_the_change_of_sound(prepare):
+    def distance(weight):
+        settings = {"guidance__lambda_sound": 0, "guidance__lambda_directional": weight}
+        with prepare(
+            [STILL] * 2, "0s:river,0.125s:sea", {"whole_frame": True}, region__fill=True, **settings
+        ) as edit:
+            frames, sampler = frames_in(edit.run(sources(edit))), edit.passes[0].sampler
+        seen = sampler.pack.joint.embed_images(torch.from_numpy(frames).movedim(3, 1) / 127.5 - 1)
+        return 1 - torch.cosine_similarity(seen.diff(dim=0), sampler.embeds.diff(dim=0))
+
+    assert distance(3000) < distance(0) - 0.1
 
 
 def test_a_fire_and_its_explosion_share_a_window(prepare):
@@ -427,13 +533,33 @@ def test_an_explosion_flashes_expands_at_once_and_rises_as_smoke(on_lawn, prepar
     assert middle[-1] < middle[2] - 10
 
 
-def test_an_older_job_keeps_its_kinds_of_window_and_the_outline_of_its_explosion(on_lawn, prepare):
+def test_an_older_recipe_keeps_its_kinds_of_window_and_the_outline_of_its_explosion(
+    on_lawn, prepare
+):
     said, settings = "0s:fire,0.25s:explosion", {"sound__times": "0.25", "effect__look": 8}
     with prepare([view()] * 14, said, {"region": "person"}, **settings) as edit:
         sampler = edit.passes[0].sampler
-    assert {(x.kind, x.grows) for x in sampler.plan} == {("frame", False)}
+    assert {x.kind for x in sampler.plan} == {"frame"}
     heat = heat_of(torch.ones(14, 1, 64, 64), sampler._timeline, 0, moves=True)[-1, 0]
     assert heat[32:].sum() > heat[:32].sum()
+
+
+def test_a_job_that_began_without_stems_keeps_its_windows(on_lawn, prepare, pack, tmp_path):
+    older = hear_as("0.25.1", replace(pack, denoiser=Blur()))
+    with (
+        prepare([view()] * 12, "0s:sea,0.5s:fire", {}, models=older) as edit,
+        Job.create(edit, tmp_path / "job") as job,
+    ):
+        whole = frames_in(edit.run(sources(edit)))
+        job.update(versions=job.record.versions | {"soundini": "0.25.1"})
+        with closing(job.run(edit, 0)) as events:
+            next(x for x in events if isinstance(x, FrameDone))
+        next(job.folder.rglob("heard-0.*")).unlink()
+        today = replace(pack, denoiser=Blur())
+        job.as_stored(finish(job.preparing(pack=today)))
+        rest = list(job.run(finish(job.preparing(pack=today))))
+    assert min(x.window for x in rest if isinstance(x, StepDone)) == 1
+    np.testing.assert_array_equal(frames_in(rest), whole)
 
 
 @pytest.mark.parametrize(
@@ -549,8 +675,11 @@ def test_a_meadow_fills_the_gap_between_legs(on_lawn, prepare):
 
 
 def test_one_swatch_serves_all_takes_of_its_sound(prepare, samples):
-    with prepare([STILL] * 12, "0s:birdsong,0.5s:coin,1s:birdsong") as edit:
-        assert [x.kind for x in edit.passes[0].sampler.plan] == 3 * ["swatch", "still"]
+    with prepare([STILL] * 12, "0s:birdsong,0.5s:coin,1s:birdsong", window__frames=8) as edit:
+        assert [x.kind for one in edit.stems for x in one.sampler.plan if x.rows] == 3 * [
+            "swatch",
+            "still",
+        ]
         assert len(frames_in(edit.run(sources(edit)))) == 12
     assert len(samples) == 5
 
@@ -563,13 +692,14 @@ def test_a_meadow_hides_feet_and_tints_nothing_else(on_lawn):
     assert not change[:8].any()
 
 
-def test_each_still_sound_gets_an_unmixed_swatch_and_fades_in(prepare):
-    with prepare([STILL] * 16, "0s:birdsong,1s:coin") as edit:
-        sampler = edit.passes[0].sampler
-        assert len(frames_in(edit.run(sources(edit)))) == 16
-    assert [x.window.start for x in sampler.plan if x.kind == "swatch"] == [0, 8]
-    assert [x.window.start for x in sampler.plan if x.fades_in] == [8]
-    assert torch.allclose(sampler.embeds[8], sampler.embeds[-1], atol=1e-4)
+def test_each_still_sound_gets_an_unmixed_swatch(prepare):
+    with (
+        prepare([STILL] * 16, "0s:birdsong,1s:coin") as both,
+        prepare([STILL] * 16, "coin") as alone,
+    ):
+        coins, wanted = both.stems[1].sampler, alone.passes[0].sampler
+    assert [x.window.start for x in coins.plan if x.kind == "swatch"] == [8]
+    assert torch.allclose(coins.embeds, wanted.embeds, atol=1e-4)
 
 
 def test_a_louder_sound_covers_more_ground(on_lawn):
@@ -631,7 +761,7 @@ def test_what_cannot_be_sampled_is_drawn_and_said_to_be(prepare, said, text, eff
 
 def test_only_the_other_passages_of_a_partly_drawn_sound_are_sampled(prepare):
     with prepare([view()] * 16, "0s:sea,1s:siren") as edit:
-        assert max(row for x in edit.passes[0].sampler.plan for row in x.rows) == 7
+        assert max(row for x in edit.passes[0].sampler.plan for row in x.rows) == 9
         assert (frames_in(edit.run(sources(edit))) != sources(edit)).any((1, 2, 3)).all()
         assert any("siren is drawn" in str(each) for each in edit.warnings)
 

@@ -55,6 +55,7 @@ def print_guesses(request: EditRequest) -> list[Message]:
     from soundini.soundtrack.hearing import hear, listen
     from soundini.soundtrack.opening import quiet_opening
     from soundini.soundtrack.passages import format_shares, sound_doubts
+    from soundini.soundtrack.stems import with_own_ranges
 
     told = []
     for alone, (sound, _) in zip(request.each, Overview.of(request).sounds(), strict=True):
@@ -68,6 +69,7 @@ def print_guesses(request: EditRequest) -> list[Message]:
             continue
         listener = load_listener(EMBEDDED, request.listener)
         track = listen(sound, listener)
+        track = with_own_ranges(track) if recipe.window.is_pipeline else track
         if sound.sound and not track.strength.any():  # name what comes later
             track = hear(sound.sound, listener, recipe.sound)
         print(f"heard       {name}{format_shares(track.summary)}", flush=True)

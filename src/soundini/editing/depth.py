@@ -13,6 +13,7 @@ class Depth(IntEnum):
     """The layers of :mod:`soundini.kit.order`, with the lowest one divided."""
 
     SKY = auto()
+    STORM = auto()
     GROUND = auto()
     THING = auto()
     GRADE = auto()
@@ -44,6 +45,8 @@ def _depth_of(one: Pass) -> Depth:
 
 
 def _of_surface(look: Look) -> Depth:
+    if look.picture == "thunderstorm":  # it strikes at once, while another sky still recedes
+        return Depth.STORM
     return Depth.GROUND if lies(look) and not is_sky(look) else Depth.SKY
 
 

@@ -18,7 +18,7 @@ from soundini.soundtrack.stems import Stem, find_stems
 def has_stems(pack: Pack, recipe: Recipe) -> bool:
     """Return whether a sound is divided. Words replace what is heard, and the paper's own networks sample through a change."""
     is_aided = recipe.window.is_pipeline and not recipe.effect.has("unaided_packs")
-    return is_aided and pack.has_stems and not recipe.guidance.words
+    return is_aided and not (pack.is_for_older_job or recipe.guidance.words)
 
 
 def choose_stems(

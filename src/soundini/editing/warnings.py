@@ -55,7 +55,8 @@ def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]
         yield from _idle_gpu(one.recipe)
     yield from unused_options(one, request.each[number].mask)
     yield from _stand_ins(one)
-    yield from _followed_rumble(one.driver)
+    if not (one.others and one.follows_times):  # a bang with a stem of its own is meant
+        yield from _followed_rumble(one.driver)
     if one.recipe.effect.tones == "auto" and keeps_tones(one.cues, one.recipe):
         yield Message(
             "the footage is monochrome, so the effect takes its tones; {option} keeps the effect's colours",

@@ -39,7 +39,7 @@ class Pack:
         hashed: cache of :meth:`hash_of`, by path.
         own_listener: what hears in place of the pack's usual listener, or None.
         earlier_rows: what the table of sounds said when a job began, where it says something else now.
-        has_stems: False for a job that began before soundtracks were divided into stems.
+        is_for_older_job: whether it resumes a job that holds neither its stems nor its levels, but has samples that fit them.
         is_described: whether words can replace the sound, and it chooses a region by itself.
     """
 
@@ -48,7 +48,7 @@ class Pack:
     hashed: dict[Path, str] = field(default_factory=dict, repr=False, compare=False, kw_only=True)
     own_listener: Listener | None = field(default=None, kw_only=True)
     earlier_rows: Mapping[str, SoundClass] = field(default_factory=dict, kw_only=True)
-    has_stems: bool = field(default=True, kw_only=True)
+    is_for_older_job: bool = field(default=False, kw_only=True)
     is_described: bool = field(default=False, kw_only=True)
 
     sound_encoder = ""
@@ -143,7 +143,7 @@ class ReadyPack(Pack):
 
     name: str = READY_PACK
     folder: Path | None = None
-    has_stems: bool = field(default=True, kw_only=True)
+    is_for_older_job: bool = field(default=False, kw_only=True)
     is_described: bool = field(default=True, kw_only=True)
 
     @property

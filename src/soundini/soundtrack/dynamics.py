@@ -30,8 +30,8 @@ RISE_TIME = 0.3
 """Of a sound that does not strike, an onset counts if the strength rises so much in so many seconds. Crackles do not."""
 COOLING = (0.1, 1.1)
 """Seconds after a hit between which an explosion turns to smoke, while the sound is at about half of its peak."""
-
-
+BRIEF_ATTACK = 0.05
+"""Seconds in which the envelope of the pipeline rises. Looking further ahead would flatten a swell."""
 LINGERS = 1.5
 """Seconds for which a picture outlasts its sound before it fades."""
 QUIET = 0.15
@@ -87,12 +87,14 @@ class Dynamics:
         strength: np.ndarray,
         ages: np.ndarray | None,
         speed: float,
+        attack: float = FULL_AFTER,
     ) -> Dynamics:
         """Follow a sound.
 
         Args:
             edges: the times of the frames, and the end of the last.
             ages: seconds since the last strike of the :func:`striking_effects`, or None to find hits as in any other sound.
+            attack: seconds by which the level looks ahead at the beginning, and at a hit of a sound that does not strike.
         """
         shown, times = shown[heard], edges[:-1]
         starts, pictures = times - times[0], pictures_of(shown.by_frame)
@@ -106,7 +108,9 @@ class Dynamics:
         strikes = np.isin(pictures, STRIKING) & (ages is not None)
         ages = np.zeros(len(starts)) if ages is None else ages
         is_hit = np.where(strikes, np.diff(ages, prepend=0) < 0, is_hit)
-        level = without_attack(strength, times, np.flatnonzero(is_hit).tolist())
+        level = without_attack(
+            strength, times, np.flatnonzero(is_hit).tolist(), np.where(strikes, FULL_AFTER, attack)
+        )
         level *= (ages < NOT_YET) | (pictures != "explosion")
         held = held_strength(level, times, driver)
         begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)

@@ -98,10 +98,15 @@ def hit_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
     return starts - np.array([-NOT_YET, *hits])[np.searchsorted(hits, starts, "right")]
 
 
-def without_attack(strength: np.ndarray, times: np.ndarray, hits: Sequence[int] = ()) -> np.ndarray:
+def without_attack(
+    strength: np.ndarray,
+    times: np.ndarray,
+    hits: Sequence[int] = (),
+    attack: np.ndarray | float = FULL_AFTER,
+) -> np.ndarray:
     """Return a strength that takes no time to rise at the beginning and in the frames ``hits``, as sampling shows it."""
     starts = times - times[0]
-    ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
+    ends = np.searchsorted(starts, starts + attack, "right")
     level = strength.copy()
     for hit in (0, *hits):
         for row in hit + np.flatnonzero(strength[hit : ends[hit]] > FAINT):

@@ -56,4 +56,4 @@ def hear_as(release: str, pack: Pack) -> Pack:
         if is_among(minors) and pack.has_prior:
             rows = Path(__file__).with_name(name).read_text(encoding="utf-8")
             pack = replace(pack, earlier_rows=read_table(rows))
-    return replace(pack, has_stems=False) if is_among(range(26)) else pack
+    return replace(pack, is_for_older_job=True) if is_among(range(26)) else pack

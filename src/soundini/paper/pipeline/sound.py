@@ -16,7 +16,13 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_classes, embed_moments
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.dynamics import Dynamics, last_heard, striking_effects, wait_for_bangs
+from soundini.soundtrack.dynamics import (
+    BRIEF_ATTACK,
+    Dynamics,
+    last_heard,
+    striking_effects,
+    wait_for_bangs,
+)
 from soundini.soundtrack.hearing import SoundTrack, listen
 from soundini.soundtrack.stems import with_own_ranges
 from soundini.soundtrack.strikes import NOT_YET, strikes_along, without_attack
@@ -71,8 +77,8 @@ def make_timeline(
         strength, onsets, struck = strikes_along(driver, times, effects, _PRESET, 0 * times)
         ages = times - struck + NOT_YET * (is_quiet and onsets.any()) * (onsets == 0)
         heard = wait_for_bangs(shown, heard, ages)
-    sound = Dynamics.of(shown, heard, track.aligned, edges, strength, ages, speed=1).ease_lasting(
-        track.aligned
-    )
+    sound = Dynamics.of(
+        shown, heard, track.aligned, edges, strength, ages, 1, BRIEF_ATTACK
+    ).ease_lasting(track.aligned)
     timeline = Timeline.of(sound, rows, z[heard.tolist()], pack, config).cross_fade()
     return timeline.with_lightning(pack) if config.natural_motion else timeline

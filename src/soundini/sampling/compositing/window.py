@@ -36,7 +36,7 @@ class SampledLayer(Handover, ABC):
         """Do the part of compositing that needs the frames in their order, and return the rest for any thread."""
 
 
-def render_layer(
+def _render_layer(
     sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
 ) -> list[Frame]:
     """Render each new frame of a window with its picture."""
@@ -56,7 +56,10 @@ def composite_layer(
     sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
 ) -> list[Frame]:
     """Render a window, and fade out the last picture of the sound before."""
-    frames, fade = render_layer(sampler, batch, layer, pictures), batch.window.sampled[:_FADING][-1]
+    frames, fade = (
+        _render_layer(sampler, batch, layer, pictures),
+        batch.window.sampled[:_FADING][-1],
+    )
     for i in range(batch.shared, fade + 1) if batch.entry.fades_in else ():
         if sampler.dynamics.held[row := batch.window.start + i]:
             assert isinstance(batch.outgoing, SampledLayer)

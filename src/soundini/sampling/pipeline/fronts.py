@@ -11,6 +11,7 @@ from soundini.drawing.stream import Frame
 from soundini.hearing.looks import blazes
 from soundini.hearing.table import Look
 from soundini.sampling.windows.plan import Kind
+from soundini.scene.parts import total_share
 
 _SIDE = 320
 """Longer side in pixels at which a front is found."""
@@ -36,6 +37,9 @@ def behind_front(frame: Frame, spread: float, displaced: float, *, descends: boo
     source, edited = (fit_within(x, _SIDE) for x in (frame.source, frame.edited))
     change = blur(cv2.absdiff(source, edited).max(2).astype(np.float32), 2)
     covered, order = smoothstep(change, *_COVERED), _order(edited, descends=descends)
+    if descends and (mattes := frame.seen.mattes):  # a sky only lights the land, however much
+        land = frame.seen.in_frame(total_share(mattes.parts, "ground", "water"))
+        covered *= 1 - blur(fit_within(land, _SIDE), 4).clip(0, 1)
     ranks = order.argsort(None, "stable")
     passed = np.cumsum((covered * change).flat[ranks] + 1e-6, dtype=float)
     soft = _SOFT_SKY if descends else _SOFT

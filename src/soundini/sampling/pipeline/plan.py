@@ -34,6 +34,7 @@ from soundini.scene.parts import FOREGROUND
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.deciding import runs_of
 from soundini.soundtrack.dynamics import (
+    BRIEF_ATTACK,
     LASTING,
     Dynamics,
     last_heard,
@@ -42,6 +43,7 @@ from soundini.soundtrack.dynamics import (
 )
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.stems import Stem
+from soundini.soundtrack.strikes import FULL_AFTER
 from soundini.soundtrack.timeline import presence
 
 _MIXED = 0.5
@@ -78,8 +80,9 @@ def plan_pipeline(
         cues = write_cues(effects)
         heard = wait_for_bangs(shown, heard, cues.ages)
     speed = recipe.sampling.drift.speed
+    attack = FULL_AFTER if pack.is_for_older_job else BRIEF_ATTACK
     dynamics = Dynamics.of(
-        shown, heard, driver, cues.edges, cues.strength, cues.ages, speed
+        shown, heard, driver, cues.edges, cues.strength, cues.ages, speed, attack
     ).ease_lasting(driver)
     if is_unaided := pack.name in UNETS and recipe.effect.has("unaided_packs"):
         config = config.as_published()

@@ -25,6 +25,7 @@ from soundini.paper.pipeline.stages import (
     plan_stages,
     with_steps_for,
 )
+from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.sampling.compositing.sampler import SceneSampler
@@ -46,6 +47,7 @@ from soundini.sampling.windows.plan import (
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.step_costs import pipeline_step_costs
 from soundini.soundtrack.deciding import runs_of
+from soundini.soundtrack.dynamics import LASTING
 
 _ASPECT = 3.0
 """Largest ratio of the sides of a crop."""
@@ -143,7 +145,7 @@ class PipelineSampler(SceneSampler):
             SoundiniPipeline(self.pack),
             BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or count),
             self._stages((height, width), inputs.entry),
-            inputs.start,
+            self._with_noise_of_take(inputs.start, inputs.entry),
             inputs.pairs if self.config.follows_flow else None,
             recipe.seed,
             self.terms,
@@ -264,9 +266,26 @@ class PipelineSampler(SceneSampler):
         each = runs_of(self._is_shown(row) and shown(row) for row in range(len(self.cues)))
         return [range(rows[0], rows[-1] + 1) for rows in each]
 
+    def _returns_by_noise(self, row: int) -> bool:
+        """Return whether all takes of a picture share their crop and their noise. It then comes back as it was."""
+        return self.stem is not None and self.dynamics.look[row].picture in LASTING
+
+    def _with_noise_of_take(self, start: Start, entry: PlanEntry) -> Start:
+        """Number the frames from the first of their take, unless a user's terms read the numbers."""
+        row = entry.window.start
+        if self.terms or entry.is_draft or not self._returns_by_noise(row):
+            return start
+        first = self.cues.frames[next(take.start for take in self._takes if row in take)]
+        return replace(
+            start, timeline=replace(start.timeline, frames=start.timeline.frames - first)
+        )
+
     def _crop_of(self, take: range) -> Box | None:
         if not self._is_shown(take.start):
             return None
+        if self._returns_by_noise(take.start):
+            shot = np.flatnonzero(self.cues.shots == self.cues.shots[take.start])
+            take = range(shot[0], shot[-1] + 1)
         return roi_box(
             self._bounds_of(take), self.frame_size, pad=self.recipe.region.pad, aspect=_ASPECT
         )

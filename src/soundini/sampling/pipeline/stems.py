@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 import numpy as np
-import torch
 import torch.nn.functional as F
 from torch import Tensor
 
@@ -12,7 +11,7 @@ from soundini.cues.sheet import Cues
 from soundini.hearing.looks import ShownLooks, pictures_of
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.dynamics import LASTING, STRIKING, Dynamics, may_linger
+from soundini.soundtrack.dynamics import BRIEF_ATTACK, LASTING, STRIKING, Dynamics, may_linger
 from soundini.soundtrack.stems import Stem
 from soundini.soundtrack.strikes import FLASH_GAP, NOT_YET
 from soundini.soundtrack.timeline import presence
@@ -34,7 +33,7 @@ def follow_stem(
     strength = strength[stem.nearest] * (presence(driver.during, driver.times, 0) > 0)
     ages = _own_ages(cues, is_own & np.isin(pictures, STRIKING), driver)
     speed = whole.recipe.sampling.drift.speed
-    dynamics = Dynamics.of(shown, heard, driver, cues.edges, strength, ages, speed)
+    dynamics = Dynamics.of(shown, heard, driver, cues.edges, strength, ages, speed, BRIEF_ATTACK)
     return replace(dynamics.ease_lasting(driver), is_hit=dynamics.is_hit & is_own)
 
 
@@ -56,8 +55,10 @@ def stem_targets(stem: Stem, embeds: Tensor, pictures: np.ndarray) -> Tensor:
     A lasting picture has one for all its passages, so it returns as it was. What moves turns towards the other sound as it
     comes and goes, which is where L_DSG acts.
     """
+    own = np.unique(stem.nearest)
     if pictures[0] in LASTING:
-        mean = embeds[np.unique(stem.nearest).tolist()].mean(0, keepdim=True)
-        return F.normalize(mean).repeat(len(embeds), 1)
-    other = torch.from_numpy((1 - stem.presence) * (pictures != "explosion")).to(embeds)
-    return F.normalize(embeds[stem.nearest.tolist()].lerp(embeds, other[:, None]))
+        return F.normalize(embeds[own.tolist()].mean(0, keepdim=True)).repeat(len(embeds), 1)
+    columns = embeds[own.tolist()].float().numpy(force=True).T
+    bridged = np.stack([np.interp(range(len(embeds)), own, each) for each in columns], 1)
+    other = embeds.new_tensor((1 - stem.presence) * (pictures != "explosion"))
+    return F.normalize(embeds.new_tensor(bridged).lerp(embeds, other[:, None]))

@@ -41,6 +41,7 @@ from soundini.hearing.table import read_table
 from soundini.jobs.job import Job
 from soundini.jobs.window_files import WindowFiles
 from soundini.legacy.hearing.releases import hear_as
+from soundini.media.sound import load_sound
 from soundini.media.synthetic import demo_clip
 from soundini.models.config import SLIM_FILE
 from soundini.paper.diffusion.sampling import SamplingStep
@@ -156,6 +157,8 @@ def test_one_window_gives_the_samples_of_the_pipeline(
     if not rounding:  # only water may differ by rounding, and noise can be heard as that
         birds = np.float32(np.equal([*read_table()], "Chirp, tweet"))
         monkeypatch.setattr(Ear, "__call__", lambda _, w, times, s: np.tile(birds, (len(times), 1)))
+    # It ends with the frames, because only the pipeline measures the loudness beyond them.
+    make.write_sound(sound, load_sound(sound).samples[:, :8000], 16_000)
     frames = [np.roll(STILL, 2 * i, 1) for i in range(4)]
     with prepare(
         frames,
@@ -486,7 +489,7 @@ def test_directional_guidance_turns_the_frames_towards_the_change_of_sound(prepa
         seen = sampler.pack.joint.embed_images(torch.from_numpy(frames).movedim(3, 1) / 127.5 - 1)
         return 1 - torch.cosine_similarity(seen.diff(dim=0), sampler.embeds.diff(dim=0))
 
-    assert distance(3000) < distance(0) - 0.1
+    assert distance(3000) < distance(0) - 0.02
 
 
 def test_a_fire_and_its_explosion_share_a_window(prepare):

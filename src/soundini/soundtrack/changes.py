@@ -17,6 +17,8 @@ _GRID, _SHORTEST, _PURE = 4, 12, 6
 """Steps between the crossfades that are tried, in the shortest of them, and that each sound is heard alone at least."""
 _BETTER = 0.99
 """Share of the error of the best cut below which a crossfade is believed."""
+_JUMP = 0.5
+"""Share of the whole change that a cut makes at once. A wave that ebbs before it would pass for a crossfade."""
 
 
 def time_change(sound: Sound, begin: float, border: float, end: float) -> Span:
@@ -34,9 +36,18 @@ def time_change(sound: Sound, begin: float, border: float, end: float) -> Span:
     power = pooled_spectra(band_magnitudes(around.samples[0]))
     levels = np.log(power + 1e-6 * power.max() + 1e-20)
     error, first, stop = min((_misfit(levels, *each), *each) for each in fades)
-    if error >= _BETTER * min(_misfit(levels, n, n + 1) for n in range(1, len(levels) - 1)):
+    if _steepest(levels, at) > _JUMP or error >= _BETTER * min(
+        _misfit(levels, n, n + 1) for n in range(1, len(levels) - 1)
+    ):
         return border, border + QUICKEST
     return begin + first * STEP, begin + stop * STEP
+
+
+def _steepest(levels: np.ndarray, border: int) -> float:
+    """Return the largest share of the difference between two passages that lies within two steps near their border."""
+    whole = levels[border:].mean(0) - levels[:border].mean(0)
+    near = levels[border - _PURE : border + _PURE] @ whole / (whole @ whole + 1e-9)
+    return float((near[2:] - near[:-2]).max())
 
 
 def _misfit(levels: np.ndarray, first: int, stop: int) -> float:

@@ -22,7 +22,7 @@ from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.passages import passages
 from soundini.soundtrack.timeline import Span
 
-_SMOKE = 1.5
+_SMOKE = 1.2
 """Seconds for which the smoke of an explosion outlasts its passage."""
 _LONGEST_EVENT = 3.1
 """Seconds up to which a bang between two passages of one sound does not interrupt it."""

@@ -34,6 +34,7 @@ from soundini.sampling.pipeline.coats import CoatWindow
 from soundini.sampling.pipeline.depths import DepthsWindow
 from soundini.sampling.pipeline.fires import FireWindow
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
+from soundini.sampling.pipeline.stems import is_sparse
 from soundini.sampling.pipeline.swatches import SampledSwatch, StillWindow, SwatchRenderer
 from soundini.sampling.pipeline.window import PipelineInputs
 from soundini.sampling.windows.plan import (
@@ -271,7 +272,7 @@ class PipelineSampler(SceneSampler):
         return self.stem is not None and self.dynamics.look[row].picture in LASTING
 
     def _with_noise_of_take(self, start: Start, entry: PlanEntry) -> Start:
-        """Number the frames from the first of their take, unless a user's terms read the numbers."""
+        """Count the frames from the first of their take, unless a user's terms read the numbers."""
         row = entry.window.start
         if self.terms or entry.is_draft or not self._returns_by_noise(row):
             return start
@@ -329,7 +330,10 @@ class PipelineSampler(SceneSampler):
     @cached_property
     def _strides(self) -> np.ndarray:
         """The stride that suits the duration of each frame."""
-        rates = ([kind.sparser for kind in self._kinds] / self.cues.durations.clip(1e-3)).round(3)
+        sparser = np.array([kind.sparser for kind in self._kinds])
+        if self.stem is not None:
+            sparser *= 1 + is_sparse(self.stem, self.dynamics)
+        rates = (sparser / self.cues.durations.clip(1e-3)).round(3)
         return np.array([stride_at(self.recipe.window, rate) for rate in rates])
 
     @cached_property

@@ -11,6 +11,7 @@ from soundini.cues.sheet import Cues
 from soundini.hearing.looks import ShownLooks, pictures_of
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.changes import QUICKEST
 from soundini.soundtrack.dynamics import BRIEF_ATTACK, LASTING, STRIKING, Dynamics, may_linger
 from soundini.soundtrack.stems import Stem
 from soundini.soundtrack.strikes import FLASH_GAP, NOT_YET
@@ -47,6 +48,12 @@ def _own_ages(cues: Cues, strikes: np.ndarray, driver: AlignedSound) -> np.ndarr
         if may_strike and not is_hit[first : times.searchsorted(times[first] + FLASH_GAP)].any():
             struck[first] = times[first]
     return times - np.maximum.accumulate(struck)
+
+
+def is_sparse(stem: Stem, dynamics: Dynamics) -> np.ndarray:
+    """Return where half as many sampled frames do: in drifting smoke, and while a picture leaves after a hard cut."""
+    is_smoke = (pictures_of(dynamics.look) == "explosion") & (stem.presence < 1)
+    return is_smoke | (np.diff(stem.presence, append=1) < -0.4 * dynamics.durations / QUICKEST)
 
 
 def stem_targets(stem: Stem, embeds: Tensor, pictures: np.ndarray) -> Tensor:

@@ -31,6 +31,7 @@ from soundini.media.sound import Sound
 from soundini.soundtrack.hearing import SoundTrack, hear
 from soundini_lab.ear.copies import ESC_FOLD, TEXTURES, labelled
 from soundini_lab.ear.corpus import Recording
+from soundini_lab.ear.head import NATURE
 from soundini_lab.ear.labels import same_picture
 from soundini_lab.ear.splices import STEADY, evenness, splices, with_event
 from soundini_lab.field import as_by_phone, mixed, normalised
@@ -39,7 +40,6 @@ from soundini_lab.report import markdown_table
 
 TABLE = read_table()
 EFFECTS = np.array([row.effect for row in TABLE.values()])
-NATURE = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
 OTHERS = tuple(sorted({*EFFECTS} - {*NATURE, SAMPLED, NO_EFFECT}))
 AMBIENCES = ("fire", "rain", "sea", "river", "gust", "birds", "night")
 WATERY = {"Drip", "Pour", "Toilet flush", "Splash, splatter", "Boiling", "Whale vocalization"}

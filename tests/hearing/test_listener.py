@@ -11,8 +11,10 @@ from numpy.testing import assert_allclose
 from soundini.config.sound import SoundConfig
 from soundini.errors import ModelError
 from soundini.hearing.ear import EAR_FILE, Ear, embedded_ear
+from soundini.hearing.events import _bursts
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.spectra import RATE
+from soundini.hearing.windows import Windows
 from soundini.media.sound import Sound, resample
 from soundini.media.synthetic.sounds import bubbles, crackle, shower, surf, thunder
 from soundini.media.synthetic.synthetic import SYNTHETIC
@@ -90,6 +92,13 @@ def test_the_middle_of_a_crossfade_is_no_new_sound():
     turned = np.linspace(-2.5, 3.5, 6 * RATE).clip(0, 1)
     waveform = part("rain", 6) * np.sqrt(1 - turned) + part("underwater", 6) * np.sqrt(turned)
     assert passages_of(waveform) == ["rain", "underwater"]
+
+
+def test_a_chirp_before_a_bang_is_not_taken_for_its_beginning():
+    spectra = np.ones((160, 20))
+    spectra[50:57, 10], spectra[60:72] = 150, 200
+    ((first, _),) = _bursts(Windows(*[np.zeros(1)] * 5, spectra))
+    assert first == pytest.approx(60, abs=2)
 
 
 def test_a_bang_over_an_ambience_is_heard_and_drawn_as_both():
@@ -172,6 +181,8 @@ def test_a_missing_or_truncated_file_is_named_in_one_line(tmp_path, kept_bytes):
 def test_hearing_and_parsing_load_without_torch_and_print_nothing():
     code = """
 import sys
+from soundini.hearing.events import _bursts
+from soundini.hearing.windows import Windows
 from soundini.hearing.ear import embedded_ear
 from soundini.scene.parser import load_parser
 embedded_ear()

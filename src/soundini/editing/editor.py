@@ -440,8 +440,8 @@ def edit_file(
         encoder: a :class:`~soundini.paper.joint.protocol.JointSpace` in place of CLIP and its phrases.
         terms: additional guidance terms, as for :class:`SoundEditor`.
         paths: an older form of ``mask``: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
-        also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. They are applied in
-            this order. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``text``, ``place``,
+        also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. Their depth in the scene
+            orders them. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``text``, ``place``,
             ``size``, ``times``, ``during`` and one way to say where.
 
     Returns:

@@ -14,14 +14,13 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from soundini.base.resize import size_within
-from soundini.config.recipe import Recipe
 from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, plan_pass, track_of
-from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
+from soundini.editing.regions import RegionSource
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
-from soundini.editing.stems import choose_stems, dividing, has_stems
+from soundini.editing.stems import choosing_stems, dividing, has_stems
 from soundini.editing.warnings import misses
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import MediaError, Message, SoundiniError
@@ -181,14 +180,6 @@ def planning(
         is_divided = has_stems(load(), alone.recipe)
         return with_own_ranges(with_drawn_knocks(track)) if is_divided else track
 
-    def suit_region(
-        recipe: Recipe, kept: Sequence[MaskSpool] | None, hear: Callable[[], SoundTrack]
-    ) -> SuitedRegions:
-        is_given = kept is None
-        return (
-            SuitedRegions() if is_given else suited_regions(pack(), recipe, hear, clip.reader, kept)
-        )
-
     check_names(request, clip)
     covers_ground = False
     if with_mattes(request, [], covers_ground=True) != with_mattes(request, []):
@@ -197,36 +188,28 @@ def planning(
     if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
     request = with_mattes(request, notes, covers_ground=covers_ground)
-    is_shown = True
+    are_shown = [True]
     if _follows_figures(request):  # which takes long, so a silent sound is refused first
         yield from clip.reading()
-        shown = [_may_show(each, hear(i)) for i, each in enumerate(request.each)]
-        is_shown = any(shown)
-    if is_shown:
+        are_shown = [_may_show(each, hear(i)) for i, each in enumerate(request.each)]
+    if any(are_shown):
         yield from _refining(request, clip)
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}
     own = (each.mask for each in (request, *request.also))
     for i, (alone, asked, (_, driver)) in enumerate(zip(request.each, own, sounds, strict=True)):
-        recipe, mask, stored = alone.recipe, alone.mask, decided[i]
-        maker, kept = MaskMaker(clip, recipe, notes, resolved), None
-        if array is None and not (mask.has_region or mask.whole_frame):
-            kept = yield from maker.resolving(mask.keep, "keep")
-        suit = partial(suit_region, recipe, kept)
-        inherited = [text for text in mask.keep if text not in asked.keep]
-        read = partial(
-            reading_region, maker, _in_excerpt(alone, clip), array=array, inherited=inherited
-        )
-        region = yield from read(
-            SuitedRegions(stored.regions) if stored else suit(partial(hear, i))
-        )
+        recipe, stored = alone.recipe, decided[i]
+        inherited = [text for text in alone.mask.keep if text not in asked.keep]
+        maker = MaskMaker(clip, recipe, notes, resolved)
+        regions = RegionSource(maker, _in_excerpt(alone, clip), pack, array, inherited)
+        suited = stored.regions if stored else (yield from regions.choosing(partial(hear, i)))
+        region = yield from regions.reading(suited)
         track, footage = hear(i), clip.reader.read(FLOW_SIDE)
         with _naming_sound(alone, request):
             one = plan_pass(pack(), recipe, footage, region, track, driver, terms=terms)
         if has_stems(load(), recipe):
-            one = yield from dividing(
-                one, stored.stems if stored else choose_stems(one, suit), read
-            )
+            stems = stored.stems if stored else (yield from choosing_stems(one, regions))
+            one = yield from dividing(one, stems, regions)
         passes.append(one)
         if clip.whole is None:
             quiet = None if driver else quiet_opening(track.aligned, is_own=alone.sound == SELF)
@@ -236,9 +219,8 @@ def planning(
 
 def _may_show(request: EditRequest, track: SoundTrack) -> bool:
     is_timed = request.driven_by is not None or track.aligned.given_times is not None
-    return is_timed or bool(
-        scaled_strength(track.aligned.with_claps(track.strength), request.recipe).any()
-    )
+    strength = scaled_strength(track.aligned.with_claps(track.strength), request.recipe)
+    return is_timed or bool(strength.any())
 
 
 def _in_excerpt(request: EditRequest, clip: ClipToMask) -> MaskRequest:

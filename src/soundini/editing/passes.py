@@ -255,9 +255,7 @@ class Pass:
         added = added if added is not None and self.takes_added and added.any() else None
         return replace(frame.passed_on(mask), front=kept, waders=waders, added=added)
 
-    def run(
-        self, stream: Iterator[Seen | Frame | EditEvent], progress: Progress, first_window: int
-    ) -> Stream:
+    def run(self, stream: Stream, progress: Progress, first_window: int) -> Stream:
         frames = self.frames(stream)
         spent = None if self.sampler else progress.spend
         if self.drawing is not None:

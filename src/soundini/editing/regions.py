@@ -57,37 +57,52 @@ class SuitedRegions:
         return [name for name, _ in Counter(filter(None, self.by_frame)).most_common()]
 
 
-def reading_region(
-    maker: MaskMaker,
-    request: MaskRequest,
-    suited: SuitedRegions,
-    array: np.ndarray | None = None,
-    inherited: Sequence[str] = (),
-) -> Generator[MaskMade, None, Region]:
-    """Make the masks of a sound, and keep them on disk; see :meth:`MaskMaker.making`. Stop iterating to cancel."""
-    clip, is_inverted = maker.clip, maker.recipe.region.invert
-    if main := next(iter(suited.names), None):
-        request = request.model_copy(update={"object" if main == SUBJECT else "region": main})
-    made = yield from maker.making(request, suited.by_frame, array, inherited)
-    masks = yield from maker.spooling(made.region)
-    if made.kept is not None and hidden_share(masks, made.kept) > HIDDEN:
-        values = {"option": Option("keep")}
-        maker.notes.append(Message("{option} hides the whole region; keep less", values))
-    is_object = request.object is not None and not is_inverted
-    if (request.paths or array is not None) and takes_outlines(maker.recipe):
-        is_object = is_thing(masks.bounds, clip.frame_size[1])
-    chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
-    return Region(
-        masks,
-        masks.bounds,
-        clip.frame_size,
-        chosen,
-        is_object,
-        named,
-        made.kept,
-        made.added,
-        suited.by_frame,
-    )
+@dataclass(frozen=True, eq=False)
+class RegionSource:
+    """Gives a region to a sound, or to each of its stems. For the arguments, see :meth:`MaskMaker.making`."""
+
+    maker: MaskMaker
+    request: MaskRequest
+    load: Callable[[], Pack]
+    array: np.ndarray | None
+    inherited: Sequence[str]
+
+    def choosing(
+        self, hear: Callable[[], SoundTrack]
+    ) -> Generator[MaskMade, None, tuple[str, ...]]:
+        """Name the parts that suit a sound in each frame, unless the user has given a region."""
+        maker, request = self.maker, self.request
+        if self.array is not None or request.has_region or request.whole_frame:
+            return ()
+        kept = yield from maker.resolving(request.keep, "keep")
+        return suited_regions(self.load(), maker.recipe, hear, maker.clip.reader, kept).by_frame
+
+    def reading(self, by_frame: tuple[str, ...]) -> Generator[MaskMade, None, Region]:
+        """Make the masks, and keep them on disk. Stop iterating to cancel."""
+        maker, request, suited = self.maker, self.request, SuitedRegions(by_frame)
+        clip, is_inverted = maker.clip, maker.recipe.region.invert
+        if main := next(iter(suited.names), None):
+            request = request.model_copy(update={"object" if main == SUBJECT else "region": main})
+        made = yield from maker.making(request, by_frame, self.array, self.inherited)
+        masks = yield from maker.spooling(made.region)
+        if made.kept is not None and hidden_share(masks, made.kept) > HIDDEN:
+            values = {"option": Option("keep")}
+            maker.notes.append(Message("{option} hides the whole region; keep less", values))
+        is_object = request.object is not None and not is_inverted
+        if (request.paths or self.array is not None) and takes_outlines(maker.recipe):
+            is_object = is_thing(masks.bounds, clip.frame_size[1])
+        chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
+        return Region(
+            masks,
+            masks.bounds,
+            clip.frame_size,
+            chosen,
+            is_object,
+            named,
+            made.kept,
+            made.added,
+            by_frame,
+        )
 
 
 def suited_regions(

@@ -1,18 +1,16 @@
 """Give each picture of a soundtrack a pass of its own, in the region that it would have alone."""
 
-from collections.abc import Callable, Generator
+from collections.abc import Generator
 from dataclasses import replace
 from functools import partial
 
 from soundini.config.recipe import Recipe
 from soundini.editing.passes import Pass
-from soundini.editing.regions import SuitedRegions
+from soundini.editing.regions import RegionSource
 from soundini.events import MaskMade
 from soundini.models.pack import Pack
 from soundini.placement.placement import Placements
-from soundini.placement.region import Region
-from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.stems import Stem, find_stems
+from soundini.soundtrack.stems import PlacedStem, find_stems
 
 
 def has_stems(pack: Pack, recipe: Recipe) -> bool:
@@ -21,23 +19,21 @@ def has_stems(pack: Pack, recipe: Recipe) -> bool:
     return is_aided and not (pack.is_for_older_job or recipe.guidance.words)
 
 
-def choose_stems(
-    one: Pass, suit: Callable[[Callable[[], SoundTrack]], SuitedRegions]
-) -> list[tuple[Stem, tuple[str, ...]]]:
+def choosing_stems(one: Pass, regions: RegionSource) -> Generator[MaskMade, None, list[PlacedStem]]:
     """Return the stems of a pass of the pipeline with the region of each, the most prominent first."""
     if not (one.scene_sampler and one.track.table):
         return []
     dynamics = one.scene_sampler.dynamics
     stems = sorted(find_stems(one.track, dynamics), key=lambda x: -x.presence @ one.cues.strength)
-    return [
-        (x, suit(partial(one.track.at, dynamics.heard[x.nearest].tolist())).by_frame) for x in stems
-    ]
+    placed: list[PlacedStem] = []
+    for stem in stems:
+        alone = partial(one.track.at, dynamics.heard[stem.nearest].tolist())
+        placed.append((stem, (yield from regions.choosing(alone))))
+    return placed
 
 
 def dividing(
-    one: Pass,
-    stems: list[tuple[Stem, tuple[str, ...]]],
-    reading_region: Callable[[SuitedRegions], Generator[MaskMade, None, Region]],
+    one: Pass, stems: list[PlacedStem], regions: RegionSource
 ) -> Generator[MaskMade, None, Pass]:
     """Divide a pass into stems. Those with the same region share its masks. Stop iterating to cancel."""
     if not stems:
@@ -47,7 +43,7 @@ def dividing(
     places, passes = {tuple(one.region.suited): one.placements}, []
     for stem, suited in stems:
         if suited not in places:
-            region = yield from reading_region(SuitedRegions(suited))
+            region = yield from regions.reading(suited)
             places[suited] = Placements(one.footage, one.recipe, region)
         placements = places[suited]
         _ = placements.has_edge  # kept for the warnings, as in plan_pass

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from soundini.hearing.table import SoundClass
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import Classes, SoundTrack
-from soundini.soundtrack.stems import Stem
+from soundini.soundtrack.stems import PlacedStem
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -26,7 +26,7 @@ class Decided:
     is_labelled: bool
     table: Mapping[str, SoundClass]
     regions: tuple[str, ...]
-    stems: list[tuple[Stem, tuple[str, ...]]]
+    stems: list[PlacedStem]
 
     def along(self, aligned: AlignedSound) -> SoundTrack:
         """Measure a sound again, and give it these classes."""

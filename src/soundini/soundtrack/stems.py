@@ -50,6 +50,10 @@ class Stem:
         return (self.spread - self.displaced).clip(0)
 
 
+PlacedStem = tuple[Stem, tuple[str, ...]]
+"""A stem, and the parts of the scene that were chosen for it in each frame."""
+
+
 @dataclass(frozen=True)
 class _Run:
     """Neighbouring frames of one picture, and the seconds in which it comes and goes."""
@@ -75,7 +79,7 @@ def with_drawn_knocks(track: SoundTrack) -> SoundTrack:
     if track.is_labelled or track.also_heard is None:
         return track
     alone = track.chosen_classes.shares[~track.also_heard.shares.any(1)].any(0)
-    are_over = track.chosen_classes.shares.any(0) & ~alone
+    are_over = np.asarray(track.chosen_classes.shares.any(0) & ~alone)
     drawn = {
         name: replace(row, picture="drawn")
         for (name, row), is_over in zip(track.table.items(), are_over, strict=True)

@@ -23,8 +23,8 @@ _TAGS, _LABELS = 0.55, 1.0
 """Weights of the two outputs of the network that the head corrects."""
 _PRIOR, _RAREST = 0.5, 0.002
 """How far the head forgets how often each picture was labelled, and the share that the rarest is taken to have."""
-_NATURE = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
-_OFFSETS = {"music": 0.3, **dict.fromkeys(_NATURE, 0.9)}
+NATURE = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
+_OFFSETS = {"music": 0.3, **dict.fromkeys(NATURE, 0.9)}
 """Added to the logits of the effects that users bring most often."""
 VOICED = 0.5
 """Share of the head's altered windows over which somebody talks."""

@@ -96,7 +96,7 @@ def test_every_entrance_gives_the_same_mattes(tmp_path, monkeypatch):
     picture[np.roll(disc, (size[0] // 5, size[1] // 4), (0, 1)) > 0] = (230, 40, 40)
     make.write_video(Path("in.mp4"), [np.roll(picture, 2 * frame, 1) for frame in range(3)])
     make.write_image(Path("stroke.png"), np.roll(disc, -size[1] // 4, 1))
-    seen, read = [], inputs.reading_region
+    seen, read = [], inputs.RegionSource.reading
 
     def watched(*given):
         region = yield from read(*given)
@@ -108,7 +108,7 @@ def test_every_entrance_gives_the_same_mattes(tmp_path, monkeypatch):
         entrance(monkeypatch)
         return seen[-1]
 
-    monkeypatch.setattr(inputs, "reading_region", watched)
+    monkeypatch.setattr(inputs.RegionSource, "reading", watched)
     _, kept, added = wanted = mattes(by_command)
     assert kept[1, int(0.7 * size[0]), int(0.76 * size[1])] == kept[1, 2, 2] == 1
     assert 0.01 < added.mean() < 0.1

@@ -214,7 +214,7 @@ def test_a_silent_part_is_not_generated(arrive, field, tmp_path):
     visitor = arrive().bring((field, sound))
     visitor.page.get_by_role("button", name="Use that").wait_for()
     visitor.page.locator(".generate").click()
-    visitor.page.locator(".download").get_by_text("Silent here").wait_for()
+    visitor.page.locator(".download").get_by_text("Quiet here").wait_for()
     assert visitor.jobs() == []
 
 

@@ -101,7 +101,7 @@ const warn = (heard) => {
   silent.hidden = short.hidden = true;
   if (!heard || isSynthetic(draft.sound)) return;
   silent.hidden = !isSilent(heard) && !heard.opens_quietly;
-  where.textContent = text(isSilent(heard) ? "heard.silent" : "heard.quiet", { moment: heard.loudest.toFixed(1) });
+  where.textContent = text("heard.silent", { moment: heard.loudest.toFixed(1) });
   const ends = (heard.seconds * (heard.peaks.findLastIndex((level) => level > SILENT) + 1)) / heard.peaks.length;
   short.hidden = !silent.hidden || draft.loop || heard.seconds - ends <= Math.max(0.3, 0.1 * heard.seconds);
   until.textContent = text("heard.short", { until: ends.toFixed(1), seconds: heard.seconds.toFixed(1) });

@@ -22,7 +22,7 @@ class Depth(IntEnum):
 
 
 def by_depth(passes: Sequence[Pass]) -> list[Pass]:
-    """Sort passes from the back to the front. If all are drawn, they order their layers themselves."""
+    """Sort passes from the back to the front. Drawn effects alone keep their order, since they interleave their layers."""
     if all(one.drawing for one in passes) or len(passes) == 1:
         return list(passes)
     return sorted(passes, key=_depth_of)

@@ -349,8 +349,8 @@ def plan_pass(
     placements = Placements(footage, recipe, region)
     _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
     if not track.is_final:
-        is_of_one_passage = region.chosen and track.aligned.borders
-        if track.table and not is_of_one_passage and (zone := placements.first.zone):
+        has_region_per_passage = region.chosen and track.aligned.borders
+        if track.table and not has_region_per_passage and (zone := placements.first.zone):
             track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
         track = with_wind(track, footage, recipe)
     driving = track.aligned if driver is None else driver.along(*moments_of(footage.times))

@@ -143,7 +143,6 @@ class ReadyPack(Pack):
 
     name: str = READY_PACK
     folder: Path | None = None
-    is_for_older_job: bool = field(default=False, kw_only=True)
     is_described: bool = field(default=True, kw_only=True)
 
     @property

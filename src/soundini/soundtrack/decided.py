@@ -11,7 +11,7 @@ from soundini.soundtrack.stems import PlacedStem
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class Decided:
-    """Most fields are those of :class:`~soundini.soundtrack.hearing.SoundTrack`.
+    """The classes, regions and stems with which a job began. Most fields are those of :class:`SoundTrack`.
 
     Args:
         regions: the parts of the scene that were chosen for each frame, if the user named none.

@@ -56,10 +56,8 @@ def composite_layer(
     sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
 ) -> list[Frame]:
     """Render a window, and fade out the last picture of the sound before."""
-    frames, fade = (
-        _render_layer(sampler, batch, layer, pictures),
-        batch.window.sampled[:_FADING][-1],
-    )
+    frames = _render_layer(sampler, batch, layer, pictures)
+    fade = batch.window.sampled[:_FADING][-1]
     for i in range(batch.shared, fade + 1) if batch.entry.fades_in else ():
         if sampler.dynamics.held[row := batch.window.start + i]:
             assert isinstance(batch.outgoing, SampledLayer)

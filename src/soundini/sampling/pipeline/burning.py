@@ -131,7 +131,7 @@ def _strays(matte: np.ndarray) -> list[np.ndarray]:
 
 
 def _around_strays(matte: np.ndarray, margin: float) -> np.ndarray | float:
-    """Return the matte of those pieces, grown by some frame heights. A narrower plume would be sampled as a dull smudge."""
+    """Dilate the outlying pieces of a matte by a margin in frame heights. A narrow plume is sampled as a dull smudge."""
     if not (strays := _strays(matte)):
         return 0.0
     side = round(2 * margin * len(matte)) | 1

@@ -140,10 +140,8 @@ def _placed(
 ) -> tuple[Dynamics, list[Kind], np.ndarray]:
     """Fit the look of each frame to its shot. Also return its kind of entry, and whether it is overlaid."""
     shots = [*map(placements.of_frame, cues.frames.tolist())]
-    looks, overlaid = (
-        [*map(_place_look, dynamics.look, shots)],
-        [each.is_a(is_overlaid) for each in shots],
-    )
+    looks = [*map(_place_look, dynamics.look, shots)]
+    overlaid = [each.is_a(is_overlaid) for each in shots]
     kinds: list[Kind] = [_choose_kind(*each) for each in zip(looks, shots, overlaid, strict=True)]
     return replace(dynamics, look=np.array(looks)), kinds, np.array(overlaid)
 

@@ -148,10 +148,8 @@ class PipelineWindow(Renderer):
             sampled = self.start.select(self.rows).sharpen(sampled)
         pictures = self.pictures(sampled).split(1)
         layer.last = pictures[-1]
-        frames, shared = (
-            composite_layer(self.sampler, self.batch, layer, pictures),
-            self.batch.shared,
-        )
+        frames = composite_layer(self.sampler, self.batch, layer, pictures)
+        shared = self.batch.shared
         rows = count(self.batch.window.start + shared)
         return [*frames[:shared], *map(self._behind_front, frames[shared:], rows)], layer
 

@@ -331,6 +331,16 @@ def test_a_meadow_stays_under_a_bang_and_the_smoke_outlasts_it(on_lawn, prepare)
     assert both[7, -8:, :, 1].mean() < 0.7 * alone[7, -8:, :, 1].mean() < -10
 
 
+def test_the_fire_of_an_explosion_is_out_before_its_smoke_thins(on_lawn, prepare, monkeypatch):
+    paint_instead_of_sampling(monkeypatch)
+    said = "0s:violin,0.5s:explosion,1s:violin"
+    change = change_of(prepare([view()] * 16, said, {}, sound__times="0.5"))[:, :16, 40:]
+    red, _, blue = np.moveaxis(change + view()[:16, 40:], 3, 0)
+    assert (red - blue)[7].max() > 100
+    assert np.abs(change[10]).max() > 40
+    assert (red - blue)[10:].max() < 30
+
+
 @pytest.mark.parametrize("said", ["violin", "crowing"])
 def test_a_picture_that_returns_is_the_same(prepare, said):
     frames = change_of(

@@ -30,6 +30,8 @@ _LEEWAY = 0.2
 """The compositor's leeway at a site that the user has not chosen. Without it, somebody who jumps vanishes behind the fire."""
 _SMOKE, _THINNING = (0.09, 0.55), 0.33
 """Black level and contrast of smoke by day, and the heat by which its soft edge moves inwards in a second."""
+_COOLING, _SOOT = 0.3, 0.45
+"""Share of its leaving in which a cloud's fire goes out, and the brightness of the soot relative to that fire."""
 
 
 class Crop(NamedTuple):
@@ -97,11 +99,21 @@ class FireWindow(PipelineWindow):
         # The prior gives a cloud a solid base, which would lie on the ground like a slab.
         foot = ramp(torch.linspace(1, 0, alpha.shape[2]).to(alpha)[:, None], *_FOOT)
         alpha = alpha.lerp(alpha * foot, ramp(ages, 0, 0.15))
+        colours = self._without_embers(colours)
         daylight = ramp(start.source.mean((1, 2, 3), keepdim=True), -0.8, -0.2)
         smoke = daylight * ramp(ages, 0, 0.3) * ramp(colours[:, :1] - colours[:, 2:], 0.4, 0.1)
         colours = torch.lerp(colours**GAMMA, _SMOKE[0] + _SMOKE[1] * colours, smoke)
         colours = colours.lerp(colours * shade_billows(start.heat), ramp(ages, 0, 0.5))
         return 2 * torch.cat([alpha * colours, alpha], 1) - 1
+
+    def _without_embers(self, colours: Tensor) -> Tensor:
+        """Turn the fire of a cloud that leaves into soot, the brightest last. Smoke may thin out, but a thin flame is a ghost."""
+        if (stem := self.sampler.stem) is None:
+            return colours
+        gone = 1 - stem.presence[self.batch.window.start : self.batch.window.stop]
+        cooled = per_frame(self.timeline.shares["explosion"] * gone / _COOLING, colours)
+        soot = _SOOT * colours.mean(1, keepdim=True)
+        return colours.lerp(soot, ramp(2 * cooled - colours[:, 1:2], 0, 1))
 
     @cached_property
     def _crops(self) -> list[Crop]:

@@ -359,6 +359,18 @@ def test_a_fire_stands_in_a_meadow_whichever_was_named_first(on_lawn, prepare, f
     np.testing.assert_array_equal(first, change_of(prepare([view()], "violin", {}, also=[fire])))
 
 
+@pytest.mark.parametrize("rain", [{"sound__heard_as": "rain"}, {"effect__name": "rain"}])
+def test_the_grey_light_of_rain_leaves_flames_bright(on_lawn, prepare, monkeypatch, rain):
+    paint_instead_of_sampling(monkeypatch)
+    alone, both = (
+        view() + change_of(prepare([view()], "fire", {}, also=also))[0] for also in ([], [rain])
+    )
+    flames = alone[..., 0] - alone[..., 2] > 180
+    assert flames.sum() > 30
+    assert both[flames, 0].mean() > 0.95 * alone[flames, 0].mean()
+    assert np.abs(both - alone)[:8].mean() > 10
+
+
 @pytest.mark.parametrize(
     ("said", "spread"), [("fire", True), ("fire", False), ("explosion", False)]
 )
@@ -790,6 +802,14 @@ def test_only_the_other_passages_of_a_partly_drawn_sound_are_sampled(prepare):
 def test_a_job_of_an_earlier_release_keeps_its_row_of_the_table(prepare, pack, release, said, word):
     with prepare([STILL], said, models=hear_as(release, pack)) as edit:
         assert word in edit.passes[0].track.main_class.phrases[0]
+
+
+def test_drawn_rain_leaves_as_the_next_picture_comes(on_lawn, prepare):
+    with prepare([view()] * 24, "0s:rain,0.5s:cricket", {}, rate=24) as edit:
+        overlay = edit.passes[0].overlay
+    rain = overlay.strength * overlay.shares[:, 0]
+    assert rain[11] == rain.max() > 0 == rain[18:].max()
+    assert (np.diff(rain[11:19]) < 0).all()
 
 
 def test_a_sea_after_rain_floods(on_lawn):

@@ -87,6 +87,17 @@ def test_a_flash_that_is_held_back_leaves_no_earlier_words():
     assert last.edited[paper & was_ink].mean() < last.edited[paper & beside].mean() + 5
 
 
+def test_a_flash_that_is_held_back_leaves_no_negative_of_the_pass_beneath():
+    filmed, mask = np.full((108, 192, 3), 90, np.uint8), np.ones((108, 192), np.float32)
+    burning, greyed = (np.full_like(filmed, x) for x in ((255, 140, 20), (220, 170, 130)))
+    pairs = [(burning, greyed), (filmed, filmed)] * 6
+    frames = [Frame(source, mask, edited, Seen(filmed)) for source, edited in pairs]
+    guard = FlashGuard(frames[0])
+    shown = np.int16([guard.guarded(x, n / 24, mask).edited for n, x in enumerate(frames)])
+    assert (shown != [x.edited for x in frames]).any()
+    assert (shown[..., 0] >= shown[..., 2]).all()
+
+
 @pytest.mark.parametrize(("column", "radius"), [(138, 13), (172, 5)], ids=["dog", "goose"])
 def test_what_is_kept_wades_with_its_legs_but_not_with_a_lowered_head(column, radius):
     head = cv2.circle(np.zeros((120, 200), np.float32), (column, 108 - radius), radius, 1, -1)

@@ -93,13 +93,17 @@ class FlashGuard:
 
 
 def _with_change_of(before: Frame, frame: Frame) -> np.ndarray:
-    """Add the change of an earlier frame to a source. Where that has moved, only the light lasts: detail would be a ghost."""
-    change = cv2.subtract(before.edited, before.source, dtype=cv2.CV_16S)
-    lasting = cv2.add(frame.source, change, dtype=cv2.CV_8U)
+    """Add the change of an earlier frame to the footage. Where that has moved, only the light lasts: detail would be a ghost.
+
+    The change is that of all passes so far. One pass's own would leave a negative of what has vanished beneath it.
+    """
+    earlier, filmed = before.seen.picture, frame.seen.picture
+    change = cv2.subtract(before.edited, earlier, dtype=cv2.CV_16S)
+    lasting = cv2.add(filmed, change, dtype=cv2.CV_8U)
     side = max(3, round(GHOST * len(lasting)))
     missing = cv2.subtract(lasting, frame.edited, dtype=cv2.CV_16S)
     relit = cv2.add(frame.edited, cv2.blur(missing, (side, side)), dtype=cv2.CV_8U)
-    moved = cv2.dilate(grey(cv2.absdiff(before.source, frame.source)), np.ones((side, side)))
+    moved = cv2.dilate(grey(cv2.absdiff(earlier, filmed)), np.ones((side, side)))
     weight = smoothstep(cv2.blur(moved, (side, side)), *MOVED)
     return cv2.blendLinear(relit, lasting, weight, 1 - weight)
 

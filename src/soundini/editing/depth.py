@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from enum import IntEnum, auto
+from typing import NamedTuple
 
 from soundini.editing.passes import Pass
 from soundini.hearing.looks import blazes, is_sky, lies
@@ -16,19 +17,37 @@ class Depth(IntEnum):
     STORM = auto()
     GROUND = auto()
     THING = auto()
+    WEATHER = auto()
     GRADE = auto()
     LIGHT = auto()
-    WEATHER = auto()
+    LENS = auto()
 
 
-def by_depth(passes: Sequence[Pass]) -> list[Pass]:
-    """Sort passes from the back to the front. Drawn effects alone keep their order, since they interleave their layers."""
-    if all(one.drawing for one in passes) or len(passes) == 1:
-        return list(passes)
-    return sorted(passes, key=_depth_of)
+class Layer(NamedTuple):
+    """The frames of a stem, or what is drawn over those of a pass."""
+
+    owner: Pass
+    is_overlay: bool
 
 
-def _depth_of(one: Pass) -> Depth:
+def by_depth(passes: Sequence[Pass]) -> list[Layer]:
+    """Sort the layers of passes from the back to the front. Drawn effects alone keep their order, since they interleave."""
+    layers = [Layer(stem, False) for one in passes for stem in one.stems]
+    is_ordered = len(layers) == 1 or all(one.drawing for one in passes)
+    layers += [Layer(one, True) for one in passes if one.overlay]
+    return layers if is_ordered else sorted(layers, key=_of_layer)
+
+
+def _of_layer(layer: Layer) -> Depth:
+    """Put rain beneath the fire of another passage or sound, which its grey light would turn into a ghost."""
+    one = layer.owner
+    if not (layer.is_overlay and one.overlay):
+        return _of_pass(one)
+    drawn = max(map(_of_effect, one.overlay.effects.values()), default=Depth.WEATHER)
+    return max(drawn, Depth.GRADE if one.others else _of_pass(one))
+
+
+def _of_pass(one: Pass) -> Depth:
     if one.painting:
         return Depth.THING if one.painting.is_shaded else _of_surface(one.painting.look)
     if one.drawing:
@@ -51,6 +70,8 @@ def _of_surface(look: Look) -> Depth:
 
 
 def _of_effect(effect: Effect) -> Depth:
-    if "water" in effect.needs and effect.layer == "cover":
-        return Depth.GROUND
-    return {"grade": Depth.GRADE, "light": Depth.LIGHT}.get(effect.layer, Depth.WEATHER)
+    if effect.moves_picture:
+        return Depth.LENS
+    if effect.layer == "cover":
+        return Depth.GROUND if "water" in effect.needs else Depth.WEATHER
+    return Depth[effect.layer.upper()]

@@ -66,13 +66,14 @@ def run_passes(
     *firsts, windows = accumulate((one.windows for one in stems), initial=0)
     seen = first.seen(frames, np.any([one.needs_mattes for one in stems], 0))
     stream: Stream = (Frame(x.picture, np.empty(0), x.picture, x) for x in seen)
-    ordered = by_depth(stems)
-    for one in ordered:
-        stream = one.run(stream, progress, firsts[stems.index(one)])
-        if one is max(first.stems, key=ordered.index):
-            stream = map(measure, stream)
-    for one in passes:
-        stream = one.run_overlay(stream)
+    layers = by_depth(passes)
+    *_, measured = (x.owner for x in layers if x.owner in first.stems and not x.is_overlay)
+    for one, is_overlay in layers:
+        if is_overlay:
+            stream = one.run_overlay(stream)
+        else:
+            stream = one.run(stream, progress, firsts[stems.index(one)])
+            stream = map(measure, stream) if one is measured else stream
     size = first.region.frame_size if first.sampler is None else first.sampler.size
     yield MasksReady(len(first.cues), windows, progress.total, size)
     index, is_unchanged = 0, True

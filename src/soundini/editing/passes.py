@@ -273,8 +273,7 @@ class Pass:
         return composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
 
     def run_overlay(self, stream: Stream) -> Stream:
-        if not self.overlay:
-            return stream
+        assert self.overlay
         return draw_overlay(self.frames(stream), self.overlay, self.placements)
 
     def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:

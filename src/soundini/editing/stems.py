@@ -4,13 +4,16 @@ from collections.abc import Generator
 from dataclasses import replace
 from functools import partial
 
+import numpy as np
+
 from soundini.config.recipe import Recipe
+from soundini.cues.sheet import Cues
 from soundini.editing.passes import Pass
 from soundini.editing.regions import RegionSource
 from soundini.events import MaskMade
 from soundini.models.pack import Pack
 from soundini.placement.placement import Placements
-from soundini.soundtrack.stems import PlacedStem, find_stems
+from soundini.soundtrack.stems import PlacedStem, Stem, find_stems
 
 
 def has_stems(pack: Pack, recipe: Recipe) -> bool:
@@ -51,4 +54,18 @@ def dividing(
         passes.append(
             replace(one, region=placements.region, placements=placements, sampler=sampler)
         )
-    return replace(passes[0], others=tuple(replace(x, overlay=None) for x in passes[1:]))
+    effects = [one.track.table[each.label].effect for each in passes]
+    overlay = one.overlay and _along_stems(one.overlay, [stem for stem, _ in stems], effects)
+    others = tuple(replace(each, overlay=None) for each in passes[1:])
+    return replace(passes[0], overlay=overlay, others=others)
+
+
+def _along_stems(overlay: Cues, stems: list[Stem], effects: list[str]) -> Cues:
+    """Let what is drawn over a stem come and go with it. Daylight would otherwise flash up between rain and a night."""
+    shares, strength = overlay.shares * ~np.isin(overlay.names, effects), overlay.strength.copy()
+    for stem, effect in zip(stems, effects, strict=True):
+        if effect in overlay.names:
+            shares[:, overlay.names.index(effect)] += stem.presence
+            beyond = (stem.presence > 0) & ~overlay.shares.any(1)
+            strength[beyond] = overlay.strength[stem.nearest[beyond]]
+    return replace(overlay, shares=shares.clip(max=1), strength=strength)

@@ -2,24 +2,20 @@
 
     python bench/pipeline_cases.py CASES FOLDER [further options of soundini edit]
 
-Each line of CASES has a name, a clip, and options of soundini edit. Every edit has an empty store, and prints its processor
-time. Finished ones are skipped. For another commit, put its src on PYTHONPATH.
+Each line of CASES has a name, a clip, and options of soundini edit. Every edit has its own process and an empty store, and
+prints its processor time. Finished ones are skipped. For another commit, put its src on PYTHONPATH.
 """
 
 import json
-import os
 import shlex
 import sys
 import tempfile
-import time
 from pathlib import Path
-from unittest.mock import patch
 
 import numpy as np
-from measuring import with_empty_store
+from measuring import run_measured, with_empty_store
 from PIL import Image
 
-from soundini import cli
 from soundini.media.video import Video
 
 COLUMNS, WIDTH = 3, 1800
@@ -41,20 +37,14 @@ def main(cases: str, folder: str, *options: str) -> None:
     for name, *words in map(shlex.split, Path(cases).read_text().splitlines()):
         if (film := Path(folder, f"{name}.mp4")).exists():
             continue
-        began = time.process_time()
-        with (
-            tempfile.TemporaryDirectory() as home,
-            patch.dict(os.environ, with_empty_store(Path(home))),
-        ):
-            if code := cli.main(
-                ["edit", *words, "--preset", "pipeline", "-o", str(film), *options]
-            ):
-                sys.exit(code)
-        sampling = json.loads(film.with_suffix(".recipe.json").read_text())["seconds"].get(
-            "sampling", 0
-        )
+        edit = ["edit", *words, "--preset", "pipeline", "-o", str(film), *options]
+        with tempfile.TemporaryDirectory() as home:
+            used = run_measured(
+                [sys.executable, "-m", "soundini", *edit], with_empty_store(Path(home))
+            )
+        seconds = json.loads(film.with_suffix(".recipe.json").read_text())["seconds"]
         print(
-            f"| {name} | {time.process_time() - began:.0f} s | {sampling:.0f} s of sampling |",
+            f"| {name} | {used.cpu_seconds:.0f} s | {seconds.get('sampling', 0):.0f} s of sampling |",
             flush=True,
         )
         write_sheet(film)

@@ -209,8 +209,9 @@ def shift_targets(pack: ModelPack, targets: Tensor, shown: np.ndarray, phrase: s
     if phrase == CLOUDS:
         wanted = without_land(looks, wanted, shown)
     first = {row.picture: row for row in reversed(list(table.values()))}
-    rows = (table.get(getattr(look, "name", "")) or first[look.picture] for look in shown)
-    shipped = torch.stack([embed_phrases(pack.text_space, row.phrases) for row in rows])
+    rows = [table.get(getattr(look, "name", "")) or first[look.picture] for look in shown]
+    embeds = {row: embed_phrases(pack.text_space, row.phrases) for row in set(rows)}
+    shipped = torch.stack([embeds[row] for row in rows])
     return F.normalize(wanted + (targets - as_targets(pack, shipped, shown)))
 
 

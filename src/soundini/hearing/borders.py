@@ -6,13 +6,13 @@ from soundini.hearing.table import Kinds
 from soundini.hearing.windows import STEP, Span, Windows
 
 WEIGHTS = {
-    "constant": 2.0,
-    "likeness": -8.5,
-    "overlap": -3.2,
-    "balance": 1.0,
-    "jump": 1.7,
-    "unrest": -0.9,
-    "pause": -3.5,
+    "constant": 1.6,
+    "likeness": -8.0,
+    "overlap": -3.5,
+    "balance": 1.2,
+    "jump": 1.9,
+    "unrest": -0.6,
+    "pause": -3.7,
 }
 """Of the :func:`cues_of_change`, as ``bench/hearing_borders.py`` fits them."""
 _BENEFIT = 1.0

@@ -246,8 +246,8 @@ class TrainSceneParser(RunOptions):
 class TrainEar(RunOptions):
     """Train the ear, which names sounds, from scratch. The shipped recipe takes over three processor hours.
 
-    It learns YAMNet's features and classes on altered mixtures. Then its head is fitted on the labels. The decoded recordings
-    are kept in the run's folder cache/.
+    It learns YAMNet's features and classes on altered mixtures. Then its head is fitted on the labels and on the guesses of
+    the older ears, which need: soundini weights fetch whisper_tiny. The decoded recordings are kept in the run's folder cache/.
     """
 
     data: Positional[Annotated[Path, arg(metavar="DATA")]]
@@ -262,9 +262,10 @@ class TrainEar(RunOptions):
     """The repositories with recordings. Default: ear-sources.csv in soundini_lab/recipes."""
 
     def run(self) -> int:
+        from soundini.legacy.hearing.second_ear import second_ear
+        from soundini_lab.ear import head
         from soundini_lab.ear.copies import without_copies
         from soundini_lab.ear.corpus import load_recordings
-        from soundini_lab.ear.head import VOICED, fit_outputs, hear_examples, write_ear
         from soundini_lab.ear.mixtures import Mixtures
         from soundini_lab.ear.sources import CACHE, SOURCES, fill_cache, read_sources
         from soundini_lab.ear.teacher import Teacher
@@ -273,6 +274,7 @@ class TrainEar(RunOptions):
 
         recipe, cache = self.settings(EarRecipe), self.run_folder / CACHE
         sources, teacher = read_sources(self.sources or SOURCES), Teacher.read(self.teacher)
+        second_teacher = second_ear()
         watch(fill_cache(sources, self.clones, self.data, teacher, cache), self.run_folder, "ear")
         recordings = without_copies(load_recordings(cache, sources, self.data), cache)
         mixtures = Mixtures([each for each in recordings if each.split == "train"])
@@ -280,10 +282,12 @@ class TrainEar(RunOptions):
         network = new_network(lessons, recipe.seed)
         watch(distil(network, lessons, recipe, self.run_folder), self.run_folder, "ear")
         labelled = Mixtures(
-            [each for each in mixtures.recordings if each.labels and each.seconds >= 2], VOICED
+            [each for each in mixtures.recordings if each.labels and each.seconds >= 2], head.VOICED
         )
-        examples = hear_examples(network, labelled, recipe.seed)
-        write_ear(network, fit_outputs(network, examples, recipe.seed), self.output)
+        examples = head.hear_examples(network, labelled, recipe.seed)
+        guesses = head.ask_second_teacher(network, mixtures.recordings, second_teacher)
+        outputs = head.fit_outputs(network, examples, guesses, recipe.seed)
+        head.write_ear(network, outputs, self.output)
         print(self.output)
         return 0
 

@@ -9,6 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset
 
+from soundini.models.compute import multiplies_bfloat16
 from soundini_lab.ear.mixtures import Mixtures
 from soundini_lab.ear.network import EarNetwork
 from soundini_lab.ear.teacher import Lesson, Teacher
@@ -50,7 +51,9 @@ class Lessons(Dataset[tuple[Tensor, Tensor, Lesson]]):
 
     def __getitem__(self, index: int) -> tuple[Tensor, Tensor, Lesson]:
         windows, right = self._draw(index)
-        *said, logits = self._teacher(windows)
+        with _fast_arithmetic():
+            lesson = self._teacher(windows)
+        *said, logits = (each.float() for each in lesson)
         fine, coarse, features = (f(x) for f, x in zip(self._components, said, strict=True))
         return windows, right, Lesson(fine, coarse, features, logits.clamp(min=_LEAST_LOGIT))
 
@@ -58,6 +61,10 @@ class Lessons(Dataset[tuple[Tensor, Tensor, Lesson]]):
         rng = np.random.default_rng([self._recipe.seed, step])
         windows, right = self._mixtures.draw(self._recipe.batch, rng)
         return torch.from_numpy(windows), torch.from_numpy(right)
+
+
+def _fast_arithmetic() -> torch.autocast:
+    return torch.autocast("cpu", torch.bfloat16, enabled=multiplies_bfloat16(torch.device("cpu")))
 
 
 def new_network(lessons: Lessons, seed: int) -> EarNetwork:
@@ -79,7 +86,9 @@ def distil(
         factor = lr_factor(step, recipe.steps, warmup=40, decay=0.85)
         for kernel in kernels:
             kernel.mul_(1 - _WEIGHT_DECAY * recipe.lr * factor)
-        features, said = network(windows)
+        with _fast_arithmetic():
+            features, said = network(windows)
+        features, said = features.float(), Lesson(*(each.float() for each in said))
         odds, wanted = ((each.logits / _TEMPERATURE).log_softmax(1) for each in (said, taught))
         losses = {
             "features": F.mse_loss(said.features, taught.features),

@@ -1,4 +1,4 @@
-steps: 5000
+steps: 8200
 batch: 96
 lr: 3.0e-3
 ema: 0.99

@@ -91,13 +91,16 @@ def contents(folder):
 
 
 def test_a_node_killed_in_mid_run_changes_no_byte(driver, folder):
+    for seed in range(2):  # a fast machine would finish a short clip before the node has died
+        make.write_video(folder / f"clip{seed}.mp4", make.moving_frames(19, seed=seed))
+    make.write_sound(folder / "tone.wav", make.tone(1.0))
     made = batch(folder, output="out", **SLOW)
     expected = alone(made, folder / "out")
     finished_windows = f"out/{JOBS}/**/windows/0*.safetensors"
     killed = []
 
     def kill(events):
-        """When both nodes have a row and the first window of one is done: another of twenty steps is left of it."""
+        """When both nodes have a row and the first window of one is done: five more are left of it."""
         if killed or len({row.number for row, event in events if isinstance(event, Begun)}) < 2:
             return
         while not any(folder.glob(finished_windows)):

@@ -514,6 +514,14 @@ def test_directional_guidance_turns_the_frames_towards_the_change_of_sound(prepa
     assert distance(3000) < distance(0) - 0.02
 
 
+def test_the_last_flames_before_another_sound_are_still_a_fire(prepare):
+    with prepare([STILL] * 8, "0s:fire,0.5s:birdsong") as edit:
+        samplers = (x.sampler for x in (edit.passes[0], *edit.passes[0].others))
+        fire, meadow = sorted(samplers, key=lambda x: -x.stem.presence[0])
+        last = fire.embeds[fire.stem.presence > 0][-1]
+    assert last @ meadow.embeds[-1] < last @ fire.embeds[0]
+
+
 def test_a_fire_and_its_explosion_share_a_window(prepare):
     with prepare(
         [STILL] * 8, "0s:fire,0.5s:explosion", sound__times="0.5", window__frames=8

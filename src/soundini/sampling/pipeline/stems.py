@@ -19,6 +19,8 @@ from soundini.soundtrack.timeline import presence
 
 _OPENING = 0.5
 """Seconds of a passage whose highest level a lasting picture arrives with. It would otherwise grow from the first chirp on."""
+_TURN = 0.4
+"""Largest share of another sound in the target of a picture. The last flames before a pond would otherwise be green."""
 
 
 def follow_stem(
@@ -67,5 +69,5 @@ def stem_targets(stem: Stem, embeds: Tensor, pictures: np.ndarray) -> Tensor:
         return F.normalize(embeds[own.tolist()].mean(0, keepdim=True)).repeat(len(embeds), 1)
     columns = embeds[own.tolist()].float().numpy(force=True).T
     bridged = np.stack([np.interp(range(len(embeds)), own, each) for each in columns], 1)
-    other = embeds.new_tensor((1 - stem.presence) * (pictures != "explosion"))
+    other = embeds.new_tensor(_TURN * (1 - stem.presence) * (pictures != "explosion"))
     return F.normalize(embeds.new_tensor(bridged).lerp(embeds, other[:, None]))

@@ -1,13 +1,12 @@
 """Measure how far our trained sound encoder lies from the phrases of the classes that are heard.
 
-    python bench/sound_encoder.py RUN DATA [--split test]
+    python bench/sound_encoder.py SOUND ...
 
-RUN and DATA are the folders of `soundini train ear`. It needs: soundini weights fetch paper-small
+It takes the loudest seconds of up to 200 of the recordings, and needs: soundini weights fetch paper-small
 Cosines leave out what all captions and photographs have in common.
 """
 
 from pathlib import Path
-from typing import Literal
 
 import numpy as np
 import torch
@@ -19,28 +18,22 @@ from soundini.hearing.table import read_table
 from soundini.paper.joint.phrases import embed_phrases
 from soundini.paper.pipeline.sound import hear_audio
 from soundini.paper.pipeline.targets import embed_moments
-from soundini_lab.ear.copies import labelled
 from soundini_lab.ear.labels import same_picture
 from soundini_lab.field import RATE
-from soundini_lab.sound_views import loudest
+from soundini_lab.sound_views import loudest, read_waveform
 
 SECONDS, RECORDINGS = 3, 200
 
 
-def main(
-    run: Positional[Path], data: Positional[Path], split: Literal["dev", "test"] = "dev"
-) -> None:
+def main(sounds: Positional[list[Path]]) -> None:
     pipe = SoundiniPipeline.from_pretrained("paper-small")
     pack, times = (
         pipe.pack.with_sound_encoder(pipe.config.sound_encoder),
         np.arange(0.1, SECONDS, 0.25),
     )
-    recordings = [
-        x for x in labelled(run, data, split) if x.seconds >= SECONDS and x.labels != ("Speech",)
-    ]
     embeds, classes, steps = [], [], []
-    for number in np.random.default_rng(0).permutation(len(recordings))[:RECORDINGS]:
-        sound = Sound(loudest(recordings[number].waveform(), SECONDS)[None], RATE)
+    for number in np.random.default_rng(0).permutation(len(sounds))[:RECORDINGS]:
+        sound = Sound(loudest(read_waveform(sounds[number]), SECONDS)[None], RATE)
         track = hear_audio(pack, pipe.config, sound, times)
         z, chosen = embed_moments(track, pack), track.chosen_classes.shares.argmax(1)
         embeds.append(z[len(z) // 2])

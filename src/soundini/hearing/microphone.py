@@ -35,8 +35,8 @@ PLAUSIBLE = 0.05
 """Share from which a steady sound may lie beneath the noise."""
 LIKELY = 0.15
 """Share from which a file's name is believed. The rain of a clear thunderstorm has less."""
-SUSPECT = 0.12
-"""Share from which a rumble deserves a warning. A storm leaves that much if four fifths of it sound like plain rain."""
+SUSPECT = 0.08
+"""Share from which a rumble deserves a warning. The ear takes most rain with wind for a storm, and leaves it little more."""
 BANG_LOGIT = -1.0
 """Logit of the tagger from which an explosion or music is heard."""
 DECAYED = 0.03

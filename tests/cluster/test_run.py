@@ -100,7 +100,7 @@ def test_a_node_killed_in_mid_run_changes_no_byte(driver, folder):
     killed = []
 
     def kill(events):
-        """When both nodes have a row and the first window of one is done: five more are left of it."""
+        """Kill a node once both have begun a row and one window is finished."""
         if killed or len({row.number for row, event in events if isinstance(event, Begun)}) < 2:
             return
         while not any(folder.glob(finished_windows)):

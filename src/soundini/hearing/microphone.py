@@ -36,7 +36,7 @@ PLAUSIBLE = 0.05
 LIKELY = 0.15
 """Share from which a file's name is believed. The rain of a clear thunderstorm has less."""
 SUSPECT = 0.08
-"""Share from which a rumble deserves a warning. The ear takes most rain with wind for a storm, and leaves it little more."""
+"""Share of steady sounds from which a rumble gets a warning. It is low, because rain with wind is mostly heard as a storm."""
 BANG_LOGIT = -1.0
 """Logit of the tagger from which an explosion or music is heard."""
 DECAYED = 0.03

@@ -20,7 +20,7 @@ from soundini.soundtrack.timeline import presence
 _OPENING = 0.5
 """Seconds of a passage whose highest level a lasting picture arrives with. It would otherwise grow from the first chirp on."""
 _TURN = 0.4
-"""Largest share of another sound in the target of a picture. The last flames before a pond would otherwise be green."""
+"""Largest weight of the neighbouring sound in a target during a change. It is below half, so that a dying fire stays a fire."""
 
 
 def follow_stem(

@@ -314,10 +314,10 @@ def test_a_pet_that_fills_the_frame_stays_in_front_of_its_backdrop(on_lawn, prep
     assert change[16:60, 32:98].mean() < 5 < change[:, :12].mean()
 
 
-@pytest.mark.xfail(strict=True, reason="a surface still covers loose things beside a figure")
-def test_a_cup_beside_a_figure_stays_in_front_of_a_meadow(on_lawn, prepare):
+@pytest.mark.parametrize("said", ["violin", "sea"])
+def test_a_cup_beside_a_figure_stays_in_front_of_a_surface(on_lawn, prepare, said):
     frame = with_thing(view(), np.s_[40:50, 36:40], CUP)
-    assert np.abs(change_of(prepare([frame], "violin", {}))[0, 42:46, 37:39]).mean() < 10
+    assert np.abs(change_of(prepare([frame], said, {}))[0, 42:46, 37:39]).mean() < 10
 
 
 def test_a_meadow_stays_under_a_bang_and_the_smoke_outlasts_it(on_lawn, prepare):
@@ -701,9 +701,24 @@ def test_a_sky_that_replaces_the_background_spares_what_is_kept(on_lawn, prepare
     assert change[:, 60:80].std() > 5 > 3 * change[:, 93:99].std()  # it takes only the light
 
 
+def test_a_surface_covers_its_mask_and_beyond_that_only_feet(on_lawn, prepare):
+    frame = with_thing(view(), np.s_[30:62, 80:88], CUP)
+    with prepare([frame], "sea", {}) as edit:
+        mask = edit.passes[0].region.masks[0]
+        change = np.abs(frames_in(edit.run(sources(edit)))[0] - sources(edit)[0]).max(2)
+    assert (change[32:][mask[32:] > 0.9] > 10).mean() > 0.98
+    assert change[30:52, 82:86].max() < 3 < change[60:62, 82:86].min()
+
+
+def test_a_crowd_keeps_the_houses_behind_it(on_lawn, prepare):
+    frame = with_person(cloth(72, 128, (150, 150, 150), 0), 0, 128, np.s_[36:66])
+    frame[66:] = view()[66:]
+    assert np.abs(change_of(prepare([frame], "bee", {}))[0, :30]).mean() < 2
+
+
 def test_a_meadow_fills_the_gap_between_legs(on_lawn, prepare):
     frame = with_person(view(), 60, 28, np.s_[12:60])
-    frame[44:56, 72:76] = 128  # which the parser takes for a wall
+    frame[40:60, 70:78] = view()[40:60, 70:78]
     assert np.abs(change_of(prepare([frame], "birdsong", {}))[0, 47:53, 73:75]).mean() > 20
 
 

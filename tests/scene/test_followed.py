@@ -1,11 +1,15 @@
 """Exact figures take the place of the parser's."""
 
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 
+from cue_factory import footage
 from soundini.scene.figures import FigureTracker
 from soundini.scene.layers import Layers
-from soundini.scene.objects.followed import _with_exact
+from soundini.scene.objects.followed import FollowedObjects, _as_things, _find_gaps, _with_exact
+from soundini.scene.objects.prompts import standing_things
 from soundini.scene.parts import PARTS
 
 SIZE = 90, 160
@@ -61,3 +65,44 @@ def test_a_matte_that_has_slipped_off_its_figure_is_left_to_the_parser():
     layers, _ = layers_of(runner)
     assert layers.front[DANCER].max() == 0
     assert layers.front[runner].mean() > 0.9
+
+
+def test_a_hole_under_an_arm_opens_if_it_looks_like_the_ground():
+    body, gap, patch = np.s_[20:85, 50:110], np.s_[40:60, 56:64], np.s_[40:60, 90:98]
+    parts, alpha = np.zeros((len(PARTS), *SIZE), np.float32), np.zeros(SIZE, np.float32)
+    picture = np.full((*SIZE, 3), (90, 170, 70), np.uint8)
+    parts[PARTS.index("person")][body] = alpha[body] = 1
+    parts[PARTS.index("ground")] = 1 - alpha
+    picture[body], picture[gap] = (200, 70, 60), picture[0, 0]
+    alpha[gap] = alpha[patch] = 0
+    mattes = _with_exact(parts, [alpha], None, 1, _find_gaps(parts, [alpha], picture))
+    layers = mattes.layers(picture / np.float32(255))
+    assert layers.ground[gap][2:-2, 2:-2].min() > 0.9
+    assert layers.front[patch][2:-2, 2:-2].min() > 0.9
+
+
+def test_a_followed_trunk_hides_only_what_stands_behind_it_and_is_no_figure():
+    parts, trunk = np.zeros((len(PARTS), *SIZE), np.float32), np.s_[:70, 70:80]
+    parts[PARTS.index("ground")][40:] = parts[PARTS.index("plants")][:40] = 1
+    parts[:, *trunk] = np.eye(len(PARTS))[PARTS.index("plants"), :, None, None]
+    (prompt,) = standing_things(0, parts)
+    alpha = np.zeros(SIZE, np.float32)
+    alpha[trunk] = 1
+    assert alpha[int(prompt.y * SIZE[0]), int(prompt.x * SIZE[1])]
+    layers = Layers(parts, GREY, figures=tuple(_as_things([alpha], parts, -1)))
+    assert layers.hiding(50)[trunk].min() == 1
+    assert layers.hiding(85).max() == layers.front.max() == 0
+    assert layers.background.min() == 1
+
+
+def test_a_figure_is_in_the_air_during_a_jump_and_not_while_it_walks_nearer():
+    def lifts(feet):
+        film = footage(len(feet))
+        (shot,) = film.camera.shots
+        figure = Mock(logits=lambda n: feet[n] - np.indices((100, 4), np.float32)[0])
+        return FollowedObjects(film, {shot: [figure]}).lifts(shot)[:, 0]
+
+    assert lifts([*[80] * 16, 70, 60, 70, *[80] * 16])[15:20] == pytest.approx(
+        [0, 0.1, 0.2, 0.1, 0], abs=0.01
+    )
+    assert lifts(range(50, 90)).max() < 0.01

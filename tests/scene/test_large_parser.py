@@ -26,13 +26,13 @@ def parts_of(**boxes):
     return np.array(PARTS)[parts.argmax(0)]
 
 
-def test_a_table_is_the_ground_only_in_a_close_up():
+def test_a_table_is_the_ground_only_where_no_floor_shows():
     table = np.s_[35:50, 10:70]
     assert parts_of(table=table)[40, 40] == "ground"
     assert parts_of(ground=np.s_[45:], table=table)[40, 40] == "other"
     terrace = {"ground": np.s_[20:35], "table": np.s_[35:]}
     assert parts_of(**terrace)[40, 40] == "other"
-    assert parts_of(**terrace, person=np.s_[:35, 20:60])[40, 40] == "ground"
+    assert parts_of(**terrace, person=np.s_[:35, 20:60])[40, 40] == "other"
 
 
 def test_a_scrap_of_ground_is_none():

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from soundini.scene.stock import Stock, defocus_of
+from soundini.scene.stock import Stock, defocus_of, motion_blur
 
 PATCH = np.s_[60:120, 100:200]
 
@@ -63,3 +63,17 @@ def test_the_defocus_is_that_of_the_background_and_not_of_a_sharp_figure():
     soft[PATCH] = background[PATCH] = 0
     assert defocus_of(sharp, background) == defocus_of(soft, 0 * background) == 0
     assert defocus_of(soft, background) > 2
+
+
+@pytest.mark.parametrize(("length", "speed", "found"), [(1, 30, 0), (13, 30, 13), (13, 0, 0)])
+def test_motion_blur_is_read_from_the_background_of_a_pan(length, speed, found):
+    squares = np.random.default_rng(0).random((12, 20, 3), np.float32)
+    picture = cv2.blur(
+        cv2.resize(squares, (640, 360), interpolation=cv2.INTER_NEAREST), (length, 1)
+    )
+    front = np.zeros(picture.shape[:2], np.float32)
+    picture[100:300, 300:360] = front[100:300, 300:360] = 1  # the camera follows it
+    kernel = motion_blur(picture, front, (speed, 0))
+    rows, columns = (0, 0) if kernel is None else (np.count_nonzero(kernel.sum(n)) for n in (1, 0))
+    assert columns == pytest.approx(found, rel=0.5)
+    assert rows <= 1

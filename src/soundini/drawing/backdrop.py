@@ -14,6 +14,7 @@ from soundini.kit.scene import Moment, Scene
 from soundini.placement.placement import Placement
 from soundini.placement.sites import Site
 from soundini.scene.stage import Stage
+from soundini.scene.stock import motion_blur
 
 
 @dataclass(frozen=True, eq=False)
@@ -48,6 +49,16 @@ class Backdrop:
         moment = Moment(float(self.cue.times[0]), strike=self.number, camera=(right, down))
         matte = np.ascontiguousarray(inside(frame.mask))
         return Scene(picture, layers, matte, 1.0, self.seed, moment)
+
+    @cached_property
+    def motion_blur(self) -> np.ndarray | None:
+        """The kernel by which the camera's motion has blurred the scene, or None if that is sharp."""
+        moved = self.placement.shot.moved
+        if len(moved) < 2:
+            return None
+        frame = min(max(self.number - self.placement.frames.start, 1), len(moved) - 1)
+        right, down = (self.scene.size[0] * (moved[frame] - moved[frame - 1])).tolist()
+        return motion_blur(self.scene.filmed, self.scene.layers.front, (right, down))
 
     def find_sites(self, effect: Effect) -> list[Site]:
         strike, onset = int(self.cue.strikes[0]), int(self.cue.onsets[0])

@@ -26,6 +26,7 @@ from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
 from soundini.hearing.table import read_table
+from soundini.kit.effect import Effect
 from soundini.masks.clip import ClipToMask
 from soundini.masks.given import GivenMasks
 from soundini.masks.requested import MaskMaker
@@ -47,6 +48,7 @@ from soundini.request.paths import keyed_path
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.scene.objects.followed import follow_figures
+from soundini.scene.objects.following import load_network
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.decided import Decided
@@ -181,19 +183,27 @@ def planning(
         return with_own_ranges(with_drawn_knocks(track)) if is_divided else track
 
     check_names(request, clip)
+    network = load_network(
+        request.recipe.compute.device
+    )  # held, so that all that is followed shares it
     covers_ground = False
-    if with_mattes(request, [], covers_ground=True) != with_mattes(request, []):
+    if with_mattes(request, [], covers_ground=True).recipe.mattes == "fine":
         yield from clip.reading()
         covers_ground = any(_covers_ground(x, partial(hear, i)) for i, x in enumerate(request.each))
     if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
     request = with_mattes(request, notes, covers_ground=covers_ground)
-    are_shown = [True]
+    are_shown, has_site = [True], False
     if _follows_figures(request):  # which takes long, so a silent sound is refused first
         yield from clip.reading()
         are_shown = [_may_show(each, hear(i)) for i, each in enumerate(request.each)]
+        has_site = any(
+            x.spot for i, each in enumerate(request.each) for x in _effects(each, hear(i))
+        )
     if any(are_shown):
-        yield from _refining(request, clip)
+        yield from _refining(request, clip, with_things=has_site)
+        if covers_ground:
+            yield from clip.outlining(request.recipe)
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}
     own = (each.mask for each in (request, *request.also))
@@ -214,6 +224,7 @@ def planning(
         if clip.whole is None:
             quiet = None if driver else quiet_opening(track.aligned, is_own=alone.sound == SELF)
             notes += filter(None, (quiet, *misses(one)))
+    del network
     return request, passes
 
 
@@ -288,11 +299,17 @@ def _covers_ground(request: EditRequest, hear: Callable[[], SoundTrack]) -> bool
     """Return whether a sound brings a drawn sea or the like."""
     if request.models != EMBEDDED and way_of(request.recipe, request.models) != "effect":
         return False
-    names, _ = shown_classes(hear().chosen_effects, request.recipe.sound.typical)
-    return any(effect and "ground" in effect.needs for effect in map(all_effects().get, names))
+    return any("ground" in effect.needs for effect in _effects(request, hear()))
 
 
-def _refining(request: EditRequest, clip: ClipToMask) -> Generator[MaskMade, None, None]:
+def _effects(request: EditRequest, track: SoundTrack) -> list[Effect]:
+    names, _ = shown_classes(track.chosen_effects, request.recipe.sound.typical)
+    return list(filter(None, map(all_effects().get, names)))
+
+
+def _refining(
+    request: EditRequest, clip: ClipToMask, *, with_things: bool = False
+) -> Generator[MaskMade, None, None]:
     """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte."""
     if clip.is_rough:
         return
@@ -302,7 +319,9 @@ def _refining(request: EditRequest, clip: ClipToMask) -> Generator[MaskMade, Non
         clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
     if _follows_figures(request):
         yield from clip.reading()
-        yield from follow_figures(clip.reader, request.recipe.compute.device)
+        yield from follow_figures(
+            clip.reader, request.recipe.compute.device, with_things=with_things
+        )
 
 
 def _follows_figures(request: EditRequest) -> bool:

@@ -21,10 +21,10 @@ from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, 
 from soundini.masks.spool import MaskSpool
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
-from soundini.placement.placement import CLOSE_UP
 from soundini.placement.region import Region
 from soundini.placement.stand_in import needed_part, takes_stand_ins
 from soundini.request.edit import MaskRequest
+from soundini.scene.figures import shows_close_up
 from soundini.scene.footage import FootageReader
 from soundini.scene.objects.followed import subjects_of
 from soundini.scene.parts import FOREGROUND, PARTS
@@ -138,8 +138,8 @@ def suited_regions(
     has_stand_in = pack.has_prior and needed_part(look.parts) and takes_stand_ins(recipe)
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
-        region = _suited(track, pack, recipe, look, dict(zip(PARTS, shares, strict=True)))
-        regions.append(region)
+        named = dict(zip(PARTS, shares, strict=True))
+        regions.append(_suited(track, pack, recipe, look, named, _is_close_up(shot, reader)))
     for shot, region in zip(shots, regions, strict=True):
         is_suited = region != BACKGROUND or (has_stand_in and SUBJECT not in regions)
         ranks.append(0 if shot.is_card and not _has_figure(region) else 2 if is_suited else 1)
@@ -175,6 +175,11 @@ def _shows_lone_thing(shot: ShotFootage, reader: FootageReader) -> bool:
     return border.mean() > PLAIN_BORDER and bool(subjects_of(shot, reader.mattes))
 
 
+def _is_close_up(shot: ShotFootage, reader: FootageReader) -> bool:
+    seen = [shows_close_up(reader.mattes.parts(shot.picture(n))) for n in shot.glimpses(GLIMPSES)]
+    return 2 * sum(seen) >= len(seen)
+
+
 def _free_shares(
     reader: FootageReader, shot: ShotFootage, frame: int, kept: Sequence[MaskSpool]
 ) -> np.ndarray:
@@ -187,7 +192,12 @@ def _free_shares(
 
 
 def _suited(
-    track: SoundTrack, pack: Pack, recipe: Recipe, look: Look, shares: dict[str, float]
+    track: SoundTrack,
+    pack: Pack,
+    recipe: Recipe,
+    look: Look,
+    shares: dict[str, float],
+    is_close_up: bool,
 ) -> str:
     """Name those of a shot's parts that suit an edit's text, or else its sound, given the share of each.
 
@@ -206,7 +216,7 @@ def _suited(
     spares_subject = recipe.window.is_pipeline and recipe.effect.has("any_sound")
     is_pattern = spares_subject and look.picture == "still" and not is_sky(look)
     if not first_seen(["ground,water"], LITTLE_GROUND):
-        if is_pattern and first_seen(["person,animal"], CLOSE_UP):
+        if is_pattern and is_close_up:
             return BACKGROUND
         if not spares_subject and heard and heard.effect == SAMPLED and first_seen(FOREGROUND):
             return SUBJECT

@@ -3,7 +3,7 @@
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, lerp, read, scale, smoothstep, tint
+from soundini.base.pixels import blend, lerp, mirrored_rows, read, scale, smoothstep, tint
 from soundini.base.resize import shrink
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin
@@ -14,6 +14,11 @@ ABOVE = 0.6  # how far the backdrop goes on above the picture, relative to its h
 HIGHLIGHTS = 1.6  # light that a camera has cut off from what is white
 BLUR = 0.05  # how far the roughest water draws out images, picture heights
 SKYWARD = 0.5  # fraction of tall things that it replaces by the sky
+OFFSHORE = (
+    0.01,
+    0.04,
+)  # distance from the shore between which a thing has its own image, picture heights
+WIDEST_THING = 0.4  # picture heights
 SMALLEST_FIGURE = 30  # points
 
 
@@ -49,6 +54,7 @@ def mirror_image(
     torn = SKYWARD * roughness * smoothstep(feet - rows, 0.03 * height, 0.4 * height)
     image = blend(image, overhead, np.maximum(skyward, torn))
 
+    image[:height] = _with_things(image[:height], backdrop, wet, figures, feet)
     figures *= 1 - wet
     _, labels, boxes, _ = cv2.connectedComponentsWithStats((figures > 0.3).view(np.uint8))
     for number in 1 + np.argsort(boxes[1:, 1] + boxes[1:, 3]):
@@ -59,6 +65,21 @@ def mirror_image(
             alpha = figures[box] * (labels[box] == number)
             image[below] = blend(image[below], small[box][::-1], alpha[::-1])
     return cv2.blur(image, (1, round(roughness * BLUR * height) | 1))
+
+
+def _with_things(
+    image: np.ndarray, backdrop: np.ndarray, wet: np.ndarray, figures: np.ndarray, shore: np.ndarray
+) -> np.ndarray:
+    """Mirror what stands in the water, nearer than its shore, about its own foot."""
+    free = np.maximum(wet, cv2.dilate(figures, np.ones((3, 3))))
+    rows, columns = np.indices(wet.shape, np.float32)
+    mirrored = mirrored_rows(free)
+    is_near = smoothstep(((rows + mirrored) / 2 - shore) / len(wet), *OFFSHORE)
+    alpha = is_near * (1 - read(free, mirrored, columns)) * smoothstep(mirrored, 0, 0.1 * len(wet))
+    # A wide one is part of the shore.
+    wide = np.ones((1, round(WIDEST_THING * len(wet)) | 1), np.uint8)
+    alpha -= cv2.blur(cv2.morphologyEx(alpha, cv2.MORPH_OPEN, wide), (5, 1)).clip(0, alpha)
+    return blend(image, read(backdrop, mirrored, columns), cv2.blur(alpha, (3, 1)))
 
 
 def _without_figures(scene: Scene, small: np.ndarray) -> np.ndarray:

@@ -35,7 +35,7 @@ def with_ground(layers: Layers, mask: np.ndarray) -> Layers:
         is_changed = np.isin(PARTS, names) & (is_taken | is_level)
         return flooded(names) if is_changed.any() else steady(names)
 
-    return replace(layers, shares=shares, outlines=outlines)
+    return replace(layers, shares=shares, outlines=outlines, ground_logits=None)
 
 
 def region_mean(scene: Scene, field: np.ndarray) -> float:

@@ -16,12 +16,10 @@ from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View, close_up_of
 from soundini.kit.music import Music
 from soundini.kit.thing import Thing
-from soundini.scene.figures import FIGURE_SHARE
 from soundini.scene.layers import BESIDE, Layers, bystanders, guided
-from soundini.scene.parts import FOREGROUND, PARTS
+from soundini.scene.parts import PARTS
 
 COARSE_STEP = 8  # pixels of the picture for each cell of a coarse field
-FOREGROUND_GAP = 7  # coarse cells around people, over which the ground is continued up to them
 LATTICE = 128  # nodes along each side of a noise lattice, after which the noise repeats
 OCTAVES = ((1.0, 1.0), (2.0, 0.5), (4.0, 0.25))  # frequency and weight
 REGION_LEVEL = 0.05  # matte from which a pixel belongs to the region
@@ -238,33 +236,22 @@ class Scene(Generic[SettingsT]):
             self._coarse_parts[name] = self.coarse(np.asarray(share, np.float32))
         return np.asarray(sum(self._coarse_parts[name] for name in names))
 
-    @cached_property
+    @property
     def ground(self) -> np.ndarray:
-        """Share of ground and water, up to the outlines of people: ``[H, W]``.
-
-        Its fitted edge leaves a gap around them.
-        """
-        layers = self.layers
-        front = self.coarse_parts(*FOREGROUND)
-        if float(front.max()) < FIGURE_SHARE:
-            return layers.ground
-        around = (FOREGROUND_GAP, FOREGROUND_GAP)
-        seen = cv2.blur(self.coarse_parts("ground", "water"), around)
-        hidden = cv2.blur(front, around)
-        sure = smoothstep(seen / (1.001 - hidden), 0.5, 0.8) * np.clip(4 * hidden, 0, 1)
-        # By its colour, a white dog on concrete is ground.
-        free, sure = 1 - layers.front, self.enlarged(sure)
-        return cv2.max(cv2.multiply(sure, free, sure), cv2.min(layers.ground, free, free), sure)
+        """Alpha of ground and water, up to the outlines of all that stands there: ``[H, W]``."""
+        return self.layers.ground
 
     @cached_property
     def contact(self) -> np.ndarray:
         """Row where each thing meets the :attr:`ground` below it, or the picture's height: ``[H, w]``."""
-        height = self.size[0]
-        own = np.arange(height, dtype=np.float32)[:, None]
-        ground = self.ground[:, :: self.layers.step]
-        front = self.layers.front[:, :: self.layers.step]
+        return self.contact_with(self.ground)
+
+    def contact_with(self, surface: np.ndarray) -> np.ndarray:
+        """Return :attr:`contact` for the alpha of any level surface."""
+        height, columns = self.size[0], np.s_[:, :: self.layers.step]
+        own, front = np.arange(height, dtype=np.float32)[:, None], self.layers.front[columns]
         # Along outlines and between legs, people cover a fraction of the pixel, so ground needs half of the rest.
-        seen = (ground > 0.5 * (1 - front)) & (front < 0.5)
+        seen = (surface[columns] > 0.5 * (1 - front)) & (front < 0.5)
         rows = np.where(seen, own, np.float32(height))
         return np.minimum.accumulate(rows[::-1], 0)[::-1]
 

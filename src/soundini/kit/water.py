@@ -26,6 +26,7 @@ from soundini.base.resize import shrink
 from soundini.kit.ground import FARTHEST, in_view, nearness
 from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene
+from soundini.scene.layers import Foreground
 from soundini.scene.legs import find_dry_part
 from soundini.scene.parts import FOREGROUND, total_share
 
@@ -40,6 +41,13 @@ OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)  # an unseen sky, relative to
 BROAD_STEP = 8  # columns between the points at which breakers and rapids are computed
 SLIVER = 30.0  # width below which ground outside the region does not push the water back, units
 WADE = 0.25
+OVERHANG = (
+    1.0,
+    2.0,
+)  # height above the feet beside it between which a thing has none, in depths of the water
+STEEPEST = 0.7  # slope of the line along which a wall meets the ground
+BULGE = 0.05  # width within which a column counts as high as its neighbours, picture heights
+FLAT = 0.015  # height up to which a thing sinks as a whole, picture heights
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
 
@@ -207,7 +215,6 @@ def covered(
         wade: fraction of a person's height that it covers at most.
     """
     size = scene.size[1], len(seen)
-    front = scene.layers.front[basin.first :]
     if basin.in_front:
         # A body fades below a smooth waterline.
         above = blur(basin.level - basin.first - seen, 4 * scene.unit)
@@ -215,23 +222,65 @@ def covered(
         behind = lerp(np.clip(above, 0, 1), fading, 0.45)
         people = 1 - scene.layers.background[basin.first :]
         return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
-    contact = scene.contact[basin.first :] - basin.first
-    level = np.arange(len(seen), dtype=np.float32)[:, None]
-    ground = contact <= level + 1
-    cover = cv2.resize(wet * np.where(ground, 1, np.clip(seen - contact + 1, 0, 1)), size)
+    free = cv2.min(scene.ground, 1 - scene.layers.front)[basin.first :]
+    sunk = submerged(scene, scene.contact, seen, wade)
+    return cv2.resize(wet, size) * (free + (1 - free) * sunk)
+
+
+def submerged(
+    scene: Scene, contact: np.ndarray, seen: np.ndarray, wade: float = WADE
+) -> np.ndarray:
+    """Return how much of what stands on a surface is below its water or its grass, in the lowest rows: ``[r, W]``.
+
+    Figures and things wade alike. What has no foot of its own stays dry, such as a table top or somebody who jumps.
+
+    Args:
+        contact: see :meth:`~soundini.kit.Scene.contact_with`.
+        seen: see :func:`covered`, as for ``wade``.
+    """
+    height, first = scene.size[0], scene.size[0] - len(seen)
+    rows = np.arange(height, dtype=np.float32)[:, None]
+    is_surface = contact == rows
+    top = np.maximum.accumulate(np.where(is_surface, rows, np.float32(0)), 0)[first:]
+    top = cv2.erode(top, np.ones((1, round(BULGE * height / scene.layers.step) | 1), np.uint8))
+    contact, rows, is_surface, seen = (
+        contact[first:],
+        rows[first:],
+        is_surface[first:],
+        seen + first,
+    )
+    has_foot, step = contact < height, scene.layers.step
+    beside = np.ones((1, 2 * round(WADE_GAP * scene.unit / step) + 1), np.uint8)
+    own = contact * has_foot
+    # A wall runs along the ground at a slant, but what overhangs has legs on both sides, or a steep step beside it.
+    slant = STEEPEST * step * np.arange(own.shape[1], dtype=np.float32)
+    left = np.maximum.accumulate(own + slant, 1) - slant
+    right = np.maximum.accumulate((own - slant)[:, ::-1], 1)[:, ::-1] + slant
+    legs = np.maximum(cv2.morphologyEx(own, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
+    feet = lerp(contact, legs, smoothstep((legs - contact) / (np.abs(seen - rows) + 2), *OVERHANG))
+    highest = contact - np.maximum(wade * (contact - top), FLAT * height)
     people = scene.layers.foreground
     if len(people.bottom) > 1:
+        labels, last = people.labels[first:], _last_rows(people)
         # A raised leg is as deep in the water as the foot next to it.
-        gap = round(WADE_GAP * scene.unit / scene.layers.step)
-        feet = cv2.dilate(contact, np.ones((1, 2 * gap + 1), np.uint8))
-        feet = cv2.blur(feet, (gap | 1, 1))
-        highest = people.bottom - wade * (people.bottom - people.top) - basin.first
-        hidden = wet * np.clip(seen - feet + 1, 0, 1)
-        hidden *= level >= highest.astype(np.float32)[people.labels[basin.first :]]
-        for dry in _dry_parts_of_animals(scene):
-            hidden *= 1 - cv2.resize(dry, people.labels.shape[::-1])[basin.first :]
-        cover += front * (cv2.resize(hidden, size) - cover)
-    return cover
+        nearest = cv2.blur(cv2.dilate(own, beside), (beside.size // 2 | 1, 1))
+        standing = np.maximum(np.minimum(nearest, last[labels] + 1), contact)
+        feet = np.where(labels > 0, standing + (people.bottom - last).clip(0)[labels], feet)
+        waists = people.bottom - wade * (people.bottom - people.top)
+        highest = np.where(labels > 0, waists[labels], highest)
+    sunk = (np.minimum(seen - feet, rows - highest) + 1).clip(0, 1).astype(np.float32) * has_foot
+    for dry in _dry_parts_of_animals(scene):
+        sunk *= 1 - cv2.resize(dry, people.labels.shape[::-1])[first:]
+    # The soft edge of a thing is as wet as the thing.
+    sunk = cv2.erode(np.maximum(sunk, is_surface), np.ones((3, 3), np.uint8))
+    return cv2.resize(sunk, (scene.size[1], len(seen)))
+
+
+def _last_rows(people: Foreground) -> np.ndarray:
+    last = np.zeros(len(people.bottom), np.intp)
+    rows, columns = np.nonzero(people.labels)
+    last[people.labels[rows, columns]] = rows
+    return last
 
 
 def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:

@@ -10,10 +10,12 @@ import numpy as np
 
 from soundini.base.resize import shrink
 from soundini.config.pointing import Point
+from soundini.config.recipe import Recipe
 from soundini.errors import MaskError
 from soundini.events import MaskMade
 from soundini.media.video import Video
 from soundini.scene.footage import Footage, FootageReader, footage_reader
+from soundini.scene.objects.outlined import outline_ground
 from soundini.scene.tracking import FLOW_SIDE
 
 _REPORTED_FRAMES = 50
@@ -64,6 +66,13 @@ class ClipToMask:
             for done, _ in enumerate(self.reader.frames(FLOW_SIDE), 1):
                 if done % _REPORTED_FRAMES == 0:
                     yield MaskMade(0, self.length)
+        return self.reader.read(FLOW_SIDE)
+
+    def outlining(self, recipe: Recipe) -> Generator[MaskMade, None, Footage]:
+        """Read the shots, and let SAM outline their ground if the mattes are fine."""
+        yield from self.reading()
+        if recipe.mattes == "fine" and not self.is_rough:
+            yield from outline_ground(self.reader, recipe.compute.device)
         return self.reader.read(FLOW_SIDE)
 
     def reaching(self, marks: Sequence[Point]) -> Generator[MaskMade, None, ClipToMask]:

@@ -7,12 +7,15 @@ from itertools import count
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blur
+from soundini.base.resize import shrink
 from soundini.errors import MaskError
 from soundini.masks.clip import NothingFoundError
 from soundini.scene.footage import Seen, Slate, seen_along
+from soundini.scene.ground import GROUND
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import MatteSource, matte_source
-from soundini.scene.parts import FOREGROUND, PARTS
+from soundini.scene.parts import FOREGROUND, PARTS, total_share
 
 _NAMEABLE = PARTS[:-1]
 """Parts that users can name."""
@@ -43,6 +46,12 @@ def has_alpha(names: str) -> bool:
     return _OUTLINED.issuperset(names_in(names))
 
 
+def shows_ground(names: str) -> bool:
+    """Return whether a region takes the alpha of the ground, or a part of it."""
+    named = names_in(names)
+    return BACKGROUND not in named and not {*GROUND}.isdisjoint(named)
+
+
 def other_parts(names: str, without: str) -> str:
     """Return those of some parts that are not among others, joined by commas."""
     return ",".join(name for name in names_in(names) if name not in names_in(without))
@@ -67,10 +76,29 @@ def known_names(text: str) -> list[str]:
 
 
 def _mask_of(layers: Layers, names: list[str], *, tight: bool) -> np.ndarray:
-    share = _share_of(layers, names)
     if has_alpha(",".join(names)):
-        return share
-    return _tightened(_belongs(share), layers, names) if tight else _belongs(share)
+        return _share_of(layers, names)
+    if not tight:
+        return _belongs(_share_of(layers, names))
+    if not shows_ground(",".join(names)):
+        return _up_to_figures(layers, names)
+    ground = _part_of_ground(layers, names)
+    if others := [name for name in names if name not in GROUND]:
+        return np.minimum(ground + _mask_of(layers, others, tight=True), 1)
+    return ground
+
+
+def _part_of_ground(layers: Layers, names: list[str]) -> np.ndarray:
+    """Return the alpha of the ground, without its land or its water if that is not named."""
+    if {*GROUND} <= {*names}:
+        return layers.ground
+    land, water = (
+        layers.of(name)
+        + 0.05 * shrink(blur(total_share(layers.shares, name), 2), layers.ground.shape[::-1])
+        for name in GROUND
+    )
+    is_water = _belongs(water / (land + water + 1e-9))
+    return layers.ground * (is_water if "water" in names else 1 - is_water)
 
 
 def _belongs(share: np.ndarray) -> np.ndarray:
@@ -83,17 +111,17 @@ def _share_of(layers: Layers, names: list[str]) -> np.ndarray:
     return layers.of(*PARTS) if "person" in names else 1 - layers.of("person")
 
 
-def _tightened(mask: np.ndarray, layers: Layers, names: list[str]) -> np.ndarray:
-    """Extend a mask up to the outlines of the figures in front of it, and take these out with their soft edges."""
+def _up_to_figures(layers: Layers, names: list[str]) -> np.ndarray:
+    """Return the mask of a sky or a wall up to the outlines of the figures in front, without these and their soft edges."""
+    mask = _belongs(_share_of(layers, names))
     if BACKGROUND in names:
         names = [part for part in PARTS if part != "person" or part in names]
     others = [part for part in FOREGROUND if part not in names]
     own, hidden = (
         cv2.blur(layers.shares[np.isin(PARTS, parts)].sum(0), (3, 3)) for parts in (names, others)
     )
-    seen = own / (1.05 - hidden) - _DOUBT
-    if "ground" not in names:  # elsewhere the fitted edge is better, as for a sky behind twigs
-        seen *= np.clip(8 * hidden, 0, 1)
+    # Elsewhere the fitted edge is better, as for a sky behind twigs.
+    seen = (own / (1.05 - hidden) - _DOUBT) * np.clip(8 * hidden, 0, 1)
     extended = np.maximum(mask, _belongs(cv2.resize(seen, mask.shape[::-1])))
     return extended * np.maximum(1 - 3 * layers.of(*others), 0)
 

@@ -15,7 +15,7 @@ from soundini.events import MaskMade
 from soundini.masks.clip import ClipToMask, NothingFoundError
 from soundini.masks.given import GivenMasks, Making, shapes_in
 from soundini.masks.objects import following_marks, parse_marks
-from soundini.masks.parts import has_alpha, known_names, named_masks, other_parts
+from soundini.masks.parts import has_alpha, known_names, named_masks, other_parts, shows_ground
 from soundini.masks.shapes import dilate, feather, shape_mask
 from soundini.masks.spool import MaskSpool
 from soundini.request.edit import MaskRequest
@@ -206,6 +206,8 @@ class MaskMaker:
             )
             masks = objects.masks(clip.pictures(), clip.first - longer.first)
         else:
+            if any(map(shows_ground, {request.region or "", *by_frame})):
+                footage = yield from clip.outlining(self.recipe)
             seen = seen_along(footage.mattes, clip.pictures(), footage.slates())
             masks = named_masks(request.region or "", seen, by_frame=by_frame)
         if not footage.is_still:

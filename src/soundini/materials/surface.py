@@ -15,7 +15,6 @@ from soundini.base.pixels import (
     add_scaled,
     blend,
     blur,
-    box_above,
     decontaminate,
     grey,
     lerp,
@@ -33,6 +32,7 @@ from soundini.kit.scene import Scene
 from soundini.kit.subject import has_subject, light_subject
 from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
+from soundini.materials.feet import Feet, seen_rows
 from soundini.materials.foam import add_foam
 from soundini.materials.horizon import above_horizon, has_horizons, shows_backdrop, through_mist
 from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, Facing, region_size
@@ -71,9 +71,7 @@ RIPPLE_SIDE = 25
 """Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
 SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
-CROPPED = (0.22, 0.12)
-"""Shares of the lowest row that figures fill, between which their feet come into view."""
-DEFOCUS, SUBDUED = 0.003, 0.55
+DEFOCUS, SUBDUED = 0.0015, 0.3
 """Blur of the things behind a portrait in picture heights, and how much their highlights are compressed."""
 SATURATION = (0.7, 1.0)
 """Share of their colour that sampled things keep in a grey scene, and in a colourful one."""
@@ -85,8 +83,6 @@ DIMMEST = 0.25
 """Added to the brightness of a scene, so that a surface can be seen at night."""
 SKYLIGHT, PORTRAIT_LIGHT = 0.15, 0.3
 """Exponent of a soft sky's hue in the light on the land, and that of this light on a portrait."""
-GAP = 0.06
-"""Width of the gaps around a figure that things fill, in picture heights."""
 ALIKE = 0.15
 FADE = 9.0
 """Difference up to which a colour is taken for the old sky's, and the gain on their share around a pixel."""
@@ -206,28 +202,21 @@ def _render_things(
     """Composite things that were sampled in place. They take the scene's light, give it none, and hide the feet among them."""
     scene, lies = at.scene, facing is FLOOR
     front, wades = scene.layers.hiding(0, occluders), lies and not in_front
-    # Somebody whom the frame cuts off at the waist has no feet to hide.
-    feet = float(smoothstep(front[-2:].mean(), *CROPPED))
-    reach = scene.matte
-    if wades and at.placement.spills:
-        reach = _without_gaps(scene, _below_figures(scene))
-    things, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     near = _nearness(plane, at)
+    deepest = 2 * near * SUNK[tiling.look.motion.is_upright]
+    feet = Feet.of(at, deepest * wades)
+    things, order = _lay(at, tiling.tile, plane, tiling.flowing, feet.reach)
+    reach = feet.covered(deepest * order, front)
     # Whole things appear in patches, and make the outline. Half-transparent ones would look like ghosts.
     clumps = scene.enlarged(blur(scene.coarse(order), 2.5)) - 0.5
     rank = (0.15 + 0.35 * near + 0.25 * order + 1.5 * clumps).clip(0.05, 0.95)
-    alpha = smoothstep(rank + tiling.cover, 0.95, 1.05) * smoothstep(
-        reach + 0.6 * (order - 0.5), 0.3, 0.7
-    )
-    if wades:
-        depth = near * SUNK[tiling.look.motion.is_upright] * 2 * order
-        alpha = lerp(
-            alpha * (1 - front), _wade(scene, Basin(0, near[:, 0]), alpha, front, depth), feet
+    if not (lies and at.placement.is_outlined):
+        reach = np.minimum(
+            smoothstep(reach + 0.6 * (order - 0.5), 0.3, 0.7), np.maximum(reach, 1 - front)
         )
-    else:
-        alpha *= 1 - front
+    alpha = smoothstep(rank + tiling.cover, 0.95, 1.05) * reach
     if wades or is_subdued:
-        standing = np.maximum(front, 0.5 * (1 - reach))
+        standing = np.maximum(front, 0.5 * (1 - scene.matte))
         things = scale(things, 1 - CONTACT * _contact_shadow(scene, standing))
     if (
         facing is UPRIGHT and tiling.look.parts[0] != "background"
@@ -237,16 +226,15 @@ def _render_things(
             things,
             (light / scene.enlarged(blur(scene.coarse(light), 2))).clip(0, 1.3) ** facing.shading,
         )
+    has_shapes = not (in_front or at.placement.is_behind_close_up)
     chroma = float(np.quantile(np.ptp(scene.coarse(scene.picture), axis=2), 0.9))
     things = lerp(grey(things)[..., None], things, lerp(*SATURATION, min(3 * chroma, 1)))
-    things = _relight(
-        scene, things, near, sunlight(daylight(scene)), facing.shading * (not in_front)
-    )
+    things = _relight(scene, things, near, sunlight(daylight(scene)), facing.shading * has_shapes)
     if is_subdued:  # snow on the ground would turn grey
         things = _subdued(things, 0 if wades else SUBDUED)
     picture = scene.picture.copy()
     decontaminate(picture, front, alpha)
-    return at.with_scene(blend(picture, things, alpha), reach)
+    return at.with_scene(blend(picture, things, alpha), feet.reach)
 
 
 def _subdued(things: np.ndarray, darker: float = SUBDUED) -> np.ndarray:
@@ -348,22 +336,28 @@ def _render_water(
 ) -> Frame:
     """Composite water on the ground, or in front of the scene. All its fields begin at the first row that it reaches."""
     scene = at.scene
-    reach = _below_figures(scene) if at.placement.spills and not in_front else scene.matte
-    first = min(int((reach.max(1) > 0).argmax()), max(0, len(reach) - 2))
-    reach, rough = reach[first:], float(smoothstep(tiling.level, *CALM))
+    near, rough = _nearness(plane, at), float(smoothstep(tiling.level, *CALM))
+    usual = (near**0.6 if tiling.foams else near) * lerp(*WADING, rough)
+    feet = Feet.of(at, 1.4 * usual * (not in_front))
+    first = min(int((feet.reach.max(1) > 0).argmax()), max(0, len(near) - 2))
+    reach = feet.reach[first:]
     if tiling.calm is None:
         water, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     else:
         water, order = _lay_waves(at, tiling, tiling.calm, plane, reach, rough)
     if in_front and is_rain(tiling.look):  # its tile shows mud and leaves too
         water, rough = lerp(_paled(water), RAINWATER, PALE), 0.0
-    near = _nearness(plane, at)
     basin = Basin(first, near[first:, 0], in_front=in_front, level=CHEST * scene.size[0])
     front = scene.layers.hiding(0, occluders)[first:]
-    depth = (
-        (near**0.6 if tiling.foams else near)[first:] * lerp(*WADING, rough) * (0.6 + 0.8 * order)
-    )
-    alpha = _wade(scene, basin, reveal(order, tiling.cover * reach), front, depth)
+    depth = usual[first:] * (0.6 + 0.8 * order)
+    if in_front:
+        alpha = reveal(order, tiling.cover * reach)
+        people = covered(scene, basin, seen_rows(scene, depth), alpha[:, :: scene.layers.step])
+        alpha = cv2.min(lerp(alpha, people, (1.5 * front).clip(0, 1)), alpha)
+    elif at.placement.is_outlined:
+        alpha = reveal(order, tiling.cover) * feet.covered(depth, front)
+    else:
+        alpha = reveal(order, tiling.cover * feet.covered(depth, front))
     sky = daylight(scene)
     water = _mirror(
         scene,
@@ -407,7 +401,10 @@ def _lay(
     at.stage.inside(colours)[rows] = np.tile(tile.light, (reach.shape[1], 1))
     for box, *found in lay_tiles(tile, plane, flowing, mask):
         colours[box], order[box] = found
-    return np.ascontiguousarray(at.stage.inside(colours)[rows]), at.stage.inside(order)[rows]
+    colours, order = (np.ascontiguousarray(at.stage.inside(x)[rows]) for x in (colours, order))
+    if (kernel := at.motion_blur) is None:
+        return colours, order
+    return cv2.filter2D(colours, -1, kernel), cv2.filter2D(order, -1, kernel)
 
 
 def _nearness(plane: np.ndarray, at: Backdrop) -> np.ndarray:
@@ -451,45 +448,6 @@ def _spill(mask: np.ndarray) -> np.ndarray:
     for _ in range(3):
         mask = cv2.blur(mask, (side, side), borderType=cv2.BORDER_REPLICATE)
     return 1 - np.exp(-4 * mask)
-
-
-def _below_figures(scene: Scene) -> np.ndarray:
-    """Return the matte, continued over the feet of whoever stands on it, and over the ground between them."""
-    side = round(2 * WADING[1] * scene.size[0]) | 1
-    square, reach = np.ones((side, side), np.uint8), scene.matte.copy()
-    if (ground := box_above(reach, 0, side)) is None:
-        return reach
-    front, matte = scene.layers.front[ground], reach[ground]
-    if box := box_above(front, 0.5, side):
-        near = cv2.dilate(cv2.convertScaleAbs(matte[box], alpha=255), square) / np.float32(255)
-        solid = cv2.dilate(front[box], np.ones((5, 5)))  # a doubtful figure would drown
-        between = scene.ground[ground][box] * cv2.dilate((solid > 0.5).view(np.uint8), square)
-        matte[box] = cv2.max(matte[box], near * cv2.max(smoothstep(solid, 0.5, 0.9), between))
-    return reach
-
-
-def _without_gaps(scene: Scene, reach: np.ndarray) -> np.ndarray:
-    """Fill what a figure and the ground enclose. The parser takes the old ground between legs for something else."""
-    ground, front = scene.coarse(reach), scene.coarse(scene.layers.front)
-    side = round(GAP * len(ground)) | 1
-    square, row = np.ones((side, side)), np.ones((1, 6 * side + 1))
-    enclosed = cv2.morphologyEx(np.minimum(ground + front, 1), cv2.MORPH_CLOSE, square)
-    gaps = enclosed * cv2.morphologyEx(ground, cv2.MORPH_CLOSE, row) * cv2.dilate(front, square)
-    return np.maximum(reach, scene.enlarged(smoothstep(gaps, 0.3, 0.7)))
-
-
-def _wade(
-    scene: Scene, basin: Basin, wet: np.ndarray, front: np.ndarray, depth: np.ndarray
-) -> np.ndarray:
-    """Return the alpha of water in which figures stand, given its depth in picture heights."""
-    if (box := box_above(front, 0)) is None:
-        return wet
-    columns = np.s_[:, :: scene.layers.step]
-    rows = np.arange(len(wet), dtype=np.float32)[:, None]
-    seen = rows + scene.size[0] * cv2.blur(depth, (9, 5))[columns]
-    legs = covered(scene, basin, seen, wet[columns])[box]
-    wet[box] = cv2.min(lerp(wet[box], legs, (1.5 * front[box]).clip(0, 1)), wet[box])
-    return wet
 
 
 def _mirror(

@@ -44,10 +44,11 @@ from soundini.placement.sites import (
 )
 from soundini.placement.stand_in import StandIn, needed_part, takes_stand_ins
 from soundini.placement.survey import Survey, Track, pick_views, survey_shot
+from soundini.scene.figures import CLOSE_UP, shows_close_up
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.layers import bystanders
 from soundini.scene.mattes import Mattes
-from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
+from soundini.scene.parts import FOREGROUND, LIVING, PARTS
 from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
 
@@ -61,8 +62,6 @@ BACKDROP_BORDER = 0.3
 """Fraction of the frame's border that a backdrop covers. A shape that is painted on a wall has a form of its own."""
 SMALL_HOLE = 0.2
 """Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
-CLOSE_UP = 0.12
-"""Fraction of the frame that people and animals fill in a close-up."""
 PLANE_ROWS = 90
 """Rows of the masks that a plane is fitted to."""
 HIDDEN = 0.35
@@ -136,8 +135,9 @@ class Placement:
         """Whether the background of large figures was chosen as the region."""
         if not self.is_background:
             return False
-        has_pet = self.recipe.effect.has("backdrops") and self.is_a(_shows_close_up)
-        return has_pet or self._first_mask[1] < 1 - CLOSE_UP
+        if self.recipe.effect.has("backdrops"):
+            return self.is_a(_shows_close_up)
+        return self._first_mask[1] < 1 - CLOSE_UP
 
     @cached_property
     def is_portrait(self) -> bool:
@@ -484,7 +484,7 @@ class Placement:
 
 
 def _shows_close_up(parts: np.ndarray, _mask: np.ndarray) -> bool:
-    return bool(total_share(parts, *LIVING).mean() > CLOSE_UP)
+    return shows_close_up(parts)
 
 
 def _find_vanishing_rows(survey: Survey, shot: ShotFootage) -> list[float] | None:

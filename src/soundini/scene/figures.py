@@ -7,6 +7,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from soundini.scene.parts import LIVING, total_share
+
 FIGURE_SHARE = 0.15
 """Share of people, animals and vehicles in a pixel from which it belongs to a figure."""
 SMALLEST = 4
@@ -17,6 +19,14 @@ LEAST_OVERLAP = 0.05
 """Fraction of a figure that must lie where a known one was, to be that one."""
 FOOT_STEP = 0.4
 """Fraction of the way to its lowest row that a figure's depth goes in one frame. Steps and misread legs average out."""
+CLOSE_UP = 0.12
+"""Fraction of the frame that people and animals fill in a close-up."""
+STOUT = 0.11
+"""Radius of a disc that fits into one of them near its middle, as a fraction of the frame's shorter side."""
+PROMINENT = 0.25
+"""Frame heights by which a head in a close-up rises above what is beside it."""
+THING = "other"
+"""The exact part of something that stands on the ground, and is no person, animal or vehicle."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -47,6 +57,24 @@ def pieces(mask: np.ndarray, least: float = 0.0, *, pixels: int = 0) -> list[np.
     areas = stats[1:, cv2.CC_STAT_AREA]
     count = np.count_nonzero(areas >= max(least * areas.sum(), pixels))
     return [labels == label + 1 for label in np.argsort(-areas, kind="stable")[:count]]
+
+
+def shows_close_up(shares: np.ndarray) -> bool:
+    """Return whether a person or a pet is near the camera. A crowd is as large, but its figures are thin, or level at the top."""
+    living = total_share(shares, *LIVING) > 0.5
+    depth = cv2.distanceTransform(np.pad(living, 1).view(np.uint8), cv2.DIST_L2, 3)
+    aside, floor = (
+        round(0.3 * depth.shape[1]),
+        (total_share(shares, "ground", "water") > 0.5).mean(),
+    )
+    # The more floor there is, the nearer a figure has to be.
+    if living.mean() <= CLOSE_UP or depth[:, aside:-aside].max() < (STOUT + floor) * min(
+        living.shape
+    ):
+        return False
+    heights = np.maximum.accumulate(living, 0).mean(0)
+    stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > PROMINENT
+    return bool(stands_out or total_share(shares, "animal").mean() > CLOSE_UP)
 
 
 class FigureTracker:

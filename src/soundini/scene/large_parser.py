@@ -47,9 +47,7 @@ GROUND_YIELDS = 1.3
 SCRAPS = (0.015, 0.03)
 """Fractions of the shot or the frame between which ground begins to count. Less is mostly a bed under somebody's feet."""
 CLOSE_TABLE = 0.1
-"""Fraction of a shot from which a table is its ground, in a close-up or where no floor shows."""
-CLOSE_UP = 0.2
-"""Fraction of a shot that people and portable things must cover for it to be a close-up."""
+"""Fraction of a shot from which a table is its ground, where no floor shows."""
 TABLE_ODDS = (0.05, 0.2)
 """Odds of a table against other furniture, between which a place comes to count as a table. The head knows few from near."""
 HELD = (0.15, 0.3)
@@ -129,8 +127,7 @@ def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
     is_there = smoothstep(max(areas[GROUND], (classes[GROUND] > 0.5).mean()), *SCRAPS)
     parts[OTHER] += (1 - is_there) * parts[GROUND]
     parts[GROUND] *= is_there
-    is_close_up = areas[PERSON] + areas[PORTABLE] > CLOSE_UP or areas[GROUND] < SCRAPS[1]
-    is_ground = is_close_up and areas[TABLE] > max(CLOSE_TABLE, areas[GROUND])
+    is_ground = areas[GROUND] < SCRAPS[1] and areas[TABLE] > CLOSE_TABLE
     parts[GROUND if is_ground else OTHER] += classes[TABLE]
     held = np.zeros_like(classes[PORTABLE])
     for thing in pieces(classes[PORTABLE] > 0.5, pixels=SMALLEST):

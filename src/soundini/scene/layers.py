@@ -8,7 +8,13 @@ import numpy as np
 
 from soundini.base.pixels import blur, grey, smoothstep
 from soundini.base.resize import Pyramid, shrink, size_within
-from soundini.scene.figures import FIGURE_SHARE, Figure
+from soundini.scene.figures import FIGURE_SHARE, THING, Figure
+from soundini.scene.ground import (
+    GROUND,
+    GROUND_SIDE,
+    ground_alpha,
+    ground_odds,
+)
 from soundini.scene.outlines import (
     ABSENT,
     FIT_SIDE,
@@ -27,6 +33,9 @@ BESIDE = (-25 / 540, -10 / 540)
 
 SPECK = (0.015, 0.04)
 """Areas, relative to the largest figure, below which a piece of the matte is dropped, and above which it is kept."""
+
+SURE_FIGURE = (0.8, 1.0)
+"""Shares of figures between which the ground keeps off, whatever their fitted outlines say."""
 
 SQUARE = np.ones((5, 5), np.uint8)
 
@@ -50,7 +59,7 @@ class Foreground:
     Args:
         labels: number of the figure at each place, or 0 for none.
         top: first row of each figure, in pixels of the picture.
-        bottom: last row of each figure.
+        bottom: row on which each figure stands. It is below a figure that is in the air.
 
     Shape:
         ``labels``: ``[H, w]``, with every :attr:`Layers.step`-th column of the picture; ``top`` and ``bottom``: ``[N]``.
@@ -70,6 +79,7 @@ class Layers:
         picture: the frame, in [0, 1].
         figures: those of the shot. Without them, each connected piece stands on its own lowest row.
         outlines: those of the shot. Without them, they are fitted to this picture alone.
+        ground_logits: SAM's outline of the ground, of any size, if it was followed.
 
     Shape:
         ``shares``: ``[10, h, w]``, of any size; ``picture``: ``[H, W, 3]``; fields are ``[H, W]``.
@@ -79,6 +89,7 @@ class Layers:
     picture: np.ndarray
     figures: tuple[Figure, ...] | None = None
     outlines: Outlines | None = None
+    ground_logits: np.ndarray | None = None
     _fitted: dict[tuple[str, ...], np.ndarray] = field(default_factory=dict, init=False, repr=False)
 
     def of(self, *names: str) -> np.ndarray:
@@ -91,10 +102,18 @@ class Layers:
         """Share of open sky."""
         return self.of("sky")
 
-    @property
+    @cached_property
     def ground(self) -> np.ndarray:
-        """Share of ground and water."""
-        return self.of("ground", "water")
+        """Alpha of ground and water, up to the outlines of all that stands there. It is shared, so do not change it."""
+        if (outline := self._outlines(GROUND)) is None:
+            return np.zeros(self.picture.shape[:2], np.float32)
+        odds = ground_odds(self.shares, outline, self.ground_logits)
+        height, width = size_within(self.picture.shape, GROUND_SIDE)
+        # By its colour, a white dog on concrete is ground.
+        sure = smoothstep(
+            shrink(total_share(self.shares, *FOREGROUND), self.front.shape[::-1]), *SURE_FIGURE
+        )
+        return ground_alpha(odds, self.pyramid.shrunk((width, height)), cv2.max(self.front, sure))
 
     @cached_property
     def front(self) -> np.ndarray:
@@ -109,7 +128,7 @@ class Layers:
         areas = np.bincount(labels.ravel(), small.ravel())
         kept = smoothstep(areas / areas[1:].max(initial=1), *SPECK)
         kept = cv2.resize(cv2.dilate(kept.take(labels), SQUARE), self.front.shape[::-1])
-        return 1 - reduce(cv2.max, (alpha for _, alpha in self._exact), self.front * kept)
+        return 1 - reduce(cv2.max, (alpha for _, alpha in self._exact_figures), self.front * kept)
 
     @cached_property
     def pyramid(self) -> Pyramid:
@@ -130,7 +149,7 @@ class Layers:
     def foreground(self) -> Foreground:
         """People, animals and vehicles as separate pieces."""
         solid = self.front[:, :: self.step] > FIGURE_SHARE
-        exact = [alpha[:, :: self.step] > FIGURE_SHARE for _, alpha in self._exact]
+        exact = [alpha[:, :: self.step] > FIGURE_SHARE for _, alpha in self._exact_figures]
         rest = (solid & ~np.any(exact, 0) if exact else solid).view(np.uint8)
         count, labels = cv2.connectedComponents(rest)
         for label, inside in enumerate(exact, count):
@@ -155,7 +174,8 @@ class Layers:
     def hiding(self, row: float, parts: tuple[str, ...] = FOREGROUND) -> np.ndarray:
         """Return how much figures hide of something that stands on a row of the ground, ``[H, W]``.
 
-        This is the rule for what hides what: a figure is in front if its feet are on that row or nearer.
+        This is the rule for what hides what: a figure is in front if its feet are on that row or nearer. So is a
+        thing that was followed, such as a trunk.
         The result may be shared, so do not change it.
 
         Args:
@@ -172,7 +192,7 @@ class Layers:
             around = blur(cv2.dilate(near.take(self.foreground.labels[:: self.step]), SQUARE), 1)
             hidden = hidden * cv2.resize(around, (width, height))
         for each, alpha in self._exact:
-            if each.exact_part in parts:
+            if each.exact_part in parts or (each.exact_part == THING and row > 0 and parts):
                 hidden = cv2.max(hidden, alpha * in_front(each.foot * height - 1))
         return hidden
 
@@ -188,6 +208,10 @@ class Layers:
         """The figures with exact mattes, the farthest first, and these at the size of the picture."""
         exact = sorted((f for f in self.figures or () if f.exact_part), key=lambda f: f.foot)
         return [(each, shrink(each.alpha, self.picture.shape[1::-1])) for each in exact]
+
+    @property
+    def _exact_figures(self) -> list[tuple[Figure, np.ndarray]]:
+        return [(each, alpha) for each, alpha in self._exact if each.exact_part != THING]
 
     @cached_property
     def _small(self) -> np.ndarray:

@@ -22,6 +22,7 @@ from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
 from soundini.scene.flow import estimate_flow, inverse_flow
+from soundini.scene.ground import CERTAIN, GROUND
 from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
 from soundini.scene.parser import Parser, load_parser
@@ -81,16 +82,18 @@ class Mattes:
         parts: probability of each of :data:`~soundini.scene.parts.PARTS` at each place, ``[10, h, w]``.
         figures: None where nothing is known of the other frames; and so are ``outlines``.
         flow: from each place to where it was in the frame before (right, down), ``[h, w, 2]``, if that is known.
+        ground_logits: SAM's outline of the ground, of any size, if it was followed.
     """
 
     parts: np.ndarray
     figures: tuple[Figure, ...] | None = None
     outlines: Outlines | None = None
     flow: np.ndarray | None = None
+    ground_logits: np.ndarray | None = None
 
     def layers(self, picture: np.ndarray) -> Layers:
         """Enlarge them to their picture, which is in [0, 1] and of any size."""
-        return Layers(self.parts, picture, self.figures, self.outlines)
+        return Layers(self.parts, picture, self.figures, self.outlines, self.ground_logits)
 
     def relabel(self, matte: np.ndarray, part: str) -> Mattes:
         """Take all that a matte covers for one part, whatever the parser saw there."""
@@ -109,7 +112,9 @@ class Mattes:
         figures = self.figures and tuple(
             replace(each, alpha=each.alpha * (1 - inside(each.alpha))) for each in self.figures
         )
-        return Mattes(parts, figures, self.outlines and outlines, self.flow)
+        if (logits := self.ground_logits) is not None:
+            logits = lerp(logits, CERTAIN if part in GROUND else -CERTAIN, inside(logits))
+        return Mattes(parts, figures, self.outlines and outlines, self.flow, logits)
 
     def with_figure(self, alpha: np.ndarray) -> Mattes:
         """Make an exact figure of a matte. It counts as an animal."""
@@ -144,7 +149,8 @@ class Mattes:
 
         parts = np.stack([stage.levelled(part) for part in self.parts])
         figures = self.figures and tuple(map(turned, self.figures))
-        return Mattes(parts, figures, self.outlines and outlines)
+        logits = None if self.ground_logits is None else stage.levelled(self.ground_logits)
+        return Mattes(parts, figures, self.outlines and outlines, ground_logits=logits)
 
 
 class MatteSource(Protocol):

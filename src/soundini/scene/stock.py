@@ -9,7 +9,7 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import smoothstep
+from soundini.base.pixels import grey, smoothstep
 from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 
@@ -26,6 +26,9 @@ WIDEST_DEFOCUS = 2.8  # pixels at 480p
 SMEARED = (0.45, 0.3)  # steepness along an axis between which motion blur sets in
 ONE_SIDED = (0.8, 0.42)  # the same, relative to the other axis
 LONGEST_SMEAR = 12  # pixels
+LONGEST_SHUTTER = 0.8  # fraction of the time from frame to frame
+SHORTEST_BLUR = 2.0  # pixels
+EDGE_TO_BLUR = 1.4  # the sharpest edges count most, and stand still or are highlights
 PATCH = 16  # pixels in which grain is measured
 FLATTEST = 0.01  # fraction of the patches that show nothing but grain
 GRAIN = (1.0, 6.0)  # deviation below which grain is not seen, and above which it is texture
@@ -115,6 +118,38 @@ def defocus_of(light: np.ndarray, background: np.ndarray) -> float:
     light = 255 * shrink(light, size)
     light[cv2.erode(shrink(background, size), np.ones((15, 15))) < 0.9] = np.nan
     return unit * WIDEST_DEFOCUS * float(smoothstep(_steepness(light[::4], 1, 8), *FOCUSED))
+
+
+def motion_blur(
+    picture: np.ndarray, front: np.ndarray, motion: tuple[float, float]
+) -> np.ndarray | None:
+    """Return the kernel of the blur that a picture in [0, 1] shows behind its figures, or None if it shows none.
+
+    The shutter's time is unknown, so the length is read from how much wider edges are along the motion than across it.
+
+    Args:
+        motion: of the scene since the frame before (right, down), pixels.
+    """
+    if (longest := LONGEST_SHUTTER * math.hypot(*motion)) < SHORTEST_BLUR:
+        return None
+    light = grey(picture)
+    light[cv2.dilate(front, np.ones((9, 9))) > 0.1] = np.nan
+    middle = light.shape[1] / 2, len(light) / 2
+    turn = cv2.getRotationMatrix2D(middle, math.degrees(math.atan2(motion[1], motion[0])), 1)
+    light = 255 * cv2.warpAffine(light, turn, light.shape[::-1], borderValue=math.nan)
+    gap = max(2, min(len(light), light.shape[1]) // 16)
+    # The fourth power of the steepness of an edge falls with the cube of its width.
+    along, across = ((gap * _steepness(x[::3], 1, gap) ** 4) ** (-1 / 3) for x in (light, light.T))
+    if (
+        length := min(EDGE_TO_BLUR * math.sqrt(max(along**2 - across**2, 0)), longest)
+    ) < SHORTEST_BLUR:
+        return None
+    reach = math.ceil(length / 2)
+    y, x = np.mgrid[-reach : reach + 1, -reach : reach + 1]
+    right, down = np.divide(motion, math.hypot(*motion))
+    kernel = (length / 2 + 0.5 - np.abs(x * right + y * down)).clip(0, 1)
+    kernel *= (1 - np.abs(y * right - x * down)).clip(0)
+    return (kernel / kernel.sum()).astype(np.float32)
 
 
 def _steepness(light: np.ndarray, short: int, long: int) -> float:

@@ -10,6 +10,7 @@ import torch
 
 from soundini.base.boxes import Box
 from soundini.base.generators import finish
+from soundini.base.resize import shrink
 from soundini.errors import MaskError, ModelError
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene import store
@@ -238,3 +239,24 @@ def test_a_point_before_a_crowd_takes_its_figure_and_never_the_floor(network):
     found = NetworkSeeker(sam, lambda _: shares).pick(np.zeros((*shape, 3), np.uint8), [point])
     assert found.logits[50, 45] > 0
     assert found.logits[90].max() <= 0
+
+
+@pytest.mark.long
+@pytest.mark.skipif(FETCHED is None, reason="run: soundini weights fetch objects")
+def test_the_published_network_outlines_a_floor_that_is_named_only_roughly(make_film, parse):
+    film = make_film(count=6, post=8, scale=3)
+    rough = np.zeros((len(PARTS), 12, 20), np.float32)
+    rough[PARTS.index("ground")] = 1 - shrink(
+        np.float32(film.mask(0) | film.mask(0, True)), (20, 12)
+    )
+    ground = finish(follow(film, [Prompt(0, 0, 0, 1, 1)], parse, FETCHED, ground=lambda _: rough))
+    for frame in (0, 3, 5):
+        is_ball = film.mask(frame) | film.mask(frame, lower=True)
+        assert (ground.logits(frame)[is_ball] > 0).mean() < 0.2
+        assert (ground.logits(frame)[~is_ball] > 0).mean() > 0.85
+
+
+def test_a_picture_is_encoded_once_for_all_that_is_followed_in_it(sam, make_film):
+    first, second = make_film().picture(0), make_film().picture(5)
+    assert sam.encode(first) is not sam.encode(second)
+    assert sam.encode(first) is sam.encode(first.copy())

@@ -16,9 +16,9 @@ from soundini.drawing.backdrop import Backdrop
 from soundini.drawing.stream import Frame
 from soundini.effects.explosion import OUTLASTS
 from soundini.kit.layout import Spot
-from soundini.placement.placement import CLOSE_UP
 from soundini.placement.sites import Site
 from soundini.sampling.compositing.layers import CuedFrame, add_layer
+from soundini.scene.figures import CLOSE_UP
 
 _LARGEST_HOLE = 0.015
 """Share of the picture from which a gap in a figure is taken to be real."""

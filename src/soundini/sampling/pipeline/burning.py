@@ -20,7 +20,7 @@ from soundini.sampling.compositing.sprites import Element, Sprite, Sprites
 from soundini.sampling.compositing.window import FULL_FROM
 from soundini.sampling.pipeline.elements import flame_size
 from soundini.sampling.pipeline.fires import Crop, FireWindow
-from soundini.scene.figures import pieces
+from soundini.scene.figures import lowest_row, pieces
 
 LINGERING = 0.6
 """Seconds in which flames die down where the matte of their thing was last seen."""
@@ -30,6 +30,8 @@ _FLAMES = (0.1, 0.5, 0.45)
 """Height of its flames in frame heights: the least, more by the size of its site, and the most."""
 _TRAIL = 0.8
 """Distance by which the flames of the fastest thing trail, for each unit that they rise."""
+_RIM = 0.1
+"""Share of the way from the edge of their crop to its middle in which they fade in."""
 _EMBERS = (0.02, 0.28)
 """Levels of green between which flames appear beside it. Dull red ones would outline it."""
 _SINGED, _FACE = 0.2, 0.9
@@ -97,7 +99,7 @@ class _Burning:
         """Leave only the brightest tongues in front of the thing, so that it can be recognised."""
         frame, matte = at.frame, at.scene.matte
         layer = np.zeros((*matte.shape, 4), np.float32)
-        lay_over(layer, picture, self.extent(at, sprite))
+        lay_over(layer, _faded_out(picture), self.extent(at, sprite))
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
         if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
             return layer * (opacity * smoothstep(light, *_EMBERS))[..., None]
@@ -111,6 +113,12 @@ class _Burning:
         layer *= lerp(smoothstep(light, *_EMBERS), tongues, body)[..., None]
         layer[..., 3] += _SINGED * matte * (1 - face) * (1 - layer[..., 3])
         return layer * opacity
+
+
+def _faded_out(picture: np.ndarray) -> np.ndarray:
+    """Fade a premultiplied crop towards its edges, beyond which a limb may reach."""
+    down, across = (smoothstep(1 - abs(np.linspace(-1, 1, n)), 0, _RIM) for n in picture.shape[:2])
+    return picture * np.outer(down, across)[..., None]
 
 
 def _corners(matte: np.ndarray) -> np.ndarray:
@@ -141,6 +149,7 @@ def _around_strays(matte: np.ndarray, margin: float) -> np.ndarray | float:
 def _site_of(matte: np.ndarray) -> Site:
     points = np.vstack([*map(_corners, (matte, *_strays(matte)))])
     (top, left), (foot, right) = points.min(0).tolist(), points.max(0).tolist()
+    foot = max(foot, lowest_row(matte))  # the legs of a near animal are too thin for its moments
     return Site((left + right) / 2, foot, right - left, foot - top, 1, occluders=())
 
 

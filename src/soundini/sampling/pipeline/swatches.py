@@ -17,13 +17,15 @@ from soundini.base.pixels import lerp, smoothstep
 from soundini.drawing.stream import Frame
 from soundini.hearing.looks import Flowing
 from soundini.materials.canvas import Tile, lay_tiles
+from soundini.materials.horizon import shows_backdrop
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import blurred
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL
+from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL, Facing
+from soundini.placement.stand_in import StandIn
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.compositing.window import to_array
@@ -37,7 +39,7 @@ _SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
 """Side of the nearest swatch, as a multiple of the size of its region."""
 _FINER = {FLOOR: 0.82, CEILING: 0.55}
 """Factors on these sides, except in older jobs. Large things show their flaws, and large stars look like stains."""
-_BACKDROP = 1.35
+_BACKDROP = 1.1
 """Side of a swatch that is the backdrop of a close-up, as a multiple of the size of its region."""
 _SHARPER, _FLATTER = 0.45, 0.12
 """Gain on the finest detail, and the share of its contrast that a picture loses. Strong guidance makes it harsh."""
@@ -95,7 +97,7 @@ class StillWindow(SurfaceWindow):
         planes = [self._find_plane(frame) for frame in self.timeline.frames.tolist()]
         swatch, look = self.layer.swatch, self._look
         assert swatch is not None
-        facing = self._placement.choose_facing(look.parts)
+        facing, _ = self._surface
         if facing is CEILING or (facing is FLOOR and look.motion.is_upright):
             lay = Billboards(swatch, varies=self.sampler.recipe.effect.has("varied_things")).render
         else:
@@ -122,10 +124,18 @@ class StillWindow(SurfaceWindow):
             frame += _SHARPER * (light - blurred(light[None], 1)[0])
         return frames
 
+    @property
+    def _surface(self) -> tuple[Facing, StandIn | None]:
+        """How the plane faces the camera, and its stand-in. A sky behind a close-up is a wall, so that its stars show."""
+        placement, parts = self._placement, self._look.parts
+        if placement.is_behind_close_up and shows_backdrop(placement, self._look):
+            return UPRIGHT, None
+        return placement.choose_facing(parts), placement.find_stand_in(parts)
+
     def _find_plane(self, frame: int) -> np.ndarray:
         """Return the homography from pixels of the crop to swatches."""
         placement, look, (height, width) = self._placement, self._look, self.sampler.frame_size
-        facing, stand_in = placement.choose_facing(look.parts), placement.find_stand_in(look.parts)
+        facing, stand_in = self._surface
         box = shown_box(placement, look, self.box)
         rows, columns = self.batch.window.size
         crop = np.array([(box.width / columns, 0, box.x), (0, box.height / rows, box.y), (0, 0, 1)])

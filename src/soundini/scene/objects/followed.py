@@ -11,13 +11,14 @@ import cv2
 import numpy as np
 
 from soundini.base.generators import map_events
-from soundini.base.pixels import smoothstep
+from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import fit_within, shrink
 from soundini.base.threads import one_ahead
 from soundini.errors import MaskError
 from soundini.events import MaskMade
-from soundini.scene.figures import FIGURE_SHARE, Figure, FigureTracker, lowest_row
+from soundini.scene.figures import FIGURE_SHARE, THING, Figure, FigureTracker, lowest_row
 from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.ground import CERTAIN, GROUND, colour_evidence
 from soundini.scene.mattes import Mattes, MatteSource
 from soundini.scene.objects.following import (
     READ_SIDE,
@@ -26,15 +27,23 @@ from soundini.scene.objects.following import (
     follow,
     load_network,
 )
-from soundini.scene.objects.prompts import Prompt, subjects
+from soundini.scene.objects.prompts import Prompt, standing_things, subjects
 from soundini.scene.parser import Parser
-from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, with_front
+from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
 from soundini.scene.shot import ShotFootage, spread_evenly
 
 GLIMPSES = 5
 """Frames of a shot in which its subjects are looked for, at most."""
 MAIN_FIGURES = 3
 """Figures of a shot that get an exact matte, at most."""
+MAIN_THINGS = 2
+"""The same for other things that stand on its ground."""
+LEAST_GROUND = 0.03
+"""Fraction of a frame that the ground has to cover to be followed."""
+LONGEST_JUMP = 0.9
+"""Seconds for which a figure can be in the air."""
+GAP = np.ones((25, 25), np.uint8)
+"""What an exact figure encloses is a gap in it if this does not fit in."""
 RIM = np.ones((3, 3), np.uint8)
 """What the parser sees around an exact figure is its rim if this does not fit in, in the cells of its output."""
 CLOSE_UP = (0.2, 0.3)
@@ -45,7 +54,6 @@ CONFIRMED = 0.3
 ONE_KIND = 0.7
 """Fraction of an exact matte in which the parser has to see figures, and fraction of those that have to be of one kind."""
 
-_Fitted = tuple[ShotFootage, Mattes, list[np.ndarray]]
 Begun = Callable[[range, Followed], None]
 """Gets the rows of a shot, and the mattes of an object in it while they are still being stored."""
 
@@ -75,6 +83,27 @@ class FollowedObjects:
         left, top, right, bottom = shot.edges
         return float(smoothstep(area / ((right - left) * (bottom - top)), *CLOSE_UP))
 
+    def lifts(self, shot: ShotFootage) -> np.ndarray:
+        """Return how high each object is in the air in each frame of a shot, in picture heights: ``[T, objects]``.
+
+        A figure is on the ground where its lowest row is not above those of the moments both before and after.
+        """
+        lifts = np.zeros((len(shot), len(self.shots[shot])), np.float32)
+        if self.footage.is_still:
+            return lifts
+        times, (_, top, _, bottom) = self.footage.times, shot.edges
+        rate = len(shot) / float(times[shot.first + len(shot)] - times[shot.first])
+        window = np.ones((round(LONGEST_JUMP * rate) | 1, 1), np.uint8)
+        for each, lift in zip(self.shots[shot], lifts.T, strict=True):
+            masks = ((n, each.logits(n) > 0) for n in range(len(shot)))
+            if feet := {n: lowest_row(mask) / (bottom - top) for n, mask in masks if mask.any()}:
+                rows = np.float32([*feet.values()] - shot.moved[[*feet], 1])[:, None]
+                # Beyond the ends of the shot, it is taken to stay where it is.
+                padded = np.pad(rows, ((len(window),) * 2, (0, 0)), "edge")
+                dips = cv2.morphologyEx(padded, cv2.MORPH_BLACKHAT, window)
+                lift[[*feet]] = dips[len(window) : -len(window), 0]
+        return lifts
+
     def rows(self, frames_of: Callable[[Followed], Iterable[int]]) -> list[int]:
         """Return the rows of some frames of each object."""
         shots = self.shots.items()
@@ -83,12 +112,36 @@ class FollowedObjects:
 
 def subjects_of(shot: ShotFootage, mattes: MatteSource, most: int = 1) -> list[Prompt]:
     """Return prompts for the main subjects of a shot, the best first."""
-    pictures = {n: shot.stage(n).inside(copy) for n, copy in shot.glimpses(GLIMPSES).items()}
+    return _in_frames(shot, subjects(_glimpses(shot), mattes.parts, most))
+
+
+def things_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
+    """Return prompts for the largest things that stand on the ground of a shot."""
+    frame, picture = [*(glimpses := _glimpses(shot)).items()][len(glimpses) // 2]
+    return _in_frames(shot, standing_things(frame, mattes.parts(picture))[:MAIN_THINGS])
+
+
+def frame_of_ground(shot: ShotFootage, mattes: MatteSource) -> int | None:
+    """Choose the frame in which the ground of a shot is named, if it has any. That of its subjects is encoded already."""
+    seen = {n: total_share(mattes.parts(x), *GROUND).mean() for n, x in _glimpses(shot).items()}
+    best = max(seen, key=seen.__getitem__)
+    shared = next((prompt.frame for prompt in subjects_of(shot, mattes)), best)
+    if seen[best] < LEAST_GROUND:
+        return None
+    return shared if 2 * seen[shared] > seen[best] else best
+
+
+def _glimpses(shot: ShotFootage) -> dict[int, np.ndarray]:
+    return {n: shot.stage(n).inside(copy) for n, copy in shot.glimpses(GLIMPSES).items()}
+
+
+def _in_frames(shot: ShotFootage, prompts: Sequence[Prompt]) -> list[Prompt]:
+    """Move prompts from the picture between the bars to the whole frame."""
     left, top, right, bottom = shot.edges
     wide, high = right - left, bottom - top
     return [
         Prompt(p.frame, left + wide * p.x, top + high * p.y, wide * p.width, high * p.height)
-        for p in subjects(pictures, mattes.parts, most)
+        for p in prompts
     ]
 
 
@@ -99,11 +152,13 @@ def following(
     *,
     is_optional: bool = False,
     begun: Begun = lambda *_: None,
+    ground: Callable[[int, np.ndarray], np.ndarray] | None = None,
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow objects through their shots, each by its own prompts.
 
     Args:
         is_optional: whether an object that is not found is left out, and no error.
+        ground: parses a frame, given its row, if all of the ground is to be followed in place of an object.
     """
     footage = reader.read(READ_SIDE)
     lengths = {shot: 1 if footage.is_still else len(shot) for shot in prompts}
@@ -116,7 +171,9 @@ def following(
         pictures = partial(reader.scenes, READ_SIDE, rows)
         for own in objects:
             own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
-            work = follow(pictures, own, footage.mattes.parser, network, partial(begun, rows))
+            named = ground and partial(ground, rows[own[0].frame])
+            parser = footage.mattes.parser
+            work = follow(pictures, own, parser, network, partial(begun, rows), named)
             events = map_events(work, lambda n, done=done: progress(done + n))
             try:
                 found[shot].append((yield from events))
@@ -127,17 +184,26 @@ def following(
     return FollowedObjects(footage, found)
 
 
-def follow_figures(reader: FootageReader, device: str) -> Generator[MaskMade, None, None]:
-    """Give the footage of a reader exact mattes of the main figures of each shot, if the network is installed."""
+def follow_figures(
+    reader: FootageReader, device: str, *, with_things: bool = False
+) -> Generator[MaskMade, None, None]:
+    """Give the footage of a reader exact mattes of the main figures of each shot, if the network is installed.
+
+    Args:
+        with_things: whether the largest things that stand on the ground get them too, so that they can hide a fire.
+    """
     if (network := load_network(device)) is None:
         return
     footage = reader.read(READ_SIDE)
+    shots = footage.camera.shots
     prompts = {
         shot: [[p] for p in subjects_of(shot, footage.mattes, MAIN_FIGURES) if not p.is_box]
-        for shot in footage.camera.shots
+        for shot in shots
     }
     objects = yield from following(reader, prompts, network, is_optional=True)
-    reader.footage = replace(footage, mattes=FollowedMattes(footage.mattes, objects))
+    prompts = {x: [[p] for p in things_of(x, footage.mattes)] if with_things else [] for x in shots}
+    things = yield from following(reader, prompts, network, is_optional=True)
+    reader.footage = replace(footage, mattes=FollowedMattes(footage.mattes, objects, things))
 
 
 @dataclass(frozen=True, eq=False)
@@ -146,6 +212,7 @@ class FollowedMattes:
 
     others: MatteSource
     objects: FollowedObjects
+    things: FollowedObjects
 
     @property
     def parser(self) -> Parser:
@@ -158,31 +225,73 @@ class FollowedMattes:
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
         footage = self.objects.footage
-        close_up = cache(self.objects.close_up)
+        close_up, lifts = cache(self.objects.close_up), cache(self.objects.lifts)
         waiting: list[np.ndarray] = []
         passed = (waiting.append(picture) or picture for picture in pictures)
         rows = count(first - footage.frames.start)
         found = ((next(rows), each, waiting.pop(0)) for each in self.others.follow(passed, first))
 
-        def fit(row: int, parsed: Mattes, picture: np.ndarray) -> _Fitted:
+        def fit(row: int, parsed: Mattes, picture: np.ndarray) -> Callable[[], Mattes]:
             shot = footage.shot_of(row)
-            stage = shot.stage(row - shot.first)
-            framed = stage.with_bars(fit_within(picture, READ_SIDE))
-            return shot, parsed, [stage.inside(each) for each in self.objects.mattes(row, framed)]
+            stage, picture = shot.stage(row - shot.first), fit_within(picture, READ_SIDE)
+            alphas, things = (
+                [stage.inside(each) for each in followed.mattes(row, stage.with_bars(picture))]
+                for followed in (self.objects, self.things)
+            )
+            gaps = _find_gaps(parsed.parts, alphas, picture)
 
-        for shot, parsed, alphas in one_ahead(fit, found):
-            mattes = _with_exact(parsed.parts, alphas, tracker, close_up(shot))
-            yield replace(mattes, flow=parsed.flow)
+            def finish() -> Mattes:
+                mattes = _with_exact(parsed.parts, alphas, tracker, close_up(shot), gaps)
+                in_air = dict(enumerate(lifts(shot)[row - shot.first].tolist(), 1))
+                figures = [
+                    replace(x, foot=x.foot + in_air.get(-x.id, 0)) for x in mattes.figures or ()
+                ]
+                figures += _as_things(things, parsed.parts, -len(alphas) - 1)
+                return replace(mattes, figures=tuple(figures), flow=parsed.flow)
+
+            return finish
+
+        return (finish() for finish in one_ahead(fit, found))
+
+
+def _as_things(alphas: Sequence[np.ndarray], parts: np.ndarray, first_id: int) -> Iterator[Figure]:
+    """Yield the mattes as things, unless they have slipped onto the ground or a figure."""
+    others = total_share(parts, *GROUND, *FOREGROUND)
+    for number, alpha in enumerate(alphas):
+        small = shrink(alpha, others.shape[::-1])
+        if alpha.max() > 0.5 and (others * small).sum() < 0.5 * small.sum():
+            yield Figure(first_id - number, alpha, lowest_row(alpha), exact_part=THING)
+
+
+def _find_gaps(parts: np.ndarray, alphas: Sequence[np.ndarray], picture: np.ndarray) -> np.ndarray:
+    """Return where the holes of exact figures look like the ground, in [0, 1]. The parser fills those under an arm."""
+    size = parts.shape[2], parts.shape[1]
+    covered = np.max([np.zeros(size[::-1], np.float32), *(shrink(x, size) for x in alphas)], 0)
+    holes = cv2.morphologyEx(covered, cv2.MORPH_BLACKHAT, GAP)
+    odds = CERTAIN * (2 * total_share(parts, *GROUND) * (1 - covered) - 1)
+    colours = shrink(picture, size).astype(np.float32) / 255
+    known = 1 - smoothstep(holes, 0.1, 0.5)
+    return holes * smoothstep(
+        blur(colour_evidence(odds * known, colours, holes > 0.1), 0.7), 0, 1.5
+    )
 
 
 def _with_exact(
-    parts: np.ndarray, alphas: Sequence[np.ndarray], tracker: FigureTracker | None, close_up: float
+    parts: np.ndarray,
+    alphas: Sequence[np.ndarray],
+    tracker: FigureTracker | None,
+    close_up: float,
+    gaps: np.ndarray | None = None,
 ) -> Mattes:
-    """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is a rim or a scrap."""
+    """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is a rim, a scrap or a gap."""
+    if gaps is not None:
+        opened = parts * gaps * IS_FIGURE[:, None, None]
+        parts = parts - opened
+        parts[PARTS.index("ground")] += opened.sum(0)
     size = parts.shape[2], parts.shape[1]
     front = parts[IS_FIGURE].sum(0)
     if close_up:
-        alphas = [np.maximum(alpha, close_up * _core(alpha, front)) for alpha in alphas]
+        alphas = [np.maximum(alpha, close_up * _fill_holes(alpha, front)) for alpha in alphas]
     seen = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]
     exact = [(number, alpha, shrink(alpha, size)) for number, alpha in seen]
     exact = [each for each in exact if _is_one_figure(each[2], parts)]
@@ -191,7 +300,7 @@ def _with_exact(
     is_near = cv2.dilate(covered, RIM, iterations=3) > 0.5
     rest = np.where(is_near, cv2.morphologyEx(rest, cv2.MORPH_OPEN, RIM), rest)
     if close_up:
-        rest *= 1 - close_up * _scraps(rest, covered, is_near)
+        rest *= 1 - close_up * _find_fragments(rest, covered, is_near)
     shares = with_front(parts, rest / np.maximum(1 - covered, rest + 1e-6)) * (1 - covered)
     figures = []
     for number, alpha, small in exact:
@@ -207,7 +316,7 @@ def _is_one_figure(alpha: np.ndarray, parts: np.ndarray) -> bool:
     return kinds.sum() > CONFIRMED * alpha.sum() and kinds.max() > ONE_KIND * kinds.sum()
 
 
-def _core(alpha: np.ndarray, front: np.ndarray) -> np.ndarray:
+def _fill_holes(alpha: np.ndarray, front: np.ndarray) -> np.ndarray:
     """Return the inside of a figure, without the holes at glasses and buttons. A gap that the parser sees too stays open."""
     small = shrink(alpha, (front.shape[1], front.shape[0]))
     closed = cv2.morphologyEx(small, cv2.MORPH_CLOSE, RIM, iterations=4)
@@ -215,7 +324,7 @@ def _core(alpha: np.ndarray, front: np.ndarray) -> np.ndarray:
     return cv2.resize(cv2.erode(sure, RIM), (alpha.shape[1], alpha.shape[0]))
 
 
-def _scraps(rest: np.ndarray, covered: np.ndarray, is_near: np.ndarray) -> np.ndarray:
+def _find_fragments(rest: np.ndarray, covered: np.ndarray, is_near: np.ndarray) -> np.ndarray:
     """Return where the parser has added bits of the background to the exact figures, in [0, 1]."""
     labels = cv2.connectedComponents((rest > FIGURE_SHARE).view(np.uint8))[1].astype(np.intp)
     areas = np.bincount(labels.ravel()) / (float(covered.sum()) + 1)

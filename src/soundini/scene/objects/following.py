@@ -30,6 +30,7 @@ from soundini.scene import store
 from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
+from soundini.scene.objects.ground_seeking import GroundSeeker
 from soundini.scene.objects.logits import (
     AGREED,
     SURE,
@@ -161,6 +162,7 @@ def follow(
     parse: Parser,
     network: ObjectNetwork | None,
     begun: Callable[[Followed], None] = lambda _: None,
+    ground: Parse | None = None,
 ) -> Generator[int, None, Followed]:
     """Follow an object forwards and backwards from the first prompt that adds, and yield the number of frames done.
 
@@ -172,11 +174,13 @@ def follow(
         pictures: decodes the frames of the shot, ``uint8 [H, W, 3]`` within :data:`READ_SIDE`. It is called once or twice.
         network: None to follow with the parser and colours, which is much coarser.
         begun: gets the mattes while they are still being stored.
+        ground: names the ground, if the network is to follow all of that in place of an object.
     """
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
         raise MaskError("these points only take away; add a point or a box on the object")
     method = _METHOD, parse.fingerprint, network and network.fingerprint
+    method += ("ground",) if ground else ()
     digests = [
         hashlib.sha256(repr((method, list(some))).encode()) for some in (prompts, prompts[:-1])
     ]
@@ -195,7 +199,12 @@ def follow(
     begun(followed)
     if not (folder / "done").is_file():
         with tempfile.TemporaryFile() as file:
-            follower = _Follower(Reel(file, ".jpg"), prompts, seeker_of(network, parse), folder)
+            seeker = (
+                GroundSeeker(network.sam, ground)
+                if ground and network
+                else seeker_of(network, parse)
+            )
+            follower = _Follower(Reel(file, ".jpg"), prompts, seeker, folder)
             yield from follower.both_ways(pictures(), start)
         store.trim(keep=folder)
     yield count
@@ -249,7 +258,7 @@ class _Follower:
         self,
         reel: Reel,
         prompts: Sequence[Prompt],
-        seeker: NetworkSeeker | ColourSeeker,
+        seeker: NetworkSeeker | ColourSeeker | GroundSeeker,
         folder: Path,
     ) -> None:
         self._reel = reel

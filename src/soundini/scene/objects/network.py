@@ -3,6 +3,7 @@
 The library's own predictor keeps every frame and its results. Here the caller holds the few memories that it wants.
 """
 
+import hashlib
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -31,6 +32,8 @@ SIDE = 448
 Point = tuple[float, float, int]
 """Fractions of the picture's sides, and a label: 0 takes away, 1 adds, 2 and 3 are the corners of a box."""
 
+_KEPT = 24
+"""Encodings that stay in memory, at 3 MB each. The figures and the ground of a shot begin in the same frame."""
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
@@ -70,6 +73,7 @@ class Sam:
         self._device = pick_device(device)
         self._model = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
         self._side = cast(int, model.config.image_size)
+        self._encoded: dict[bytes, Encoded] = {}
 
     @classmethod
     def load(cls, weights: Path, device: str) -> "Sam":
@@ -88,8 +92,16 @@ class Sam:
 
     def encode(self, picture: np.ndarray) -> Encoded:
         """Encode a ``uint8`` picture of any size."""
-        square = shrink(picture, (self._side, self._side)).astype(np.float32) / 255
-        pixels = self._tensor((square - _MEAN) / _DEVIATION).permute(2, 0, 1)[None]
+        square = shrink(picture, (self._side, self._side))
+        key = hashlib.blake2b(square.tobytes()).digest()
+        encoded = self._encoded.get(key) or self._encode(square)
+        self._encoded = dict([*self._encoded.items(), (key, encoded)][-_KEPT:])
+        return encoded
+
+    def _encode(self, square: np.ndarray) -> Encoded:
+        pixels = self._tensor((square.astype(np.float32) / 255 - _MEAN) / _DEVIATION).permute(
+            2, 0, 1
+        )[None]
         with self._running():
             seen = self._model.vision_encoder(pixels)
             fine, middle, coarse = seen.fpn_hidden_states

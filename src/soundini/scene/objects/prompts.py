@@ -26,6 +26,8 @@ _SIDE = 160
 """Pixels of the longer side of the pictures in which subjects are looked for."""
 _SMALLEST = 0.002
 """Least area of a subject, as a fraction of the frame."""
+_LOWEST = 0.06
+"""Least height of a thing in front of the ground, as a fraction of the frame's."""
 _CENTRE_SPREAD = 0.3
 """Distance from the middle of the frame, in its sides, at which a pixel counts for 0.6."""
 _MINOR = 0.15
@@ -93,6 +95,20 @@ def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) ->
     found = [each for each in found if each[0].is_whole and each[0].weight > least] or found
     typical = found[len(found) // 2]  # in the heaviest, two subjects may have run together
     return [each.prompt for each in typical[:most] if each.weight > _MINOR * typical[0].weight]
+
+
+def standing_things(frame: int, shares: np.ndarray) -> list[Prompt]:
+    """Return a point on each thing that has ground on both sides, the largest first. Figures do not count."""
+    height, width = shares.shape[1:]
+    is_free = (total_share(shares, "ground", "water", *FOREGROUND) > 0.5).view(np.uint8)
+    between = cv2.morphologyEx(is_free, cv2.MORPH_BLACKHAT, np.ones((1, width // 3 | 1), np.uint8))
+    between = cv2.morphologyEx(between, cv2.MORPH_OPEN, np.ones((round(_LOWEST * height) | 1, 1)))
+    found = []
+    for inside in pieces(between > 0, pixels=round(_SMALLEST * between.size)):
+        depth = cv2.distanceTransform(np.pad(inside, 1).astype(np.uint8), cv2.DIST_L2, 3)
+        row, column = divmod(int(cv2.blur(depth, (3, 9))[1:-1, 1:-1].argmax()), width)
+        found.append(Prompt(frame, (column + 0.5) / width, (row + 0.5) / height))
+    return found
 
 
 def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[_Candidate]:

@@ -1,0 +1,56 @@
+"""Let what stands on a new surface sink into it. These feet are all that a surface covers beyond its mask."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from soundini.drawing.backdrop import Backdrop
+from soundini.kit.scene import Scene
+from soundini.kit.water import submerged
+
+
+@dataclass(frozen=True)
+class Feet:
+    """What can sink into the surface of a scene's matte.
+
+    Args:
+        contact: see :meth:`~soundini.kit.Scene.contact_with`.
+        reach: the matte, continued upwards as far as anything can sink.
+    """
+
+    scene: Scene
+    contact: np.ndarray
+    reach: np.ndarray
+
+    @classmethod
+    def of(cls, at: Backdrop, deepest: np.ndarray) -> Feet:
+        """Find the feet, given the largest depth at each row in picture heights. What must not spill keeps to its mask."""
+        scene = at.scene
+        height, matte = scene.size[0], scene.matte
+        contact = scene.contact_with(matte)
+        if not (at.placement.spills and deepest.any()):
+            return cls(scene, contact, matte)
+        above = contact - np.arange(height)[:, None]
+        is_low = (above > 0) & (above < height * deepest + 1) & (contact < height)
+        # Only a hard edge of the matte is the outline of something. A feather is not.
+        below = np.minimum(contact + 3, height - 1).astype(np.intp)
+        solid = np.take_along_axis(matte[:, :: scene.layers.step], below, 0) > 0.75
+        low = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
+        low = cv2.resize(low, scene.size[::-1])
+        return cls(scene, contact, np.maximum(matte, low))
+
+    def covered(self, depth: np.ndarray, front: np.ndarray) -> np.ndarray:
+        """Return the alpha of the surface in the lowest rows, given its depth there and the alpha of its occluders."""
+        rows = np.s_[-len(depth) :]
+        free = cv2.min(self.scene.matte[rows], 1 - front)
+        sunk = submerged(self.scene, self.contact, seen_rows(self.scene, depth))
+        return cv2.max(free, self.reach[rows] * sunk)
+
+
+def seen_rows(scene: Scene, depth: np.ndarray) -> np.ndarray:
+    """Return which row of the ground lies below each pixel of a surface, given its depth in picture heights: ``[r, w]``."""
+    rows = np.arange(len(depth), dtype=np.float32)[:, None]
+    return rows + scene.size[0] * cv2.blur(depth, (9, 5))[:, :: scene.layers.step]

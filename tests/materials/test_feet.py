@@ -1,0 +1,66 @@
+"""What stands in water: how deep it wades, and its reflection."""
+
+import numpy as np
+import pytest
+
+from soundini.kit.mirror import SPACING, mirror_image
+from soundini.kit.scene import Scene
+from soundini.kit.water import Basin, covered
+from soundini.scene.figures import Figure
+from soundini.scene.layers import Layers
+from soundini.scene.parts import PARTS
+
+SIZE = 270, 480
+DEPTH = 12
+POST = np.s_[60:200, 60:72]
+
+
+def yard(*things, figure=None, foot=0):
+    """Return red things on a green floor in front of a grey wall, and a figure that stands on some row."""
+    picture = np.full((*SIZE, 3), (0.2, 0.6, 0.2), np.float32)
+    labels = np.full(SIZE, PARTS.index("ground"))
+    labels[:90], picture[:90] = PARTS.index("building"), 0.5
+    for box in things:
+        labels[box], picture[box] = PARTS.index("other"), (0.9, 0.1, 0.1)
+    figures = ()
+    if figure:
+        labels[figure], picture[figure] = PARTS.index("person"), (0.1, 0.1, 0.9)
+        figures = (
+            Figure(-1, np.float32(labels == PARTS.index("person")), foot / SIZE[0], "person"),
+        )
+    layers = Layers(np.eye(len(PARTS), dtype=np.float32)[:, labels], picture, figures)
+    return Scene(picture, layers, np.ones(SIZE, np.float32), 1.0, 0)
+
+
+def flood(scene):
+    seen = np.indices(SIZE, np.float32)[0] + DEPTH
+    return covered(scene, Basin(0, np.ones(SIZE[0])), seen, np.ones(SIZE, np.float32))
+
+
+def test_a_post_wades_as_deep_as_a_leg():
+    water = flood(yard(POST, figure=np.s_[60:200, 300:312], foot=200))
+    for column in (66, 306):
+        assert water[191:200, column].min() > 0.9
+        assert water[95:184, column].max() < 0.1
+
+
+def test_the_legs_of_a_table_wade_and_its_top_stays_dry():
+    water = flood(yard(np.s_[140:156, 200:320], np.s_[140:220, 200:210], np.s_[140:220, 310:320]))
+    assert water[143:153, 203:317].max() < 0.1
+    assert water[212:220, 200:320].min() > 0.9
+    assert water[160:220, 214:306].min() > 0.9
+
+
+@pytest.mark.parametrize(("foot", "wet"), [(200, 1), (230, 0)])
+def test_water_does_not_climb_to_somebody_who_jumps(foot, wet):
+    water = flood(yard(figure=np.s_[60:200, 300:330], foot=foot))
+    assert water[192:197, 304:326].mean() == pytest.approx(wet, abs=0.1)
+
+
+def test_a_post_is_mirrored_from_its_own_foot():
+    scene = yard(POST)
+    image = mirror_image(scene, Basin(0, np.ones(SIZE[0])), flood(scene), np.ones(3, np.float32), 0)
+    step = SPACING * scene.unit
+    below, beside = (image[round(215 / step), round(column / step)] for column in (65, 150))
+    assert below[0] > 0.5 > beside[0] - beside[1]
+    assert below[1] < 0.2

@@ -85,7 +85,7 @@ def test_a_followed_trunk_hides_only_what_stands_behind_it_and_is_no_figure():
     parts, trunk = np.zeros((len(PARTS), *SIZE), np.float32), np.s_[:70, 70:80]
     parts[PARTS.index("ground")][40:] = parts[PARTS.index("plants")][:40] = 1
     parts[:, *trunk] = np.eye(len(PARTS))[PARTS.index("plants"), :, None, None]
-    (prompt,) = standing_things(0, parts)
+    ((_, prompt),) = standing_things(0, parts)
     alpha = np.zeros(SIZE, np.float32)
     alpha[trunk] = 1
     assert alpha[int(prompt.y * SIZE[0]), int(prompt.x * SIZE[1])]

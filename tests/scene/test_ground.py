@@ -8,6 +8,7 @@ from soundini.base.resize import shrink
 from soundini.scene.figures import shows_close_up
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import Mattes
+from soundini.scene.outlines import FittedOutlines
 from soundini.scene.parts import PARTS
 
 SIZE = 360, 640
@@ -72,8 +73,8 @@ def test_what_the_user_adds_is_ground_in_spite_of_the_outline():
     picture, shares = scene()
     added = np.zeros(SIZE, np.float32)
     added[90:130, 100:300] = 1
-    mattes = Mattes(shares, ground_logits=logits_of(shares)).relabel(added, "ground")
-    assert mattes.layers(picture).ground[100:115, 120:280].min() > 0.9
+    mattes = Mattes(shares, (), FittedOutlines(shares, picture), None, logits_of(shares))
+    assert mattes.relabel(added, "ground").layers(picture).ground[100:115, 120:280].min() > 0.9
 
 
 @pytest.mark.parametrize(

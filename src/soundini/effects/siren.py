@@ -58,7 +58,7 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> Iterator[Layer]:
     height, width = scene.size
     solid = figures(scene)
     facing = facing_right(scene)
-    ground = shrink(scene.layers.ground, size)
+    ground = shrink(scene.layers.of("ground", "water"), size)
     near = shrink(nearness(scene)[:, None], (1, size[1]))
     reached = 1 - 0.6 * ground * (1 - near) ** 2
     walls = (1 - solid) * cv2.resize(scene.coarse_parts("building", "other"), size)

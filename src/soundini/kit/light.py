@@ -70,7 +70,7 @@ def caustic_light(scene: Scene) -> np.ndarray:
     begin = int(np.argmax(near > near[0]))
     plane = Plane(scene, np.maximum(near[begin:], 0.12), step)
     flat = cv2.resize(project_tile(net, plane, (height, height)), (width, height - begin))
-    light[begin:] += scene.layers.ground[begin:] * (flat - light[begin:])
+    light[begin:] += scene.layers.of("ground", "water")[begin:] * (flat - light[begin:])
     return np.minimum(light, 5, out=light)
 
 

@@ -50,7 +50,8 @@ def _by_parts(scene: Scene) -> np.ndarray:
     outside = ~to_outlines(scene.matte >= 0.5, layers)
     total = np.zeros(scene.size, np.float32)
     reach = min(0.3 * max(scene.box_size), 0.5 * min(scene.box_size))
-    for part in (layers.sky, layers.ground, 1 - layers.sky - layers.ground):
+    level = layers.of("ground", "water")
+    for part in (layers.sky, level, 1 - layers.sky - level):
         cut = outside & (part > 0.5)
         total += part * (smoothstep(distance_inside(~cut), 0, reach) if cut.any() else 1)
     return total

@@ -112,7 +112,7 @@ def fog(scene: Scene, sky: np.ndarray, density: float, gusts: float) -> np.ndarr
     size = scene.grid_size(FOG_SPACING)
     mountain = layers.shares[PARTS.index("mountain")].astype(np.float32)
     sky, ground, front, mountain = (
-        shrink(each, size) for each in (sky, layers.ground, layers.front, mountain)
+        shrink(each, size) for each in (sky, layers.of("ground", "water"), layers.front, mountain)
     )
     clear = 1 - sky
     air = np.clip(clear - ground - front, 0, 1) * (0.35 + 0.4 * mountain) + sky

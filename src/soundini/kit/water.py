@@ -251,19 +251,18 @@ def submerged(
     )
     has_foot, step = contact < height, scene.layers.step
     beside = np.ones((1, 2 * round(WADE_GAP * scene.unit / step) + 1), np.uint8)
-    own = contact * has_foot
     # A wall runs along the ground at a slant, but what overhangs has legs on both sides, or a steep step beside it.
-    slant = STEEPEST * step * np.arange(own.shape[1], dtype=np.float32)
-    left = np.maximum.accumulate(own + slant, 1) - slant
-    right = np.maximum.accumulate((own - slant)[:, ::-1], 1)[:, ::-1] + slant
-    legs = np.maximum(cv2.morphologyEx(own, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
+    slant = STEEPEST * step * np.arange(contact.shape[1], dtype=np.float32)
+    left = np.maximum.accumulate(contact + slant, 1) - slant
+    right = np.maximum.accumulate((contact - slant)[:, ::-1], 1)[:, ::-1] + slant
+    legs = np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
     feet = lerp(contact, legs, smoothstep((legs - contact) / (np.abs(seen - rows) + 2), *OVERHANG))
     highest = contact - np.maximum(wade * (contact - top), FLAT * height)
     people = scene.layers.foreground
     if len(people.bottom) > 1:
         labels, last = people.labels[first:], _last_rows(people)
         # A raised leg is as deep in the water as the foot next to it.
-        nearest = cv2.blur(cv2.dilate(own, beside), (beside.size // 2 | 1, 1))
+        nearest = cv2.blur(cv2.dilate(contact, beside), (beside.size // 2 | 1, 1))
         standing = np.maximum(np.minimum(nearest, last[labels] + 1), contact)
         feet = np.where(labels > 0, standing + (people.bottom - last).clip(0)[labels], feet)
         waists = people.bottom - wade * (people.bottom - people.top)
@@ -272,7 +271,7 @@ def submerged(
     for dry in _dry_parts_of_animals(scene):
         sunk *= 1 - cv2.resize(dry, people.labels.shape[::-1])[first:]
     # The soft edge of a thing is as wet as the thing.
-    sunk = cv2.erode(np.maximum(sunk, is_surface), np.ones((3, 3), np.uint8))
+    sunk += is_surface * (cv2.erode(np.maximum(sunk, is_surface), np.ones((3, 3), np.uint8)) - sunk)
     return cv2.resize(sunk, (scene.size[1], len(seen)))
 
 

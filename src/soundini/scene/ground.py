@@ -31,12 +31,13 @@ _SURE, _THINGS = (2.0, 4.5), (2.0, -1.5)
 """Log odds between which a place comes to be an example of the ground's colours, and of those of things."""
 _NOISE = np.array([0.03, 0.008, 0.008], np.float32) ** 2
 """Variance of the luma and the chroma that means nothing."""
-_ANY_COLOUR = 2.0
+_ANY_COLOUR = 2.2
 """Log density of a colour on a thing that is too thin to have been measured."""
-_RIM = 5
-"""Side of the square by which the outlines of a figure and of the ground behind it differ, in cells of the parser."""
-_OUTLINED, _NAMED = 4.0, 0.22
-"""Most log odds that SAM contributes, and the weight of the parser's beside them."""
+_RIM = 0.02
+"""Width of the rim in which the outlines of a figure and of the ground differ, relative to the picture's longer side."""
+_OUTLINED = (-6.0, 4.0)
+_NAMED, _VETO = 0.22, 5.0
+"""Least and most log odds that SAM contributes, the weight of the parser's beside them, and the log odds of its veto."""
 _DIPS = 0.6
 """Weight of what a network's logits lose along something thin."""
 _THICK = np.ones((9, 9), np.uint8)
@@ -68,8 +69,8 @@ def ground_odds(shares: np.ndarray, outline: np.ndarray, logits: np.ndarray | No
     near = cv2.dilate(named + total_share(shares, *FOREGROUND), _THICK)
     veto = smoothstep(missed, 0.75, 0.92) - smoothstep(near, 0.2, 0.05)
     outlined = shrink(logits, size)
-    both = outlined.clip(-_OUTLINED, _OUTLINED) + _NAMED * (coarse + fitted)
-    both = (both + CERTAIN * cv2.resize(veto, size)).clip(-CERTAIN, CERTAIN)
+    both = outlined.clip(*_OUTLINED) + _NAMED * (coarse + fitted)
+    both = (both + _VETO * cv2.resize(veto, size)).clip(-CERTAIN, CERTAIN)
     return _with_dips(lerp(parsed, both, smoothstep(overlap, *_AGREED)), outlined + coarse)
 
 
@@ -88,24 +89,18 @@ def ground_alpha(odds: np.ndarray, picture: np.ndarray, front: np.ndarray) -> np
     size = picture.shape[1], picture.shape[0]
     figures = shrink(front, odds.shape[::-1])
     behind = cv2.resize(_behind_figures(odds, figures), size)
-    is_doubtful = (behind > -EVIDENCE[1] - SOFTNESS) & (behind < SOFTNESS - EVIDENCE[0])
-    evidence = colour_evidence(np.minimum(odds, -_odds(figures)), picture, is_doubtful)
+    evidence = colour_evidence(np.minimum(odds, -_odds(figures)), picture)
     alpha = smoothstep(behind + blur(evidence, 0.6), -SOFTNESS, SOFTNESS)
     return cv2.min(shrink(_without_fringes(_without_specks(alpha)), front.shape[::-1]), 1 - front)
 
 
-def colour_evidence(odds: np.ndarray, picture: np.ndarray, asked: np.ndarray) -> np.ndarray:
-    """Return the log odds that some pixels of a picture have the colour of the ground nearby, and not of the things there."""
-    evidence = np.zeros(asked.shape, np.float32)
-    rows, columns = np.nonzero(asked)
-    if not len(rows):
-        return evidence
-    height, width = asked.shape
+def colour_evidence(odds: np.ndarray, picture: np.ndarray) -> np.ndarray:
+    """Return the log odds that each pixel of a picture has the colour of the ground nearby, and not of the things there."""
+    height, width = picture.shape[:2]
     zoom = min(1.0, _CELLS / min(height, width))
     size = max(1, round(zoom * width)), max(1, round(zoom * height))
     colours = cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb)
     moments = [shrink(each, size) for each in (colours, colours * colours)]
-    own = colours[rows, columns]
 
     def log_density(examples: np.ndarray) -> np.ndarray:
         weights = cv2.merge([shrink(examples, size) ** 4] * 3)
@@ -118,14 +113,12 @@ def colour_evidence(odds: np.ndarray, picture: np.ndarray, asked: np.ndarray) ->
         # Where there is next to nothing to compare with, no colour matches.
         peak = np.log(total[..., 0] / (total[..., 0] + 1e-3) + 1e-9)
         peak -= 0.5 * np.log(2 * np.pi * variance).sum(-1)
-        mean, variance, peak = (
-            cv2.resize(each, (width, height))[rows, columns] for each in (mean, variance, peak)
-        )
-        return peak - 0.5 * (np.square(own - mean) / variance).sum(-1)
+        mean, precision, peak = (cv2.resize(x, (width, height)) for x in (mean, 1 / variance, peak))
+        error = cv2.subtract(colours, mean, mean)
+        return peak - cv2.transform(error * error * precision, np.full((1, 3), 0.5))
 
-    things = np.logaddexp(log_density(smoothstep(odds, *_THINGS)) - 1, _ANY_COLOUR)
-    evidence[rows, columns] = (log_density(smoothstep(odds, *_SURE)) - things).clip(*EVIDENCE)
-    return evidence
+    things = cv2.max(log_density(smoothstep(odds, *_THINGS)) - 0.8, _ANY_COLOUR)
+    return (log_density(smoothstep(odds, *_SURE)) - things).clip(*EVIDENCE)
 
 
 def _without_specks(alpha: np.ndarray) -> np.ndarray:
@@ -149,8 +142,8 @@ def _behind_figures(odds: np.ndarray, figures: np.ndarray) -> np.ndarray:
     """Continue the ground through the rim around figures. What is no ground beside that rim stays so within it."""
     if figures.max() < 0.5:
         return odds
-    side = round(_RIM * max(odds.shape) / 256) | 1
-    rim = cv2.dilate(smoothstep(figures, 0.3, 0.6), np.ones((side - 2 | 1,) * 2, np.uint8))
+    side = max(3, round(_RIM * max(odds.shape)) | 1)
+    rim = cv2.dilate(smoothstep(figures, 0.3, 0.6), np.ones((side - 2,) * 2, np.uint8))
     free, ground = 1 - rim, smoothstep(odds, -2, 2)
     beside = cv2.blur(ground * free, (side, side)) / (cv2.blur(free, (side, side)) + 1e-3)
     return np.maximum(odds, lerp(odds, _odds(smoothstep(beside, 0.3, 0.9)), rim))

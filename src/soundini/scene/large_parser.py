@@ -127,8 +127,9 @@ def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
     is_there = smoothstep(max(areas[GROUND], (classes[GROUND] > 0.5).mean()), *SCRAPS)
     parts[OTHER] += (1 - is_there) * parts[GROUND]
     parts[GROUND] *= is_there
-    is_ground = areas[GROUND] < SCRAPS[1] and areas[TABLE] > CLOSE_TABLE
-    parts[GROUND if is_ground else OTHER] += classes[TABLE]
+    as_ground = (1 - is_there) * (areas[TABLE] > CLOSE_TABLE)
+    parts[GROUND] += as_ground * classes[TABLE]
+    parts[OTHER] += (1 - as_ground) * classes[TABLE]
     held = np.zeros_like(classes[PORTABLE])
     for thing in pieces(classes[PORTABLE] > 0.5, pixels=SMALLEST):
         near = cv2.dilate(thing.view(np.uint8), np.ones((7, 7), np.uint8)).view(bool)

@@ -115,10 +115,12 @@ def subjects_of(shot: ShotFootage, mattes: MatteSource, most: int = 1) -> list[P
     return _in_frames(shot, subjects(_glimpses(shot), mattes.parts, most))
 
 
-def things_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
-    """Return prompts for the largest things that stand on the ground of a shot."""
+def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
+    """Return prompts for each of the largest things that stand on the ground of a shot."""
     frame, picture = [*(glimpses := _glimpses(shot)).items()][len(glimpses) // 2]
-    return _in_frames(shot, standing_things(frame, mattes.parts(picture))[:MAIN_THINGS])
+    return [
+        _in_frames(shot, x) for x in standing_things(frame, mattes.parts(picture))[:MAIN_THINGS]
+    ]
 
 
 def frame_of_ground(shot: ShotFootage, mattes: MatteSource) -> int | None:
@@ -201,7 +203,7 @@ def follow_figures(
         for shot in shots
     }
     objects = yield from following(reader, prompts, network, is_optional=True)
-    prompts = {x: [[p] for p in things_of(x, footage.mattes)] if with_things else [] for x in shots}
+    prompts = {x: things_of(x, footage.mattes) if with_things else [] for x in shots}
     things = yield from following(reader, prompts, network, is_optional=True)
     reader.footage = replace(footage, mattes=FollowedMattes(footage.mattes, objects, things))
 
@@ -268,12 +270,12 @@ def _find_gaps(parts: np.ndarray, alphas: Sequence[np.ndarray], picture: np.ndar
     size = parts.shape[2], parts.shape[1]
     covered = np.max([np.zeros(size[::-1], np.float32), *(shrink(x, size) for x in alphas)], 0)
     holes = cv2.morphologyEx(covered, cv2.MORPH_BLACKHAT, GAP)
+    if holes.max() < 0.5:
+        return np.zeros_like(holes)
     odds = CERTAIN * (2 * total_share(parts, *GROUND) * (1 - covered) - 1)
     colours = shrink(picture, size).astype(np.float32) / 255
     known = 1 - smoothstep(holes, 0.1, 0.5)
-    return holes * smoothstep(
-        blur(colour_evidence(odds * known, colours, holes > 0.1), 0.7), 0, 1.5
-    )
+    return holes * smoothstep(blur(colour_evidence(odds * known, colours), 0.7), 0, 1.5)
 
 
 def _with_exact(

@@ -97,8 +97,11 @@ def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) ->
     return [each.prompt for each in typical[:most] if each.weight > _MINOR * typical[0].weight]
 
 
-def standing_things(frame: int, shares: np.ndarray) -> list[Prompt]:
-    """Return a point on each thing that has ground on both sides, the largest first. Figures do not count."""
+def standing_things(frame: int, shares: np.ndarray) -> list[list[Prompt]]:
+    """Return a box and a point for each thing that has ground on both sides, the largest first. Figures do not count.
+
+    The parser sees only the part in front of the ground, so the box is twice as high.
+    """
     height, width = shares.shape[1:]
     is_free = (total_share(shares, "ground", "water", *FOREGROUND) > 0.5).view(np.uint8)
     between = cv2.morphologyEx(is_free, cv2.MORPH_BLACKHAT, np.ones((1, width // 3 | 1), np.uint8))
@@ -107,7 +110,13 @@ def standing_things(frame: int, shares: np.ndarray) -> list[Prompt]:
     for inside in pieces(between > 0, pixels=round(_SMALLEST * between.size)):
         depth = cv2.distanceTransform(np.pad(inside, 1).astype(np.uint8), cv2.DIST_L2, 3)
         row, column = divmod(int(cv2.blur(depth, (3, 9))[1:-1, 1:-1].argmax()), width)
-        found.append(Prompt(frame, (column + 0.5) / width, (row + 0.5) / height))
+        box = bounds(inside)
+        assert box is not None
+        top = max(0, box.y - box.height)
+        around = Prompt(
+            frame, box.x / width, top / height, box.width / width, (box.bottom - top) / height
+        )
+        found.append([around, Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)])
     return found
 
 

@@ -47,7 +47,6 @@ OVERHANG = (
 )  # height above the feet beside it between which a thing has none, in depths of the water
 STEEPEST = 0.7  # slope of the line along which a wall meets the ground
 BULGE = 0.05  # width within which a column counts as high as its neighbours, picture heights
-FLAT = 0.015  # height up to which a thing sinks as a whole, picture heights
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
 
@@ -257,7 +256,7 @@ def submerged(
     right = np.maximum.accumulate((contact - slant)[:, ::-1], 1)[:, ::-1] + slant
     legs = np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
     feet = lerp(contact, legs, smoothstep((legs - contact) / (np.abs(seen - rows) + 2), *OVERHANG))
-    highest = contact - np.maximum(wade * (contact - top), FLAT * height)
+    highest = contact - wade * (contact - top)
     people = scene.layers.foreground
     if len(people.bottom) > 1:
         labels, last = people.labels[first:], _last_rows(people)

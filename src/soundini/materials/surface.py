@@ -71,6 +71,8 @@ RIPPLE_SIDE = 25
 """Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
 SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
+BLADE = 0.06
+"""Length over which that depth is the same upwards, in picture heights."""
 DEFOCUS, SUBDUED = 0.0015, 0.3
 """Blur of the things behind a portrait in picture heights, and how much their highlights are compressed."""
 SATURATION = (0.7, 1.0)
@@ -203,10 +205,13 @@ def _render_things(
     scene, lies = at.scene, facing is FLOOR
     front, wades = scene.layers.hiding(0, occluders), lies and not in_front
     near = _nearness(plane, at)
-    deepest = 2 * near * SUNK[tiling.look.motion.is_upright]
+    deepest = 1.5 * near * SUNK[tiling.look.motion.is_upright]
     feet = Feet.of(at, deepest * wades)
     things, order = _lay(at, tiling.tile, plane, tiling.flowing, feet.reach)
-    reach = feet.covered(deepest * order, front)
+    blades = cv2.blur(
+        order, (1, round(BLADE * len(order)) | 1)
+    )  # or they would cut holes into a shoe
+    reach = feet.covered(deepest * (0.3 + 0.7 * blades), front)
     # Whole things appear in patches, and make the outline. Half-transparent ones would look like ghosts.
     clumps = scene.enlarged(blur(scene.coarse(order), 2.5)) - 0.5
     rank = (0.15 + 0.35 * near + 0.25 * order + 1.5 * clumps).clip(0.05, 0.95)

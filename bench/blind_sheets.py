@@ -1,6 +1,6 @@
 """Shuffle films into sheets without names for a judge, and count the votes on them.
 
-    python bench/blind_sheets.py pairs SHEETS NEW OLD [--passages passages.csv]
+    python bench/blind_sheets.py pairs SHEETS NEW OLD [--passages passages.csv] [--columns 3]
     python bench/blind_sheets.py frames SHEETS FILMS passages.csv
 
 NEW, OLD and FILMS are folders that pipeline_cases.py wrote. Each row of passages.csv has the name of a film, the middle of a
@@ -18,10 +18,12 @@ from PIL import Image, ImageDraw, ImageOps
 
 from soundini.media.video import Video
 
-_COLUMNS, _ROWS, _SIDE, _GAP = 6, 2, 300, 30
+_WIDTH, _ROWS, _GAP = 1800, 2, 30
 
 
-def pairs(sheets: Path, new: Path, old: Path, /, passages: Path | None = None) -> None:
+def pairs(
+    sheets: Path, new: Path, old: Path, /, passages: Path | None = None, columns: int = 6
+) -> None:
     """Put strips of two films above each other, under the names of their sounds. A vote is top, bottom or tie."""
     rng, rows = np.random.default_rng(0), _read_rows(passages) if passages else []
     names = rng.permutation(sorted(each.stem for each in new.glob("*.mp4")))
@@ -32,7 +34,9 @@ def pairs(sheets: Path, new: Path, old: Path, /, passages: Path | None = None) -
         print(*sorted(zip(names.tolist(), winners, strict=True)), dict(Counter(winners)), sep="\n")
         return
     for number, (name, order) in enumerate(zip(names, orders, strict=True)):
-        sheet = Image.fromarray(np.vstack([_strip(folder / f"{name}.mp4") for folder in order]))
+        sheet = Image.fromarray(
+            np.vstack([_strip(folder / f"{name}.mp4", columns) for folder in order])
+        )
         title = ", then ".join(label for film, _, label in rows if film == name)
         ImageDraw.Draw(sheet).text((4, 2), title, font_size=_GAP - 8)
         sheet.save(sheets / f"{number:02}.png")
@@ -52,10 +56,11 @@ def frames(sheets: Path, films: Path, passages: Path, /) -> None:
     print(", ".join(sorted({label for *_, label in rows})))
 
 
-def _strip(film: Path) -> np.ndarray:
+def _strip(film: Path, columns: int) -> np.ndarray:
+    side = _WIDTH // columns
     with Video(film) as video:
-        small = [ImageOps.contain(Image.fromarray(x.rgb), (_SIDE, _SIDE)) for x in video.frames()]
-    picked = np.linspace(0, len(small) - 1, _ROWS * _COLUMNS).round().astype(int)
+        small = [ImageOps.contain(Image.fromarray(x.rgb), (side, side)) for x in video.frames()]
+    picked = np.linspace(0, len(small) - 1, _ROWS * columns).round().astype(int)
     grid = np.vstack([np.hstack([small[i] for i in row]) for row in picked.reshape(_ROWS, -1)])
     return np.pad(grid, ((_GAP, 0), (0, 0), (0, 0)))
 

@@ -222,5 +222,6 @@ def _suited(
             return SUBJECT
     suited = takewhile(BACKGROUND.__ne__, look.parts)
     regions = ["ground,water" if part == "ground" else part for part in suited]
-    # A pattern needs room to be recognised.
-    return (is_pattern and first_seen(regions, LITTLE_GROUND)) or first_seen(regions) or BACKGROUND
+    # A pattern needs room to be recognised, and so do waves: a far strip of water would hardly show them.
+    needs_room = is_pattern or (spares_subject and look.picture == "water")
+    return (needs_room and first_seen(regions, LITTLE_GROUND)) or first_seen(regions) or BACKGROUND

@@ -46,6 +46,7 @@ OVERHANG = (
     2.0,
 )  # height above the feet beside it between which a thing has none, in depths of the water
 STEEPEST = 0.7  # slope of the line along which a wall meets the ground
+LAPPING = 0.008  # how far water climbs a wall, picture heights
 BULGE = 0.05  # width within which a column counts as high as its neighbours, picture heights
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
@@ -248,7 +249,8 @@ def submerged(
         is_surface[first:],
         seen + first,
     )
-    has_foot, step = contact < height, scene.layers.step
+    # What the frame cuts off stands far below it.
+    contact, step = np.where(contact < height, contact, np.float32(2 * height)), scene.layers.step
     beside = np.ones((1, 2 * round(WADE_GAP * scene.unit / step) + 1), np.uint8)
     # A wall runs along the ground at a slant, but what overhangs has legs on both sides, or a steep step beside it.
     slant = STEEPEST * step * np.arange(contact.shape[1], dtype=np.float32)
@@ -256,17 +258,22 @@ def submerged(
     right = np.maximum.accumulate((contact - slant)[:, ::-1], 1)[:, ::-1] + slant
     legs = np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
     feet = lerp(contact, legs, smoothstep((legs - contact) / (np.abs(seen - rows) + 2), *OVERHANG))
-    highest = contact - wade * (contact - top)
+    # Along a wall, any step in the waterline would show.
+    is_narrow = cv2.morphologyEx(is_surface.view(np.uint8), cv2.MORPH_CLOSE, beside) > 0
+    highest = contact - np.minimum(
+        wade * (contact - top), np.where(is_narrow, height, LAPPING * height)
+    )
     people = scene.layers.foreground
     if len(people.bottom) > 1:
         labels, last = people.labels[first:], _last_rows(people)
+        soles = np.where(last < height - 2, last + 1, 2 * height)
         # A raised leg is as deep in the water as the foot next to it.
         nearest = cv2.blur(cv2.dilate(contact, beside), (beside.size // 2 | 1, 1))
-        standing = np.maximum(np.minimum(nearest, last[labels] + 1), contact)
+        standing = np.maximum(np.minimum(nearest, soles[labels]), contact)
         feet = np.where(labels > 0, standing + (people.bottom - last).clip(0)[labels], feet)
         waists = people.bottom - wade * (people.bottom - people.top)
         highest = np.where(labels > 0, waists[labels], highest)
-    sunk = (np.minimum(seen - feet, rows - highest) + 1).clip(0, 1).astype(np.float32) * has_foot
+    sunk = (np.minimum(seen - feet, rows - highest) + 1).clip(0, 1).astype(np.float32)
     for dry in _dry_parts_of_animals(scene):
         sunk *= 1 - cv2.resize(dry, people.labels.shape[::-1])[first:]
     # The soft edge of a thing is as wet as the thing.

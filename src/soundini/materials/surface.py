@@ -71,9 +71,11 @@ RIPPLE_SIDE = 25
 """Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
 SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
+CLOSED = 0.8
+"""Cover from which things leave no bare patch. A last small one would look like a hole in the matte."""
 BLADE = 0.06
 """Length over which that depth is the same upwards, in picture heights."""
-DEFOCUS, SUBDUED = 0.0015, 0.3
+DEFOCUS, SUBDUED = 0.0025, 0.3
 """Blur of the things behind a portrait in picture heights, and how much their highlights are compressed."""
 SATURATION = (0.7, 1.0)
 """Share of their colour that sampled things keep in a grey scene, and in a colourful one."""
@@ -205,7 +207,7 @@ def _render_things(
     scene, lies = at.scene, facing is FLOOR
     front, wades = scene.layers.hiding(0, occluders), lies and not in_front
     near = _nearness(plane, at)
-    deepest = 1.5 * near * SUNK[tiling.look.motion.is_upright]
+    deepest = near * SUNK[tiling.look.motion.is_upright]
     feet = Feet.of(at, deepest * wades)
     things, order = _lay(at, tiling.tile, plane, tiling.flowing, feet.reach)
     blades = cv2.blur(
@@ -219,7 +221,7 @@ def _render_things(
         reach = np.minimum(
             smoothstep(reach + 0.6 * (order - 0.5), 0.3, 0.7), np.maximum(reach, 1 - front)
         )
-    alpha = smoothstep(rank + tiling.cover, 0.95, 1.05) * reach
+    alpha = smoothstep(rank + tiling.cover / CLOSED, 0.95, 1.05) * reach
     if wades or is_subdued:
         standing = np.maximum(front, 0.5 * (1 - scene.matte))
         things = scale(things, 1 - CONTACT * _contact_shadow(scene, standing))

@@ -10,13 +10,13 @@ import numpy as np
 from soundini.base.dnn import logit
 from soundini.base.pixels import blur, lerp, smoothstep
 from soundini.base.resize import shrink
-from soundini.scene.parts import FOREGROUND, total_share
+from soundini.scene.parts import total_share
 
 GROUND = ("ground", "water")
 
 CERTAIN = 6.0
 """Limit of the log odds, in both directions."""
-EVIDENCE = (-4.0, 3.0)
+EVIDENCE = (-4.0, 2.2)
 """Least and most that a colour adds to them. So it cannot overrule what is certain, such as a line on a road."""
 SOFTNESS = 1.2
 """Log odds at which a pixel is wholly ground, or not at all."""
@@ -66,10 +66,15 @@ def ground_odds(shares: np.ndarray, outline: np.ndarray, logits: np.ndarray | No
     is_outlined = shrink(logits, named.shape[::-1]) > 0
     overlap = (is_outlined & (named > 0.5)).sum() / max(1, (is_outlined | (named > 0.5)).sum())
     missed = cv2.morphologyEx(named * ~is_outlined, cv2.MORPH_OPEN, _THICK)
-    near = cv2.dilate(named + total_share(shares, *FOREGROUND), _THICK)
-    veto = smoothstep(missed, 0.75, 0.92) - smoothstep(near, 0.2, 0.05)
+    near = cv2.dilate(named, _THICK)
+    veto = (
+        smoothstep(missed, 0.75, 0.92) + smoothstep(missed, 0.95, 1) - smoothstep(near, 0.55, 0.2)
+    )
     outlined = shrink(logits, size)
-    both = outlined.clip(*_OUTLINED) + _NAMED * (coarse + fitted)
+    # Where the parser doubts the ground, SAM alone cannot make it certain.
+    support = cv2.resize(smoothstep(cv2.dilate(named, np.ones((3, 3))), 0.4, 0.85), size)
+    both = outlined.clip(_OUTLINED[0], lerp(SOFTNESS, _OUTLINED[1], support))
+    both += _NAMED * (coarse + fitted)
     both = (both + _VETO * cv2.resize(veto, size)).clip(-CERTAIN, CERTAIN)
     return _with_dips(lerp(parsed, both, smoothstep(overlap, *_AGREED)), outlined + coarse)
 

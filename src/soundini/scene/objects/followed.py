@@ -270,6 +270,11 @@ def _find_gaps(parts: np.ndarray, alphas: Sequence[np.ndarray], picture: np.ndar
     size = parts.shape[2], parts.shape[1]
     covered = np.max([np.zeros(size[::-1], np.float32), *(shrink(x, size) for x in alphas)], 0)
     holes = cv2.morphologyEx(covered, cv2.MORPH_BLACKHAT, GAP)
+    # Above the far edge of the ground, a wall may have its colour.
+    holes *= (
+        cv2.dilate(total_share(parts, *GROUND) * (1 - covered), np.ones((1, 2 * len(GAP) + 1)))
+        > 0.8
+    )
     if holes.max() < 0.5:
         return np.zeros_like(holes)
     odds = CERTAIN * (2 * total_share(parts, *GROUND) * (1 - covered) - 1)

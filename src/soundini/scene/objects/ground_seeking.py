@@ -111,9 +111,11 @@ def _vote(named: np.ndarray, segments: Sequence[tuple[Proposal, float]]) -> np.n
         share = float(named[logits > 0].mean())
         alpha = smoothstep(logits + 0.5 * (share > 0.5), -1.5, 1.5)
         weight = score**4 * (_purity(named, logits) + 0.1) ** 2
-        votes += weight * alpha * smoothstep(share, 0.25, 0.75)
+        votes += weight * alpha * smoothstep(share, 0.4, 0.85)
         weights += weight * alpha
         if share > 0.7:
             near = cv2.blur(cv2.dilate(alpha, np.ones((_NEAR, _NEAR), np.uint8)), (5, 5))
             weights += 0.1 * weight * (1 - sure) * near * (1 - alpha)
-    return smoothstep(votes / weights, 0.25, 0.75)
+    # One segment may hold both a rink and its boards.
+    near = cv2.dilate(named, np.ones((5, 5), np.uint8))
+    return smoothstep(votes / weights, 0.25, 0.75) * smoothstep(near, 0.2, 0.45)

@@ -1,7 +1,7 @@
 """Reference frames of the built-in effects, so that no picture changes by accident.
 
 After a change that is meant, look at the pictures, and run this file to write ``pictures.npz`` again.
-It leaves ``legacy_pictures.npz`` alone: stored jobs rely on that look.
+It leaves ``legacy_pictures.npz`` alone: stored jobs rely on that look, which may change only with a corrected matte.
 """
 
 from pathlib import Path

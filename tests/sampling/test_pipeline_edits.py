@@ -57,8 +57,10 @@ from soundini.request.edit import AddedSound, EditRequest, preset_for
 from soundini.sampling.compositing.sprites import _with_riders
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pipeline.billboards import Billboards
+from soundini.sampling.pipeline.burning import _faded_out
 from soundini.sampling.pipeline.sampler import PipelineSampler
 from soundini.scene.parser import SceneParser
+from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import listen
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
@@ -708,6 +710,30 @@ def test_a_surface_covers_its_mask_and_beyond_that_only_feet(on_lawn, prepare):
         change = np.abs(frames_in(edit.run(sources(edit)))[0] - sources(edit)[0]).max(2)
     assert (change[32:][mask[32:] > 0.9] > 10).mean() > 0.98
     assert change[34:52, 82:86].max() < 3 < change[60:62, 82:86].min()
+
+
+def test_a_sea_takes_the_ground_beside_a_far_strip_of_water(on_lawn, prepare, monkeypatch):
+    def with_lake(parser, picture):
+        shares = parse_by_colour(parser, picture)
+        shares[:, len(shares[0]) // 3 : len(shares[0]) // 2] = np.isin(PARTS, "water")[
+            :, None, None
+        ]
+        return shares
+
+    monkeypatch.setattr(SceneParser, "parse_resized", with_lake)
+    assert np.abs(change_of(prepare([view()], "sea", {}))[0, -12:]).mean() > 20
+
+
+def test_stars_behind_a_close_up_keep_their_size(on_lawn, prepare, monkeypatch):
+    monkeypatch.setattr(Billboards, "render", Mock(side_effect=AssertionError))
+    frame = with_person(cloth(72, 128, (190, 190, 190), 0), 40, 48, np.s_[8:])
+    assert np.abs(change_of(prepare([frame], "cricket", {}))[0, :30, :32]).mean() > 20
+
+
+def test_flames_fade_towards_the_edges_of_their_crop():
+    faded = _faded_out(np.ones((60, 80, 4), np.float32))
+    assert faded[-1].max() == faded[:, 0].max() == 0
+    assert faded[6:-6, 8:-8].min() == 1
 
 
 def test_a_crowd_keeps_the_houses_behind_it(on_lawn, prepare):

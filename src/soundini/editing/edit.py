@@ -29,6 +29,7 @@ from soundini.request.record import PARSER, Plugin, follower_versions, versions
 from soundini.sampling.windows.seams import SeamMeter
 from soundini.sampling.windows.store import Progress, WarpSums, WindowStore
 from soundini.scene.large_parser import LargeParser
+from soundini.scene.objects.outlined import OutlinedMattes
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.strikes import without_attack
 
@@ -154,11 +155,12 @@ class FileEdit:
 
     @property
     def followed(self) -> int:
-        """The number of its sounds for which objects or figures are followed."""
+        """The number of its sounds for which objects, figures or the ground are followed."""
         return sum(
             alone.mask.follows_objects
             or one.region.chosen == SUBJECT
             or one.recipe.effect.figures == "followed"
+            or isinstance(one.footage.mattes, OutlinedMattes)
             for alone, one in zip(self.request.each, self.passes, strict=True)
         )
 

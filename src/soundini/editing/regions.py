@@ -138,7 +138,7 @@ def suited_regions(
     has_stand_in = pack.has_prior and needed_part(look.parts) and takes_stand_ins(recipe)
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
-        named = dict(zip(PARTS, shares, strict=True))
+        named: dict[str, float] = dict(zip(PARTS, shares, strict=True))
         regions.append(_suited(track, pack, recipe, look, named, _is_close_up(shot, reader)))
     for shot, region in zip(shots, regions, strict=True):
         is_suited = region != BACKGROUND or (has_stand_in and SUBJECT not in regions)

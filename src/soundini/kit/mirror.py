@@ -72,7 +72,7 @@ def _with_things(
 ) -> np.ndarray:
     """Mirror what stands in the water, nearer than its shore, about its own foot."""
     free = np.maximum(wet, cv2.dilate(figures, np.ones((3, 3))))
-    rows, columns = np.indices(wet.shape, np.float32)
+    rows, columns = np.mgrid[: len(wet), : wet.shape[1]].astype(np.float32)
     mirrored = mirrored_rows(free)
     is_near = smoothstep(((rows + mirrored) / 2 - shore) / len(wet), *OFFSHORE)
     alpha = is_near * (1 - read(free, mirrored, columns)) * smoothstep(mirrored, 0, 0.1 * len(wet))

@@ -238,41 +238,28 @@ def submerged(
         contact: see :meth:`~soundini.kit.Scene.contact_with`.
         seen: see :func:`covered`, as for ``wade``.
     """
-    height, first = scene.size[0], scene.size[0] - len(seen)
-    rows = np.arange(height, dtype=np.float32)[:, None]
-    is_surface = contact == rows
-    top = np.maximum.accumulate(np.where(is_surface, rows, np.float32(0)), 0)[first:]
-    top = cv2.erode(top, np.ones((1, round(BULGE * height / scene.layers.step) | 1), np.uint8))
-    contact, rows, is_surface, seen = (
-        contact[first:],
-        rows[first:],
-        is_surface[first:],
-        seen + first,
-    )
+    height, step, people = scene.size[0], scene.layers.step, scene.layers.foreground
+    first, rows = height - len(seen), np.arange(height, dtype=np.float32)[:, None]
+    top = np.maximum.accumulate(np.where(contact == rows, rows, np.float32(0)), 0)[first:]
+    top = cv2.erode(top, np.ones((1, round(BULGE * height / step) | 1), np.uint8))
     # What the frame cuts off stands far below it.
-    contact, step = np.where(contact < height, contact, np.float32(2 * height)), scene.layers.step
+    contact = np.where(contact < height, contact, np.float32(2 * height))[first:]
+    rows, seen = rows[first:], seen + first
+    is_surface = contact == rows
     beside = np.ones((1, 2 * round(WADE_GAP * scene.unit / step) + 1), np.uint8)
-    # A wall runs along the ground at a slant, but what overhangs has legs on both sides, or a steep step beside it.
-    slant = STEEPEST * step * np.arange(contact.shape[1], dtype=np.float32)
-    left = np.maximum.accumulate(contact + slant, 1) - slant
-    right = np.maximum.accumulate((contact - slant)[:, ::-1], 1)[:, ::-1] + slant
-    legs = np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
+
+    legs = _legs_of_things(contact, beside, STEEPEST * step)
     feet = lerp(contact, legs, smoothstep((legs - contact) / (np.abs(seen - rows) + 2), *OVERHANG))
     # Along a wall, any step in the waterline would show.
     is_narrow = cv2.morphologyEx(is_surface.view(np.uint8), cv2.MORPH_CLOSE, beside) > 0
-    highest = contact - np.minimum(
-        wade * (contact - top), np.where(is_narrow, height, LAPPING * height)
-    )
-    people = scene.layers.foreground
+    deepest = np.minimum(wade * (contact - top), np.where(is_narrow, height, LAPPING * height))
+    highest = contact - deepest
     if len(people.bottom) > 1:
-        labels, last = people.labels[first:], _last_rows(people)
-        soles = np.where(last < height - 2, last + 1, 2 * height)
-        # A raised leg is as deep in the water as the foot next to it.
-        nearest = cv2.blur(cv2.dilate(contact, beside), (beside.size // 2 | 1, 1))
-        standing = np.maximum(np.minimum(nearest, soles[labels]), contact)
-        feet = np.where(labels > 0, standing + (people.bottom - last).clip(0)[labels], feet)
-        waists = people.bottom - wade * (people.bottom - people.top)
-        highest = np.where(labels > 0, waists[labels], highest)
+        labels = people.labels[first:]
+        waterlines = people.bottom - wade * (people.bottom - people.top)
+        feet = np.where(labels > 0, _feet_of_figures(people, contact, beside), feet)
+        highest = np.where(labels > 0, waterlines[labels], highest)
+
     sunk = (np.minimum(seen - feet, rows - highest) + 1).clip(0, 1).astype(np.float32)
     for dry in _dry_parts_of_animals(scene):
         sunk *= 1 - cv2.resize(dry, people.labels.shape[::-1])[first:]
@@ -281,11 +268,24 @@ def submerged(
     return cv2.resize(sunk, (scene.size[1], len(seen)))
 
 
-def _last_rows(people: Foreground) -> np.ndarray:
-    last = np.zeros(len(people.bottom), np.intp)
-    rows, columns = np.nonzero(people.labels)
-    last[people.labels[rows, columns]] = rows
-    return last
+def _legs_of_things(contact: np.ndarray, beside: np.ndarray, steepest: float) -> np.ndarray:
+    """Return the row on which the legs stand that may carry each pixel.
+
+    A wall meets the ground along a slant. What overhangs has legs on both sides, or a steeper step beside it.
+    """
+    slant = steepest * np.arange(contact.shape[1], dtype=np.float32)
+    left = np.maximum.accumulate(contact + slant, 1) - slant
+    right = np.maximum.accumulate((contact - slant)[:, ::-1], 1)[:, ::-1] + slant
+    return np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
+
+
+def _feet_of_figures(people: Foreground, contact: np.ndarray, beside: np.ndarray) -> np.ndarray:
+    """Return the row on which each pixel of a figure stands. A raised leg is as deep in the water as the foot next to it."""
+    height, labels = len(people.labels), people.labels[-len(contact) :]
+    soles = np.where(people.last < height - 2, people.last + 1, 2 * height)
+    nearest = cv2.blur(cv2.dilate(contact, beside), (beside.size // 2 | 1, 1))
+    lifts = (people.bottom - people.last).clip(0)
+    return np.maximum(np.minimum(nearest, soles[labels]), contact) + lifts[labels]
 
 
 def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:

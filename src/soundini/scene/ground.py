@@ -65,18 +65,20 @@ def ground_odds(shares: np.ndarray, outline: np.ndarray, logits: np.ndarray | No
         return _with_dips(parsed, coarse)
     is_outlined = shrink(logits, named.shape[::-1]) > 0
     overlap = (is_outlined & (named > 0.5)).sum() / max(1, (is_outlined | (named > 0.5)).sum())
-    missed = cv2.morphologyEx(named * ~is_outlined, cv2.MORPH_OPEN, _THICK)
-    near = cv2.dilate(named, _THICK)
-    veto = (
-        smoothstep(missed, 0.75, 0.92) + smoothstep(missed, 0.95, 1) - smoothstep(near, 0.55, 0.2)
-    )
     outlined = shrink(logits, size)
     # Where the parser doubts the ground, SAM alone cannot make it certain.
     support = cv2.resize(smoothstep(cv2.dilate(named, np.ones((3, 3))), 0.4, 0.85), size)
     both = outlined.clip(_OUTLINED[0], lerp(SOFTNESS, _OUTLINED[1], support))
     both += _NAMED * (coarse + fitted)
-    both = (both + _VETO * cv2.resize(veto, size)).clip(-CERTAIN, CERTAIN)
+    both = (both + cv2.resize(_veto(named, is_outlined), size)).clip(-CERTAIN, CERTAIN)
     return _with_dips(lerp(parsed, both, smoothstep(overlap, *_AGREED)), outlined + coarse)
+
+
+def _veto(named: np.ndarray, is_outlined: np.ndarray) -> np.ndarray:
+    """Return the log odds by which the parser overrules SAM, which can miss a whole lawn or spill onto a wall."""
+    missed = cv2.morphologyEx(named * ~is_outlined, cv2.MORPH_OPEN, _THICK)
+    likely, certain = smoothstep(missed, 0.75, 0.92), smoothstep(missed, 0.95, 1)
+    return _VETO * (likely + certain - smoothstep(cv2.dilate(named, _THICK), 0.55, 0.2))
 
 
 def _with_dips(odds: np.ndarray, logits: np.ndarray) -> np.ndarray:
@@ -133,7 +135,7 @@ def _without_specks(alpha: np.ndarray) -> np.ndarray:
         _, labels, stats, _ = cv2.connectedComponentsWithStats(is_other)
         is_speck = stats[:, cv2.CC_STAT_AREA] < _SPECK * alpha.size
         if is_speck[1:].any():
-            alpha[is_speck.take(labels)] = value
+            alpha[is_speck.take(labels.astype(np.intp))] = value
     return alpha
 
 

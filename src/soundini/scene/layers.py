@@ -60,14 +60,16 @@ class Foreground:
         labels: number of the figure at each place, or 0 for none.
         top: first row of each figure, in pixels of the picture.
         bottom: row on which each figure stands. It is below a figure that is in the air.
+        last: last row of each figure.
 
     Shape:
-        ``labels``: ``[H, w]``, with every :attr:`Layers.step`-th column of the picture; ``top`` and ``bottom``: ``[N]``.
+        ``labels``: ``[H, w]``, with every :attr:`Layers.step`-th column of the picture; the others: ``[N]``.
     """
 
     labels: np.ndarray
     top: np.ndarray
     bottom: np.ndarray
+    last: np.ndarray
 
 
 @dataclass(frozen=True)
@@ -162,14 +164,14 @@ class Layers:
         present = np.zeros((len(labels), count), bool)
         present[rows, labels[rows, columns].astype(int)] = True
         top = present.argmax(0)
-        bottom = len(labels) - 1 - present[::-1].argmax(0)
+        bottom = last = len(labels) - 1 - present[::-1].argmax(0)
         if self.figures:  # a head that the fitted edge cuts off is as near as its body
             small = cv2.resize(labels, self.shares.shape[:0:-1], interpolation=cv2.INTER_NEAREST)
             alphas = (shrink(each.alpha, small.shape[::-1]).ravel() for each in self.figures)
             overlaps = np.array([np.bincount(small.ravel(), alpha, count) for alpha in alphas])
             feet = np.array([round(each.foot * len(labels)) - 1 for each in self.figures])
             bottom = np.where(overlaps.any(0), feet[overlaps.argmax(0)], bottom)
-        return Foreground(labels, np.minimum(top, bottom), bottom)
+        return Foreground(labels, np.minimum(top, bottom), bottom, last)
 
     def hiding(self, row: float, parts: tuple[str, ...] = FOREGROUND) -> np.ndarray:
         """Return how much figures hide of something that stands on a row of the ground, ``[H, W]``.

@@ -97,7 +97,7 @@ class FollowedObjects:
         for each, lift in zip(self.shots[shot], lifts.T, strict=True):
             masks = ((n, each.logits(n) > 0) for n in range(len(shot)))
             if feet := {n: lowest_row(mask) / (bottom - top) for n, mask in masks if mask.any()}:
-                rows = np.float32([*feet.values()] - shot.moved[[*feet], 1])[:, None]
+                rows = ([*feet.values()] - shot.moved[[*feet], 1]).astype(np.float32)[:, None]
                 # Beyond the ends of the shot, it is taken to stay where it is.
                 padded = np.pad(rows, ((len(window),) * 2, (0, 0)), "edge")
                 dips = cv2.morphologyEx(padded, cv2.MORPH_BLACKHAT, window)

@@ -46,7 +46,6 @@ OVERHANG = (
     2.0,
 )  # height above the feet beside it between which a thing has none, in depths of the water
 STEEPEST = 0.7  # slope of the line along which a wall meets the ground
-LAPPING = 0.008  # how far water climbs a wall, picture heights
 BULGE = 0.05  # width within which a column counts as high as its neighbours, picture heights
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
@@ -228,7 +227,7 @@ def covered(
 
 
 def submerged(
-    scene: Scene, contact: np.ndarray, seen: np.ndarray, wade: float = WADE
+    scene: Scene, contact: np.ndarray, seen: np.ndarray, wade: float = WADE, lapping: float = 1.0
 ) -> np.ndarray:
     """Return how much of what stands on a surface is below its water or its grass, in the lowest rows: ``[r, W]``.
 
@@ -237,6 +236,7 @@ def submerged(
     Args:
         contact: see :meth:`~soundini.kit.Scene.contact_with`.
         seen: see :func:`covered`, as for ``wade``.
+        lapping: how far a wall is covered at most, picture heights.
     """
     height, step, people = scene.size[0], scene.layers.step, scene.layers.foreground
     first, rows = height - len(seen), np.arange(height, dtype=np.float32)[:, None]
@@ -250,9 +250,8 @@ def submerged(
 
     legs = _legs_of_things(contact, beside, STEEPEST * step)
     feet = lerp(contact, legs, smoothstep((legs - contact) / (np.abs(seen - rows) + 2), *OVERHANG))
-    # Along a wall, any step in the waterline would show.
     is_narrow = cv2.morphologyEx(is_surface.view(np.uint8), cv2.MORPH_CLOSE, beside) > 0
-    deepest = np.minimum(wade * (contact - top), np.where(is_narrow, height, LAPPING * height))
+    deepest = np.minimum(wade * (contact - top), np.where(is_narrow, height, lapping * height))
     highest = contact - deepest
     if len(people.bottom) > 1:
         labels = people.labels[first:]

@@ -11,6 +11,9 @@ from soundini.drawing.backdrop import Backdrop
 from soundini.kit.scene import Scene
 from soundini.kit.water import submerged
 
+_LAPPING = 0.008
+"""How far a surface climbs a wall, in picture heights. It has no breakers, so any step in its edge would show."""
+
 
 @dataclass(frozen=True)
 class Feet:
@@ -46,7 +49,7 @@ class Feet:
         """Return the alpha of the surface in the lowest rows, given its depth there and the alpha of its occluders."""
         rows = np.s_[-len(depth) :]
         free = cv2.min(self.scene.matte[rows], 1 - front)
-        sunk = submerged(self.scene, self.contact, seen_rows(self.scene, depth))
+        sunk = submerged(self.scene, self.contact, seen_rows(self.scene, depth), lapping=_LAPPING)
         return cv2.max(free, self.reach[rows] * sunk)
 
 

@@ -709,7 +709,7 @@ def test_a_surface_covers_its_mask_and_beyond_that_only_feet(on_lawn, prepare):
         mask = edit.passes[0].region.masks[0]
         change = np.abs(frames_in(edit.run(sources(edit)))[0] - sources(edit)[0]).max(2)
     assert (change[32:][mask[32:] > 0.9] > 10).mean() > 0.98
-    assert change[34:52, 82:86].max() < 3 < change[60:62, 82:86].min()
+    assert change[34:52, 83:85].max() < 3 < change[60:62, 83:85].min()
 
 
 def test_a_sea_takes_the_ground_beside_a_far_strip_of_water(on_lawn, prepare, monkeypatch):

@@ -183,9 +183,8 @@ def planning(
         return with_own_ranges(with_drawn_knocks(track)) if is_divided else track
 
     check_names(request, clip)
-    network = load_network(
-        request.recipe.compute.device
-    )  # held, so that all that is followed shares it
+    # Holding the network keeps it loaded for all that is followed.
+    network = load_network(request.recipe.compute.device)
     covers_ground = False
     if with_mattes(request, [], covers_ground=True).recipe.mattes == "fine":
         yield from clip.reading()

@@ -72,9 +72,9 @@ RIPPLE_SIDE = 25
 SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
 CLOSED = 0.8
-"""Cover from which things leave no bare patch. A last small one would look like a hole in the matte."""
+"""Cover from which a meadow has no bare patch. A single small patch would look like a hole in the matte."""
 BLADE = 0.06
-"""Length over which that depth is the same upwards, in picture heights."""
+"""Length of the blades of grass that hide a foot, in picture heights."""
 DEFOCUS, SUBDUED = 0.0025, 0.3
 """Blur of the things behind a portrait in picture heights, and how much their highlights are compressed."""
 SATURATION = (0.7, 1.0)
@@ -210,9 +210,8 @@ def _render_things(
     deepest = near * SUNK[tiling.look.motion.is_upright]
     feet = Feet.of(at, deepest * wades)
     things, order = _lay(at, tiling.tile, plane, tiling.flowing, feet.reach)
-    blades = cv2.blur(
-        order, (1, round(BLADE * len(order)) | 1)
-    )  # or they would cut holes into a shoe
+    # Round tufts would cut holes into a shoe.
+    blades = cv2.blur(order, (1, round(BLADE * len(order)) | 1))
     reach = feet.covered(deepest * (0.3 + 0.7 * blades), front)
     # Whole things appear in patches, and make the outline. Half-transparent ones would look like ghosts.
     clumps = scene.enlarged(blur(scene.coarse(order), 2.5)) - 0.5

@@ -18,6 +18,11 @@ def film(*, grain=0.0, blur=0.0, levels=(0, 255)):
     return np.dstack([picture.round().clip(0, 255).astype(np.uint8)] * 3)
 
 
+def squares():
+    small = np.random.default_rng(0).integers(256, size=(12, 20, 3), dtype=np.uint8)
+    return cv2.resize(small, (640, 360), interpolation=cv2.INTER_NEAREST)
+
+
 def with_patch(source, level, time=0.0):
     drawn = source.copy()
     drawn[PATCH] = level
@@ -48,11 +53,12 @@ def test_grain_goes_on_over_what_is_drawn_and_changes_with_time():
 
 
 def test_what_is_drawn_is_blurred_along_the_way_of_a_panning_camera():
-    sharp = film()
-    sharp[20:40] = 255
-    panned = cv2.blur(sharp, (13, 1))
-    assert Stock.of(sharp).smear == (0, 0)
-    drawn = with_patch(panned, 220)[..., 0]
+    panned = cv2.blur(squares(), (13, 1))
+    pan = motion_blur(panned, np.zeros((9, 16), np.float32), (0.1, 0))
+    source = film()
+    drawn = source.copy()
+    drawn[PATCH] = 220
+    drawn = Stock.of(source).filmed(source, drawn, 0.0, pan)[..., 0]
     assert drawn[90, 102] < 205  # inside its left edge
     assert drawn[62, 150] == 220  # and its upper one
 
@@ -67,13 +73,10 @@ def test_the_defocus_is_that_of_the_background_and_not_of_a_sharp_figure():
 
 @pytest.mark.parametrize(("length", "speed", "found"), [(1, 30, 0), (13, 30, 13), (13, 0, 0)])
 def test_motion_blur_is_read_from_the_background_of_a_pan(length, speed, found):
-    squares = np.random.default_rng(0).random((12, 20, 3), np.float32)
-    picture = cv2.blur(
-        cv2.resize(squares, (640, 360), interpolation=cv2.INTER_NEAREST), (length, 1)
-    )
+    picture = cv2.blur(squares(), (length, 1))
     front = np.zeros(picture.shape[:2], np.float32)
-    picture[100:300, 300:360] = front[100:300, 300:360] = 1  # the camera follows it
-    kernel = motion_blur(picture, front, (speed, 0))
+    picture[100:300, 300:360], front[100:300, 300:360] = 255, 1  # the camera follows it
+    kernel = motion_blur(picture, front, (speed / len(picture), 0))
     rows, columns = (0, 0) if kernel is None else (np.count_nonzero(kernel.sum(n)) for n in (1, 0))
     assert columns == pytest.approx(found, rel=0.5)
     assert rows <= 1

@@ -14,7 +14,6 @@ from soundini.kit.scene import Moment, Scene
 from soundini.placement.placement import Placement
 from soundini.placement.sites import Site
 from soundini.scene.stage import Stage
-from soundini.scene.stock import motion_blur
 
 
 @dataclass(frozen=True, eq=False)
@@ -53,12 +52,8 @@ class Backdrop:
     @cached_property
     def motion_blur(self) -> np.ndarray | None:
         """The kernel by which the camera's motion has blurred the scene, or None if that is sharp."""
-        moved = self.placement.shot.moved
-        if len(moved) < 2:
-            return None
-        frame = min(max(self.number - self.placement.frames.start, 1), len(moved) - 1)
-        right, down = (self.scene.size[0] * (moved[frame] - moved[frame - 1])).tolist()
-        return motion_blur(self.scene.filmed, self.scene.layers.front, (right, down))
+        seen = self.frame.seen
+        return self.placement.find_motion_blur(self.number, self.stage.inside(seen.picture), seen)
 
     def find_sites(self, effect: Effect) -> list[Site]:
         strike, onset = int(self.cue.strikes[0]), int(self.cue.onsets[0])

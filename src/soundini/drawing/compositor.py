@@ -87,6 +87,7 @@ class Compositor:
         cue: the cue sheet of that frame alone.
         filmed: the staged source, whose grain, sharpness and levels a layer gets; None leaves a layer its own.
         front: see :class:`~soundini.drawing.stream.Frame`.
+        pan: the kernel of the footage's motion blur, which a layer gets too. Surfaces bring their own.
     """
 
     stage: Stage
@@ -94,6 +95,7 @@ class Compositor:
     recipe: Recipe
     filmed: np.ndarray | None
     front: np.ndarray | None
+    pan: np.ndarray | None = None
 
     def composite(self, layer: EditLayer) -> np.ndarray:
         """Return the frame below a layer, with the layer in it."""
@@ -120,11 +122,11 @@ class Compositor:
             return layer.picture
         below, time = layer.below.picture, float(self.cue.times[0])
         if layer.opacity is not None:
-            return self._stock.filmed(below, layer.picture, time)
+            return self._stock.filmed(below, layer.picture, time, self.pan)
         is_changed = _changed(below, layer.picture)
         filmed = layer.picture.copy()
         if box := box_above(is_changed, 0):
-            inside = self._stock.filmed(below[box], layer.picture[box], time)
+            inside = self._stock.filmed(below[box], layer.picture[box], time, self.pan)
             cv2.copyTo(inside, is_changed[box], filmed[box])
         return filmed
 

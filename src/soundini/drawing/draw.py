@@ -248,8 +248,11 @@ class _Pass:
         stage = cue.stage(0)
         self._drawing = drawing
         self._staged = drawing._staged(seen.picture, stage)
-        self._compositor = Compositor(stage, cue, recipe, self._staged.picture, frame.front)
-        shown = min(float(cue.strength[0]), FADE_IN * drawing.fades.get(int(cue.frames[0]), 1))
+        number, picture = int(cue.frames[0]), self._staged.picture
+        placement = drawing.placements and drawing.placements.of_frame(number)
+        pan = placement and placement.find_motion_blur(number, picture, seen)
+        self._compositor = Compositor(stage, cue, recipe, picture, frame.front, pan)
+        shown = min(float(cue.strength[0]), FADE_IN * drawing.fades.get(number, 1))
         self._opacity = opacity(shown, stage.inside(mask), recipe)
         self._moves = any(each.effect.moves_picture for each in takes)
         mask = stage.fitted(mask, self._staged.fitted.shape[:2])
@@ -257,8 +260,7 @@ class _Pass:
         added = (
             None if frame.added is None else stage.levelled(shrink(frame.added, mask.shape[::-1]))
         )
-        velocity = drawing.velocities.get(int(cue.frames[0]), (0.0, 0.0))
-        placement = drawing.placements and drawing.placements.of_frame(int(cue.frames[0]))
+        velocity = drawing.velocities.get(number, (0.0, 0.0))
         self._effects = Composition(
             Seen(self._staged.picture, seen.mattes.levelled(stage)),
             mask,

@@ -185,7 +185,8 @@ def _render_solid(
         painted = cv2.multiply(source, gain, dtype=cv2.CV_8U)
     else:
         painted = source.copy()
-    for box, colours, order in lay_tiles(tiling.tile, plane, tiling.flowing, mask):
+    for box, *texels in lay_tiles(tiling.tile, plane, tiling.flowing, mask):
+        colours, order = _blurred(at, *texels) if facing is FLOOR else texels
         alpha = facing.cover * reveal(order, tiling.cover * mask[box])
         shade = shades.take(_sum_channels(source[box]))
         mixed = blend(painted[box].astype(np.float32), scale(colours, shade), alpha)
@@ -408,6 +409,11 @@ def _lay(
     for box, *found in lay_tiles(tile, plane, flowing, mask):
         colours[box], order[box] = found
     colours, order = (np.ascontiguousarray(at.stage.inside(x)[rows]) for x in (colours, order))
+    return _blurred(at, colours, order)
+
+
+def _blurred(at: Backdrop, colours: np.ndarray, order: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Give texels the motion blur of the footage."""
     if (kernel := at.motion_blur) is None:
         return colours, order
     return cv2.filter2D(colours, -1, kernel), cv2.filter2D(order, -1, kernel)

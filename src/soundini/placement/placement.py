@@ -48,9 +48,10 @@ from soundini.scene.figures import CLOSE_UP, shows_close_up
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.layers import bystanders
 from soundini.scene.mattes import Mattes
-from soundini.scene.parts import FOREGROUND, LIVING, PARTS
+from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
 from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
+from soundini.scene.stock import motion_blur
 
 SAMPLES = 3
 """Frames of a shot in which the parser looks at a region."""
@@ -454,6 +455,15 @@ class Placement:
         )
         burns = not effect.strikes and (scene.coarse_parts("vehicle")[is_near] > 0.5).any()
         return [replace(site, occluders=LIVING) if burns else site]
+
+    def find_motion_blur(self, frame: int, picture: np.ndarray, seen: Seen) -> np.ndarray | None:
+        """Return the kernel by which the camera's motion has blurred a frame, given its picture at any size."""
+        moved = self.shot.moved
+        if len(moved) < 2 or seen.mattes is None:
+            return None
+        row = min(max(frame - self.frames.start, 1), len(moved) - 1)
+        right, down = (moved[row] - moved[row - 1]).tolist()
+        return motion_blur(picture, total_share(seen.mattes.parts, *FOREGROUND), (right, down))
 
     def _stage_scene(
         self,

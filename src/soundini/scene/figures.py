@@ -59,18 +59,19 @@ def pieces(mask: np.ndarray, least: float = 0.0, *, pixels: int = 0) -> list[np.
     return [labels == label + 1 for label in np.argsort(-areas, kind="stable")[:count]]
 
 
+def depths_in(mask: np.ndarray) -> np.ndarray:
+    """Return the distance of each pixel from the rim of a mask, of which the picture's border is a part."""
+    return cv2.distanceTransform(np.pad(mask, 1).astype(np.uint8), cv2.DIST_L2, 3)[1:-1, 1:-1]
+
+
 def shows_close_up(shares: np.ndarray) -> bool:
     """Return whether a person or a pet is near the camera. A crowd is as large, but its figures are thin, or level at the top."""
     living = total_share(shares, *LIVING) > 0.5
-    depth = cv2.distanceTransform(np.pad(living, 1).view(np.uint8), cv2.DIST_L2, 3)
-    aside, floor = (
-        round(0.3 * depth.shape[1]),
-        (total_share(shares, "ground", "water") > 0.5).mean(),
-    )
+    aside = round(0.3 * living.shape[1])
+    radius = depths_in(living)[:, aside : -aside or None].max() / min(living.shape)
     # The more floor there is, the nearer a figure has to be.
-    if living.mean() <= CLOSE_UP or depth[:, aside:-aside].max() < (STOUT + floor) * min(
-        living.shape
-    ):
+    floor = (total_share(shares, "ground", "water") > 0.5).mean()
+    if living.mean() <= CLOSE_UP or radius < STOUT + floor:
         return False
     heights = np.maximum.accumulate(living, 0).mean(0)
     stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > PROMINENT

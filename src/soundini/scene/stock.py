@@ -23,9 +23,6 @@ SHARP = (0.33, 0.27)  # steepness of edges between which footage counts as soft
 SOFTEST = 1.0  # pixels by which the softest footage widens a point
 FOCUSED = (0.36, 0.15)  # steepness over a longer gap between which a background goes out of focus
 WIDEST_DEFOCUS = 2.8  # pixels at 480p
-SMEARED = (0.45, 0.3)  # steepness along an axis between which motion blur sets in
-ONE_SIDED = (0.8, 0.42)  # the same, relative to the other axis
-LONGEST_SMEAR = 12  # pixels
 LONGEST_SHUTTER = 0.8  # fraction of the time from frame to frame
 SHORTEST_BLUR = 2.0  # pixels
 EDGE_TO_BLUR = 1.4  # the sharpest edges count most, and stand still or are highlights
@@ -48,14 +45,12 @@ class Stock:
         black: its darkest grey level.
         white: its brightest.
         softness: from 0 for sharp edges to 1.
-        smear: length of its motion blur to the right and down, pixels.
         grain: deviation of its noise, grey levels.
     """
 
     black: int
     white: int
     softness: float
-    smear: tuple[float, float]
     grain: float
 
     @classmethod
@@ -65,21 +60,23 @@ class Stock:
         share = cv2.calcHist([rows.reshape(len(rows), -1)], [0], None, [256], [0, 256]).cumsum()
         black, white = np.searchsorted(share, share[-1] * np.array([EXTREME, 1 - EXTREME])).tolist()
         light = cv2.cvtColor(rows, cv2.COLOR_RGB2GRAY).astype(np.float32)
-        columns = np.ascontiguousarray(picture[:, ::ROW_STEP, 1].T, np.float32)
-        steep = np.array([_steepness(each, 2, 10) for each in (light, columns)])
-        smear = LONGEST_SMEAR * smoothstep(steep / steep[::-1], *ONE_SIDED)
-        smear *= smoothstep(steep, *SMEARED)
         return cls(
             black=min(black, GREYEST_BLACK),
             white=max(white, DULLEST_WHITE),
             softness=float(smoothstep(_steepness(light, 1, 4), *SHARP)),
-            smear=(float(smear[0]), float(smear[1])),
             grain=_grain(light),
         )
 
-    def filmed(self, source: np.ndarray, drawn: np.ndarray, time: float) -> np.ndarray:
-        """Match what was drawn into a picture to the footage. Both are ``uint8 [H, W, 3]``, and what was not drawn stays."""
-        lengths = [1 + max(SOFTEST * self.softness, smear) for smear in self.smear]
+    def filmed(
+        self, source: np.ndarray, drawn: np.ndarray, time: float, pan: np.ndarray | None = None
+    ) -> np.ndarray:
+        """Match what was drawn into a picture to the footage. Both are ``uint8 [H, W, 3]``, and what was not drawn stays.
+
+        Args:
+            pan: the kernel of :func:`motion_blur`, unless the drawing has that already.
+        """
+        smears = (0, 0) if pan is None else (1 / pan.sum(axis).max() - 1 for axis in (0, 1))
+        lengths = [1 + max(SOFTEST * self.softness, smear) for smear in smears]
         if max(lengths) > 1.1:
             drawn = _no_sharper(source, drawn, lengths)
         # Values near black and white go back towards the source's, but not beyond them.
@@ -123,20 +120,21 @@ def defocus_of(light: np.ndarray, background: np.ndarray) -> float:
 def motion_blur(
     picture: np.ndarray, front: np.ndarray, motion: tuple[float, float]
 ) -> np.ndarray | None:
-    """Return the kernel of the blur that a picture in [0, 1] shows behind its figures, or None if it shows none.
+    """Return the kernel of the blur that a ``uint8`` picture shows behind its figures, or None if it shows none.
 
     The shutter's time is unknown, so the length is read from how much wider edges are along the motion than across it.
 
     Args:
-        motion: of the scene since the frame before (right, down), pixels.
+        front: the alpha of those figures, of any size.
+        motion: of the scene since the frame before (right, down), in picture heights.
     """
-    if (longest := LONGEST_SHUTTER * math.hypot(*motion)) < SHORTEST_BLUR:
+    if (longest := LONGEST_SHUTTER * len(picture) * math.hypot(*motion)) < SHORTEST_BLUR:
         return None
-    light = grey(picture)
-    light[cv2.dilate(front, np.ones((9, 9))) > 0.1] = np.nan
+    light = grey(picture).astype(np.float32)
+    light[cv2.dilate(cv2.resize(front, light.shape[::-1]), np.ones((9, 9))) > 0.1] = np.nan
     middle = light.shape[1] / 2, len(light) / 2
     turn = cv2.getRotationMatrix2D(middle, math.degrees(math.atan2(motion[1], motion[0])), 1)
-    light = 255 * cv2.warpAffine(light, turn, light.shape[::-1], borderValue=math.nan)
+    light = cv2.warpAffine(light, turn, light.shape[::-1], borderValue=math.nan)
     gap = max(2, min(len(light), light.shape[1]) // 16)
     # The fourth power of the steepness of an edge falls with the cube of its width.
     along, across = ((gap * _steepness(x[::3], 1, gap) ** 4) ** (-1 / 3) for x in (light, light.T))

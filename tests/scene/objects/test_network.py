@@ -18,7 +18,7 @@ from soundini.scene.objects.following import follow, load_network
 from soundini.scene.objects.logits import overlap, pasted
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
-from soundini.scene.parts import PARTS
+from soundini.scene.parts import PARTS, total_share
 
 FETCHED = load_network("cpu")
 """Every test has an empty home instead of this machine's."""
@@ -249,7 +249,9 @@ def test_the_published_network_outlines_a_floor_that_is_named_only_roughly(make_
     rough[PARTS.index("ground")] = 1 - shrink(
         np.float32(film.mask(0) | film.mask(0, True)), (20, 12)
     )
-    ground = finish(follow(film, [Prompt(0, 0, 0, 1, 1)], parse, FETCHED, ground=lambda _: rough))
+    ground = finish(
+        follow(film, [Prompt(0, 0, 0, 1, 1)], parse, FETCHED, ground=total_share(rough, "ground"))
+    )
     for frame in (0, 3, 5):
         is_ball = film.mask(frame) | film.mask(frame, lower=True)
         assert (ground.logits(frame)[is_ball] > 0).mean() < 0.2

@@ -154,13 +154,13 @@ def following(
     *,
     is_optional: bool = False,
     begun: Begun = lambda *_: None,
-    ground: Callable[[int, np.ndarray], np.ndarray] | None = None,
+    grounds: Mapping[ShotFootage, np.ndarray] | None = None,
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow objects through their shots, each by its own prompts.
 
     Args:
         is_optional: whether an object that is not found is left out, and no error.
-        ground: parses a frame, given its row, if all of the ground is to be followed in place of an object.
+        grounds: for each shot, the ``ground`` of :func:`follow`.
     """
     footage = reader.read(READ_SIDE)
     lengths = {shot: 1 if footage.is_still else len(shot) for shot in prompts}
@@ -173,9 +173,8 @@ def following(
         pictures = partial(reader.scenes, READ_SIDE, rows)
         for own in objects:
             own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
-            named = ground and partial(ground, rows[own[0].frame])
-            parser = footage.mattes.parser
-            work = follow(pictures, own, parser, network, partial(begun, rows), named)
+            parser, ground = footage.mattes.parser, grounds[shot] if grounds else None
+            work = follow(pictures, own, parser, network, partial(begun, rows), ground)
             events = map_events(work, lambda n, done=done: progress(done + n))
             try:
                 found[shot].append((yield from events))

@@ -162,7 +162,7 @@ def follow(
     parse: Parser,
     network: ObjectNetwork | None,
     begun: Callable[[Followed], None] = lambda _: None,
-    ground: Parse | None = None,
+    ground: np.ndarray | None = None,
 ) -> Generator[int, None, Followed]:
     """Follow an object forwards and backwards from the first prompt that adds, and yield the number of frames done.
 
@@ -174,13 +174,13 @@ def follow(
         pictures: decodes the frames of the shot, ``uint8 [H, W, 3]`` within :data:`READ_SIDE`. It is called once or twice.
         network: None to follow with the parser and colours, which is much coarser.
         begun: gets the mattes while they are still being stored.
-        ground: names the ground, if the network is to follow all of that in place of an object.
+        ground: the parser's share of it in the frame of the prompt, if the network is to follow all of the ground.
     """
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
         raise MaskError("these points only take away; add a point or a box on the object")
     method = _METHOD, parse.fingerprint, network and network.fingerprint
-    method += ("ground",) if ground else ()
+    method += () if ground is None else (hashlib.sha256(ground.tobytes()).digest(),)
     digests = [
         hashlib.sha256(repr((method, list(some))).encode()) for some in (prompts, prompts[:-1])
     ]
@@ -201,7 +201,7 @@ def follow(
         with tempfile.TemporaryFile() as file:
             seeker = (
                 GroundSeeker(network.sam, ground)
-                if ground and network
+                if ground is not None and network
                 else seeker_of(network, parse)
             )
             follower = _Follower(Reel(file, ".jpg"), prompts, seeker, folder)

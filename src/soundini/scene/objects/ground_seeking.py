@@ -15,10 +15,10 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 from soundini.base.resize import shrink
-from soundini.scene.ground import GROUND
+from soundini.scene.figures import depths_in
 from soundini.scene.objects.logits import Sighting, nowhere, overlap, pasted, whole
-from soundini.scene.objects.prompts import Parse, Prompt
-from soundini.scene.parts import total_share
+from soundini.scene.objects.prompts import Prompt
+from soundini.scene.objects.seeking import MEMORABLE, surest_of
 
 if TYPE_CHECKING:
     from soundini.scene.objects.network import Encoded, Proposal, Sam
@@ -32,21 +32,23 @@ _SAME = 0.85
 """Overlap from which two segments vote only once."""
 _NEAR = 11
 """Side of the square around a segment of ground, in cells, within which what it leaves out is taken for a thing."""
-_MEMORABLE = 0.5
-"""Quality from which a mask is remembered."""
 
 
 class GroundSeeker:
-    """Finds the ground in whole frames. Only the frame of a prompt counts, and not its place."""
+    """Finds the ground in whole frames. Only the frame of a prompt counts, and not its place.
 
-    def __init__(self, sam: Sam, parse: Parse) -> None:
+    Args:
+        named: the parser's share of the ground in that frame.
+    """
+
+    def __init__(self, sam: Sam, named: np.ndarray) -> None:
         self._sam = sam
-        self._parse = parse
+        self._named = named
 
     def pick(self, picture: np.ndarray, prompts: Sequence[Prompt]) -> Sighting:
         encoded = self._sam.encode(picture)
         side = encoded.maps[0].shape[-1]
-        named = shrink(total_share(self._parse(picture), *GROUND), (side, side))
+        named = shrink(self._named, (side, side))
         segments = self._segments(encoded, named)
         voted = _vote(named, segments)
         if not segments or voted.max() <= 0.5:
@@ -64,8 +66,8 @@ class GroundSeeker:
         prompts: Sequence[Prompt],
     ) -> Sighting:
         encoded = self._sam.encode(picture)
-        best = max(self._sam.propose(encoded, (), memories), key=lambda each: each.quality)
-        memory = self._sam.remember(encoded, best) if best.quality > _MEMORABLE else None
+        best = surest_of(self._sam.propose(encoded, (), memories))
+        memory = self._sam.remember(encoded, best) if best.quality > MEMORABLE else None
         # The network draws the ground a little too small, and doubts the border of its input.
         logits = np.pad(best.logits[2:-2, 2:-2], 2, "edge") + 0.5
         return Sighting(pasted(logits, whole(picture.shape), picture.shape), memory)
@@ -75,7 +77,7 @@ class GroundSeeker:
         left = cv2.dilate((named > 0.25).view(np.uint8), np.ones((5, 5), np.uint8))
         found = []
         for _ in range(_MOST_POINTS):
-            depths = cv2.distanceTransform(np.pad(left, 1), cv2.DIST_L2, 3)[1:-1, 1:-1]
+            depths = depths_in(left)
             row, column = divmod(int(cv2.blur(depths, (3, 3)).argmax()), len(left))
             if (depth := depths[row, column]) < _THINNEST:
                 break

@@ -9,6 +9,7 @@ from soundini.base.resize import fit_within
 from soundini.events import MaskMade
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import FootageReader
+from soundini.scene.ground import GROUND
 from soundini.scene.mattes import Mattes, MatteSource
 from soundini.scene.objects.followed import (
     FollowedMattes,
@@ -19,6 +20,8 @@ from soundini.scene.objects.followed import (
 from soundini.scene.objects.following import READ_SIDE, load_network
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.parser import Parser
+from soundini.scene.parts import total_share
+from soundini.scene.shot import ShotFootage
 
 _KEPT_SIDE = 512
 """Most pixels of the longer side of the logits that a frame keeps."""
@@ -31,14 +34,17 @@ def outline_ground(reader: FootageReader, device: str) -> Generator[MaskMade, No
     if isinstance(mattes, OutlinedMattes) or (network := load_network(device)) is None:
         return
     unfollowed = mattes.others if isinstance(mattes, FollowedMattes) else mattes
-
-    def parse(row: int, picture: np.ndarray) -> np.ndarray:
-        (seen,) = unfollowed.follow([picture], footage.frames[row])
-        return seen.parts
-
-    frames = {shot: frame_of_ground(shot, mattes) for shot in footage.camera.shots}
-    prompts = {shot: [] if n is None else [[Prompt(n, 0, 0, 1, 1)]] for shot, n in frames.items()}
-    grounds = yield from following(reader, prompts, network, is_optional=True, ground=parse)
+    prompts: dict[ShotFootage, list[list[Prompt]]] = {shot: [] for shot in footage.camera.shots}
+    named = {}
+    for shot in prompts:
+        if (frame := frame_of_ground(shot, mattes)) is not None:
+            row = shot.first + frame
+            (seen,) = unfollowed.follow(
+                reader.scenes(READ_SIDE, range(row, row + 1)), footage.frames[row]
+            )
+            prompts[shot] = [[Prompt(frame, 0, 0, 1, 1)]]
+            named[shot] = total_share(seen.parts, *GROUND)
+    grounds = yield from following(reader, prompts, network, is_optional=True, grounds=named)
     reader.footage = replace(footage, mattes=OutlinedMattes(mattes, grounds))
 
 

@@ -9,7 +9,7 @@ import numpy as np
 
 from soundini.base.boxes import Box, bounds
 from soundini.base.resize import fit_within
-from soundini.scene.figures import pieces
+from soundini.scene.figures import depths_in, pieces
 from soundini.scene.objects.logits import cut
 from soundini.scene.parts import FOREGROUND, total_share
 
@@ -108,8 +108,7 @@ def standing_things(frame: int, shares: np.ndarray) -> list[list[Prompt]]:
     between = cv2.morphologyEx(between, cv2.MORPH_OPEN, np.ones((round(_LOWEST * height) | 1, 1)))
     found = []
     for inside in pieces(between > 0, pixels=round(_SMALLEST * between.size)):
-        depth = cv2.distanceTransform(np.pad(inside, 1).astype(np.uint8), cv2.DIST_L2, 3)
-        row, column = divmod(int(cv2.blur(depth, (3, 9))[1:-1, 1:-1].argmax()), width)
+        row, column = divmod(int(cv2.blur(depths_in(inside), (3, 9)).argmax()), width)
         box = bounds(inside)
         assert box is not None
         top = max(0, box.y - box.height)
@@ -133,8 +132,7 @@ def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[_Candidate]:
             if inside.mean() >= LARGEST or not (box := bounds(inside)):
                 continue
             if are_figures:  # it may be a crowd, of which a point takes one figure and a box all
-                depth = cv2.distanceTransform(np.pad(inside, 1).astype(np.uint8), cv2.DIST_L2, 3)
-                row, column = divmod(int((depth[1:-1, 1:-1] * central).argmax()), width)
+                row, column = divmod(int((depths_in(inside) * central).argmax()), width)
                 point = Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)
                 is_whole = inside[1:-1, 1:-1].sum() == inside.sum()
                 found.append(_Candidate(float((central * figures)[inside].sum()), point, is_whole))

@@ -42,7 +42,7 @@ _DISTINCT, _IN_CORNER = 0.9, 0.25
 """Quality from which a mask on the scenery may cover more of the border, as a boulder in a corner does, and how much."""
 _SMALL = 0.15
 """Share of the frame that such a mask covers at most."""
-_MEMORABLE = 0.5
+MEMORABLE = 0.5
 """Quality from which a mask is remembered. A worse one would lead the next frames astray."""
 _WITHIN = 0.9
 """Share of a figure from which it lies in a box."""
@@ -82,14 +82,14 @@ class NetworkSeeker:
             # Found again by its own memory, the mask is as whole as in the frames that follow.
             again = self._sam.propose(encoded, memories=[self._sam.remember(encoded, first)])
             seen = [p for p in again if _is_seen(p) and _holds(p, *inside)]
-            return window, encoded, _surest(seen or [first]), inside
+            return window, encoded, surest_of(seen or [first]), inside
 
         box = reduce(Box.union, boxes + adding)
         window, encoded, best, inside = look(box)
         if adding and _is_cut_off(best, window, shape):  # the box has missed a head or a tail
             found = bounds(pasted(best.logits, window, shape))
             window, encoded, best, inside = look(box.union(found or box))
-        if best.quality < _MEMORABLE and not adding and (tight := self._figure_in(box, picture)):
+        if best.quality < MEMORABLE and not adding and (tight := self._figure_in(box, picture)):
             return self.pick(picture, [tight, *points])
         for point in points:
             if point.adds and not _holds(best, _clicked(point, window, shape)):
@@ -115,7 +115,7 @@ class NetworkSeeker:
 
         def look(window: Box) -> tuple[Box, Encoded, Proposal]:
             encoded = self._sam.encode(cut(picture, window))
-            return window, encoded, _surest(self._sam.propose(encoded, [], memories))
+            return window, encoded, surest_of(self._sam.propose(encoded, [], memories))
 
         expected = bounds(guess)
         if expected:
@@ -135,7 +135,7 @@ class NetworkSeeker:
                 window, encoded, best = again
         for point in prompts:
             best = self._corrected(best, encoded, point, window, shape)
-        is_memorable = bool(prompts) or best.quality > _MEMORABLE
+        is_memorable = bool(prompts) or best.quality > MEMORABLE
         memory = self._sam.remember(encoded, best) if is_memorable else None
         return Sighting(pasted(best.logits, window, shape), memory)
 
@@ -158,9 +158,9 @@ class NetworkSeeker:
         proposals = self._sam.propose(picture, [clicked])
         if point.adds:
             proposals = [p for p in proposals if _holds(p, clicked)] or proposals
-            return replace(mask, logits=np.maximum(mask.logits, _surest(proposals).logits))
+            return replace(mask, logits=np.maximum(mask.logits, surest_of(proposals).logits))
         parts = [part for part in proposals if overlap(part.logits, mask.logits) < AGREED]
-        with_rim = cv2.dilate(_surest(parts or proposals).logits, np.ones((3, 3), np.uint8))
+        with_rim = cv2.dilate(surest_of(parts or proposals).logits, np.ones((3, 3), np.uint8))
         return replace(mask, logits=np.minimum(mask.logits, -with_rim))
 
     def _object_at(
@@ -184,11 +184,11 @@ class NetworkSeeker:
             return bool(parsed[mask].sum() > _OF_FIGURE * mask.sum())
 
         (unclicked,) = self._sam.propose(picture, _corners(around, frame))
-        if is_figure(unclicked) and _is_held(_surest(proposals), unclicked):
-            return _largest_box([_surest(proposals)], shape)
+        if is_figure(unclicked) and _is_held(surest_of(proposals), unclicked):
+            return _largest_box([surest_of(proposals)], shape)
         figure = boxed(around)
         is_same = overlap(pasted(figure.logits, frame, shape), parsed) > AGREED
-        is_sure = figure.quality > (_MEMORABLE if is_same else _ONE_OF_MANY)
+        is_sure = figure.quality > (MEMORABLE if is_same else _ONE_OF_MANY)
         if is_sure and is_figure(figure) and _holds(figure, *clicked):
             return _largest_box([figure], shape)
         # The parser sees a crowd. A loose box around a piece of one figure gets more of it.
@@ -208,7 +208,7 @@ def _is_held(piece: Proposal, figure: Proposal) -> bool:
 
 def _likely(proposals: list[Proposal], is_scenery: bool) -> list[Proposal]:
     """Return the likely ones of the masks at a point; none if it is on a backdrop, such as the sky or a road."""
-    surest = _surest(proposals)
+    surest = surest_of(proposals)
     border = _BACKDROP_BORDER[is_scenery]
     if surest.quality > _DISTINCT and (surest.logits > 0).mean() < _SMALL:
         border = max(border, _IN_CORNER)
@@ -232,7 +232,7 @@ def _at_border(proposal: Proposal) -> float:
     return float(np.mean([mask[1], mask[-2], mask[:, 1], mask[:, -2]]))
 
 
-def _surest(proposals: list[Proposal]) -> Proposal:
+def surest_of(proposals: list[Proposal]) -> Proposal:
     return max(proposals, key=lambda proposal: proposal.quality)
 
 

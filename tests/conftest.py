@@ -185,9 +185,9 @@ def home(homes, monkeypatch):
 
 
 @pytest.fixture(autouse=True)
-def canvases_of_its_own(request, monkeypatch):
-    """Keep tests that share a home from finding each other's tiles and plates in its store."""
-    monkeypatch.setattr("soundini.sampling.keyframes.canvas_store.__version__", request.node.nodeid)
+def samples_of_its_own(request, monkeypatch):
+    """Keep tests that share a home from finding each other's samples in its store."""
+    monkeypatch.setattr("soundini.paper.stored.__version__", request.node.nodeid)
 
 
 @pytest.fixture(scope="session")

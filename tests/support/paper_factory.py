@@ -31,7 +31,7 @@ from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipConfig
 from soundini.paper.loop.window import WindowInputs, sample_window
 from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.keyframes.canvas_store import StoredCanvas
+from soundini.sampling.windows.stored_sample import StoredSample
 
 UNET = AdmConfig((32, 64), (1,), model_channels=32, sample_size=32)
 UNET_COND = AdmConfig((32, 64), (1,), model_channels=64, num_classes=7, sample_size=32)
@@ -146,7 +146,7 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
 
     monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", paint)
     monkeypatch.setattr("soundini.sampling.pipeline.sampler.PipelineSampler.denoise", ripple)
-    monkeypatch.setattr(StoredCanvas, "save_window", lambda *_: None)
+    monkeypatch.setattr(StoredSample, "save_window", lambda *_: None)
     monkeypatch.setattr(Palette, "of", orange)
     return windows
 

@@ -21,7 +21,7 @@ from soundini.cli.progress import (
     stop_on_interrupt,
 )
 from soundini.errors import ConfigError, MediaError, Message, NotFiniteError, shell_command
-from soundini.events import EditDone, EditEvent, FileDone
+from soundini.events import EditDone, EditEvent, FileDone, StepDone
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import SMALL_PACK
@@ -268,7 +268,10 @@ def _watch(
     print_mattes(edit.request, covers_ground=edit.covers_ground)
     print_sounds(edit, doubts)
     told = edit.warnings
-    _print_time(edit, console)
+    # Only its first step shows that the store has no samples for it.
+    is_timed = not (edit.steps and edit.request.recipe.window.is_pipeline)
+    if is_timed:
+        _print_time(edit, console)
     end: EditDone | None = None
     done: FileDone | None = None
     with (
@@ -277,6 +280,9 @@ def _watch(
         closing(work) as events,
     ):
         for event in events:
+            if isinstance(event, StepDone) and not is_timed:
+                is_timed = True
+                _print_time(edit, console)
             progress.show(event)
             preview.show(event)
             if isinstance(event, EditDone):

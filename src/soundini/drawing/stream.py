@@ -48,6 +48,7 @@ class Frame:
         front: alpha of what stands in front of the whole edit, if anything does.
         waders: the alpha of each kept thing that stands in water, between the bars. ``front`` lacks their feet.
         added: the matte of what the user has added to the region, between the bars.
+        sampled_mask: ``mask`` as it is without what is kept, if that differs.
 
     Shape:
         ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``: ``float32 [H, W]`` in [0, 1].
@@ -60,6 +61,7 @@ class Frame:
     front: np.ndarray | None = field(default=None, kw_only=True)
     waders: Sequence[np.ndarray] = field(default=(), kw_only=True)
     added: np.ndarray | None = field(default=None, kw_only=True)
+    sampled_mask: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
 
     def passed_on(self, mask: np.ndarray) -> "Frame":

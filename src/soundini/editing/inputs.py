@@ -17,7 +17,7 @@ from soundini.base.resize import size_within
 from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, plan_pass, track_of
-from soundini.editing.regions import RegionSource
+from soundini.editing.regions import RegionSource, only_burns
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
 from soundini.editing.stems import choosing_stems, dividing, has_stems
@@ -209,7 +209,8 @@ def planning(
     for i, (alone, asked, (_, driver)) in enumerate(zip(request.each, own, sounds, strict=True)):
         recipe, stored = alone.recipe, decided[i]
         inherited = [text for text in alone.mask.keep if text not in asked.keep]
-        maker = MaskMaker(clip, recipe, notes, resolved)
+        burns = not alone.mask.has_region and only_burns(alone, pack, partial(hear, i))
+        maker = MaskMaker(clip, recipe, notes, resolved, outlines=not burns)
         regions = RegionSource(maker, _in_excerpt(alone, clip), pack, array, inherited)
         suited = stored.regions if stored else (yield from regions.choosing(partial(hear, i)))
         region = yield from regions.reading(suited)

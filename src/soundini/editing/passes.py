@@ -253,7 +253,10 @@ class Pass:
             waders = find_waders(stage.inside(kept), still, mattes)
             kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
         added = added if added is not None and self.takes_added and added.any() else None
-        return replace(frame.passed_on(mask), front=kept, waders=waders, added=added)
+        own = self.region.masks[row] if self.region.has_slivers else None
+        return replace(
+            frame.passed_on(mask), front=kept, waders=waders, added=added, sampled_mask=own
+        )
 
     def run(self, stream: Stream, progress: Progress, first_window: int) -> Stream:
         frames = self.frames(stream)

@@ -13,7 +13,7 @@ from soundini.editing.overlay import as_only_drawn
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import LOOKS, ShownLooks, is_sky, pictures_of
+from soundini.hearing.looks import LOOKS, ShownLooks, blazes, is_sky, pictures_of
 from soundini.hearing.table import SAMPLED, Look
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
@@ -23,7 +23,7 @@ from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
 from soundini.placement.stand_in import needed_part, takes_stand_ins
-from soundini.request.edit import MaskRequest
+from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.figures import shows_close_up
 from soundini.scene.footage import FootageReader
 from soundini.scene.objects.followed import subjects_of
@@ -102,6 +102,7 @@ class RegionSource:
             made.kept,
             made.added,
             by_frame,
+            made.has_slivers,
         )
 
 
@@ -156,6 +157,17 @@ def suited_regions(
         return SuitedRegions(tuple(region and SUBJECT for region in by_frame))
     figures = ",".join(FOREGROUND)
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
+
+
+def only_burns(
+    request: EditRequest, load: Callable[[], Pack], hear: Callable[[], SoundTrack]
+) -> bool:
+    """Return whether the pipeline shows nothing but flames, which stand on the ground and do not cover it."""
+    recipe = request.recipe
+    if not (recipe.window.is_pipeline and recipe.region.fill == "auto" and load().has_prior):
+        return False
+    shown = looks_of(hear(), load(), recipe.guidance.words).by_frame
+    return all(blazes(look) for look in shown if look.kind != NO_EFFECT)
 
 
 def looks_of(track: SoundTrack, pack: Pack, words: str) -> ShownLooks:

@@ -47,16 +47,19 @@ class ClipMasks:
         region: where the sound acts, with what is added. It may overlap what is kept.
         kept: alpha of what stays in front; None if nothing does.
         added: alpha of what was added; None if nothing was.
+        has_slivers: whether the region has yet to be extended by :func:`up_to_kept`. Its samples do not depend on that.
     """
 
     region: Iterator[np.ndarray]
     kept: MaskSpool | None
     added: MaskSpool | None
+    has_slivers: bool = False
 
     def edited(self) -> Iterator[np.ndarray]:
         if self.kept is None:
             return self.region
-        return (mask * (1 - kept) for mask, kept in zip(self.region, self.kept, strict=True))
+        pairs = zip(self.region, self.kept, strict=True)
+        return ((up_to_kept(m, kept) if self.has_slivers else m) * (1 - kept) for m, kept in pairs)
 
 
 @dataclass(frozen=True)
@@ -66,12 +69,14 @@ class MaskMaker:
     Args:
         notes: a list to which assumptions and doubts are added, one line each.
         resolved: the mattes of corrections, which the sounds of an edit share.
+        outlines: whether the edge of a chosen ground will show, so that SAM has to outline it.
     """
 
     clip: ClipToMask
     recipe: Recipe
     notes: list[Message]
     resolved: dict[object, MaskSpool] = field(default_factory=dict)
+    outlines: bool = True
 
     def check(self, request: MaskRequest) -> None:
         """Refuse names, marks and shapes that cannot be read. That needs no frame and no model."""
@@ -120,10 +125,11 @@ class MaskMaker:
         shared = yield from self.resolving(_without_parts(inherited, [named, *request.add]), "keep")
         kept = _unite([*mattes, *(reduce(_release, own, matte) for matte in shared)])
         keeps_object = any(MaskRequest.of_correction(text).object for text in request.keep)
-        if kept is not None and keeps_object and (request.object or request.region):
-            is_matte = bool(request.object) or has_alpha(request.region or "")
-            masks = (_around_kept(*pair, is_matte) for pair in zip(masks, kept, strict=True))
-        return ClipMasks(masks, kept, added)
+        if kept is None or not keeps_object or not (request.object or request.region):
+            return ClipMasks(masks, kept, added)
+        if request.object or has_alpha(request.region or ""):
+            return ClipMasks(map(_without_kept, masks, kept), kept, added)
+        return ClipMasks(masks, kept, added, has_slivers=True)
 
     def spooling(self, masks: Iterable[np.ndarray]) -> Spooling:
         spool = MaskSpool()
@@ -206,7 +212,8 @@ class MaskMaker:
             )
             masks = objects.masks(clip.pictures(), clip.first - longer.first)
         else:
-            if any(map(shows_ground, {request.region or "", *by_frame})):
+            is_shown = self.outlines or not by_frame
+            if is_shown and any(map(shows_ground, {request.region or "", *by_frame})):
                 footage = yield from clip.outlining(self.recipe)
             seen = seen_along(footage.mattes, clip.pictures(), footage.slates())
             masks = named_masks(request.region or "", seen, by_frame=by_frame)
@@ -261,15 +268,20 @@ def _sliver(mask: np.ndarray) -> np.ndarray:
     return np.ones((side, side), np.uint8)
 
 
-def _around_kept(mask: np.ndarray, kept: np.ndarray, is_matte: bool) -> np.ndarray:
-    """Let a region that was found in the scene meet a kept object at its own outline. The parser's is larger."""
-    square = _sliver(mask)
-    figures = (mask if is_matte else 1 - mask) * (1 - kept)
-    solid = cv2.dilate(cv2.erode(figures, square), square, iterations=2)
-    slivers = cv2.dilate(kept, square, iterations=2) * (1 - solid)
-    if is_matte:
-        return figures * (1 - slivers)
-    return np.maximum(mask, slivers - cv2.erode(kept, square))
+def _slivers(figures: np.ndarray, kept: np.ndarray) -> np.ndarray:
+    """Return where the parser's figures are only a rim around a kept object, whose own outline is tighter."""
+    square = _sliver(kept)
+    solid = cv2.dilate(cv2.erode(figures * (1 - kept), square), square, iterations=2)
+    return cv2.dilate(kept, square, iterations=2) * (1 - solid)
+
+
+def _without_kept(matte: np.ndarray, kept: np.ndarray) -> np.ndarray:
+    return matte * (1 - kept) * (1 - _slivers(matte, kept))
+
+
+def up_to_kept(mask: np.ndarray, kept: np.ndarray) -> np.ndarray:
+    """Let scenery meet a kept object at its own outline."""
+    return np.maximum(mask, _slivers(1 - mask, kept) - cv2.erode(kept, _sliver(kept)))
 
 
 def takes_outlines(recipe: Recipe) -> bool:

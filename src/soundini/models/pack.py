@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Self
 
 from safetensors import SafetensorError, safe_open
 
-from soundini.base.files import file_hash, is_of_system
+from soundini.base.files import is_of_system
 from soundini.errors import Message, ModelError
 from soundini.hearing.ear import embedded_ear
 from soundini.hearing.listener import Listener
 from soundini.hearing.table import SoundClass
 from soundini.models.config import EMBEDDED, embedded_folder
 from soundini.models.ready import READY_PACK, TABLE
-from soundini.models.store import OWN_SOUND_ENCODER, PACKS, SOUND_HEAD, UNETS
+from soundini.models.store import OWN_SOUND_ENCODER, PACKS, SOUND_HEAD, UNETS, weights_hash
 
 if TYPE_CHECKING:
     import torch
@@ -133,7 +133,7 @@ class Pack:
     def hash_of(self, path: Path) -> str:
         """Return the SHA-256 of a weight file, which is read only once."""
         if path not in self.hashed:
-            self.hashed[path] = file_hash(path)
+            self.hashed[path] = weights_hash(path)
         return self.hashed[path]
 
 

@@ -3,6 +3,7 @@
 import functools
 import hashlib
 import json
+from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Literal
@@ -272,6 +273,15 @@ def ready_weights(name: str, pack: str = "") -> Path:
         same=pack or name,
         how=by_hand(entry),
     )
+
+
+def weights_hash(weights: Path) -> str:
+    """Return the SHA-256 of a weight file. It is not read again if it has not changed since its import noted that."""
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        source, status = weights.with_suffix(SOURCE_SUFFIX), weights.stat()
+        if max(status.st_mtime_ns, status.st_ctime_ns) < source.stat().st_mtime_ns:
+            return str(json.loads(source.read_text("utf-8"))["sha256"])
+    return file_hash(weights)
 
 
 def status_of(entry: Entry, *, check: bool = False) -> Status:

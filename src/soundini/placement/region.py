@@ -10,6 +10,7 @@ import numpy as np
 from soundini.base.boxes import Box
 from soundini.base.indexed import Indexed, Picked
 from soundini.base.resize import shrink
+from soundini.masks.requested import up_to_kept
 from soundini.masks.spool import MaskSpool
 
 
@@ -27,6 +28,7 @@ class Region:
         kept: the alpha of what stays in front in each frame, if anything does.
         added: the matte of what was added to the region, if anything was. The masks include it.
         suited: those of ``chosen`` that each frame has.
+        has_slivers: see :class:`~soundini.masks.requested.ClipMasks`.
     """
 
     masks: Indexed[np.ndarray]
@@ -38,6 +40,7 @@ class Region:
     kept: Indexed[np.ndarray] | None = None
     added: Indexed[np.ndarray] | None = None
     suited: Sequence[str] = ()
+    has_slivers: bool = False
 
     @classmethod
     def of_whole_frames(cls, count: int) -> Region:
@@ -66,4 +69,5 @@ class Region:
         """Return the mask of a frame, and what is kept in it."""
         height, width = self.frame_size
         kept = None if self.kept is None else shrink(self.kept[row], (width, height))
-        return self.masks[row], kept
+        mask = self.masks[row]
+        return up_to_kept(mask, kept) if kept is not None and self.has_slivers else mask, kept

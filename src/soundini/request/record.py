@@ -25,7 +25,7 @@ from soundini.config.presets import recipe_from
 from soundini.config.stored import FORMAT, completed
 from soundini.errors import ConfigError, MediaError
 from soundini.media.file_cache import once_per_file
-from soundini.models.store import OBJECTS, converted_file
+from soundini.models.store import OBJECTS, converted_file, weights_hash
 from soundini.request.edit import EditRequest, MaskRequest, change_paths
 from soundini.request.paths import (
     find_named,
@@ -66,7 +66,7 @@ def follower_versions() -> dict[str, str]:
     weights = converted_file(OBJECTS)
     if not (weights.is_file() and can_run_network()):
         return {MATTES: "rough"}
-    return {MATTES: f"SAM {_file_hash(weights)[:12]}", "transformers": version("transformers")}
+    return {MATTES: f"SAM {weights_hash(weights)[:12]}", "transformers": version("transformers")}
 
 
 class Plugin(BaseModel):

@@ -4,7 +4,8 @@ import math
 import time
 import timeit
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import astuple, replace
+from functools import partial
 
 import numpy as np
 import torch
@@ -16,15 +17,17 @@ from soundini.drawing.stream import Frame
 from soundini.events import FitStepDone, StepDone
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.slim import SlimDenoiser
-from soundini.paper.loop.footprint import footprint
+from soundini.paper.loop.footprint import Footprint, footprint
 from soundini.paper.loop.stages import stages_of
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.stored import StoredResults
 from soundini.sampling.windows.dispatch import method_of
 from soundini.sampling.windows.method import SOUNDINI
 from soundini.sampling.windows.plan import PlanEntry, Window, place_keyframes
 from soundini.sampling.windows.sampler import Sampler
 from soundini.sampling.windows.step_costs import chain_cost
 from soundini.sampling.windows.store import Progress
+from soundini.sampling.windows.stored_sample import models_of
 
 TIMED_FRAMES = 4
 """The most frames that a step is timed on."""
@@ -118,9 +121,7 @@ def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
     """Return a function that counts, for some settings, the bytes of a step and the native frames that its window holds."""
     largest = max(sampler.plan, key=lambda each: math.prod(each.window.size))
     size = largest.window.size
-    taken = footprint(
-        sampler.pack, sampler.recipe, size, recompute=sampler.recipe.compute.recomputes
-    ).with_gradient_at(sampler.gradient_share(largest))
+    taken = _footprint_of(sampler, size).with_gradient_at(sampler.gradient_share(largest))
 
     def need(recipe: Recipe) -> tuple[int, int]:
         window = method_of(sampler.recipe).settings(recipe).window
@@ -140,6 +141,17 @@ def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
         return step, native
 
     return need
+
+
+def _footprint_of(sampler: Sampler, size: tuple[int, int]) -> Footprint:
+    """Count the bytes of a step, or read them from the store. Counting runs CLIP, which stored samples do not need."""
+    pack, recipe = sampler.pack, sampler.recipe
+    count = partial(footprint, pack, recipe, size, recompute=recipe.compute.recomputes)
+    if not (sampler.is_storable and recipe.window.is_pipeline):
+        return count()
+    key = size, recipe.model_dump_json(include={"guidance", "compute"})
+    counted = StoredResults(models_of(pack)).once(key, lambda: np.array(astuple(count())))
+    return Footprint(*counted.tolist())
 
 
 def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) -> float:

@@ -39,6 +39,7 @@ class Footage:
         times: second of the video at which each begins, and the end of the last.
         mattes: finds parts and figures in them.
         is_still: whether all show the same picture.
+        video: the file, if the store keeps what is found in it.
     """
 
     frames: range
@@ -46,6 +47,7 @@ class Footage:
     camera: CameraPath
     mattes: MatteSource
     is_still: bool = False
+    video: Path | None = None
 
     def shot_of(self, row: int) -> ShotFootage:
         """Return the shot of a frame that is counted from the first."""
@@ -80,7 +82,8 @@ class _StoredPart:
             return None
         arrays, (frames, times, shots) = found
         camera = CameraPath.of(unpack_shots(arrays, shots), float(self.info.sample_aspect_ratio))
-        return Footage(range(*frames), [Fraction(time) for time in times], camera, mattes)
+        times = [Fraction(time) for time in times]
+        return Footage(range(*frames), times, camera, mattes, video=self.info.path)
 
     def save(self, side: int | None, footage: Footage) -> None:
         arrays, shots = pack_shots(footage.camera.shots)
@@ -147,7 +150,8 @@ class FootageReader:
             stop, end = frame.index + 1, frame.time + frame.duration
             yield frame
         numbers = range(stop - len(times), stop)
-        self.footage = Footage(numbers, [*times, end], camera, self._mattes, self._is_still)
+        video = self._stored and self._stored.info.path
+        self.footage = Footage(numbers, [*times, end], camera, self._mattes, self._is_still, video)
         if self._stored is not None:
             self._stored.save(side, self.footage)
 

@@ -1,4 +1,4 @@
-"""What is slow to make, on disk: a folder for each followed object, each clip that was read and each canvas."""
+"""What is slow to make, on disk: a folder for each followed object, each clip that was read or sampled, and each canvas."""
 
 from __future__ import annotations
 
@@ -31,6 +31,8 @@ _STEP = 1 / 64
 """Fraction of the limit that is made free at once, because measuring the store takes longer than writing a file."""
 _HASHED_BYTES = 2**27
 """Most bytes of a file that are read for its fingerprint. A preview of a long video must not read all of it."""
+_CLIP_AGE = 24 * 3600
+"""Seconds by which a clip counts as older than it is. It takes more room, and a running edit cannot do without its objects."""
 _CLIP = "clip-"
 _CLIP_FOLDER = re.compile(r"(clip-[0-9a-f]{24}|canvas)-[0-9a-f]{24}")
 _OBJECT_FOLDER = re.compile("[0-9a-f]{32}")
@@ -150,10 +152,10 @@ class StoredArrays(ABC):
 
 
 class StoredClip(StoredArrays):
-    """What was read of a file.
+    """What was made of a file.
 
     Args:
-        parser: the fingerprint of the one that looks at it.
+        parser: the fingerprint of the one that looks at it, or another name for what is made.
     """
 
     def __init__(self, video: Path, parser: str) -> None:
@@ -208,11 +210,11 @@ def _is_entry(path: Path) -> bool:
 
 
 def _entries() -> list[tuple[Path, int]]:
-    """List the folders with their bytes as they are deleted: clips, which are quicker to make, and then by their last use."""
+    """List the folders with their bytes as they are deleted: by their last use."""
     found = []
     for path in folder().glob("*"):
         with suppress(OSError):  # another process may delete it
             if _is_entry(path):
-                is_object = not path.name.startswith(_CLIP)
-                found.append((is_object, path.stat().st_mtime, path, _bytes_in(path)))
-    return [(path, taken) for _, _, path, taken in sorted(found)]
+                used = path.stat().st_mtime - _CLIP_AGE * path.name.startswith(_CLIP)
+                found.append((used, path, _bytes_in(path)))
+    return [(path, taken) for _, path, taken in sorted(found)]

@@ -6,6 +6,7 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -13,10 +14,13 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from soundini.base.memory import no_collection
 from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
+from soundini.models.store import weights_hash
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, FrontEnd, sliding_windows
 from soundini.paper.state_files import PublishedNetwork, load_weights, loading, naming, read_state
+from soundini.paper.stored import StoredResults
 
 _MEAN = (0.48145466, 0.4578275, 0.40821073)
 _STD = (0.26862954, 0.26130258, 0.27577711)
@@ -87,6 +91,7 @@ class ClipTowers(nn.Module):
 
     Args:
         state: OpenAI's weights by their published names. The sizes are read from their shapes.
+        file: where they were read. With it, embedded texts are stored, and the network is built only when it is needed.
 
     Attributes:
         image_size: side in pixels of the images.
@@ -95,7 +100,7 @@ class ClipTowers(nn.Module):
     mean: Tensor
     std: Tensor
 
-    def __init__(self, state: Mapping[str, Tensor]) -> None:
+    def __init__(self, state: Mapping[str, Tensor], file: Path | None = None) -> None:
         super().__init__()
         try:
             config = ClipConfig.of(state)
@@ -105,21 +110,36 @@ class ClipTowers(nn.Module):
                 "ViT-B-32.pt or ViT-B-16.pt",
                 why=error,
             ) from None
-        network: Any = clip_network(config)
-        load_weights(network, {k: v.detach().float() for k, v in state.items()}, "a CLIP")
-        # the attention mask is not among the weights, and has no values on the meta device
-        network.attn_mask = torch.full(network.attn_mask.shape, float("-inf")).triu_(1)
-        self.network = network.eval().requires_grad_(False)
+        self._state, self._file = state, file
         self.dim = config.dim
         self.image_size = config.image_size
         self.register_buffer("mean", torch.tensor(_MEAN).view(1, 3, 1, 1), persistent=False)
         self.register_buffer("std", torch.tensor(_STD).view(1, 3, 1, 1), persistent=False)
+        if file is None:
+            self._build()
 
     @classmethod
-    def from_folder(cls, folder: Path) -> ClipTowers:
-        weights = read_state(folder / _WEIGHTS_FILE)
+    def from_folder(cls, folder: Path, *, lazy: bool = False) -> ClipTowers:
+        weights = read_state(file := folder / _WEIGHTS_FILE)
         with naming(folder):
-            return cls(weights)
+            return cls(weights, file if lazy and find_spec("open_clip") else None)
+
+    @property
+    def network(self) -> Any:
+        if "network" not in self._modules:
+            assert self._file is not None
+            with naming(self._file.parent), no_collection():
+                self._build()
+        return self._modules["network"]
+
+    @torch.inference_mode(False)
+    def _build(self) -> None:
+        network: Any = clip_network(ClipConfig.of(self._state))
+        load_weights(network, {k: v.detach().float() for k, v in self._state.items()}, "a CLIP")
+        # the attention mask is not among the weights, and has no values on the meta device
+        network.attn_mask = torch.full(network.attn_mask.shape, float("-inf")).triu_(1)
+        self._modules["network"] = network.eval().requires_grad_(False).to(self.mean)
+        self._state = {}
 
     @property
     def device(self) -> torch.device:
@@ -158,6 +178,13 @@ class ClipTowers(nn.Module):
     @torch.no_grad()
     def embed_text(self, texts: Sequence[str]) -> Tensor:
         """Embed texts, truncated to 77 tokens, as ``[len(texts), dim]`` of unit length."""
+        if self._file is None:
+            return self._embed_text(texts)
+        stored = StoredResults(weights_hash(self._file), self.device, self.mean.dtype)
+        embeds = stored.once([*texts], lambda: self._embed_text(texts).numpy(force=True))
+        return torch.tensor(embeds, device=self.device)
+
+    def _embed_text(self, texts: Sequence[str]) -> Tensor:
         self.network.to(self.device)  # the text tower may be on the CPU, see offload()
         network = self.network
         tokens = _tokenizer()(list(texts))

@@ -16,6 +16,7 @@ from soundini.paper.diffusion.prior import Prior
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.joint.paper import ClipSpace
 from soundini.paper.joint.protocol import OffloadsTowers
 from soundini.paper.loop.window import WindowInputs, guidance_terms
 from soundini.paper.packs.pack import ModelPack
@@ -178,6 +179,8 @@ def _loss_bytes(pack: ModelPack, recipe: Recipe, size: tuple[int, int], count: i
     terms = guidance_terms(pack, inputs, recipe)
     reader = pack.text_space if recipe.guidance.words else None
     networks = (pack.joint, reader, getattr(pack.flow, "network", None))
+    if isinstance(pack.joint, ClipSpace):
+        networks += (pack.joint.clip.network,)  # which is built when it is first asked for
     weights = [p for each in networks if isinstance(each, nn.Module) for p in each.parameters()]
     with torch.enable_grad(), _Kept(weights) as kept:
         losses = [weighted.term(context) for weighted in terms]

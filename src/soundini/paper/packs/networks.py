@@ -103,7 +103,9 @@ def _paper_encoders(
     clip, sound, *_ = (path for kind, path in weights.items() if kind not in UNETS.values())
     if own := weights.keys() & OWN_ENCODERS:
         (sound_encoder,) = own
-        joint = own_space(sound_encoder, ClipTowers.from_folder(clip.parent))
+        # On a GPU, it has to be there when the free memory is measured.
+        lazy = name == SMALL_PACK and torch.device(device).type == "cpu"
+        joint = own_space(sound_encoder, ClipTowers.from_folder(clip.parent, lazy=lazy))
     else:
         joint = PaperJointSpace.from_folders(clip.parent, sound.parent)
         sound_encoder = joint.sound_name

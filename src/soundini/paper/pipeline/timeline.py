@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 
 import numpy as np
 import torch
@@ -103,6 +103,12 @@ class Timeline:
                 gaps[:] = gaps.mean()
             sound = replace(sound, durations=np.append(gaps, gaps[-1]))
         return replace(self, sound=sound, shares=shares, **each)
+
+    def bare(self) -> Timeline:
+        """Blank what only the start, a user's terms and compositing read, such as the loudness. The loop needs none of it."""
+        blank = np.zeros(len(self.frames))
+        sound = Dynamics(*[blank] * len(fields(Dynamics)))
+        return replace(self, sound=replace(sound, durations=self.sound.durations), levels=blank)
 
     def cross_fade(self) -> Timeline:
         """Let the kind and the colour of a picture turn gradually into the next, unless an onset lies between them."""

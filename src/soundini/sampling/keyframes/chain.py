@@ -114,7 +114,7 @@ class KeyframeSampler(SceneSampler):
         return replace(few, steady=self.steady[frames], palette=self.palette[frames])
 
     def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> StoredCanvas | None:
-        if entry.kind not in ("tile", "plate") or self.terms or self.pack.has_objects:
+        if entry.kind not in ("tile", "plate") or not self.is_storable:
             return None
         return StoredCanvas(self.pack, inputs, self.recipe_of(entry))
 

@@ -1,5 +1,6 @@
 """Scatter pieces of a picture over a plane. They face the camera, so a flower shrinks with distance and is never sheared."""
 
+from functools import lru_cache
 from itertools import product
 
 import cv2
@@ -14,6 +15,8 @@ _VARIETY = (0.2, 0.25, 0.16)
 """Largest change of a billboard's size, tilt in radians and brightness. Exact copies would show as a pattern."""
 _FARTHEST = 0.15
 """Scale, relative to the nearest, below which only the mean colour is shown."""
+_MODULI = 97, 89, 83, 79, 73, 18
+"""Ranges of a billboard's random numbers: for its place (across, in depth), size, tilt, brightness and piece."""
 _MOST = 40
 """Limit of their rows and columns. A plane that has lost its track can stretch without end."""
 
@@ -38,7 +41,7 @@ class Billboards:
         ):
             piece = np.s_[top : top + side, left : left + side]
             alpha = smoothstep(radius - 0.1 * relief[piece], 0.89, 0.84)
-            self._pieces.append(np.dstack([picture[piece], alpha])[:, ::way].copy())
+            self._pieces.append(_halvings(np.dstack([picture[piece], alpha])[:, ::way].copy()))
 
     def render(self, plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
         """Draw them from far to near, ``[h, w, 3]``.
@@ -61,36 +64,51 @@ class Billboards:
         to_pixels = np.linalg.inv(plane)
         # Even rows come first, and only fill gaps. In one order, the rows would cut each other to slivers.
         rows = sorted(range(first[1], last[1]), key=lambda row: row % 2)
-        for row, column in product(rows, range(first[0], last[0])):
-            draw = stable_seed(row, column)
-            x, y, depth = to_pixels @ (
-                *steps * (column + draw % 97 / 300 + row % 4 / 4, row + draw % 89 / 400),
-                1,
-            )
-            if 0.5 < depth * nearest < 1 / _FARTHEST:
-                centre = np.array([x, y]) / depth
-                across = _SIDE * (to_pixels[:2, 0] - centre * to_pixels[2, 0]) / depth
-                # Nearer ones hide its lower half, so its upper half has to stay on its point.
-                centre[1] += 0.3 * across[0]
-                growth, tilt, gain = self._variety * (draw % np.array([83, 79, 73]) / 39 - 1)
-                across = across @ [(1 + growth, tilt), (-tilt, 1 + growth)]
-                _paste(canvas, self._pieces[draw % len(self._pieces)], centre, across, 1 + gain)
+        cells = np.array([*product(rows, range(first[0], last[0]))]).reshape(-1, 2)
+        draws = np.array([_draws(*cell) for cell in cells.tolist()]).reshape(-1, len(_MODULI))
+        row, column = cells.T
+        places = np.array([column + draws[:, 0] / 300 + row % 4 / 4, row + draws[:, 1] / 400])
+        *pixels, depth = to_pixels @ np.vstack([steps[:, None] * places, np.ones(len(cells))])
+        is_seen = (depth * nearest > 0.5) & (depth * nearest < 1 / _FARTHEST)
+        depth, draws = depth[is_seen], draws[is_seen]
+        centres = (pixels[0] + 1j * pixels[1])[is_seen] / depth
+        across = _SIDE * (complex(*to_pixels[:2, 0]) - centres * to_pixels[2, 0]) / depth
+        # Nearer ones hide its lower half, so its upper half has to stay on its point.
+        centres += 0.3j * across.real
+        growth, tilt, gain = (self._variety * (draws[:, 2:5] / 39 - 1)).T
+        across *= 1 + growth + 1j * tilt
+        for number, *placed in zip(draws[:, 5], centres, across, 1 + gain, strict=True):
+            _paste(canvas, self._pieces[number], *(each.item() for each in placed))
         return canvas
 
 
+@lru_cache(4 * _MOST**2)
+def _draws(row: int, column: int) -> list[int]:
+    draw = stable_seed(row, column)
+    return [draw % modulus for modulus in _MODULI]
+
+
+def _halvings(piece: np.ndarray) -> list[np.ndarray]:
+    if len(piece) <= 8:
+        return [piece]
+    half = cv2.resize(piece, (len(piece) // 2,) * 2, interpolation=cv2.INTER_AREA)
+    return [piece, *_halvings(half)]
+
+
 def _paste(
-    canvas: np.ndarray, piece: np.ndarray, centre: np.ndarray, across: np.ndarray, gain: float
+    canvas: np.ndarray, sizes: list[np.ndarray], centre: complex, across: complex, gain: float
 ) -> None:
-    """Lay a round piece over a canvas, given the vector in pixels from its left edge to its right."""
-    width = np.hypot(*across)
-    corner, end = (
-        np.clip(centre + x * width / 2, 0, canvas.shape[1::-1]).astype(int) for x in (-1, 1)
-    )
-    if not (below := canvas[corner[1] : end[1], corner[0] : end[0]]).size:
+    """Lay a round piece over a canvas, given it in several sizes, and the way in pixels from its left edge to its right."""
+    reach = abs(across) / 2
+    left, top = (max(0, int(x - reach)) for x in (centre.real, centre.imag))
+    right, bottom = (max(0, int(x + reach)) for x in (centre.real, centre.imag))
+    if not (below := canvas[top:bottom, left:right]).size:
         return
-    while len(piece) > max(2 * width, 8):
-        piece = cv2.resize(piece, (len(piece) // 2,) * 2, interpolation=cv2.INTER_AREA)
-    axes = np.array([across, across[::-1] * (-1, 1)]).T / len(piece)
-    affine = np.column_stack([axes, centre - corner - axes.sum(1) * (len(piece) - 1) / 2])
+    piece = next((each for each in sizes if len(each) <= 4 * reach), sizes[-1])
+    axis = across / len(piece)
+    corner = centre - complex(left, top) - axis * (1 + 1j) * (len(piece) - 1) / 2
+    affine = np.array([(axis.real, -axis.imag, corner.real), (axis.imag, axis.real, corner.imag)])
     shown = cv2.warpAffine(piece, affine, below.shape[1::-1])
-    below += shown[..., 3:] * (np.minimum(float(gain) * shown[..., :3], 1) - below)
+    alpha = cv2.extractChannel(shown, 3)
+    colours = np.minimum(gain * cv2.cvtColor(shown, cv2.COLOR_RGBA2RGB), 1)
+    below[:] = cv2.blendLinear(colours, below, alpha, 1 - alpha)

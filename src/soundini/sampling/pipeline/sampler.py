@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 
 import numpy as np
@@ -12,12 +12,14 @@ from soundini.config.recipe import Recipe
 from soundini.hearing.looks import is_sky
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.diffusion.slim import SlimDenoiser
+from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.loop.setup import set_up_models
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.kinds import FROM_SWATCH, KINDS, PictureKind, kinds_of
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
+from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.stages import (
     PipelineStage,
     gradient_share,
@@ -35,7 +37,7 @@ from soundini.sampling.pipeline.depths import DepthsWindow
 from soundini.sampling.pipeline.fires import FireWindow
 from soundini.sampling.pipeline.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pipeline.stems import is_sparse
-from soundini.sampling.pipeline.swatches import SampledSwatch, StillWindow, SwatchRenderer
+from soundini.sampling.pipeline.swatches import StillWindow, SwatchRenderer
 from soundini.sampling.pipeline.window import PipelineInputs
 from soundini.sampling.windows.plan import (
     Kind,
@@ -47,6 +49,7 @@ from soundini.sampling.windows.plan import (
 )
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.step_costs import pipeline_step_costs
+from soundini.sampling.windows.stored_sample import StoredSample
 from soundini.soundtrack.deciding import runs_of
 from soundini.soundtrack.dynamics import LASTING
 
@@ -69,12 +72,23 @@ _WINDOWS = {
 }
 
 
+@dataclass(frozen=True)
+class _Loop:
+    """What the loop is given for a window. Its sample is stored under a hash of that, so the two cannot disagree."""
+
+    stages: list[PipelineStage]
+    start: Start
+    motion: FlowPairs | None
+    seam: Seam
+    seed: int
+    frames_at_once: int
+
+
 @dataclass(frozen=True, eq=False, kw_only=True)
 class PipelineSampler(SceneSampler):
     """Runs the pipeline's loop on overlapping windows."""
 
     config: PipelineConfig
-    _swatches: dict[bytes, SampledSwatch] = field(default_factory=dict, init=False)
 
     @cached_property
     def stride(self) -> int:
@@ -139,27 +153,43 @@ class PipelineSampler(SceneSampler):
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
     ) -> Iterator[SamplingStep]:
-        assert isinstance(inputs, PipelineInputs)
         set_up_models(self.pack, recipe)
-        count, _, height, width = inputs.source.shape
+        loop = self._loop_of(inputs, recipe)
         return denoise(
             SoundiniPipeline(self.pack),
-            BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or count),
-            self._stages((height, width), inputs.entry),
-            self._with_noise_of_take(inputs.start, inputs.entry),
-            inputs.pairs if self.config.follows_flow else None,
-            recipe.seed,
+            BatchedPrior(self.pack.denoiser, loop.frames_at_once),
+            loop.stages,
+            loop.start,
+            loop.motion,
+            loop.seed,
             self.terms,
-            inputs.seam,
+            loop.seam,
             state,
         )
 
-    def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> SampledSwatch | None:
-        if entry.kind != "swatch" or self.terms:
+    def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> StoredSample | None:
+        if not self.is_storable:
             return None
-        given = inputs.source, inputs.sound_embeds
-        key = b"".join(each.float().numpy(force=True).tobytes() for each in given)
-        return self._swatches.setdefault(key, SampledSwatch())
+        recipe = self.recipe_of(entry)
+        loop = self._loop_of(inputs, recipe)
+        # A resumed window has recorded some of its steps already.
+        loop = replace(loop, seam=Seam(loop.seam.first))
+        video = None if entry.kind == "swatch" else self.placements.footage.video
+        settings = recipe.sampling.class_label, recipe.compute
+        return StoredSample(self.pack, loop, settings, video=video)
+
+    def _loop_of(self, inputs: WindowInputs, recipe: Recipe) -> _Loop:
+        assert isinstance(inputs, PipelineInputs)
+        count, _, height, width = inputs.source.shape
+        start = self._with_noise_of_take(inputs.start, inputs.entry)
+        return _Loop(
+            self._stages((height, width), inputs.entry),
+            start if self.terms else replace(start, timeline=start.timeline.bare()),
+            inputs.pairs if self.config.follows_flow else None,
+            inputs.seam,
+            recipe.seed,
+            recipe.compute.frames_at_once or count,
+        )
 
     def step_costs(self, entry: PlanEntry) -> np.ndarray:
         if not entry.rows:

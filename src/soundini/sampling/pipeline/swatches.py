@@ -76,19 +76,6 @@ class SwatchRenderer(Renderer):
         return list(self.batch.frames), Swatch(_mute_specks(picture))
 
 
-@dataclass
-class SampledSwatch:
-    """Keeps a swatch for the later takes of its sound."""
-
-    window: FinishedWindow | None = None
-
-    def load_window(self) -> FinishedWindow | None:
-        return self.window
-
-    def save_window(self, window: FinishedWindow) -> None:
-        self.window = replace(window, seconds=0.0)
-
-
 class StillWindow(SurfaceWindow):
     """Edits flowers, stones and the like. Their start and their flow both come from the plane, so they stay where they are."""
 

@@ -156,8 +156,13 @@ class Sampler(ABC):
         return True
 
     def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> WindowCache | None:
-        """Return where an entry is kept for later edits, if it depends on no video."""
+        """Return where an entry is kept for later edits, if it is."""
         return None
+
+    @property
+    def is_storable(self) -> bool:
+        """Whether weight files and settings say all about it. A program's own objects may compute anything."""
+        return not (self.terms or self.pack.has_objects)
 
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None

@@ -159,7 +159,7 @@ def following(
     """Follow objects through their shots, each by its own prompts.
 
     Args:
-        is_optional: whether an object that is not found is left out, and no error.
+        is_optional: whether nobody asked for them. They are then followed more quickly, and left out if they are not found.
         grounds: for each shot, the ``ground`` of :func:`follow`.
     """
     footage = reader.read(READ_SIDE)
@@ -174,7 +174,9 @@ def following(
         for own in objects:
             own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
             parser, ground = footage.mattes.parser, grounds[shot] if grounds else None
-            work = follow(pictures, own, parser, network, partial(begun, rows), ground)
+            work = follow(
+                pictures, own, parser, network, partial(begun, rows), ground, is_quick=is_optional
+            )
             events = map_events(work, lambda n, done=done: progress(done + n))
             try:
                 found[shot].append((yield from events))

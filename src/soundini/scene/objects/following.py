@@ -22,10 +22,10 @@ from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 import cv2
 import numpy as np
 
-from soundini.base.files import file_hash, write_whole
+from soundini.base.files import write_whole
 from soundini.base.installed import can_run_network, fitting_library
 from soundini.errors import MaskError
-from soundini.models.store import OBJECTS, converted_file
+from soundini.models.store import OBJECTS, converted_file, weights_hash
 from soundini.scene import store
 from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
@@ -94,7 +94,7 @@ class ObjectNetwork:
             from soundini.models.compute import pick_device
 
             device = pick_device().type
-        return file_hash(self.weights) + ("" if device == "cpu" else device)
+        return weights_hash(self.weights) + ("" if device == "cpu" else device)
 
     @cached_property
     def sam(self) -> Sam:
@@ -116,8 +116,10 @@ def load_network(device: str = "auto") -> ObjectNetwork | None:
     return _IN_USE.setdefault((weights, device), ObjectNetwork(weights, device))
 
 
-def seeker_of(network: ObjectNetwork | None, parse: Parse) -> NetworkSeeker | ColourSeeker:
-    return NetworkSeeker(network.sam, parse) if network else ColourSeeker(parse)
+def seeker_of(
+    network: ObjectNetwork | None, parse: Parse, *, is_quick: bool = False
+) -> NetworkSeeker | ColourSeeker:
+    return NetworkSeeker(network.sam, parse, is_quick=is_quick) if network else ColourSeeker(parse)
 
 
 @dataclass(frozen=True)
@@ -163,6 +165,8 @@ def follow(
     network: ObjectNetwork | None,
     begun: Callable[[Followed], None] = lambda _: None,
     ground: np.ndarray | None = None,
+    *,
+    is_quick: bool = False,
 ) -> Generator[int, None, Followed]:
     """Follow an object forwards and backwards from the first prompt that adds, and yield the number of frames done.
 
@@ -175,12 +179,14 @@ def follow(
         network: None to follow with the parser and colours, which is much coarser.
         begun: gets the mattes while they are still being stored.
         ground: the parser's share of it in the frame of the prompt, if the network is to follow all of the ground.
+        is_quick: see :class:`NetworkSeeker`.
     """
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
         raise MaskError("these points only take away; add a point or a box on the object")
     method = _METHOD, parse.fingerprint, network and network.fingerprint
     method += () if ground is None else (hashlib.sha256(ground.tobytes()).digest(),)
+    method += ("quick",) * is_quick
     digests = [
         hashlib.sha256(repr((method, list(some))).encode()) for some in (prompts, prompts[:-1])
     ]
@@ -202,7 +208,7 @@ def follow(
             seeker = (
                 GroundSeeker(network.sam, ground)
                 if ground is not None and network
-                else seeker_of(network, parse)
+                else seeker_of(network, parse, is_quick=is_quick)
             )
             follower = _Follower(Reel(file, ".jpg"), prompts, seeker, folder)
             yield from follower.both_ways(pictures(), start)

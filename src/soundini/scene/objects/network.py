@@ -6,9 +6,11 @@ The library's own predictor keeps every frame and its results. Here the caller h
 import hashlib
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from copy import deepcopy
 from dataclasses import dataclass
+from math import isqrt
 from pathlib import Path
-from typing import cast
+from typing import Any, cast
 
 import numpy as np
 import torch
@@ -45,6 +47,10 @@ class Encoded:
     maps: list[torch.Tensor]
     positions: torch.Tensor
 
+    @property
+    def side(self) -> int:
+        return 4 * self.maps[0].shape[-1]
+
 
 @dataclass(frozen=True)
 class Proposal:
@@ -59,11 +65,16 @@ class Proposal:
 
 def empty_model() -> Sam2VideoModel:
     """Build the tiny model, which is the library's default, for our size of input."""
-    config = Sam2VideoConfig(
-        image_size=SIDE,
-        prompt_encoder_config={"image_size": SIDE},
-        memory_attention_rope_feat_sizes=[SIDE // 16] * 2,
-    )
+    return _model_for(Sam2VideoConfig(), SIDE)
+
+
+def _model_for(config: Any, side: int) -> Sam2VideoModel:
+    config = deepcopy(config)
+    config.image_size = config.prompt_encoder_config.image_size = side
+    config.memory_attention_rope_feat_sizes = [side // 16] * 2
+    # Padded windows would cost as much as a larger picture.
+    window = side // 32 if side > 256 else side // 16
+    config.vision_config.backbone_config.window_size_per_stage[2:] = window, window // 2
     with torch.random.fork_rng(devices=[]):
         return Sam2VideoModel(config)
 
@@ -71,8 +82,8 @@ def empty_model() -> Sam2VideoModel:
 class Sam:
     def __init__(self, model: Sam2VideoModel, device: str = "auto") -> None:
         self._device = pick_device(device)
-        self._model = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
         self._side = cast(int, model.config.image_size)
+        self._models = {self._side: model.eval().to(self._device)}  # pyright: ignore[reportArgumentType]
         self._encoded: dict[bytes, Encoded] = {}
 
     @classmethod
@@ -90,9 +101,9 @@ class Sam:
             model.load_state_dict(tensors, assign=True)
         return cls(model, device)
 
-    def encode(self, picture: np.ndarray) -> Encoded:
-        """Encode a ``uint8`` picture of any size."""
-        square = shrink(picture, (self._side, self._side))
+    def encode(self, picture: np.ndarray, side: int = SIDE) -> Encoded:
+        """Encode a ``uint8`` picture of any size. A smaller side, a multiple of 64, is quicker and coarser."""
+        square = shrink(picture, (min(side, self._side),) * 2)
         key = hashlib.blake2b(square.tobytes()).digest()
         encoded = self._encoded.get(key) or self._encode(square)
         self._encoded = dict([*self._encoded.items(), (key, encoded)][-_KEPT:])
@@ -102,10 +113,11 @@ class Sam:
         pixels = self._tensor((square.astype(np.float32) / 255 - _MEAN) / _DEVIATION).permute(
             2, 0, 1
         )[None]
+        model = self._model(len(square))
         with self._running():
-            seen = self._model.vision_encoder(pixels)
+            seen = model.vision_encoder(pixels)
             fine, middle, coarse = seen.fpn_hidden_states
-            decoder = self._model.mask_decoder
+            decoder = model.mask_decoder
             maps = [decoder.conv_s0(fine), decoder.conv_s1(middle), coarse]
         return Encoded(maps, seen.fpn_position_encoding[-1])
 
@@ -117,11 +129,11 @@ class Sam:
         Args:
             memories: that of a frame with prompts, and then those of other frames, the nearest first.
         """
-        model = self._model
+        model = self._model(picture.side)
         given = self._tensor(np.array(points or [(0, 0, -1)], np.float32))[None, None]
         with self._running():
             sparse, dense = model.prompt_encoder(
-                given[..., :2] * self._side, given[..., 2].int(), None, None
+                given[..., :2] * picture.side, given[..., 2].int(), None, None
             )
             masks, qualities, tokens, presence = model.mask_decoder(
                 image_embeddings=self._recalling(picture, memories),
@@ -142,10 +154,10 @@ class Sam:
 
         The library hardens the mask of a frame with prompts. A soft one lets the parts in doubt come back.
         """
-        model = self._model
+        model = self._model(picture.side)
         with self._running():
             logits = F.interpolate(
-                self._tensor(proposal.logits)[None, None], self._side, mode="bilinear"
+                self._tensor(proposal.logits)[None, None], picture.side, mode="bilinear"
             )
             mask = logits.sigmoid() * model.config.sigmoid_scale_for_mem_enc
             places, _ = model.memory_encoder(
@@ -156,7 +168,7 @@ class Sam:
 
     def _recalling(self, picture: Encoded, memories: Sequence[np.ndarray]) -> torch.Tensor:
         """Return the coarsest map of a picture after it has attended to memories."""
-        model, coarse = self._model, picture.maps[-1]
+        model, coarse = self._model(picture.side), picture.maps[-1]
         if not memories:
             return coarse + model.no_memory_embedding.view(1, -1, 1, 1)
         count = coarse.shape[2] * coarse.shape[3]
@@ -179,6 +191,20 @@ class Sam:
             len(when),
         )
         return attended.reshape(count, -1).T.reshape(coarse.shape)
+
+    def side_of(self, memory: np.ndarray) -> int:
+        """Return the side of the pictures that a memory fits."""
+        return 16 * isqrt(len(memory))
+
+    def _model(self, side: int) -> Sam2VideoModel:
+        """Return the network for a side. All share their weights."""
+        if side not in self._models:
+            whole = self._models[self._side]
+            with fitting_library(), no_init_weights(), torch.inference_mode(False):
+                model = _model_for(whole.config, side)
+                model.load_state_dict(whole.state_dict(), assign=True)
+            self._models[side] = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
+        return self._models[side]
 
     def _tensor(self, values: np.ndarray) -> torch.Tensor:
         return torch.from_numpy(values).to(self._device)

@@ -1,0 +1,38 @@
+"""Keep a sampled window for later edits."""
+
+from pathlib import Path
+
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.stored import StoredResults, digest_of
+from soundini.sampling.windows.store import FinishedWindow
+from soundini.scene.store import StoredClip
+
+
+def models_of(pack: ModelPack) -> object:
+    """Name the networks of a pack and their arithmetic. A program's own objects cannot be named."""
+    prior = pack.denoiser
+    types = getattr(prior, "autocast", None), next(prior.parameters()).dtype
+    prediction = prior.prediction_type, prior.schedule.alphas_cumprod
+    return pack.name, pack.weight_hashes(), pack.flow.name, pack.device, types, prediction
+
+
+class StoredSample:
+    """The result of a window, under a hash of its models and of all that its loop is given.
+
+    Args:
+        video: the file whose pixels it holds. It then counts towards that clip's share of the store, and is forgotten with it.
+    """
+
+    def __init__(self, pack: ModelPack, *given: object, video: Path | None = None) -> None:
+        self._key = digest_of(models_of(pack), given)
+        self._stored = StoredClip(video, "samples") if video else StoredResults(self._key)
+
+    def load_window(self) -> FinishedWindow | None:
+        if (found := self._stored.load(self._key)) is None:
+            return None
+        seam, losses = found
+        return FinishedWindow(seam.pop("result"), dict(losses), seam=seam)
+
+    def save_window(self, window: FinishedWindow) -> None:
+        arrays = {**window.seam, "result": window.result}
+        self._stored.save(self._key, arrays, [*window.losses.items()])

@@ -1,5 +1,7 @@
 """Put an edit back into the native frame, and leave the rest of it as it is."""
 
+from functools import reduce
+
 import numpy as np
 import torch
 import torch.nn.functional as F
@@ -65,7 +67,16 @@ def enlarged(edited: torch.Tensor, source: torch.Tensor, finer: torch.Tensor) ->
 
 
 def _local_mean(pictures: torch.Tensor, side: int) -> torch.Tensor:
-    return F.avg_pool2d(pictures, side, 1, side // 2, count_include_pad=False)
+    """Average over squares, which end at the border. On a CPU, pooling takes several times as long."""
+
+    def total(x: torch.Tensor) -> torch.Tensor:
+        x = F.pad(x, (side // 2,) * 4)
+        for axis in (-2, -1):
+            length = x.shape[axis] - side + 1
+            x = reduce(torch.add, (x.narrow(axis, shift, length) for shift in range(side)))
+        return x
+
+    return total(pictures) / total(pictures.new_ones(pictures.shape[-2:]))
 
 
 def paste_change(

@@ -45,6 +45,8 @@ class PictureKind:
         greyer: share of its saturation that the result loses. The prior paints water and skies too blue.
         paler: the same for its start. The prior takes a flat turquoise for a view under water.
         skipped: seconds of frames that lie between two whose gradient a step computes.
+        views: factor on their number in the usual two stages.
+        late_stride: steps of the second of them from one that is guided to the next.
         stages: in place of the usual two.
         more_steps: factor on the steps, unless the user has set them.
         enlarged: factor on the sides of the last stage.
@@ -61,6 +63,8 @@ class PictureKind:
     calmer: float = 0.0
     paler: float = 0.0
     skipped: float = 0.2
+    views: float = 1.0
+    late_stride: int = 1
     stages: tuple[Refinement, ...] = ()
     more_steps: int = 1
     enlarged: float = 1.0
@@ -69,11 +73,28 @@ class PictureKind:
 
 
 KINDS = {
-    "fire": PictureKind(lifetime=0.65, reach=0.1, steadiness=0.5, detail=1.7, ripples=0.1),
+    "fire": PictureKind(
+        lifetime=0.65,
+        reach=0.1,
+        steadiness=0.5,
+        detail=1.7,
+        ripples=0.1,
+        skipped=0.35,
+        late_stride=2,
+    ),
     "explosion": PictureKind(lifetime=1.0, reach=0.12, steadiness=0.6, ripples=0.06),
     "thunderstorm": PictureKind(detail=0.55, greyer=0.62, calmer=0.3, paler=0.4),
     "water": PictureKind(
-        lifetime=1.5, reach=0.2, steadiness=0.7, detail=1.3, ripples=0.1, greyer=0.1, paler=0.4
+        lifetime=1.5,
+        reach=0.2,
+        steadiness=0.7,
+        detail=1.3,
+        ripples=0.1,
+        greyer=0.1,
+        paler=0.4,
+        skipped=0.35,
+        views=0.6,
+        late_stride=2,
     ),
     "still": PictureKind(
         lifetime=100.0,
@@ -89,7 +110,7 @@ KINDS = {
         ),
         more_steps=4,
         enlarged=1.25,
-        sparser=2,
+        sparser=4,
         emphasis=0.5,
     ),
     "soft": PictureKind(
@@ -112,7 +133,7 @@ KINDS = {
 }
 FROM_SWATCH = replace(
     KINDS["still"],
-    stages=(Refinement(1, 0.11, 0.7, (0.2, 0.03), 4.0, 1.5, 1, 0.33),),
+    stages=(Refinement(1, 0.11, 0.35, (0.2, 0.03), 6.0, 1.5, 1, 0.33),),
     enlarged=2.0,
 )
 """Frames that start from a still picture. They take only a last stage."""

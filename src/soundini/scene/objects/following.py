@@ -24,6 +24,7 @@ import numpy as np
 
 from soundini.base.files import write_whole
 from soundini.base.installed import can_run_network, fitting_library
+from soundini.base.memory import no_collection
 from soundini.errors import MaskError
 from soundini.models.store import OBJECTS, converted_file, weights_hash
 from soundini.scene import store
@@ -58,7 +59,7 @@ FOLLOWING_SECONDS = 0.5
 _METHOD = 8
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
-"""Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
+"""Frames from one keyframe to the next: usually, and for the ground or while the flow agrees with the seeker."""
 _AGREEMENT = 0.85
 """Overlap of the masks that the flow carries from two keyframes to their middle, from which that needs no seeker."""
 _RECENT = 2
@@ -98,7 +99,7 @@ class ObjectNetwork:
 
     @cached_property
     def sam(self) -> Sam:
-        with fitting_library():
+        with fitting_library(), no_collection():
             from soundini.scene.objects.network import Sam
 
         return Sam.load(self.weights, self.device)
@@ -239,7 +240,7 @@ class _Trail:
     """The logits of another object that the seeker has mistaken for this one."""
     memories: list[np.ndarray]
     """That of the last frame with prompts, and then those of keyframes, the latest first."""
-    leap: int = _LEAPS[0]
+    leap: int
 
     def save(self, path: Path) -> None:
         data = io.BytesIO()
@@ -270,6 +271,7 @@ class _Follower:
         self._reel = reel
         self._picture = lru_cache(max(_LEAPS) + 1)(reel.__getitem__)
         self._seeker = seeker
+        self._is_ground = isinstance(seeker, GroundSeeker)
         self._folder = folder
         self._prompts = {p.frame: [q for q in prompts if q.frame == p.frame] for p in prompts}
         self._steps: dict[tuple[int, int], Step] = {}
@@ -297,7 +299,11 @@ class _Follower:
             files = sorted(self._folder.glob(f"{way}-*.npz"), reverse=True)
             trail = next(filter(None, map(_Trail.load, files)), None)
             trail = trail or _Trail(
-                start, first.logits, nowhere(first.logits.shape), [first.memory]
+                start,
+                first.logits,
+                nowhere(first.logits.shape),
+                [first.memory],
+                _LEAPS[self._is_ground],
             )
             while trail.frame != end:
                 yield done + abs(trail.frame - start)
@@ -344,7 +350,7 @@ class _Follower:
             trail.frame, trail.logits = frame, logits
             _write_logits(self._folder, frame, logits)
         is_calm = last.memory is not None and overlap(carried, last.logits) > (1 + _AGREEMENT) / 2
-        trail.leap = _LEAPS[is_calm]
+        trail.leap = _LEAPS[is_calm or self._is_ground]
         trail.memories = _with_memory(last, trail.memories, is_marked=bool(prompts))
 
     def _between(

@@ -18,6 +18,7 @@ from soundini.errors import ConfigError, Option
 from soundini.materials.painting import PAINTING_BYTES, PAINTING_SECONDS
 from soundini.models.store import LAPTOP_PACKS
 from soundini.scene.mattes import KEYFRAME_STEP, READ_AHEAD
+from soundini.scene.objects.followed import SURVEY_SECONDS
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 
 _MIB = 2**20
@@ -62,7 +63,9 @@ def estimate(edit: FileEdit) -> Cost:
 def _matte_seconds(edit: FileEdit) -> float:
     following = _ROUGH_SECONDS * sum(one.mask.follows_objects for one in edit.request.each)
     if edit.followed and load_network():
-        following = FOLLOWING_SECONDS * edit.followed
+        surveys = any(one.recipe.effect.figures == "followed" for one in edit.passes)
+        surveys &= not any(one.mask.follows_objects for one in edit.request.each)
+        following = SURVEY_SECONDS if surveys else FOLLOWING_SECONDS * edit.followed
     is_fine = edit.request.recipe.mattes == "fine"
     return (following + is_fine * _FINE_SECONDS) / thread_count()
 

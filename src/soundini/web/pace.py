@@ -1,6 +1,7 @@
 """Estimate how long an edit takes, before it begins."""
 
 import time
+from collections import deque
 
 import numpy as np
 
@@ -12,6 +13,7 @@ from soundini.paper.packs import with_prior
 from soundini.request.edit import is_sampled
 from soundini.sampling.windows.plan import spread_keyframes, stride_at
 from soundini.sampling.windows.step_costs import chain_cost, step_costs
+from soundini.scene.objects.followed import SURVEY_SECONDS
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 from soundini.web.form import EditForm, steps_of
 
@@ -26,6 +28,7 @@ ENLARGING = (0.0, 0.06)
 PARSING = (0.015, 0.05)
 TRACKING = (0.05, 0.07)
 FOLLOWING = (FOLLOWING_SECONDS, 0.05)
+SURVEYING = (SURVEY_SECONDS, 0.5)
 PAINTING = (0.07, 0.23)
 COMPOSITING = (0.37, 0.93)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
@@ -34,7 +37,7 @@ LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
 PIXEL_PRODUCTS = 0.0028
 """Time of a unit of :func:`~soundini.sampling.windows.step_costs.step_costs`."""
-PIPELINE_SHARE = 0.1
+PIPELINE_SHARE = 0.07
 """Share of those units that a frame of the pipeline takes, since its prior is slim and only some frames are guided."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
@@ -44,6 +47,8 @@ SAMPLING_SECONDS = 1.5e-5
 MIN_FRAMES = 5
 """Shorter edits say little: most of their time goes into starting."""
 _PLAIN = EditForm()
+_REMEMBERED = 64
+"""Takes that are expected to be in the store still."""
 
 
 class Pace:
@@ -56,7 +61,8 @@ class Pace:
         self._waiting = 1.0
         self._correction = 1.0
         self._described: float | None = None
-        self._generated = {False: 1.0, True: 1.0}  # by whether it is the pipeline
+        self._generated: dict[bool, float] = {}  # by whether it is the pipeline
+        self._takes: deque[EditForm] = deque(maxlen=_REMEMBERED)
         self._played: tuple[float, float] | None = None
 
     def calibrate(self, pack: Pack) -> None:
@@ -101,7 +107,10 @@ class Pace:
             PLAYED_SECONDS,
         )
         costs = [CODING]
-        if load_network() or form.is_pipeline:  # which downloads it first
+        if form.is_pipeline:  # which downloads the network first
+            is_known = _part_of(form) in map(_part_of, [*self._takes])
+            costs += [FOLLOWING] * unfollowed + [SURVEYING] * (not is_known and not form.object)
+        elif load_network():
             costs += [FOLLOWING] * (unfollowed or recipe.effect.figures == "followed")
         for alone in form.each:
             is_drawn = alone.description is None
@@ -132,14 +141,34 @@ class Pace:
         lengths = (round((min(b, part[1]) - max(a, part[0])) * frame_rate) for a, b in spans)
         keyframes = sum(_shot_cost(recipe, length, frame_rate) for length in lengths if length > 0)
         pixels = float(step_costs(recipe, (recipe.region.size, recipe.region.size)).sum())
-        products = LOADING_PRODUCTS + PIXEL_PRODUCTS * keyframes * recipe.sampling.repeats * pixels
+        products = LOADING_PRODUCTS * (not self._generated)
+        products += PIXEL_PRODUCTS * keyframes * recipe.sampling.repeats * pixels
         threads = max(1, self._threads) ** THREADS_POWER
-        return (
-            self._generated[recipe.window.is_pipeline] * products * _product_seconds()[0] / threads
-        )
+        return products * _product_seconds()[0] / threads
 
-    def learn_generating(self, promised: float, seconds: float, *, is_pipeline: bool) -> None:
-        self._generated[is_pipeline] *= (seconds / promised) ** 0.5
+    def take(self, form: EditForm, around: float, sampling: float) -> float:
+        """Estimate the seconds of a generated edit, given those of :meth:`seconds` and :meth:`generating`."""
+        is_stored = form.is_pipeline and _sampled_of(form) in [*self._takes]
+        return self._generated.get(form.is_pipeline, 1.0) * (around + sampling * (not is_stored))
+
+    def learn_take(self, form: EditForm, promised: float, seconds: float) -> None:
+        """Correct that estimate by all of its first error, and then by half. Only the pipeline's samples stay in the store."""
+        factor = self._generated.get(form.is_pipeline)
+        error = seconds / promised
+        self._generated[form.is_pipeline] = error if factor is None else factor * error**0.5
+        if form.is_pipeline:
+            self._takes.append(_sampled_of(form))
+
+
+def _part_of(form: EditForm) -> object:
+    return form.video, form.start, form.end
+
+
+def _sampled_of(form: EditForm) -> EditForm:
+    """Leave out of a form what only changes its compositing."""
+    also = tuple(one.model_copy(update={"keep": ()}) for one in form.also)
+    settings = tuple(line for line in form.settings if not line.startswith("output."))
+    return form.model_copy(update={"keep": (), "also": also, "settings": settings, "at": 0})
 
 
 def _shot_cost(recipe: Recipe, frames: int, frame_rate: float) -> float:

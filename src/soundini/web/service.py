@@ -157,7 +157,7 @@ class EditService(JobResults):
         if form.is_generated:
             recipes = [self._read(owner, alone)[2] for alone in form.each if alone.generate]
             each = (self._pace.generating(one, (begin, end), facts.frame_rate) for one in recipes)
-            seconds = (seconds or 0.0) + sum(each)
+            seconds = self._pace.take(form, seconds or 0.0, sum(each))
         elif form.description is not None and not form.material:
             painting = (seconds or 0.0) if form.scope == "all" else 0.0
             seconds = painting + self._pace.describing(recipe)
@@ -506,7 +506,7 @@ class EditService(JobResults):
             if form.is_generated:
                 promised = self.estimate(job.owner, form).seconds if form.scope == "all" else 0.0
                 job.promised = promised or 0.0
-                learn = partial(self._pace.learn_generating, is_pipeline=form.is_pipeline)
+                learn = partial(self._pace.learn_take, self._with_end(job.owner, form))
             asked = time.monotonic()
             self._pace.calibrate(self._open(request))
             # previews take most of their time to read the whole part

@@ -93,7 +93,7 @@ KINDS = {
         greyer=0.1,
         paler=0.4,
         skipped=0.35,
-        views=0.6,
+        views=0.75,
         late_stride=2,
     ),
     "still": PictureKind(

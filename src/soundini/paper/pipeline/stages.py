@@ -73,10 +73,12 @@ def plan_stages(
     first, second = (_plan_steps(prior, *span) for span in spans)
     # The losses are means, so a pixel of a larger frame gets less of their gradient.
     # The last step of a stage is not guided, because no step would remove the specks that this leaves.
-    gain = kind.late_stride**_CATCH_UP * math.prod(size) / math.prod(coarse)
+    # The mean gradient of fewer views is longer, and would leave black and white specks.
+    weaker = math.sqrt(kind.views)
+    gain = weaker * kind.late_stride**_CATCH_UP * math.prod(size) / math.prod(coarse)
     gains = [gain * (i % kind.late_stride == 0) for i in range(len(second) - 1)] + [0.0]
     return [
-        PipelineStage(config, coarse, first, [1.0] * (len(first) - 1) + [0.0]),
+        PipelineStage(config, coarse, first, [weaker] * (len(first) - 1) + [0.0]),
         PipelineStage(fine, size, second, gains, len(first), is_exact=False),
     ]
 

@@ -32,6 +32,8 @@ from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
 from soundini.scene.shot import ShotFootage, spread_evenly
 
+SURVEY_SECONDS = 1.6
+"""Usual processor time in which the main figures and the ground are followed through a frame."""
 GLIMPSES = 5
 """Frames of a shot in which its subjects are looked for, at most."""
 MAIN_FIGURES = 3

@@ -11,9 +11,7 @@ import torch
 from tyro._parsers import ParserSpecification
 
 from parse_cache import remember_parses
-from soundini.base.files import file_hash
 from soundini.cli.main import DESCRIPTION
-from soundini.media.file_cache import once_per_file
 from soundini.media.sound import Sound
 from soundini.sampling.packs import load_pack
 
@@ -112,14 +110,6 @@ def pictures_are_parsed_once():
     """Tests of the parser itself override this fixture. Those that count its calls still see them all."""
     with pytest.MonkeyPatch.context() as patch:
         remember_parses(patch.setattr)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def weights_are_hashed_once():
-    """Remember the hash of a weight file until the file changes. Every edit records those of its pack."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("soundini.models.pack.file_hash", once_per_file()(file_hash))
         yield
 
 

@@ -14,6 +14,7 @@ from soundini.models.pack import embedded_pack
 from soundini.paper.packs.debug import debug_pack
 from soundini.scene.parts import PARTS
 from soundini.web.examples import example_names
+from soundini.web.form import EditForm
 from soundini.web.limits import MissingError
 from soundini.web.overlays import OverlayState
 from soundini.web.pace import Pace
@@ -79,6 +80,20 @@ def test_a_price_is_told_once_something_was_measured(service, form_for):
     assert price.seconds is not None
     assert 0 < price.seconds < service.estimate(ME, form_for(service)).seconds
     assert service.estimate(ME, form.model_copy(update={"sound": ""})) == price
+
+
+def test_a_take_is_promised_what_the_first_took_less_what_that_left_in_the_store():
+    pace, recipe = Pace("embedded"), load_preset("pipeline")
+    pace.calibrate(embedded_pack())
+    form = EditForm(video="a" * 32, description="", generate=True, preset="pipeline")
+
+    def promise(**changes):
+        asked = form.model_copy(update=changes)
+        return pace.take(asked, pace.seconds(recipe, 24, 640 * 360, asked), 40.0)
+
+    pace.learn_take(form, promise(), 300.0)
+    assert promise(video="b" * 32) == pytest.approx(300)
+    assert promise(keep=("animal",)) < 0.4 * promise(seed=1) < 0.4 * 250
 
 
 def test_a_finished_edit_corrects_the_estimate(monkeypatch):

@@ -4,6 +4,7 @@ import functools
 import hashlib
 import json
 from contextlib import suppress
+from functools import lru_cache
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Literal
@@ -276,10 +277,16 @@ def ready_weights(name: str, pack: str = "") -> Path:
 
 
 def weights_hash(weights: Path) -> str:
-    """Return the SHA-256 of a weight file. It is not read again if it has not changed since its import noted that."""
+    """Return the SHA-256 of a weight file. It is not read if it has not changed since its import noted that."""
+    status = weights.stat()
+    return _hash_at(weights, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns)
+
+
+@lru_cache(64)
+def _hash_at(weights: Path, _inode: int, _size: int, *changed: int) -> str:
     with suppress(OSError, ValueError, KeyError, TypeError):
-        source, status = weights.with_suffix(SOURCE_SUFFIX), weights.stat()
-        if max(status.st_mtime_ns, status.st_ctime_ns) < source.stat().st_mtime_ns:
+        source = weights.with_suffix(SOURCE_SUFFIX)
+        if max(changed) < source.stat().st_mtime_ns:
             return str(json.loads(source.read_text("utf-8"))["sha256"])
     return file_hash(weights)
 

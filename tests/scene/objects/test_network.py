@@ -243,6 +243,22 @@ def test_a_point_before_a_crowd_takes_its_figure_and_never_the_floor(network):
 
 @pytest.mark.long
 @pytest.mark.skipif(FETCHED is None, reason="run: soundini weights fetch objects")
+def test_a_small_figure_is_followed_as_well_at_a_smaller_side(make_film, parse, monkeypatch):
+    film, sides, encode = make_film(count=9, scale=3), [], FETCHED.sam.encode
+
+    def spy(*arguments):
+        sides.append((encoded := encode(*arguments)).side)
+        return encoded
+
+    monkeypatch.setattr(FETCHED.sam, "encode", spy)
+    followed = finish(follow(film, [Prompt(0, *film.centre(0))], parse, FETCHED, is_quick=True))
+    assert sides[0] == 448
+    assert max(sides[1:]) < 448
+    assert min(overlap(followed.logits(n), film.mask(n)) for n in range(9)) > 0.85
+
+
+@pytest.mark.long
+@pytest.mark.skipif(FETCHED is None, reason="run: soundini weights fetch objects")
 def test_the_published_network_outlines_a_floor_that_is_named_only_roughly(make_film, parse):
     film = make_film(count=6, post=8, scale=3)
     rough = np.zeros((len(PARTS), 12, 20), np.float32)

@@ -162,7 +162,10 @@ class Sampler(ABC):
     @property
     def is_storable(self) -> bool:
         """Whether weight files and settings say all about it. A program's own objects may compute anything."""
-        return not (self.terms or self.pack.has_objects)
+        pack = self.pack
+        modules = (type(each).__module__ for each in (pack.denoiser, pack.joint, pack.flow))
+        is_ours = all(name.startswith("soundini.") for name in modules)
+        return is_ours and not (self.terms or pack.has_objects)
 
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None

@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+import torch
+
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.stored import StoredResults, digest_of
 from soundini.sampling.windows.store import FinishedWindow
@@ -9,11 +11,13 @@ from soundini.scene.store import StoredClip
 
 
 def models_of(pack: ModelPack) -> object:
-    """Name the networks of a pack and their arithmetic. A program's own objects cannot be named."""
+    """Name the networks of a pack and their arithmetic."""
     prior = pack.denoiser
     types = getattr(prior, "autocast", None), next(prior.parameters()).dtype
+    # A program may have trained the prior since it was read.
+    sums = torch.stack([each.sum(dtype=torch.float32) for each in prior.parameters()])
     prediction = prior.prediction_type, prior.schedule.alphas_cumprod
-    return pack.name, pack.weight_hashes(), pack.flow.name, pack.device, types, prediction
+    return pack.name, pack.weight_hashes(), sums, pack.flow.name, pack.device, types, prediction
 
 
 class StoredSample:

@@ -1,0 +1,162 @@
+"""A change that needs no new sample takes none. CLIP is tiny and random, and the prior is the shipped one."""
+
+import shutil
+import subprocess
+import sys
+from contextlib import closing
+from copy import deepcopy
+from dataclasses import replace
+
+import numpy as np
+import pytest
+import torch
+
+import media_factory as make
+from soundini import load_preset
+from soundini.editing import files
+from soundini.events import FrameDone, StepDone
+from soundini.masks import requested
+from soundini.request.edit import EditRequest
+from soundini.scene import store
+
+pytestmark = pytest.mark.long
+
+RECIPE = load_preset("pipeline").replace(
+    sampling__steps=4,
+    sampling__coarse=24,
+    region__size=40,
+    guidance__augment__views=1,
+    guidance__lambda_sound=300,
+    window__frames=4,
+    sound__envelope="off",
+    mattes="quick",
+)
+BOX = {"box": "8,24,48,32"}
+
+
+@pytest.fixture(autouse=True)
+def clip_in_a_home_of_its_own(home, installed):
+    shutil.copytree(installed / "models", home / "models")
+
+
+@pytest.fixture
+def edit(pack, tmp_path):
+    """Edit two windows, and return the frames and the number of steps."""
+    frames = [np.roll(make.texture(64, 64, 0), i, 1) for i in range(6)]
+    video = make.write_video(tmp_path / "in.mp4", frames, fps=8)
+    noise = np.random.default_rng(0).normal(0, 0.1, (1, 16_000)).astype(np.float32)
+    sound = make.write_sound(tmp_path / "noise.wav", noise, 16_000)
+
+    def edit(heard_as="sea", mask=BOX, models=pack, **settings):
+        request = EditRequest(
+            video=video,
+            sound=str(sound),
+            output=tmp_path / "out.mp4",
+            mask=mask,
+            models="paper-small",
+            recipe=RECIPE.replace(sound__heard_as=heard_as, **settings),
+        )
+        with closing(files.prepare_edit(request, models)) as prepared:
+            events = [*prepared.run(frame.rgb for frame in prepared.sources())]
+        edited = np.stack([each.rgb for each in events if isinstance(each, FrameDone)])
+        return edited, sum(isinstance(each, StepDone) for each in events)
+
+    return edit
+
+
+@pytest.fixture
+def disc(tmp_path):
+    return str(make.write_image(tmp_path / "disc.png", make.disc_mask((64, 64))))
+
+
+@pytest.mark.parametrize("heard_as", ["sea", "fire", "birdsong"])
+def test_a_protected_mask_is_only_composited_and_gives_the_frames_of_a_fresh_edit(
+    edit, disc, heard_as
+):
+    first, steps = edit(heard_as)
+    repaired, again = edit(heard_as, BOX | {"keep": [disc]})
+    store.clear()
+    fresh, anew = edit(heard_as, BOX | {"keep": [disc]})
+    assert (again, anew) == (0, steps)
+    assert not np.array_equal(repaired, first)
+    assert np.array_equal(repaired, fresh)
+
+
+def test_scenery_that_grows_up_to_a_protected_object_keeps_its_samples(edit, monkeypatch):
+    def found(self, request, *_):
+        yield from self.clip.reading()
+        mask = np.zeros((64, 64), np.float32)
+        if request.object:
+            mask[36:48, 26:38] = 1
+        else:
+            mask[24:], mask[35:49, 25:39] = 1, 0
+        return iter([mask] * 6)
+
+    monkeypatch.setattr(requested.MaskMaker, "_found", found)
+    first, _ = edit(mask={"region": "ground"})
+    repaired, steps = edit(mask={"region": "ground", "keep": ["0.5,0.65"]})
+    assert steps == 0
+    assert not np.array_equal(repaired[:, 35, 28:36], first[:, 35, 28:36])
+
+
+@pytest.mark.parametrize("heard_as", ["sea", "birdsong"])
+def test_the_strength_of_a_surface_and_the_output_take_no_sample(edit, heard_as):
+    first, _ = edit(heard_as)
+    weaker, steps = edit(heard_as, effect__amount=0.4, output__audio="none", output__crf=30)
+    assert steps == 0
+    assert not np.array_equal(weaker, first)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"seed": 1},
+        {"heard_as": "river"},
+        {"mask": {"box": "8,8,48,32"}},
+        {"guidance__lambda_flow": 0},
+        {"sampling__start": 0.5},
+    ],
+)
+def test_what_reaches_the_loop_is_sampled_anew(edit, change):
+    _, steps = edit()
+    assert edit(**change)[1] == steps
+
+
+def test_a_prior_that_was_trained_since_is_sampled_anew(edit, pack):
+    _, steps = edit()
+    trained = deepcopy(pack.with_prior_for(pipeline=True).denoiser)
+    with torch.no_grad():
+        trained.unet.conv_out.bias += 0.1
+    assert edit(models=replace(pack.with_prior_for(pipeline=True), denoiser=trained))[1] == steps
+
+
+def test_a_damaged_sample_is_made_again(edit):
+    first, steps = edit()
+    for file in store.folder().rglob("*.safetensors"):
+        file.write_bytes(file.read_bytes()[:-4] + b"oops")
+    again, anew = edit()
+    assert anew == steps
+    assert np.array_equal(again, first)
+    assert edit()[1] == 0
+
+
+def test_the_samples_of_a_video_are_forgotten_with_it(edit, tmp_path):
+    _, steps = edit()
+    store.forget(tmp_path / "in.mp4")
+    assert edit()[1] == steps
+
+
+@pytest.mark.usefixtures("edit")
+def test_a_repair_by_the_command_does_not_import_clip(tmp_path, disc):
+    code = "import sys; from soundini.cli import main; main(sys.argv[1:]); print('open_clip' in sys.modules)"
+    words = "edit in.mp4 --sound noise.wav --preset pipeline --heard-as sea --box 8,24,48,32 --mattes quick"
+    words += " --set sampling.steps=2 --set region.size=40 -o"
+
+    def run(*more):
+        command = [sys.executable, "-c", code, *words.split(), *more]
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+
+    first, repair = run("first.mp4").stdout, run("repair.mp4", "--keep", disc).stdout
+    assert (first.split()[-1], repair.split()[-1]) == ("True", "False")
+    assert "it is sampled by" in first
+    assert "it is sampled by" not in repair

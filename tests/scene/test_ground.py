@@ -84,8 +84,9 @@ def test_what_the_user_adds_is_ground_in_spite_of_the_outline():
         ({"animal": [np.s_[140:, :]]}, True),
         ({"person": [np.s_[170:, :]]}, False),
         ({"person": [np.s_[60:340, x : x + 40] for x in range(20, 600, 70)]}, False),
+        ({"person": [np.s_[150:330, :], np.s_[10:330, 260:380]], "ground": [np.s_[330:]]}, False),
     ],
-    ids=["selfie", "pet", "dense crowd", "passers-by"],
+    ids=["selfie", "pet", "dense crowd", "passers-by", "dancer before a crowd"],
 )
 def test_a_crowd_is_no_close_up(boxes, is_close_up):
     assert shows_close_up(scene(building=[np.s_[:]], **boxes)[1]) == is_close_up

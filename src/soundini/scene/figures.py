@@ -65,17 +65,20 @@ def depths_in(mask: np.ndarray) -> np.ndarray:
 
 
 def shows_close_up(shares: np.ndarray) -> bool:
-    """Return whether a person or a pet is near the camera. A crowd is as large, but its figures are thin, or level at the top."""
-    living = total_share(shares, *LIVING) > 0.5
+    """Return whether a person or a pet is near the camera.
+
+    A crowd is as large, but its figures are thin, or level at the top, or have the floor in front of their feet.
+    """
+    living, floor = (total_share(shares, *names) > 0.5 for names in (LIVING, ("ground", "water")))
     aside = round(0.3 * living.shape[1])
     radius = depths_in(living)[:, aside : -aside or None].max() / min(living.shape)
     # The more floor there is, the nearer a figure has to be.
-    floor = (total_share(shares, "ground", "water") > 0.5).mean()
-    if living.mean() <= CLOSE_UP or radius < STOUT + floor:
+    if living.mean() <= CLOSE_UP or radius < STOUT + floor.mean():
         return False
     heights = np.maximum.accumulate(living, 0).mean(0)
     stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > PROMINENT
-    return bool(stands_out or total_share(shares, "animal").mean() > CLOSE_UP)
+    is_pet = total_share(shares, "animal").mean() > CLOSE_UP
+    return bool(is_pet or (stands_out and floor[-1].mean() < 0.9))
 
 
 class FigureTracker:

@@ -168,7 +168,7 @@ def test_one_window_gives_the_samples_of_the_pipeline(
         {"whole_frame": True},
         sound__envelope="loudness",
         window__stride=1,
-        window__frames=8,
+        window__frames=12,
         region__size=43,
         joint__sound_encoder=encoder,
     ) as edit:
@@ -748,8 +748,9 @@ def test_a_meadow_fills_the_gap_between_legs(on_lawn, prepare):
     assert np.abs(change_of(prepare([frame], "birdsong", {}))[0, 47:53, 73:75]).mean() > 20
 
 
-def test_one_swatch_serves_all_takes_of_its_sound(prepare, samples):
-    with prepare([STILL] * 12, "0s:birdsong,0.5s:coin,1s:birdsong", window__frames=8) as edit:
+def test_one_swatch_serves_all_takes_of_its_sound(prepare, samples, pack):
+    heard_as = "0s:birdsong,0.5s:coin,1s:birdsong"
+    with prepare([STILL] * 12, heard_as, models=pack, window__frames=8) as edit:
         assert [x.kind for one in edit.stems for x in one.sampler.plan if x.rows] == 3 * [
             "swatch",
             "still",
@@ -1022,7 +1023,7 @@ def test_clip_runs_only_in_guided_steps(prepare, monkeypatch):
         calls, embed = [], joint.embed_images
         monkeypatch.setattr(joint, "embed_images", lambda x: calls.append(1) or embed(x))
         steps = [x for x in edit.run(sources(edit)) if isinstance(x, StepDone)]
-    assert (len(steps), len(calls)) == (6, 4)
+    assert (len(steps), len(calls)) == (6, 3)
     assert steps[-1].losses == steps[-2].losses != {}
 
 

@@ -166,7 +166,9 @@ def only_burns(
     recipe = request.recipe
     if not (recipe.window.is_pipeline and recipe.region.fill == "auto" and load().has_prior):
         return False
-    shown = looks_of(hear(), load(), recipe.guidance.words).by_frame
+    if recipe.guidance.words or not (track := hear()).table:
+        return False
+    shown = looks_of(track, load(), "").by_frame
     return all(blazes(look) for look in shown if look.kind != NO_EFFECT)
 
 

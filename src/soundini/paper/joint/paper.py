@@ -110,7 +110,7 @@ class ClipTowers(nn.Module):
                 "ViT-B-32.pt or ViT-B-16.pt",
                 why=error,
             ) from None
-        self._state, self._file = state, file
+        self._state, self._file, self._hash = state, file, file and weights_hash(file)
         self.dim = config.dim
         self.image_size = config.image_size
         self.register_buffer("mean", torch.tensor(_MEAN).view(1, 3, 1, 1), persistent=False)
@@ -180,7 +180,7 @@ class ClipTowers(nn.Module):
         """Embed texts, truncated to 77 tokens, as ``[len(texts), dim]`` of unit length."""
         if self._file is None:
             return self._embed_text(texts)
-        stored = StoredResults(weights_hash(self._file), self.device, self.mean.dtype)
+        stored = StoredResults(self._hash, self.device, self.mean.dtype)
         embeds = stored.once([*texts], lambda: self._embed_text(texts).numpy(force=True))
         return torch.tensor(embeds, device=self.device)
 

@@ -165,7 +165,8 @@ class Sampler(ABC):
         pack = self.pack
         modules = (type(each).__module__ for each in (pack.denoiser, pack.joint, pack.flow))
         is_ours = all(name.startswith("soundini.") for name in modules)
-        return is_ours and not (self.terms or pack.has_objects)
+        is_named = all(x in pack.hashed or x.is_file() for x in pack.weight_files().values())
+        return is_ours and is_named and not (self.terms or pack.has_objects)
 
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None

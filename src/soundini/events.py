@@ -64,7 +64,7 @@ class FitStepDone:
 
 @dataclass(frozen=True)
 class StepDone:
-    """A network evaluation of a window is done.
+    """A network evaluation of a window is done. A window from the store takes none.
 
     Args:
         step: finished evaluations of this edit, over all windows.

@@ -209,7 +209,7 @@ def planning(
     for i, (alone, asked, (_, driver)) in enumerate(zip(request.each, own, sounds, strict=True)):
         recipe, stored = alone.recipe, decided[i]
         inherited = [text for text in alone.mask.keep if text not in asked.keep]
-        burns = not alone.mask.has_region and only_burns(alone, pack, partial(hear, i))
+        burns = only_burns(alone, pack, partial(hear, i))
         maker = MaskMaker(clip, recipe, notes, resolved, outlines=not burns)
         regions = RegionSource(maker, _in_excerpt(alone, clip), pack, array, inherited)
         suited = stored.regions if stored else (yield from regions.choosing(partial(hear, i)))

@@ -164,9 +164,10 @@ def only_burns(
 ) -> bool:
     """Return whether the pipeline shows nothing but flames, which stand on the ground and do not cover it."""
     recipe = request.recipe
-    if not (recipe.window.is_pipeline and recipe.region.fill == "auto" and load().has_prior):
+    is_free = recipe.window.is_pipeline and recipe.region.fill == "auto"
+    if not is_free or request.mask.has_region or recipe.guidance.words:
         return False
-    if recipe.guidance.words or not (track := hear()).table:
+    if not (load().has_prior and (track := hear()).table):
         return False
     shown = looks_of(track, load(), "").by_frame
     return all(blazes(look) for look in shown if look.kind != NO_EFFECT)

@@ -102,7 +102,7 @@ KINDS = {
         steadiness=2.0,
         greyer=0.12,
         calmer=0.15,
-        skipped=1.2,
+        skipped=1.6,
         stages=(
             Refinement(0.3, 0.43, 0.96, (0.85, 0.33), 5.5, 0.75, 1, 1),
             Refinement(0.56, 0.39, 0.96, (0.68, 0.26), 5.0, 0.5, 4 / 3, 0.92),

@@ -1023,7 +1023,7 @@ def test_clip_runs_only_in_guided_steps(prepare, monkeypatch):
         calls, embed = [], joint.embed_images
         monkeypatch.setattr(joint, "embed_images", lambda x: calls.append(1) or embed(x))
         steps = [x for x in edit.run(sources(edit)) if isinstance(x, StepDone)]
-    assert (len(steps), len(calls)) == (6, 3)
+    assert (len(steps), len(calls)) == (6, 4)
     assert steps[-1].losses == steps[-2].losses != {}
 
 

@@ -185,7 +185,8 @@ def _time_clip(pack: ModelPack) -> float:
     durations = timeit.repeat(
         lambda: float(pack.joint.embed_images(views).sum()), repeat=_TIMED_STEPS, number=1
     )
-    return 2 * min(durations) / views[:, 0].numel()
+    # The larger batches of a step are more efficient than this one.
+    return 1.8 * min(durations) / views[:, 0].numel()
 
 
 def _time_steps(

@@ -37,7 +37,7 @@ LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
 PIXEL_PRODUCTS = 0.0028
 """Time of a unit of :func:`~soundini.sampling.windows.step_costs.step_costs`."""
-PIPELINE_SHARE = 0.07
+PIPELINE_SHARE = 0.09
 """Share of those units that a frame of the pipeline takes, since its prior is slim and only some frames are guided."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""

@@ -45,8 +45,6 @@ class PictureKind:
         greyer: share of its saturation that the result loses. The prior paints water and skies too blue.
         paler: the same for its start. The prior takes a flat turquoise for a view under water.
         skipped: seconds of frames that lie between two whose gradient a step computes.
-        views: factor on their number in the usual two stages.
-        late_stride: steps of the second of them from one that is guided to the next.
         stages: in place of the usual two.
         more_steps: factor on the steps, unless the user has set them.
         enlarged: factor on the sides of the last stage.
@@ -63,8 +61,6 @@ class PictureKind:
     calmer: float = 0.0
     paler: float = 0.0
     skipped: float = 0.2
-    views: float = 1.0
-    late_stride: int = 1
     stages: tuple[Refinement, ...] = ()
     more_steps: int = 1
     enlarged: float = 1.0
@@ -73,28 +69,11 @@ class PictureKind:
 
 
 KINDS = {
-    "fire": PictureKind(
-        lifetime=0.65,
-        reach=0.1,
-        steadiness=0.5,
-        detail=1.7,
-        ripples=0.1,
-        skipped=0.35,
-        late_stride=2,
-    ),
+    "fire": PictureKind(lifetime=0.65, reach=0.1, steadiness=0.5, detail=1.7, ripples=0.1),
     "explosion": PictureKind(lifetime=1.0, reach=0.12, steadiness=0.6, ripples=0.06),
     "thunderstorm": PictureKind(detail=0.55, greyer=0.62, calmer=0.3, paler=0.4),
     "water": PictureKind(
-        lifetime=1.5,
-        reach=0.2,
-        steadiness=0.7,
-        detail=1.3,
-        ripples=0.1,
-        greyer=0.1,
-        paler=0.4,
-        skipped=0.35,
-        views=0.75,
-        late_stride=2,
+        lifetime=1.5, reach=0.2, steadiness=0.7, detail=1.3, ripples=0.1, greyer=0.1, paler=0.4
     ),
     "still": PictureKind(
         lifetime=100.0,

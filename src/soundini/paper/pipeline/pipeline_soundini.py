@@ -133,7 +133,7 @@ class SoundiniPipeline(BasePipeline):
         z = None if heard_as else self.encode_audio(sound, len(times), fps=fps)
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
         timeline = make_timeline(self.pack, config, track, z)
-        if (kind := timeline.kind) is not KINDS["other"]:
+        if (kind := timeline.kind).stages:
             config = config if num_inference_steps else with_steps_for(kind, config)
             stages, network = self._plan(clip, config, kind)
         start = clip.make_start(stages[-1].size, timeline, self.pack, config, seed)

@@ -20,8 +20,6 @@ _GUIDED_UNTIL = 0.32
 """Share of its first timestep below which a single stage is not guided. The small variance there hides the gradient."""
 _ZOOM = 0.7
 """Factor on the side of the second stage's local views."""
-_CATCH_UP = 0.4
-"""Exponent by which a step makes up for those that are not guided. In full, that would make flames mottled."""
 _PATCH = 32
 """Side in pixels of the patches into which CLIP cuts a view."""
 _USUAL_STEPS = load_preset(PIPELINE).sampling.steps
@@ -68,17 +66,13 @@ def plan_stages(
         skips = config.share_gradient and len(steps) > 3
         gains = [float(step.t > _GUIDED_UNTIL * steps[0].t or not skips) for step in steps]
         return [PipelineStage(config, coarse, steps, gains)]
-    config = config.replace(views__views=math.ceil(kind.views * config.views.views))
     fine = _zoom_views(config, _ZOOM)
     first, second = (_plan_steps(prior, *span) for span in spans)
     # The losses are means, so a pixel of a larger frame gets less of their gradient.
     # The last step of a stage is not guided, because no step would remove the specks that this leaves.
-    # The mean gradient of fewer views is longer, and would leave black and white specks.
-    weaker = math.sqrt(kind.views)
-    gain = weaker * kind.late_stride**_CATCH_UP * math.prod(size) / math.prod(coarse)
-    gains = [gain * (i % kind.late_stride == 0) for i in range(len(second) - 1)] + [0.0]
+    gains = [math.prod(size) / math.prod(coarse)] * (len(second) - 1) + [0.0]
     return [
-        PipelineStage(config, coarse, first, [weaker] * (len(first) - 1) + [0.0]),
+        PipelineStage(config, coarse, first, [1.0] * (len(first) - 1) + [0.0]),
         PipelineStage(fine, size, second, gains, len(first), is_exact=False),
     ]
 

@@ -57,6 +57,12 @@ def test_water_does_not_climb_to_somebody_who_jumps(foot, wet):
     assert water[192:197, 304:326].mean() == pytest.approx(wet, abs=0.1)
 
 
+@pytest.mark.parametrize(("right", "wet"), [(324, 1), (420, 0)], ids=["foot", "waist"])
+def test_a_figure_that_the_frame_cuts_off_wades_only_if_that_is_its_foot(right, wet):
+    water = flood(yard(figure=np.s_[60:, 300:right], foot=SIZE[0]))
+    assert water[-6:, 306:318].mean() == pytest.approx(wet, abs=0.1)
+
+
 def test_a_post_is_mirrored_from_its_own_foot():
     scene = yard(POST)
     image = mirror_image(scene, Basin(0, np.ones(SIZE[0])), flood(scene), np.ones(3, np.float32), 0)

@@ -47,6 +47,7 @@ OVERHANG = (
 )  # height above the feet beside it between which a thing has none, in depths of the water
 STEEPEST = 0.7  # slope of the line along which a wall meets the ground
 BULGE = 0.05  # width within which a column counts as high as its neighbours, picture heights
+FOOT = 0.2  # length of a foot, relative to the height of its figure
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
 
@@ -256,7 +257,7 @@ def submerged(
     if len(people.bottom) > 1:
         labels = people.labels[first:]
         waterlines = people.bottom - wade * (people.bottom - people.top)
-        feet = np.where(labels > 0, _feet_of_figures(people, contact, beside), feet)
+        feet = np.where(labels > 0, _feet_of_figures(people, contact, beside, step), feet)
         highest = np.where(labels > 0, waterlines[labels], highest)
 
     sunk = (np.minimum(seen - feet, rows - highest) + 1).clip(0, 1).astype(np.float32)
@@ -278,13 +279,19 @@ def _legs_of_things(contact: np.ndarray, beside: np.ndarray, steepest: float) ->
     return np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
 
 
-def _feet_of_figures(people: Foreground, contact: np.ndarray, beside: np.ndarray) -> np.ndarray:
+def _feet_of_figures(
+    people: Foreground, contact: np.ndarray, beside: np.ndarray, step: int
+) -> np.ndarray:
     """Return the row on which each pixel of a figure stands. A raised leg is as deep in the water as the foot next to it."""
     height, labels = len(people.labels), people.labels[-len(contact) :]
     soles = np.where(people.last < height - 2, people.last + 1, 2 * height)
     nearest = cv2.blur(cv2.dilate(contact, beside), (beside.size // 2 | 1, 1))
     lifts = (people.bottom - people.last).clip(0)
-    return np.maximum(np.minimum(nearest, soles[labels]), contact) + lifts[labels]
+    feet = np.maximum(np.minimum(nearest, soles[labels]), contact)
+    # Where the frame cuts off no more than a foot, the figure stands on its last row.
+    widths = step * np.bincount(labels[-1], minlength=len(soles))
+    is_slim = widths < FOOT * (people.last - people.top)
+    return np.where(is_slim[labels], np.minimum(feet, height), feet) + lifts[labels]
 
 
 def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:

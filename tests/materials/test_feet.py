@@ -1,12 +1,17 @@
 """What stands in water: how deep it wades, and its reflection."""
 
+from dataclasses import replace
+from types import SimpleNamespace
+
 import numpy as np
 import pytest
 
 from soundini.kit.mirror import SPACING, mirror_image
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, covered
-from soundini.scene.figures import Figure
+from soundini.placement.sites import Site
+from soundini.sampling.compositing.sprites import _in_front
+from soundini.scene.figures import THING, Figure
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
 
@@ -61,6 +66,16 @@ def test_water_does_not_climb_to_somebody_who_jumps(foot, wet):
 def test_a_figure_that_the_frame_cuts_off_wades_only_if_that_is_its_foot(right, wet):
     water = flood(yard(figure=np.s_[60:, 300:right], foot=SIZE[0]))
     assert water[-6:, 306:318].mean() == pytest.approx(wet, abs=0.1)
+
+
+@pytest.mark.parametrize(("depth", "hides"), [(0.6, 1), (0.85, 0)])
+def test_a_post_hides_a_fire_only_if_it_stands_in_front_of_it(depth, hides):
+    layers, post = yard(POST).layers, np.zeros(SIZE, np.float32)
+    post[POST] = 1
+    layers = replace(layers, figures=(Figure(-1, post, 200 / SIZE[0], THING),))
+    at = SimpleNamespace(hiding=lambda site: layers.hiding(site.depth * SIZE[0]))
+    site = replace(Site(0.14, depth, 0.2, 0.3, 1), depth=depth)
+    assert _in_front(at, site, 0.2)[POST].mean() == pytest.approx(hides, abs=0.05)
 
 
 def test_a_post_is_mirrored_from_its_own_foot():

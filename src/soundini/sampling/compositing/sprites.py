@@ -158,9 +158,7 @@ class SpriteCompositor:
         def composite() -> Frame:
             picture = scene.picture
             for layer, site in layers:
-                hidden = at.hiding(replace(site, depth=site.depth - self._leeway))
-                if self._leeway:
-                    hidden = _with_riders(hidden, at.hiding(replace(site, depth=0)))
+                hidden = _in_front(at, site, self._leeway)
                 picture = add_layer(scene, picture, layer, _without_holes(hidden))
             if spills:
                 return at.with_scene(picture, None)
@@ -168,6 +166,14 @@ class SpriteCompositor:
             return at.with_scene(picture, scene.matte)
 
         return composite
+
+
+def _in_front(at: CuedFrame, site: Site, leeway: float) -> np.ndarray:
+    """Return what hides a site. Only figures get the leeway, since a thing that stands behind it will not come forward."""
+    if not leeway:
+        return at.hiding(site)
+    near, figures = (at.hiding(replace(site, depth=depth)) for depth in (site.depth - leeway, 0))
+    return np.maximum(at.hiding(site), _with_riders(np.minimum(near, figures), figures))
 
 
 def _with_riders(hidden: np.ndarray, figures: np.ndarray) -> np.ndarray:

@@ -103,7 +103,8 @@ class Sam:
 
     def encode(self, picture: np.ndarray, side: int = SIDE) -> Encoded:
         """Encode a ``uint8`` picture of any size. A smaller side, a multiple of 64, is quicker and coarser."""
-        square = shrink(picture, (min(side, self._side),) * 2)
+        side = min(side, self._side)
+        square = shrink(picture, (side, side))
         key = hashlib.blake2b(square.tobytes()).digest()
         encoded = self._encoded.get(key) or self._encode(square)
         self._encoded = dict([*self._encoded.items(), (key, encoded)][-_KEPT:])

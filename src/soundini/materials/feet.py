@@ -37,10 +37,14 @@ class Feet:
         if not (at.placement.spills and deepest.any()):
             return cls(scene, contact, matte)
         above = contact - np.arange(height)[:, None]
-        is_low = (above > 0) & (above < height * deepest + 1) & (contact < height)
+        is_low = (above > 0) & (above < height * deepest + 1)
         # Only a hard edge of the matte is the outline of something. A feather is not.
         below = np.minimum(contact + 3, height - 1).astype(np.intp)
         solid = np.take_along_axis(matte[:, :: scene.layers.step], below, 0) > 0.75
+        # A foot that the frame cuts off has the surface only beside it.
+        lowest = matte[-1:, :: scene.layers.step]
+        beside = cv2.dilate(lowest, np.ones((1, lowest.size // 8 | 1), np.uint8)) > 0.75
+        solid = np.where(contact < height, solid, beside)
         low = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
         low = cv2.resize(low, scene.size[::-1])
         return cls(scene, contact, np.maximum(matte, low))

@@ -39,6 +39,7 @@ def arrive(visit, server):
         visitor = visit(has_torch=True, **SCREENS[screen])
         if visitor.page.evaluate("fetch('/api/v1/clip').then(x => x.json())")["state"] != "ready":
             paper_factory.import_tiny_clip(server.folder)
+        server.forget_samples()
         return visitor
 
     return arrive

@@ -98,6 +98,7 @@ def test_a_description_becomes_a_picture(visit, server, media, axe):
         visitor.click("Download CLIP")
         page.get_by_text("The model could not be downloaded").wait_for()
         paper_factory.import_tiny_clip(server.folder)
+    server.forget_samples()
     with server.holding():
         visitor.click("Make it")
         page.locator(".stage .forming").wait_for(timeout=LONG)

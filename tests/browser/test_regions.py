@@ -97,6 +97,7 @@ def open_way(visitor, server, way, effect="sea"):
     else:
         if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
             paper_factory.import_tiny_clip(server.folder)
+        server.forget_samples()
         visitor.take("sea")
         visitor.set(*TINY, "window.rate=2")
     visitor.go_to(3)

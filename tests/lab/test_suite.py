@@ -181,13 +181,13 @@ def test_silent_sounds_are_refused(tmp_path):
 
 
 def test_each_weight_file_is_hashed_once_for_all_jobs_of_a_pack(monkeypatch):
-    read, file_hash = Counter(), packs.file_hash
+    read, weights_hash = Counter(), packs.weights_hash
 
     def counted(path):
         read[path] += 1
-        return file_hash(path)
+        return weights_hash(path)
 
-    monkeypatch.setattr(packs, "file_hash", counted)
+    monkeypatch.setattr(packs, "weights_hash", counted)
     models = ModelCache(only_last=True)
     first = made_by(request(), models)["weights"]
     assert made_by(request("seed=3"), models)["weights"] == first

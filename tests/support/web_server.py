@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import runpy
+import shutil
 import signal
 import subprocess
 import sys
@@ -59,6 +60,12 @@ class Server:
         assert self.process.stdout is not None
         self.process.stdout.close()
         return code
+
+    def forget_samples(self) -> None:
+        """Keep a test from finding what another has sampled of the same clip."""
+        for pattern in ("clip-*", "canvas-*"):
+            for entry in (self.folder / "objects").glob(pattern):
+                shutil.rmtree(entry, ignore_errors=True)
 
     @contextmanager
     def holding(self, window=0):

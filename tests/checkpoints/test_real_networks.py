@@ -105,7 +105,7 @@ def towers(imported):
     embed = cache(towers.embed_text)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(towers, "embed_text", lambda texts: embed(tuple(texts)).clone())
-        patch.setattr(ClipTowers, "from_folder", lambda _: towers)
+        patch.setattr(ClipTowers, "from_folder", lambda _, **__: towers)
         yield towers
 
 

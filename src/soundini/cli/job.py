@@ -265,6 +265,8 @@ def _watch(
     preview: PreviewFile,
     doubts: Sequence[Message],
 ) -> FileDone:
+    from soundini.scene.large_parser import unload_network
+
     print_mattes(edit.request, covers_ground=edit.covers_ground)
     print_sounds(edit, doubts)
     told = edit.warnings
@@ -272,6 +274,8 @@ def _watch(
     is_timed = not (edit.steps and edit.request.recipe.window.is_pipeline)
     if is_timed:
         _print_time(edit, console)
+    else:
+        unload_network()  # the mattes are in the store, and sampling needs the room
     end: EditDone | None = None
     done: FileDone | None = None
     with (

@@ -5,10 +5,11 @@ The head is trained as ``Head`` of ``bench/train_large_parser.py``.
 
 import re
 from collections.abc import Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from math import isqrt, sqrt
 from pathlib import Path
 from typing import NamedTuple
+from weakref import proxy
 
 import cv2
 import numpy as np
@@ -126,7 +127,8 @@ class LargeNetwork:
             graph = Graph(weights, narrow.channels)
             hidden = graph.gelu(graph.conv(graph.input, "shift.0", pads=(0, 0, 0, 0)))
             self._shift = Network(graph, graph.conv(hidden, "shift.2"))
-        self._encoded = lru_cache(KEPT)(self._encode)
+        # A cache of a bound method would keep the network alive until the next garbage collection.
+        self._encoded = lru_cache(KEPT)(partial(LargeNetwork._encode, proxy(self)))
 
     def encode(self, picture: np.ndarray, patches: int = PATCHES) -> Patches:
         return self._encoded(picture.tobytes(), picture.shape, patches)

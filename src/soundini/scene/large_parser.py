@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Sequence
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 
 import cv2
@@ -14,7 +14,6 @@ from soundini.base.dnn import logit, softmax
 from soundini.base.files import file_hash
 from soundini.base.pixels import smoothstep
 from soundini.base.resize import shrink
-from soundini.media.file_cache import once_per_file
 from soundini.models.config import embedded_folder
 from soundini.models.store import LARGE_PARSER, converted_file
 from soundini.scene.figures import SMALLEST, pieces
@@ -140,6 +139,16 @@ def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
     return parts
 
 
-@once_per_file(1)
+def unload_network() -> None:
+    """Free the memory of DINOv2 until it is needed again."""
+    _load_network.cache_clear()
+
+
 def _network(weights: Path) -> LargeNetwork:
+    status = weights.stat()
+    return _load_network(weights, (status.st_size, status.st_mtime_ns))
+
+
+@lru_cache(1)
+def _load_network(weights: Path, _version: object) -> LargeNetwork:
     return LargeNetwork(Backbone(weights), HEAD_FILE)

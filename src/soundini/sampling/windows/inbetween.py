@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import reduce
-from itertools import pairwise
+from itertools import islice, pairwise
 
 import torch
 from torch import Tensor
@@ -77,7 +77,7 @@ def morph_layers(
         keyframes: ``[K, 5, H, W]``: the premultiplied colour, the gain or the alpha, and the cover.
     """
     layers, count = keyframes.split(1), len(motion) + 1
-    contrasts = torch.stack([contrast_of(band) for band in bands_of(keyframes[:, :3])[:2]])
+    contrasts = torch.stack([*map(contrast_of, islice(bands_of(keyframes[:, :3]), 2))])
     for k, (start, end) in enumerate(zip(rows, [*rows[1:], count], strict=True)):
         morph = None
         backs = paths(motion, min(end, count - 1), start)
@@ -110,7 +110,7 @@ def _morph(earlier: Tensor, later: Tensor, back: Tensor, flow: FlowEstimator) ->
 
 def _restored(colours: Tensor, contrasts: Tensor) -> Tensor:
     """Restore the fine detail that a cross-fade averages away, up to the contrast that each band has in the keyframes."""
-    for band, wanted in zip(bands_of(colours), contrasts, strict=False):
+    for wanted, band in zip(contrasts, bands_of(colours), strict=False):
         colours = colours + band * ((wanted / contrast_of(band)).clamp(1, _RESTORED) - 1)
     return colours
 
@@ -149,14 +149,13 @@ def keyframe_pairs(pairs: FlowPairs, keyframes: Sequence[int]) -> FlowPairs:
     return reduce(FlowPairs.followed_by, each, pairs.window(0, 1))
 
 
-def bands_of(layers: Tensor) -> list[Tensor]:
+def bands_of(layers: Tensor) -> Iterator[Tensor]:
     """Split layers into bands that add up to them: the finest detail first, and their broad colours last."""
-    bands = []
     for width in _BANDS:
         smooth = blurred(layers, width * max(layers.shape[-2:]))
-        bands.append(layers - smooth)
+        yield layers - smooth
         layers = smooth
-    return [*bands, layers]
+    yield layers
 
 
 def contrast_of(band: Tensor) -> Tensor:

@@ -20,3 +20,11 @@ def test_every_dependency_has_a_tested_version_that_it_allows():
             (tested,) = pins[canonicalize_name(need.name)].specifier
             assert tested.operator == "=="
             assert need.specifier.contains(tested.version), need
+
+
+def test_open_clip_stays_at_the_major_version_whose_layers_we_run_by_name():
+    extras = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"][
+        "optional-dependencies"
+    ]
+    needs = [x for x in map(Requirement, chain(*extras.values())) if x.name == "open_clip_torch"]
+    assert {need.specifier.contains("5.0") for need in needs} == {False}

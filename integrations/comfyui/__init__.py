@@ -1,6 +1,7 @@
 """Nodes for ComfyUI: edit a video by a sound, classify a sound, and mask parts of a scene by name."""
 
 import logging
+import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import cache, lru_cache
@@ -53,8 +54,10 @@ _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
 _PREVIEW = 512
 """Longest side in pixels of the previews."""
-_EMBEDDED_BYTES = 4 * 2**30
-"""GPU memory to free for following, or sampling with the embedded models: ample, not measured. Other packs get all."""
+_PREVIEW_SHARE = 0.08
+"""Most of the time that they may take."""
+_SMALL_BYTES = 4 * 2**30
+"""GPU memory to free for following, or sampling with the models for laptops: ample, not measured. Other packs get all."""
 _ALL_BYTES = 1e30
 
 
@@ -150,6 +153,7 @@ class EditBySound:
                 effect=chosen,
             )
             bar, steps, step, done = comfy.utils.ProgressBar(len(source)), 0, 0, 0
+            preview = _Preview()
             with closing(events):
                 for event in events:
                     comfy.model_management.throw_exception_if_processing_interrupted()
@@ -158,7 +162,7 @@ class EditBySound:
                         steps = event.steps
                     elif isinstance(event, StepDone):
                         step = event.step
-                        picture = ("JPEG", Image.fromarray(event.preview), _PREVIEW)
+                        picture = preview.of(event)
                     elif isinstance(event, FrameDone):
                         i, done = event.index, event.index + 1
                         change = event.rgb.astype(np.float32) - source[i]
@@ -167,6 +171,20 @@ class EditBySound:
                         colours[i], alpha[i] = rgba[..., :3], rgba[..., 3]
                     bar.update_absolute(step + done, steps + len(source), picture)
             return edited.clamp_(0, 1), alpha, colours
+
+
+class _Preview:
+    """Shows steps as they will look in the frame. Compositing one takes as long as a step, so most are left out."""
+
+    def __init__(self) -> None:
+        self._due = 0.0
+
+    def of(self, event: StepDone) -> tuple[str, Image.Image, int] | None:
+        if (began := time.monotonic()) < self._due:
+            return None
+        picture = event.in_scene()[1] if event.in_scene else event.preview
+        self._due = began + (time.monotonic() - began) / _PREVIEW_SHARE
+        return "JPEG", Image.fromarray(picture), _PREVIEW
 
 
 class HearSound:
@@ -250,7 +268,7 @@ def _editor(models: str, recipe: Recipe, keep_loaded: bool) -> Iterator[SoundEdi
     if models == READY_PACK or not is_sampled(recipe, models):
         yield SoundEditor.from_pretrained(models) if models == READY_PACK else _drawing_editor()
         return
-    needed = _EMBEDDED_BYTES if models == "embedded" else _ALL_BYTES
+    needed = _SMALL_BYTES if models in ("embedded", *LAPTOP_PACKS) else _ALL_BYTES
     comfy.model_management.free_memory(needed, comfy.model_management.get_torch_device())
     try:
         yield _sampling_editor(models)
@@ -272,7 +290,7 @@ def _following_on_gpu(recipe: Recipe) -> Recipe:
     device = comfy.model_management.get_torch_device()
     if device.type != "cuda" or load_network() is None:
         return recipe
-    comfy.model_management.free_memory(_EMBEDDED_BYTES, device)
+    comfy.model_management.free_memory(_SMALL_BYTES, device)
     return recipe.replace(compute__device=str(device))
 
 

@@ -216,3 +216,24 @@ def test_a_curve_that_cannot_be_read_names_the_cell(tmp_path, text, words):
 def test_a_curve_may_have_units_and_its_lines_any_order(tmp_path):
     (tmp_path / "a.csv").write_text("Time (s);Value [%]\n1;100%\n0;0%\n0,5;50 %\n")
     assert read_curve(tmp_path / "a.csv") == [(0, 0), (0.5, 0.5), (1, 1)]
+
+
+@pytest.mark.parametrize(
+    ("text", "lost"),
+    [
+        ("time,heard_as\n0,0s:fire,1s:rain\n", "1s:rain"),
+        ("time,value\n0,1\n1,0,75\n", "75"),
+        ("time;notes\n0;a;b\n", "b"),
+    ],
+)
+def test_a_cell_beyond_the_last_column_is_refused(text, lost):
+    with pytest.raises(ValueError, match=f"line .: '{lost}' is beyond the last column.*quotes"):
+        parse_table(text, "time")
+
+
+def test_empty_surplus_cells_and_line_breaks_within_a_cell_are_harmless():
+    table = parse_table('class,phrases\nFrog,"wet\nmoss", ,\nDog,sand\n', "class")
+    assert table == [
+        (3, {"class": "Frog", "phrases": "wet moss"}),
+        (4, {"class": "Dog", "phrases": "sand"}),
+    ]

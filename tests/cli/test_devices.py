@@ -8,6 +8,7 @@ import torch
 import media_factory as make
 from soundini.cli import doctor
 from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.scene.objects.following import ObjectNetwork
 from soundini.web.form import EditForm
 from soundini.web.service import EditService
@@ -53,8 +54,7 @@ def test_mattes_of_one_device_are_not_taken_for_anothers(tmp_path, monkeypatch, 
 )
 def test_doctor_tries_a_device_against_the_cpu(monkeypatch, seconds, factor, advice):
     times, factors, output = iter((1, seconds)), iter((1, factor)), UNetDenoiser.output
-    monkeypatch.setattr("soundini.sampling.cost.time_network", lambda _: (next(times), 32))
-    monkeypatch.setattr("soundini.sampling.trial.try_loop", lambda _: [])
+    monkeypatch.setattr("soundini.sampling.trial.try_loop", lambda _: (next(times), []))
     monkeypatch.setattr(UNetDenoiser, "output", lambda *given: output(*given) * next(factors))
     assert advice in doctor.against_cpu("debug", "cpu:0")
 
@@ -65,3 +65,15 @@ def test_a_device_that_fails_only_in_the_loop_is_not_advised(monkeypatch):
     step, errors = pipeline_soundini.ddpm_step, [0, 0, 1, 1]
     monkeypatch.setattr(pipeline_soundini, "ddpm_step", lambda *x: step(*x) + errors.pop(0))
     assert "other results" in doctor.against_cpu("debug", "cpu:0")
+
+
+@pytest.mark.long
+def test_doctor_tries_and_forecasts_the_prior_of_the_pipeline(run, installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+    tried = []
+    monkeypatch.setattr(
+        "soundini.sampling.trial.try_loop", lambda pack: tried.append(pack.denoiser) or (1, [])
+    )
+    assert "agrees" in doctor.against_cpu("paper-small", "cpu:0")
+    assert [type(each) for each in tried] == [SlimDenoiser] * 2
+    assert "100 frames, preset pipeline" in run("doctor", "--models", "paper-small")[1]

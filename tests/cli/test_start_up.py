@@ -1,5 +1,6 @@
 """What a command imports before it works: slow libraries only where they are used."""
 
+import os
 import subprocess
 import sys
 
@@ -52,3 +53,17 @@ def test_an_edit_imports_only_what_it_uses_and_nothing_that_windows_lacks(video,
     seen = imported(*asked, before=AS_ON_WINDOWS)
     assert out.stat().st_size > 0
     assert seen == {"torch", "diffusers", "cv2", "av", "numpy"}
+
+
+@pytest.mark.parametrize(
+    ("own", "spins"),
+    [({}, "3000"), ({"OMP_WAIT_POLICY": "ACTIVE"}, None), ({"GOMP_SPINCOUNT": "7"}, "7")],
+)
+def test_a_users_way_of_waiting_is_not_overruled(run, monkeypatch, own, spins):
+    names = "OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME"
+    monkeypatch.setattr(
+        os, "environ", {n: x for n, x in os.environ.items() if n not in names} | own
+    )
+    run("effects")
+    assert os.environ.get("GOMP_SPINCOUNT") == spins
+    assert ("OMP_WAIT_POLICY" in os.environ) == (spins != "7")

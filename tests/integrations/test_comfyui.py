@@ -14,6 +14,7 @@ import torch
 import media_factory as make
 from soundini import MaskError, MediaError, SoundEditor, load_preset
 from soundini.effects.registry import all_effects
+from soundini.events import StepDone
 from soundini.media.synthetic.sounds import shower
 from soundini.models.pack import embedded_pack
 from soundini.models.store import LARGE_PARSER, converted_file
@@ -173,6 +174,19 @@ def test_sampling_asks_comfyui_for_memory_and_returns_it(nodes, comfy, inputs):
     assert comfy.freed == [(1e30, "cpu")] * 3
     assert comfy.emptied == 3
     assert comfy.loaded == [("debug", "cpu")] * 2, "loaded again once they were let go"
+
+
+def test_a_small_pack_leaves_comfyui_its_models(nodes, comfy, inputs):
+    comfy.cancelled = True
+    with pytest.raises(StoppedError):
+        edit(nodes, *inputs, preset="pipeline")
+    assert comfy.freed == [(4 * 2**30, "cpu")]
+
+
+def test_a_preview_shows_the_frame_and_not_the_crop(module):
+    frame, crop = np.zeros((48, 64, 3), np.uint8), np.zeros((8, 8, 3), np.uint8)
+    step = StepDone(0, 1, 2, {}, crop, in_scene=lambda: (0, frame))
+    assert module._Preview().of(step)[1].size == (64, 48)
 
 
 def test_hear_gives_a_value_for_each_frame(nodes, inputs, module, monkeypatch):

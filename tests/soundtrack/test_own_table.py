@@ -5,6 +5,7 @@ import pytest
 from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
 from soundini.hearing.ear import embedded_ear
+from soundini.hearing.table import read_table
 from soundini.media.synthetic import sounds
 from soundini.soundtrack.hearing import check_table, hear
 
@@ -26,6 +27,8 @@ def test_an_effect_may_be_spelt_as_in_an_option(word, effect):
     [
         ("class,effect\nDog,firewroks\n", "firewroks.*fireworks"),
         ("class,effects\nDog,fire\n", "no column effect;"),
+        ("class,phrases\nFrog,a swamp, with green water\n", "beyond the last column"),
+        ("class,phrases\nFrog,moss\nFrog,slime\n", "line 3: an earlier line has 'Frog'"),
     ],
 )
 def test_a_typing_error_is_refused_unless_a_stored_recipe_has_it(text, words):
@@ -35,3 +38,10 @@ def test_a_typing_error_is_refused_unless_a_stored_recipe_has_it(text, words):
         hear(sounds.crackle(1.0), embedded_ear(), SoundConfig(table=text)).main_class.effect
         == "fire"
     )
+
+
+def test_new_phrases_keep_the_kind_of_picture_and_color_is_understood():
+    check_table(text := "class,phrases,color\nFire,blue gas flames,0 0 1\n")
+    own, shipped = read_table(text)["Fire"], read_table()["Fire"]
+    assert (own.phrases, own.colour) == (("blue gas flames",), (0, 0, 1))
+    assert (own.picture, own.motion, own.parts) == ("fire", shipped.motion, shipped.parts)

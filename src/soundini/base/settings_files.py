@@ -1,6 +1,7 @@
 """Read settings that people write: JSON, YAML, tables, numbers, times, yes and no. Sizes are limited."""
 
 import csv
+import io
 import json
 import logging
 import math
@@ -138,7 +139,7 @@ def parse_yaml(text: str) -> Any:
 
 
 def parse_table(
-    text: str, column: str, *, units: bool = False
+    text: str, column: str, *, units: bool = False, drops_surplus: bool = False
 ) -> list[tuple[int, dict[str, str]]] | None:
     """Parse a table as spreadsheets save it.
 
@@ -148,17 +149,18 @@ def parse_table(
         text: the whole table. Lines above the header are ignored.
         column: name of a column that the table must have, in lower case.
         units: ignore brackets at the end of the columns' names, as in ``Time (s)``.
+        drops_surplus: ignore cells beyond the last column. Stored recipes may hold tables that have some.
 
     Returns:
         The line number of each row, and its non-empty cells by the name of their column in lower case. None if the column is
         missing.
 
     Raises:
-        ValueError: two columns have the same name.
+        ValueError: two columns have the same name, or a row has more cells than there are columns.
     """
     try:
         for delimiter in ",;\t":
-            if (table := _table_with(text, delimiter, column, units)) is not None:
+            if (table := _table_with(text, delimiter, column, units, drops_surplus)) is not None:
                 return table
     except csv.Error as error:  # a cell of over 131,072 characters
         raise ValueError(str(error)) from None
@@ -166,9 +168,9 @@ def parse_table(
 
 
 def _table_with(
-    text: str, delimiter: str, column: str, units: bool
+    text: str, delimiter: str, column: str, units: bool, drops_surplus: bool
 ) -> list[tuple[int, dict[str, str]]] | None:
-    rows = csv.reader(text.split("\n"), delimiter=delimiter)
+    rows = csv.reader(io.StringIO(text), delimiter=delimiter)
     for head in rows:
         names = [_UNIT.sub("", name) if units else name for name in head]
         names = [name.strip().lower().replace(" ", "_") for name in names]
@@ -183,6 +185,16 @@ def _table_with(
                 )
             table = []
             for row in rows:
+                surplus = next(filter(None, map(str.strip, row[len(names) :])), "")
+                if surplus and not (drops_surplus or row[0].lstrip().startswith("#")):
+                    values = {"line": rows.line_num, "cell": surplus, "sign": delimiter}
+                    raise ValueError(
+                        Message(
+                            "line {line}: {cell!r} is beyond the last column; "
+                            "put a cell that contains {sign!r} in double quotes",
+                            values,
+                        )
+                    )
                 cells = dict(zip(names, map(_unquoted, row), strict=False))
                 filled = {n: c for n, c in cells.items() if n and c}
                 if filled:
@@ -192,8 +204,8 @@ def _table_with(
 
 
 def _unquoted(cell: str) -> str:
-    """Return a cell without the quotes in which Windows copies a path."""
-    cell = cell.strip()
+    """Return a cell in one line, and without the quotes in which Windows copies a path."""
+    cell = re.sub(r"\s*\n\s*", " ", cell.strip())
     in_quotes = len(cell) > 2 and cell[0] == cell[-1] == '"' and cell.count('"') == 2
     return cell[1:-1] if in_quotes else cell
 

@@ -75,6 +75,7 @@ class Doctor:
             _print_row("Apple's GPU", against_cpu(sampling, "mps"))
         for name in dict.fromkeys((self.models, sampling)):
             pack = load_pack(name, device=device, dtype=pick_dtype("auto", device))
+            pack = pack.with_prior_for(pipeline=True)
             _weights(pack)
             _speed(pack)
         return 0
@@ -150,21 +151,23 @@ def against_cpu(models: str, name: str) -> str:
     """Run the networks, their gradients and two steps of the loop on a device and on the CPU, and say which to use."""
     import torch
 
+    from soundini.base.boxes import round_side
     from soundini.paper.arithmetic import check_sampling
-    from soundini.sampling.cost import time_network
+    from soundini.sampling.cost import TIMED_SIDE
     from soundini.sampling.packs import load_pack
     from soundini.sampling.trial import try_loop
 
     def trial(device: str) -> tuple[float, list[torch.Tensor]]:
         check_sampling(torch.device(device))
-        pack = load_pack(models, device=device)
-        seconds, side = time_network(pack.denoiser)
+        pack = load_pack(models, device=device).with_prior_for(pipeline=True)
+        side = round_side(TIMED_SIDE, pack.denoiser.stride)
         noise = torch.randn(1, 3, side, side, generator=torch.Generator().manual_seed(0))
         frames = noise.to(device).requires_grad_()
         views = torch.nn.functional.interpolate(frames, pack.joint.image_size)
         outputs = pack.denoiser.output(frames, 500), pack.joint.embed_images(views)
         gradients = [torch.autograd.grad(one.exp().sum(), frames)[0] for one in outputs]
-        return seconds, [one.detach().cpu() for one in (*outputs, *gradients, *try_loop(pack))]
+        seconds, sampled = try_loop(pack)
+        return seconds, [one.detach().cpu() for one in (*outputs, *gradients, *sampled)]
 
     usual, expected = trial("cpu")
     try:
@@ -251,10 +254,10 @@ def _chosen(found: object, otherwise: str) -> str:
 def _speed(pack: ModelPack) -> None:
     """Print how the pack computes here, and how long sampling takes."""
     from soundini.base.memory import free_bytes
-    from soundini.config.presets import load_preset, preset_of
+    from soundini.config.presets import PIPELINE, load_preset, preset_of
     from soundini.sampling.cost import forecast
 
-    preset = preset_of(pack.name)
+    preset = PIPELINE if pack.name == SMALL_PACK else preset_of(pack.name)
     recipe = load_preset(preset)
     compute, seconds = forecast(pack, recipe, frames=100)
     print("speed")

@@ -61,6 +61,8 @@ Command = (
 DESCRIPTION = "Edit a video so that it follows a sound: by the paper's method, with materials, or with effects."
 INTERRUPTED = 130
 _KINDS = {"INT": "a whole number", "FLOAT": "a number, such as 0.5"}
+_WAITING = {"OMP_WAIT_POLICY": "PASSIVE", "GOMP_SPINCOUNT": "3000", "KMP_BLOCKTIME": "0"}
+"""How OpenMP's threads wait. So many spins bridge the gap between two operations."""
 NEW_OBJECTS = 50_000
 """Number of new objects after which Python looks for garbage."""
 
@@ -80,9 +82,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         warnings.simplefilter("ignore")  # warnings of libraries are for programmers, not for users
     # Threads of torch and NumPy that wait must not keep cores busy. Both read these once, when they are imported.
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # 2**16 cycles
-    os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
-    os.environ.setdefault("GOMP_SPINCOUNT", "3000")  # bridges the gap between two operations
-    os.environ.setdefault("KMP_BLOCKTIME", "0")
+    if os.environ.keys().isdisjoint(_WAITING):  # each of them would overrule a user's other one
+        os.environ.update(_WAITING)
     # Importing torch makes many objects that stay, and the collector would look through them again and again.
     gc.set_threshold(NEW_OBJECTS)
     atexit.register(gc.freeze)

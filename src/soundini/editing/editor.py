@@ -32,7 +32,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import planning
 from soundini.editing.models import load_with_objects
 from soundini.editing.source import open_source
-from soundini.editing.warnings import unused_options
+from soundini.editing.warnings import warnings_of
 from soundini.editing.way import choose_ways, with_names_resolved
 from soundini.errors import ConfigError, Message, needing_torch
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, TemporalFigures
@@ -285,10 +285,10 @@ class SoundEditor:
             settings = settings.replace(joint__sound_encoder=self._sound_encoder)
         array = None if mask is None else as_mask(mask, rgb.shape[:3])
         request = array_request(settings, asked, models)
-        notes: list[Message] = list(pack.substitutes())
+        notes: list[Message] = []
         work = planning(request, clip, [(placed, None)], lambda: pack, notes, self.terms, array)
-        _, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
-        for note in (*notes, *unused_options(planned, asked)):
+        request, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
+        for note in warnings_of([planned], request, notes):
             warnings.warn(str(note), EditWarning, stacklevel=2)
         warp_error = LazyWarpError() if planned.sampler is None and len(rgb) > 1 else None
         for event in run_passes([planned], rgb):

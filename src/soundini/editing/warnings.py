@@ -1,6 +1,6 @@
 """Warn that a pass may not do what its user expects, one line each."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
 
@@ -45,6 +45,15 @@ _NOT_OF_PIPELINE = {
     *("guidance.flow_ramp", "guidance.blend_background", "sampling.class_label", "sampling.clip"),
     *("window.overlap", "window.fade", "window.warm"),
 }
+
+
+def warnings_of(
+    passes: Sequence[Pass], request: EditRequest, notes: Iterable[Message]
+) -> tuple[Message, ...]:
+    """Return all that is known to be doubtful before an edit runs. Every entrance reports this list."""
+    surprising = (x for number, one in enumerate(passes) for x in surprises(one, request, number))
+    silent = (message for one in passes for message in silences(one))
+    return tuple(dict.fromkeys((*notes, *surprising, *silent)))
 
 
 def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]:

@@ -142,23 +142,37 @@ def read_table(own: str = "", effect_named: Callable[[str], str] = str) -> Mappi
                 )
             table[name] = _parse(line, cells, shipped[name], effect_named)
     except ValueError as error:
-        raise ConfigError(
-            "the table of sounds cannot be read: {why}; correct it", why=message_of(error)
-        ) from None
+        raise _unreadable(error) from None
     return MappingProxyType(table)
 
 
-def check_columns(own: str) -> None:
-    """Refuse a column whose name is nearly one of :data:`COLUMNS`. Other columns may hold the user's notes."""
-    for _, cells in _rows(own):
-        for column in cells.keys() - COLUMNS:
-            for meant in get_close_matches(column, set(COLUMNS) - cells.keys(), 1, 0.8):
-                why = Message("it has no column {column}", {"column": meant})
-                raise ConfigError("the table of sounds cannot be read: {why}; correct it", why=why)
+def check_typing(own: str) -> None:
+    """Refuse what :func:`read_table` passes over: surplus cells, repeated classes and misspelt columns.
+
+    Stored recipes may have those, and have to run. Columns with other names may hold the user's notes.
+    """
+    seen: set[str] = set()
+    try:
+        for line, cells in _rows(own, drops_surplus=False):
+            for column in cells.keys() - COLUMNS:
+                for meant in get_close_matches(column, set(COLUMNS) - cells.keys(), 1, 0.8):
+                    raise ValueError(Message("it has no column {column}", {"column": meant}))
+            if (name := cells["class"]) in seen:
+                values = {"line": line, "name": name}
+                raise ValueError(Message("line {line}: an earlier line has {name!r} too", values))
+            seen.add(name)
+    except ValueError as error:
+        raise _unreadable(error) from None
 
 
-def _rows(text: str) -> list[tuple[int, dict[str, str]]]:
-    rows = parse_table(text, "class") if text else []
+def _unreadable(error: ValueError) -> ConfigError:
+    return ConfigError(
+        "the table of sounds cannot be read: {why}; correct it", why=message_of(error)
+    )
+
+
+def _rows(text: str, *, drops_surplus: bool = True) -> list[tuple[int, dict[str, str]]]:
+    rows = parse_table(text, "class", drops_surplus=drops_surplus) if text else []
     if rows is None:
         raise ValueError(Message("it has no column {column}", {"column": "class"}))
     for line, cells in rows:
@@ -166,6 +180,8 @@ def _rows(text: str) -> list[tuple[int, dict[str, str]]]:
             raise ValueError(
                 Message("line {line} has no {column}", {"line": line, "column": "class"})
             )
+        if "color" in cells:  # as the settings of effects spell it
+            cells.setdefault("colour", cells.pop("color"))
     return rows
 
 
@@ -184,6 +200,9 @@ def _parse(
     look = shipped if shipped and not phrases else Look(phrases, ("ground",), MOTIONS["still"])
     effect = cells.get("effect", SAMPLED).lower()
     effect = effect if effect in (SAMPLED, NO_EFFECT) else effect_named(effect)
+    if shipped and phrases and _keeps_kind(cells, shipped, effect):
+        look = Look(phrases, shipped.parts, shipped.motion)
+        cells = cells | {"picture": shipped.picture}
     parts = words("parts", PARTS) or look.parts
     motion = next((MOTIONS[name] for name in words("motion", MOTIONS)), look.motion)
     picture = _default_picture(effect, parts, motion)
@@ -205,6 +224,12 @@ def _parse(
         name=cells["class"],
         effect=effect,
     )
+
+
+def _keeps_kind(cells: Mapping[str, str], shipped: SoundClass, effect: str) -> bool:
+    """Return whether a row only gives new phrases to a sampled picture. Blue flames are still a fire."""
+    is_sampled = shipped.picture not in ("drawn", "other") and effect in (SAMPLED, shipped.effect)
+    return is_sampled and cells.keys().isdisjoint(("parts", "motion", "picture"))
 
 
 def _default_picture(effect: str, parts: Sequence[str], motion: MaterialMotion) -> str:

@@ -10,6 +10,7 @@ from functools import partial
 import numpy as np
 import torch
 
+from soundini.base.boxes import round_side
 from soundini.base.memory import FREE_FRACTION, free_bytes
 from soundini.config.presets import override, setting
 from soundini.config.recipe import ComputeConfig, Recipe
@@ -20,12 +21,16 @@ from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.loop.footprint import Footprint, footprint
 from soundini.paper.loop.stages import stages_of
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.kinds import KINDS
+from soundini.paper.pipeline.stages import plan_stages
+from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.stored import StoredResults
 from soundini.sampling.windows.dispatch import method_of
 from soundini.sampling.windows.method import SOUNDINI
-from soundini.sampling.windows.plan import PlanEntry, Window, place_keyframes
+from soundini.sampling.windows.plan import PlanEntry, Window, place_keyframes, stride_at
 from soundini.sampling.windows.sampler import Sampler
-from soundini.sampling.windows.step_costs import chain_cost
+from soundini.sampling.windows.step_costs import chain_cost, pipeline_step_costs
 from soundini.sampling.windows.store import Progress
 from soundini.sampling.windows.stored_sample import models_of
 
@@ -39,6 +44,7 @@ TIMED_SIDE = 96
 """Side of the timed pictures in pixels, before it is rounded up to the network's stride."""
 _TIMED_RUNS = 3
 _TIMED_VIEWS = 8
+_USUAL_RATE = 24
 _FRAME_BYTES, _FRAME_COST = 300, 0.4
 """What the pipeline takes to prepare and composite any frame, for a pixel of its crop: bytes, and units of step costs."""
 
@@ -55,6 +61,8 @@ def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfi
     steps = SOUNDINI.evaluations(recipe, pack)
     if pack.samples_materials:  # one material serves all frames
         return chosen.compute, _time_views(pack, recipe) * steps
+    if recipe.window.is_pipeline:
+        return chosen.compute, _time_clip(pack) * _pipeline_cost(pack, recipe, frames, side)
     seconds, timed_side = time_network(pack.denoiser)
     window = recipe.window
     if window.chained:
@@ -67,6 +75,19 @@ def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfi
     overlapped = frames * window.frames / (window.frames - window.overlap)
     scale = _GUIDANCE * (side / timed_side) ** 2
     return chosen.compute, seconds * scale * steps * overlapped
+
+
+def _pipeline_cost(pack: ModelPack, recipe: Recipe, frames: int, side: int) -> float:
+    """Return the step costs of a sea in some frames of a film at :data:`_USUAL_RATE`."""
+    kind, window, prior = KINDS["water"], recipe.window, pack.denoiser
+    coarse = round_side(recipe.sampling.coarse or side, prior.stride)
+    config = PipelineConfig.from_recipe(recipe)
+    stages = plan_stages(prior, config, (coarse, coarse), (side, side), kind)
+    stride = stride_at(window, _USUAL_RATE)
+    guided = round(window.frames / guided_stride(kind, stride / _USUAL_RATE))
+    work, is_slim = (window.frames, guided, pack.joint.image_size), isinstance(prior, SlimDenoiser)
+    each = sum(pipeline_step_costs(stage, *work, is_slim=is_slim).sum() for stage in stages)
+    return frames * (float(each) / (stride * max(1, window.frames - 1)) + _FRAME_COST * side**2)
 
 
 def _time_views(pack: ModelPack, recipe: Recipe) -> float:

@@ -1,5 +1,6 @@
 """Try a prior on one picture that CLIP names, or a device on two steps of the pipeline."""
 
+import time
 from collections.abc import Generator
 from dataclasses import dataclass
 
@@ -15,6 +16,7 @@ from soundini.paper.geometry import resized
 from soundini.paper.loop.window import WindowInputs, sample_window
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.sampling.cost import TIMED_SIDE, time_network
 from soundini.sampling.windows.method import check_steps
 
 WANTED = "a blazing fire"
@@ -69,14 +71,25 @@ def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Tria
     return Trial(picture, (WANTED, *OTHERS)[int((texts @ seen[0]).argmax())])
 
 
-def try_loop(pack: ModelPack) -> list[torch.Tensor]:
-    """Return two small frames after two steps of the pipeline, or none if the pack cannot run it."""
+def try_loop(pack: ModelPack) -> tuple[float, list[torch.Tensor]]:
+    """Return the seconds of the second of two steps of the pipeline, and its two small frames.
+
+    Of a pack that cannot run it, only the network is timed.
+    """
     if pack.samples_materials:
-        return []
+        return time_network(pack.denoiser)[0], []
     pipe = SoundiniPipeline(pack)
-    pipe.config = pipe.config.replace(size=64, num_inference_steps=2, strength=0.3, views__views=2)
+    pipe.config = pipe.config.replace(size=TIMED_SIDE, num_inference_steps=2, strength=0.3)
     pipe.set_progress_bar_config(disable=True)
     rng = np.random.default_rng(0)
-    video = [rng.integers(256, size=(64, 64, 3), dtype=np.uint8)] * 2
-    noise = rng.normal(0, 0.1, 16_000)
-    return list(pipe(video, noise, np.tri(64), sample_rate=16_000, fps=8, output_type="pt").frames)
+    video = [rng.integers(256, size=(TIMED_SIDE, TIMED_SIDE, 3), dtype=np.uint8)] * 2
+    given = video, rng.normal(0, 0.1, 16_000), np.tri(TIMED_SIDE)
+    ends: list[float] = []  # each step waits for the device, to see that its result is finite
+    result = pipe(
+        *given,
+        sample_rate=16_000,
+        fps=8,
+        output_type="pt",
+        callback_on_step_end=lambda *_: ends.append(time.perf_counter()),
+    )
+    return ends[1] - ends[0], list(result.frames)

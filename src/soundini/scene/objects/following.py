@@ -117,6 +117,11 @@ def load_network(device: str = "auto") -> ObjectNetwork | None:
     return _IN_USE.setdefault((weights, device), ObjectNetwork(weights, device))
 
 
+def lacks_library() -> bool:
+    """Return whether the weights are there, and the installed packages cannot run them."""
+    return converted_file(OBJECTS).is_file() and not can_run_network()
+
+
 def seeker_of(
     network: ObjectNetwork | None, parse: Parse, *, is_quick: bool = False
 ) -> NetworkSeeker | ColourSeeker:

@@ -9,15 +9,8 @@ import media_factory as make
 import paper_factory
 from soundini.media.video import Video
 from thinning import extra
-from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS
+from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, SHADED, TINY
 
-TINY = (
-    *("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1"),
-    *("window.rate=4", "window.frames=3"),
-)
-SHADED = """(shade => shade.checkVisibility() && shade.toDataURL() !== Object.assign(document.createElement("canvas"),
-    { width: shade.width, height: shade.height }).toDataURL())(document.querySelector(".mask-shade"))"""
-"""Whether a region is outlined on the picture."""
 PIXELS = """name => { const canvas = document.querySelector(`.stage .${name}`);
     const pen = Object.assign(document.createElement("canvas"), { width: 32, height: 24 }).getContext("2d");
     pen.drawImage(canvas, 0, 0, 32, 24);
@@ -143,7 +136,8 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     page.locator(".takes [aria-pressed=true]").get_by_text("Take 2").wait_for()
 
     page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
-    page.locator(".save").get_by_text("the sketch").wait_for()
+    page.locator(".generate").get_by_text("Update take").wait_for()  # a fire is sampled again
+    status(visitor, "before your change")
     page.evaluate("sessionStorage.clear()")  # as when the browser is closed
     page.reload()
     takes.first.click()
@@ -154,7 +148,7 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     visitor.set()
     page.reload()
     visitor.click("sea", within=".tiles")
-    status(visitor, "Sketch")
+    status(visitor, "A drawn effect")
     page.locator("[data-state=done] .job-open").first.click()
     assert "Losses that actedsound" in page.locator(".figures").text_content()
     assert visitor.trouble == []
@@ -162,9 +156,11 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
 
 def test_generate_goes_on_with_a_take_that_was_cancelled(arrive, server, field, media):
     visitor = arrive().bring((field, media[1])).set(*TINY, "effect.amount=0.6")
-    visitor.page.get_by_text("Words, and how it differs").click()
+    visitor.page.get_by_text("How it differs").click()
     visitor.page.get_by_text("our small U-Net").wait_for()
-    visitor.page.locator(".is-paper input").fill("lava")
+    visitor.page.locator(".plan button").click()
+    visitor.page.keyboard.type("lava")
+    visitor.click("Paint my words: “lava”")
     with server.holding():
         visitor.page.locator(".generate").click()
         visitor.steps_done()
@@ -186,10 +182,12 @@ def test_an_unsure_sound_is_corrected_beside_generate(arrive, field, media):
     page, guesses = visitor.page, {"engine": 0.3, "sea": 0.25, "rain": 0.2}
 
     def as_engine(route):
-        heard = {"mean": {"none": 0.6}, "undrawn": "Engine", "guesses": guesses, "sure": False}
-        route.fulfill(json=route.fetch().json() | heard)
+        form = route.request.post_data_json
+        (passage,) = route.fetch(post_data=form | {"heard_as": form["heard_as"] or "engine"}).json()
+        others = [{"name": x, "word": x, "picture": x, "share": guesses[x]} for x in guesses]
+        route.fulfill(json=[passage | {"guesses": others, "is_sure": bool(form["heard_as"])}])
 
-    page.route("**/api/v1/heard?*", as_engine)
+    page.route("**/api/v1/plan?*", as_engine)
     visitor.bring((field, media[1]))
     page.locator(".download").get_by_text("Not sure").wait_for()
     assert page.locator(".guesses .chip").all_inner_texts() == [
@@ -197,14 +195,16 @@ def test_an_unsure_sound_is_corrected_beside_generate(arrive, field, media):
     ]
     assert not page.locator(".heard-line").inner_text()
     assert not page.locator(".stage-question").is_visible()
-    assert page.locator(".bar-name").inner_text().lower() == "engine"
+    assert page.locator(".passage b").inner_text() == "engine? → rusty steel plates with rivets"
     visitor.click("Pause")
     status(visitor, "Not generated yet")
     visitor.until(SHADED)
-    page.locator(".guesses [value=sea].chip").click()
+    page.locator(".guesses .chip").nth(1).focus()
+    page.keyboard.press("Enter")
     status(visitor, "Sketch")
     visitor.drawn()
     assert not page.evaluate(SHADED)
+    assert page.locator(".guesses .chip:focus").inner_text().startswith("sea")
     page.unroute_all(behavior="ignoreErrors")
     assert visitor.trouble == []
 

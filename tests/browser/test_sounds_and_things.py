@@ -206,19 +206,3 @@ def test_the_second_guess_is_one_click_away(visit, media, axe, screen):
     visitor.until(f"{DRAFT}.heardAs === 'river'")
     page.unroute_all(behavior="ignoreErrors")
     assert visitor.trouble == []
-
-
-def test_a_guess_keeps_its_button_and_the_focus_when_a_later_analysis_arrives(visit, media):
-    visitor = visit(has_torch=True).bring(media)
-    visitor.page.locator(".guesses").wait_for()
-    shown = visitor.page.evaluate("""async () => {
-        const { element, show } = await import(new URL("guesses.js", document.querySelector("script[type=module]").src));
-        show({ guesses: { fire: 0.9 } });
-        const chip = element.querySelector(".chip");
-        chip.focus();
-        return [{ fire: 0.8 }, { rain: 0.6, fire: 0.3 }].map(guesses => {
-            show({ guesses });
-            return [chip.textContent, chip === document.activeElement];
-        });
-    }""")
-    assert shown == [["fire80 %", True], ["fire30 %", True]]

@@ -15,6 +15,8 @@ import media_factory as make
 from soundini import load_preset
 from soundini.editing import files
 from soundini.events import FrameDone, StepDone
+from soundini.hearing.ear import Ear
+from soundini.hearing.table import read_table
 from soundini.masks import requested
 from soundini.request.edit import EditRequest
 from soundini.scene import store
@@ -47,7 +49,7 @@ def edit(pack, tmp_path):
     noise = np.random.default_rng(0).normal(0, 0.1, (1, 16_000)).astype(np.float32)
     sound = make.write_sound(tmp_path / "noise.wav", noise, 16_000)
 
-    def edit(heard_as="sea", mask=BOX, models=pack, **settings):
+    def edit(heard_as="sea", mask=BOX, models=pack, only=(), **settings):
         request = EditRequest(
             video=video,
             sound=str(sound),
@@ -56,7 +58,8 @@ def edit(pack, tmp_path):
             models="paper-small",
             recipe=RECIPE.replace(sound__heard_as=heard_as, **settings),
         )
-        with closing(files.prepare_edit(request, models)) as prepared:
+        with closing(files.prepare_edit(request, models)) as whole:
+            prepared = whole.cut(only) if only else whole
             events = [*prepared.run(frame.rgb for frame in prepared.sources())]
         edited = np.stack([each.rgb for each in events if isinstance(each, FrameDone)])
         return edited, sum(isinstance(each, StepDone) for each in events)
@@ -160,3 +163,16 @@ def test_a_repair_by_the_command_does_not_import_clip(tmp_path, disc):
     assert (first.split()[-1], repair.split()[-1]) == ("True", "False")
     assert "it is sampled by" in first
     assert "it is sampled by" not in repair
+
+
+@pytest.mark.parametrize("heard_as", ["birdsong", "", "0s:sea,0.3s:train"])
+def test_the_film_takes_the_swatch_of_a_tried_frame(edit, heard_as, monkeypatch):
+    if not heard_as:  # the encoder then gives each frame a target of its own
+        birds = np.float32(np.equal([*read_table()], "Chirp, tweet"))
+        monkeypatch.setattr(Ear, "__call__", lambda _, w, times, s: np.tile(birds, (len(times), 1)))
+    fresh, steps = edit(heard_as)
+    store.clear()
+    edit(heard_as, only=[5])
+    continued, fewer = edit(heard_as)
+    assert fewer < steps
+    assert np.array_equal(continued, fresh)

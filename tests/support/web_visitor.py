@@ -24,6 +24,13 @@ SCREENS = {
         **{"has_touch": True, "is_mobile": True},
     },
 }
+TINY = (
+    *("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1"),
+    *("window.rate=4", "window.frames=3"),
+)
+SHADED = """(shade => shade.checkVisibility() && shade.toDataURL() !== Object.assign(document.createElement("canvas"),
+    { width: shade.width, height: shade.height }).toDataURL())(document.querySelector(".mask-shade"))"""
+"""Whether a region is outlined on the picture."""
 NO_THUMBNAILS = "IntersectionObserver.prototype.observe = () => {};"
 NO_EXAMPLES = """{ const send = fetch;
     window.fetch = (address, ...more) => /examples$/.test(address)

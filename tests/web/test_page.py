@@ -9,6 +9,7 @@ import httpx
 import pytest
 
 import soundini
+from soundini.web.picture_sheet import SHEET
 from soundini.web.replies import LANGUAGES, choose_language
 from soundini.web.translation import page_texts
 
@@ -21,7 +22,8 @@ OF_THE_BROWSER = {
     *("Delete", "Backspace"),
     *("POST", "GET", "PATCH", "DELETE", "AbortError", "NotAllowedError", "Notification"),
 }
-MOST_BYTES = 300_000
+MOST_BYTES = 200_000
+"""As they are sent, without the sheet of pictures."""
 
 
 @pytest.fixture(scope="module")
@@ -101,11 +103,11 @@ def test_the_page_is_served_in_each_language_with_all_that_it_names(page):
 @pytest.mark.long
 def test_the_page_is_light_and_asks_no_other_host(page):
     weight = len(page.get("/en/").content)
-    for path in (PAGE / "assets").iterdir():
+    for path in set((PAGE / "assets").iterdir()) - {SHEET}:
         text = path.read_text()
         addresses = set(re.findall(r"https?://[\w./]+", text)) - {"http://www.w3.org/2000/svg"}
         assert not addresses, path.name
-        weight += len(page.get(f"/page/0/{path.name}").raise_for_status().content)
+        weight += page.get(f"/page/0/{path.name}").raise_for_status().num_bytes_downloaded
     assert weight < MOST_BYTES
 
 

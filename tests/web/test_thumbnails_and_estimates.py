@@ -89,9 +89,13 @@ def test_a_take_is_promised_what_the_first_took_less_what_that_left_in_the_store
 
     def promise(**changes):
         asked = form.model_copy(update=changes)
-        return pace.take(asked, pace.seconds(recipe, 24, 640 * 360, asked), 40.0)
+        sampling = 0.0 if pace.has_samples(asked, lambda: True) else 40.0
+        return pace.take(asked, pace.seconds(recipe, 24, 640 * 360, asked) + sampling)
 
     pace.learn_take(form, promise(), 300.0)
+    pace.note_samples(form)
+    assert promise(strength=0.5) == promise()
+    assert not pace.has_samples(form.model_copy(update={"strength": 0.5}), lambda: False)
     assert promise(video="b" * 32) == pytest.approx(300)
     assert promise(keep=("animal",)) < 0.4 * promise(seed=1) < 0.4 * 250
 

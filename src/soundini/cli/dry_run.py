@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from rich.console import Console
 
-from soundini.cli.job import describe_sound, prepare, print_way
+from soundini.cli.job import describe_sound, follows_plan, prepare, print_passages, print_way
 from soundini.cli.options import print_warning
 from soundini.cli.progress import format_span
 from soundini.config.presets import setting
@@ -51,10 +51,12 @@ def _print_whole(request: EditRequest, console: Console, *, is_rough: bool) -> N
         with console.status("measuring a step"):
             cost = estimate(edit)
         _print_start(edit, edit.frames, float(edit.times[-1]))
-        for one, alone in zip(edit.passes, request.each, strict=True):
+        for number, (one, alone) in enumerate(zip(edit.passes, request.each, strict=True)):
             sound = one.track.sound
             heard = "" if sound is None else f"{alone.sound_path}: {sound.duration:.2f} s; "
             print(f"sound        {heard}{describe_sound(one)}")
+            if follows_plan(one):
+                print_passages(edit, number)
             for stem in one.stems:
                 if one.others:
                     print(f"picture      {stem.label}")
@@ -88,6 +90,8 @@ def _print_from_excerpts(
         audible = f"heard in {np.count_nonzero(whole.cues.strength)} frames"
         heard = f"in {frames[0]} to {frames[-1]}, {describe_sound(one, with_end=False)}"
         print(f"sound        {edit.request.sound_path}: {audible}; {heard}")
+        if follows_plan(one):
+            print_passages(edit, 0)
         _print_pass(whole, boxes=False)
         seconds += cost.seconds * whole.edited_frames / max(1, one.edited_frames)
         seconds += edit.reading_seconds + len(overview.frames) * cost.matte_seconds

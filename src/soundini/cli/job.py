@@ -309,7 +309,9 @@ def print_sounds(edit: FileEdit, told: Sequence[Message] = ()) -> None:
         is_named = len(edit.passes) > 1 and request.sound
         name = f"{request.sound_path}: " if is_named else ""
         print(f"{name}{describe_sound(one)}", flush=True)
-        if request.recipe.sound.passages == "all":
+        if follows_plan(one):
+            print_passages(edit, number)
+        elif request.recipe.sound.passages == "all":
             rest = (
                 p
                 for p, other in zip(edit.passes, requests, strict=True)
@@ -322,6 +324,25 @@ def print_sounds(edit: FileEdit, told: Sequence[Message] = ()) -> None:
     for note in edit.notes:
         if note not in told:
             print_warning(note)
+
+
+def follows_plan(one: Pass) -> bool:
+    """Return whether the table or words choose the pictures of the paper's method, so that they can be told beforehand."""
+    recipe = one.recipe
+    is_named = one.track.table or (recipe.guidance.words and one.scene_sampler)
+    return bool(recipe.window.is_pipeline and is_named and not recipe.effect.name)
+
+
+def print_passages(edit: FileEdit, number: int) -> None:
+    plan = edit.plan(number)
+    for each in plan[:_LISTED_PASSAGES]:
+        print(f"  {f'{each.begin:.1f} to {each.end:.1f} s':>16}  {each}", flush=True)
+    _print_unlisted(len(plan))
+
+
+def _print_unlisted(passages: int) -> None:
+    if passages > _LISTED_PASSAGES:
+        print(f"  and {passages - _LISTED_PASSAGES} more; soundini hear lists all")
 
 
 def _print_timeline(one: Pass, rest: Pass | None) -> None:
@@ -344,8 +365,7 @@ def _print_timeline(one: Pass, rest: Pass | None) -> None:
         began = one.track.aligned.began
         span = f"{began + each.begin:.1f} to {began + each.end:.1f} s"
         print(f"  {span:>16}  {name + '?' * (not each.is_clear):<18} {method}")
-    if len(found) > _LISTED_PASSAGES:
-        print(f"  and {len(found) - _LISTED_PASSAGES} more; soundini hear lists all")
+    _print_unlisted(len(found))
 
 
 def _way_of(one: Pass) -> str:
@@ -383,10 +403,7 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
         ends += f"; it is edited as {label}, as you say"
     if track.described:
         ends += f"; the text describes {track.described}, so that is drawn"
-    if one.others:
-        phrases = (track.table[each.label].phrases[0] for each in one.stems)
-        ends += "; it shows " + ", ".join(f'"{each}"' for each in phrases)
-    else:
+    if not follows_plan(one):
         ends += _describe_picture(one)
     if track.sound is None and not one.is_driven:
         return f"there is no sound{ends}"

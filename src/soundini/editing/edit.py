@@ -13,7 +13,8 @@ from soundini.drawing.change import change_in, loudness_correlation
 from soundini.drawing.stream import Frame, Stream
 from soundini.editing.depth import by_depth
 from soundini.editing.passes import Pass
-from soundini.editing.warnings import UNCHANGED, silences, surprises
+from soundini.editing.plan import PlannedPassage, plan_of
+from soundini.editing.warnings import UNCHANGED, silences, surprises, warnings_of
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
 from soundini.masks.objects import SUBJECT
@@ -190,14 +191,17 @@ class FileEdit:
     def _surprises(self, number: int) -> Iterator[Message]:
         return surprises(self.passes[number], self.request, number)
 
+    def plan(self, number: int) -> list[PlannedPassage]:
+        """Say what the paper's method will paint for one sound."""
+        return plan_of(self.passes[number])
+
     def warnings_of(self, number: int) -> list[Message]:
         """Return the warnings of one sound."""
         return [*self._surprises(number), *silences(self.passes[number])]
 
     @property
     def warnings(self) -> tuple[Message, ...]:
-        silent = (message for one in self.passes for message in silences(one))
-        return tuple(dict.fromkeys((*self.notes, *self.surprises, *silent)))
+        return warnings_of(self.passes, self.request, self.notes)
 
     def sources(self, planes: str | None = None) -> Generator[VideoFrame, None, None]:
         """Read the frames of the video, with their samples in the pixel format ``planes``."""

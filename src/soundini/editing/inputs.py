@@ -20,7 +20,7 @@ from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import RegionSource, only_burns
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
-from soundini.editing.stems import choosing_stems, dividing, has_stems
+from soundini.editing.stems import choosing_stems, dividing, has_stems, heard_in_stems
 from soundini.editing.warnings import misses
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import MediaError, Message, SoundiniError
@@ -48,18 +48,22 @@ from soundini.request.paths import keyed_path
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.scene.objects.followed import follow_figures
-from soundini.scene.objects.following import load_network
+from soundini.scene.objects.following import lacks_library, load_network
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.deciding import meanings
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.opening import quiet_opening
-from soundini.soundtrack.stems import with_drawn_knocks, with_own_ranges
 from soundini.soundtrack.strikes import scaled_strength
 
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
+
+_WITHOUT_SAM = Message(
+    "figures and the ground get rough outlines, because SAM needs transformers 5; "
+    'in your clone of soundini, run: pip install -c constraints.txt ".[objects]"'
+)
 
 
 @dataclass(frozen=True)
@@ -179,8 +183,7 @@ def planning(
         with _naming_sound(alone, request):
             sound = sounds[number][0].along(*moments_of(times))
             track = track_of(load(), alone.recipe, sound, decided[number])
-        is_divided = has_stems(load(), alone.recipe)
-        return with_own_ranges(with_drawn_knocks(track)) if is_divided else track
+        return heard_in_stems(track, load(), alone.recipe)
 
     check_names(request, clip)
     # Holding the network keeps it loaded for all that is followed.
@@ -199,6 +202,8 @@ def planning(
         has_site = any(
             x.spot for i, each in enumerate(request.each) for x in _effects(each, hear(i))
         )
+    if any(are_shown) and _follows_figures(request) and lacks_library():
+        notes.append(_WITHOUT_SAM)
     if any(are_shown):
         yield from _refining(request, clip, with_things=has_site)
         if covers_ground:

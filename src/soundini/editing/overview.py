@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
@@ -11,17 +12,21 @@ import numpy as np
 from soundini.config.pointing import parse_place
 from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
+from soundini.editing.plan import PlannedPassage, foresee
 from soundini.editing.regions import looks_of, suited_regions
 from soundini.editing.sounds import load_sounds
 from soundini.editing.source import open_source
+from soundini.editing.stems import heard_in_stems
 from soundini.hearing.looks import blazes
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
+from soundini.request.mattes import with_mattes
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
-from soundini.scene.footage import footage_reader, moments_of, no_frame
+from soundini.scene.fine_mattes import FineMattes
+from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.hearing import SoundTrack, choose_classes
 from soundini.soundtrack.strikes import least_strength, scaled_strength
 
 LEAD = 3.0
@@ -81,6 +86,30 @@ class Overview:
             bounds = part_bounds(reader, request.start, request.end)
             source = footage_reader(reader.info, *bounds, request.models)
         return suited_regions(pack, request.recipe, partial(self._hear, pack), source).by_frame
+
+    def plan(
+        self, pack: Pack, footage: Footage | None, zone: Sequence[str] = ()
+    ) -> list[PlannedPassage]:
+        """Say what the pipeline will paint for the first sound.
+
+        Args:
+            pack: the embedded one will do, unless words say what to show.
+            footage: of the part. Without it, the places are the usual ones.
+            zone: the parts of the scene in which the user's region lies. They decide between close guesses.
+        """
+        request, recipe, reader = with_mattes(self.request, []), self.request.recipe, None
+        track = heard_in_stems(self._hear(pack), pack, recipe)
+        if zone and track.table:
+            track = choose_classes(track, recipe.sound.heard_as, zone)
+        if footage is not None:
+            if request.recipe.mattes == "fine":
+                footage = replace(footage, mattes=FineMattes(footage, request.video))
+            with open_source(request) as video:
+                bounds = part_bounds(video, request.start, request.end)
+                reader = footage_reader(video.info, *bounds, request.models, footage)
+        words, has_region = recipe.guidance.words, request.mask.has_region
+        described = looks_of(track, pack, words) if words else None
+        return foresee(track, recipe, reader, has_region=has_region, described=described)
 
     def name_effect(self, pack: Pack) -> str:
         """Name the effect at whose site the first sound is sampled, if any."""

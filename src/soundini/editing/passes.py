@@ -351,8 +351,9 @@ def plan_pass(
     placements = Placements(footage, recipe, region)
     _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
     if not track.is_final:
-        has_region_per_passage = region.chosen and track.aligned.borders
-        if track.table and not has_region_per_passage and (zone := placements.first.zone):
+        # The pipeline has told its plan, in which the sound chose the region.
+        follows_sound = region.chosen and (track.aligned.borders or recipe.window.is_pipeline)
+        if track.table and not follows_sound and (zone := placements.first.zone):
             track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
         track = with_wind(track, footage, recipe)
     driving = track.aligned if driver is None else driver.along(*moments_of(footage.times))

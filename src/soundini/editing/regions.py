@@ -13,7 +13,7 @@ from soundini.editing.overlay import as_only_drawn
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import LOOKS, ShownLooks, blazes, is_sky, pictures_of
+from soundini.hearing.looks import ShownLooks, blazes, is_sky, pictures_of
 from soundini.hearing.table import SAMPLED, Look
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
@@ -113,21 +113,32 @@ def suited_regions(
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
 ) -> SuitedRegions:
-    """Name the parts of each shot that suit what a pack for laptops samples.
+    """Name the parts of each shot that suit what a pack for laptops samples or paints, see :func:`regions_for`."""
+    is_drawn = recipe.effect.name or recipe.method == "drawn"
+    if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
+        return SuitedRegions()
+    track = hear()
+    shown = looks_of(track, pack, recipe.guidance.words) if pack.has_prior else None
+    return regions_for(shown, track, recipe, reader, kept)
+
+
+def regions_for(
+    shown: ShownLooks | None,
+    track: SoundTrack,
+    recipe: Recipe,
+    reader: FootageReader,
+    kept: Sequence[MaskSpool] = (),
+) -> SuitedRegions:
+    """Name the parts of each shot that suit some looks, or without any a ready material.
 
     The background is the last resort: a shot gets it only if nothing suits any other, or if the placement can stand in for
     its ground or sky. A title gets nothing but its figures. A ready material takes a thing in front of a plain backdrop. What is
     kept does not count.
     """
-    is_drawn = recipe.effect.name or recipe.method == "drawn"
-    if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
-        return SuitedRegions()
-    track, shots = hear(), reader.read(FLOW_SIDE).camera.shots
-    ranks, regions, look, words = [], [], LOOKS["soil"], recipe.guidance.words
     if as_only_drawn(track, recipe):
         return SuitedRegions()
-    if pack.has_prior:
-        shown = looks_of(track, pack, words)
+    shots, ranks, regions, look = reader.read(FLOW_SIDE).camera.shots, [], [], None
+    if shown:
         is_sampled = (
             pictures_of(shown.by_frame) != "drawn" if recipe.effect.has("any_sound") else True
         )
@@ -136,15 +147,15 @@ def suited_regions(
         may_surround = recipe.window.is_pipeline and recipe.effect.has("close_ups")
         if may_surround and pictures == {"underwater"} and not any(x.is_card for x in shots):
             return SuitedRegions()  # water lies in front of the figures too
-    has_stand_in = pack.has_prior and needed_part(look.parts) and takes_stand_ins(recipe)
+    has_stand_in = look and needed_part(look.parts) and takes_stand_ins(recipe)
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
         named: dict[str, float] = dict(zip(PARTS, shares, strict=True))
-        regions.append(_suited(track, pack, recipe, look, named, _is_close_up(shot, reader)))
+        regions.append(_suited(track, recipe, look, named, _is_close_up(shot, reader)))
     for shot, region in zip(shots, regions, strict=True):
         is_suited = region != BACKGROUND or (has_stand_in and SUBJECT not in regions)
         ranks.append(0 if shot.is_card and not _has_figure(region) else 2 if is_suited else 1)
-    is_unsuited = isinstance(pack, ReadyPack) and not kept and not any(map(_has_figure, regions))
+    is_unsuited = look is None and not kept and not any(map(_has_figure, regions))
     if is_unsuited and all(_shows_lone_thing(shot, reader) for shot in shots):
         return SuitedRegions((SUBJECT,) * sum(map(len, shots)))
     by_frame = [
@@ -208,9 +219,8 @@ def _free_shares(
 
 def _suited(
     track: SoundTrack,
-    pack: Pack,
     recipe: Recipe,
-    look: Look,
+    look: Look | None,
     shares: dict[str, float],
     is_close_up: bool,
 ) -> str:
@@ -224,7 +234,7 @@ def _suited(
         seen = (each for each in regions if sum(shares[part] for part in each.split(",")) >= least)
         return next(seen, None)
 
-    if isinstance(pack, ReadyPack):
+    if look is None:  # a ready material
         figures = first_seen(["person,animal", "vehicle"], LEAST_FIGURE)
         return figures or first_seen(["ground,water"]) or BACKGROUND
     heard = None if recipe.guidance.words else track.main_class

@@ -14,7 +14,7 @@ from soundini.errors import ConfigError
 from soundini.hearing.ear import Ear
 from soundini.hearing.events import BANGS
 from soundini.hearing.listener import NO_EFFECT, Listener
-from soundini.hearing.table import SAMPLED, SoundClass, check_columns, read_table
+from soundini.hearing.table import SAMPLED, SoundClass, check_typing, read_table
 from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import AlignedSound, PlacedSound
@@ -309,9 +309,9 @@ def _effect_named(word: str) -> str:
 
 
 def check_table(text: str) -> None:
-    """Refuse a user's table that has a misspelt column, class or effect."""
+    """Refuse a user's table that has a misspelt column, class or effect, or a class twice."""
     read_table(text, lambda word: find_effect(word).name)
-    check_columns(text)
+    check_typing(text)
 
 
 def effects_of(listener: Listener) -> tuple[str, ...]:

@@ -108,10 +108,12 @@ def passages(track: SoundTrack) -> list[Passage]:
     borders = [0.0, *((times[1:] + times[:-1]) / 2).tolist(), track.aligned.duration]
     kinds = track.chosen_effects.shares.argmax(1).tolist()
     if track.table:
-        kinds = [
-            track.table[track.chosen_classes.names[i]].kind
+        rows = (
+            track.table[track.chosen_classes.names[i]]
             for i in track.chosen_classes.shares.argmax(1)
-        ]
+        )
+        # A user may name two pictures of one kind, such as those of a song and of a chirp.
+        kinds = [(row.kind, track.is_labelled and row.phrases[0]) for row in rows]
     total = max(float(track.strength.sum()), 1e-9)
     return [
         Passage(

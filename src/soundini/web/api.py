@@ -15,6 +15,7 @@ from starlette.requests import ClientDisconnect
 
 from soundini.config.presets import preset_names
 from soundini.drawing.catalog import EffectEntry
+from soundini.hearing.pictures import table_pictures
 from soundini.models.ready import ready_names
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
@@ -46,7 +47,9 @@ from soundini.web.views import (
     Naming,
     OverlayProgress,
     OverlayView,
+    PassageView,
     PickView,
+    PictureView,
     Price,
     Restored,
 )
@@ -105,6 +108,12 @@ def make_router(service: EditService) -> APIRouter:
     def materials() -> list[str]:
         """List the names of the ready materials."""
         return ready_names()
+
+    @router.get("/pictures", tags=["settings"])
+    def pictures() -> list[PictureView]:
+        """List the pictures of the table of sounds, which the paper's method can paint."""
+        each = table_pictures()
+        return [PictureView(picture=x.phrase, word=x.word, classes=x.classes) for x in each]
 
     @router.get("/limits", tags=["settings"])
     def limits() -> Limits:
@@ -307,6 +316,15 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
     ) -> Heard:
         """Return the waveform, level and kinds of a form's sound, and three ``guesses`` for ``heard_as``."""
         return service.hear(owner, form, kinds=kinds)
+
+    @router.post("/plan", tags=["looking first"])
+    def plan(owner: Owner, form: EditForm, draft: Draft = False) -> list[PassageView]:
+        """Say what the paper's method would paint for each passage of the form's first sound, and where.
+
+        A ``draft`` does not look at the video, so its places are the usual ones. The list is empty if the sound is silent in
+        the part, or if a ``description`` lacks CLIP.
+        """
+        return service.plan(owner, form, draft=draft)
 
     @router.post("/price", tags=["looking first"])
     def price(owner: Owner, form: EditForm) -> Price:

@@ -1,9 +1,9 @@
 """The server as an ASGI application, and the functions that run it."""
 
+import gzip
 import hashlib
 import json
 import logging
-import re
 import signal
 import socket
 import webbrowser
@@ -35,6 +35,7 @@ _TYPES = {
     ".js": "text/javascript",
     ".css": "text/css",
     ".svg": "image/svg+xml",
+    ".webp": "image/webp",
 }
 _CACHE_FOR_EVER = {"cache-control": "public, max-age=31536000, immutable"}
 """For files whose address changes with their content."""
@@ -116,13 +117,16 @@ def make_page_router() -> APIRouter:
         return Response(_assets()["icon.svg"], media_type=_TYPES[".svg"])
 
     @router.get("/page/{version}/{name}")
-    def asset(version: str, name: str) -> Response:
+    def asset(request: Request, version: str, name: str) -> Response:
         content = _assets().get(name)
         if content is None:
             raise MissingError("there is no such file; reload the page")
         caching = _CACHE_FOR_EVER if version == _version() else _REVALIDATE
         suffix = name[name.rindex(".") :]
-        return Response(content, media_type=_TYPES[suffix], headers=caching)
+        headers = {**caching, "vary": "accept-encoding"}
+        if "gzip" in request.headers.get("accept-encoding", ""):
+            content, headers["content-encoding"] = gzip.compress(content, mtime=0), "gzip"
+        return Response(content, media_type=_TYPES[suffix], headers=headers)
 
     def page(language: str) -> Response:
         return Response(_page(language), media_type="text/html", headers=_REVALIDATE)
@@ -156,16 +160,7 @@ def _page(language: str) -> str:
 
 @cache
 def _assets() -> dict[str, bytes]:
-    files = (_PAGE / "assets").iterdir()
-    return {file.name: _minify(file.read_bytes()) for file in files if file.is_file()}
-
-
-def _minify(source: bytes) -> bytes:
-    """Remove indentation, line comments, and spaces that no string of the page holds. Lines keep their numbers."""
-    source = re.sub(rb"(?m)^ *(// .*)?|(?<=[;,{]) // .*", b"", source)
-    source = re.sub(rb"(?m)^([\w-]+:) ", rb"\1", source)
-    source = re.sub(rb"(?m)^(const \w+) = ", rb"\1=", source)
-    return re.sub(rb" (=>|[=!]==|&&|\|\||\?\?) ", rb"\1", source)
+    return {x.name: x.read_bytes() for x in (_PAGE / "assets").iterdir() if x.is_file()}
 
 
 @cache

@@ -220,6 +220,8 @@ class LiveJob:
     def view(self, place: int | None) -> JobView[SavedMessage]:
         """Return the job as its owner sees it, with its place in the queue, from 1."""
         changes = {"queue_place": place, "eta_seconds": self._eta_seconds()}
+        if self.shown.state == "running" and self.shown.form.is_generated:
+            changes["share"] = max(self.shown.share or 0, self._phases.share_by_clock())
         return self.shown.model_copy(update=changes)
 
     def _eta_seconds(self) -> float | None:

@@ -2,6 +2,7 @@
 
 import time
 from collections import deque
+from collections.abc import Callable
 
 import numpy as np
 
@@ -119,6 +120,9 @@ class Pace:
             is_parsed = alone.object or (alone.region and is_drawn)
             costs += [TRACKING] if alone.tracks else [PARSING] if is_parsed else []
         work = sum(each + more * pixels / 1e6 for each, more in costs)
+        # A take outlasts what keeps the machine busy now, and has a correction of its own.
+        if form.is_pipeline:
+            return frames * work / self._threads**THREADS_POWER
         pixel_seconds = self._pixel_seconds or SAMPLING_SECONDS / self._threads
         samples = is_sampled(recipe, self._models) and not form.is_described
         sampling = pixel_seconds * _sampled_pixels(recipe) * len(form.each) * samples
@@ -146,18 +150,24 @@ class Pace:
         threads = max(1, self._threads) ** THREADS_POWER
         return products * _product_seconds()[0] / threads
 
-    def take(self, form: EditForm, around: float, sampling: float) -> float:
-        """Estimate the seconds of a generated edit, given those of :meth:`seconds` and :meth:`generating`."""
-        is_stored = form.is_pipeline and _sampled_of(form) in [*self._takes]
-        return self._generated.get(form.is_pipeline, 1.0) * (around + sampling * (not is_stored))
+    def take(self, form: EditForm, seconds: float) -> float:
+        """Correct the sum of :meth:`seconds` and :meth:`generating` by earlier takes."""
+        return self._generated.get(form.is_pipeline, 1.0) * seconds
+
+    def note_samples(self, form: EditForm) -> None:
+        self._takes.append(_sampled_of(form))
+
+    def has_samples(self, form: EditForm, shows_surfaces: Callable[[], bool]) -> bool:
+        """Return whether an earlier take has sampled the same. The samples of a surface do not depend on its strength."""
+        takes, wanted = [*self._takes], _sampled_of(form)
+        is_alike = _at_full_strength(wanted) in map(_at_full_strength, takes)
+        return wanted in takes or (is_alike and shows_surfaces())
 
     def learn_take(self, form: EditForm, promised: float, seconds: float) -> None:
-        """Correct that estimate by all of its first error, and then by half. Only the pipeline's samples stay in the store."""
+        """Correct that estimate by all of its first error, and then by half."""
         factor = self._generated.get(form.is_pipeline)
         error = seconds / promised
         self._generated[form.is_pipeline] = error if factor is None else factor * error**0.5
-        if form.is_pipeline:
-            self._takes.append(_sampled_of(form))
 
 
 def _part_of(form: EditForm) -> object:
@@ -169,6 +179,11 @@ def _sampled_of(form: EditForm) -> EditForm:
     also = tuple(one.model_copy(update={"keep": ()}) for one in form.also)
     settings = tuple(line for line in form.settings if not line.startswith("output."))
     return form.model_copy(update={"keep": (), "also": also, "settings": settings, "at": 0})
+
+
+def _at_full_strength(form: EditForm) -> EditForm:
+    also = tuple(one.model_copy(update={"strength": 1.0}) for one in form.also)
+    return form.model_copy(update={"strength": 1.0, "also": also})
 
 
 def _shot_cost(recipe: Recipe, frames: int, frame_rate: float) -> float:

@@ -1,6 +1,7 @@
 """Turn the events of an edit into the name of its phase, and one share of all its work."""
 
-from dataclasses import dataclass
+import time
+from dataclasses import dataclass, field
 
 from soundini.events import EditDone, MaskMade, MasksReady, StepDone
 from soundini.web.views import Phase
@@ -9,6 +10,7 @@ _PREPARATION = 0.35
 """Most of the work that comes before the first step."""
 _FOLLOWING, _OTHER = 0.7, 0.15
 """Shares of what is left of that, for a round through the frames. Nobody knows beforehand how many there will be."""
+_LOADING_SHARE, _LOADING_SECONDS = 0.1, 60
 
 
 @dataclass
@@ -17,6 +19,11 @@ class Phases:
     share: float = 0.0
     _base: float = 0.0
     _frames: int = 0
+    _started: float = field(default_factory=time.monotonic)
+
+    def share_by_clock(self) -> float:
+        """Return a small share that grows with time, because loading the models of a take reports no progress."""
+        return _LOADING_SHARE * min(1, (time.monotonic() - self._started) / _LOADING_SECONDS)
 
     def take(self, event: object) -> None:
         match event:

@@ -30,7 +30,7 @@ from soundini.request.edit import EditRequest
 from soundini.request.mattes import needs_fine
 from soundini.request.part import FootageKey
 from soundini.scene.fine_mattes import FineMattes
-from soundini.scene.footage import seen_along
+from soundini.scene.footage import Footage, seen_along
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.parts import PARTS
 from soundini.scene.picture import within
@@ -169,6 +169,18 @@ class FramePlayer:
                     yield share
         yield 1.0
 
+    def footage(self, info: VideoInfo, key: FootageKey) -> Footage | None:
+        """Return a part of a video, and read it first unless that was done."""
+        deque(self.read(info, key), 0)
+        with self._working:
+            return self._edits.footage(info, key)
+
+    def zone(self, played: Played) -> tuple[str, ...]:
+        """Return the parts of the scene in which the region of the first sound lies."""
+        edit = self._plan(played)
+        with self._working:
+            return edit.passes[0].placements.first.zone
+
     def keep_small(self, info: VideoInfo, key: FootageKey) -> Iterator[float]:
         """Make the small frames that are missing because a part came from the store undecoded. Its reading stays done."""
         with self._working:
@@ -280,9 +292,8 @@ class FramePlayer:
 
     def parts(self, info: VideoInfo, key: FootageKey, at: int, picture: np.ndarray) -> np.ndarray:
         """Return the index in ``PARTS`` of each pixel of a frame, ``uint8 [H, W]``. Doubtful ones get the last."""
-        deque(self.read(info, key), 0)
+        footage = self.footage(info, key)
         with self._working:
-            footage = self._edits.footage(info, key)
             slate = footage and next((s for s in footage.slates() if s.number == at), None)
             if footage is None or slate is None:
                 return np.full(picture.shape[:2], len(PARTS) - 1, np.uint8)

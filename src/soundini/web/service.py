@@ -7,7 +7,7 @@ import time
 from collections import deque
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager, suppress
-from dataclasses import replace
+from dataclasses import asdict, replace
 from functools import cached_property, partial
 from pathlib import Path
 
@@ -15,19 +15,20 @@ import numpy as np
 from filelock import FileLock
 
 from soundini.base.files import home_folder, take_lock, writing
+from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe
 from soundini.drawing.catalog import EffectEntry, catalog
 from soundini.editing.models import ModelCache, load_listener
 from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
-from soundini.effects.registry import find_effect
+from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
 from soundini.events import FileDone, FrameDone
 from soundini.hearing.listener import Listener
 from soundini.hearing.table import read_table
 from soundini.hearing.tagger import Tagger
 from soundini.media.video_info import VideoInfo
-from soundini.models.pack import Pack, sound_classes
+from soundini.models.pack import Pack, embedded_pack, sound_classes
 from soundini.models.ready import find_ready
 from soundini.models.store import CLIP, OBJECTS, RECOMMENDED
 from soundini.request import mattes
@@ -59,7 +60,7 @@ from soundini.web.playing import (
 from soundini.web.results import JobResults
 from soundini.web.sound_analysis import analyse_sound
 from soundini.web.uploads import ID, StoredFile, Uploads, owner_folder
-from soundini.web.views import Following, Heard, Marks, MatteChoice, Price, VideoFacts
+from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price, VideoFacts
 
 _NOWHERE = {"masks": (), "box": None, "ellipse": None}
 """Changes to a form after which its request writes no mask."""
@@ -154,15 +155,27 @@ class EditService(JobResults):
         frames = max(1, round((end - begin) * facts.frame_rate))
         pixels = facts.width * facts.height
         seconds = self._pace.seconds(recipe, frames, pixels, form, self._unfollowed(owner, form))
+        is_stored = self._pace.has_samples(form, partial(self._shows_surfaces, owner, form))
         if form.is_generated:
-            recipes = [self._read(owner, alone)[2] for alone in form.each if alone.generate]
+            sampled = () if is_stored else (alone for alone in form.each if alone.generate)
+            recipes = [self._read(owner, alone)[2] for alone in sampled]
             each = (self._pace.generating(one, (begin, end), facts.frame_rate) for one in recipes)
-            seconds = self._pace.take(form, seconds or 0.0, sum(each))
+            seconds = self._pace.take(form, (seconds or 0.0) + sum(each))
         elif form.description is not None and not form.material:
             painting = (seconds or 0.0) if form.scope == "all" else 0.0
             seconds = painting + self._pace.describing(recipe)
         samples = is_sampled(recipe, self.models) and not form.is_described
-        return Price(frames=frames, part_seconds=end - begin, seconds=seconds, is_sampled=samples)
+        return Price(
+            frames=frames,
+            part_seconds=end - begin,
+            seconds=seconds,
+            is_sampled=samples,
+            is_stored=is_stored,
+        )
+
+    def _shows_surfaces(self, owner: str, form: EditForm) -> bool:
+        plans = [self.plan(owner, alone, draft=True) for alone in form.each if alone.generate]
+        return all(each.is_surface for plan in plans for each in plan if each.shown.picture)
 
     @cached_property
     def sound_classes(self) -> tuple[str, ...]:
@@ -191,6 +204,35 @@ class EditService(JobResults):
             with self._listening, in_labels({sound.path: sound.label}):
                 listener = self._listener if kinds else None
                 return analyse_sound(listener, sound.path, part, recipe, facts.frame_rate, own=own)
+
+    def plan(self, owner: str, form: EditForm, *, draft: bool = False) -> list[PassageView]:
+        """Say what the paper's method would paint for the first sound of a form, whatever the form asks for.
+
+        Args:
+            draft: do not look at the video.
+        """
+        asked = {"generate": True, "preset": PIPELINE, "description": form.description or ""}
+        form = self._with_end(owner, form).each[0].model_copy(update=asked)
+        refuse_gaps(form)
+        self._check_masks(owner, form)
+        if form.description and self.clip.view().state != "ready":
+            return []
+        with (
+            tempfile.TemporaryDirectory(dir=self.folder / "incoming") as place,
+            in_labels(self._labels(owner, form)),
+            suppress(UnheardError),
+        ):
+            request, footage, zone = self.edit_request(owner, form, Path(place)), None, ()
+            if not draft:
+                footage = self._player.footage(*self._part(owner, form))
+            if not draft and request.mask.has_region and not form.object:
+                drawn = form.undescribed(effect=next(iter(all_effects())), add=(), keep=())
+                with self._playing(owner, drawn, draft=True, is_shown=False) as played:
+                    zone = self._player.zone(played)
+            pack = self._open(request) if form.description else embedded_pack()
+            passages = Overview.of(request).plan(pack, footage, zone)
+            return [PassageView.model_validate(asdict(each)) for each in passages]
+        return []
 
     def regions(self, owner: str, form: EditForm) -> tuple[str, ...]:
         """Name the region that is chosen for the description of a form in each frame of its part. A fire has a site instead."""
@@ -524,6 +566,8 @@ class EditService(JobResults):
                             self._pace.learn(request.recipe, frames, height * width, spent, form)
                         if promised and job.is_unbroken and job.shown.losses:
                             learn(promised, time.monotonic() - asked)
+                        if form.is_pipeline and form.scope == "all":
+                            self._pace.note_samples(self._with_end(job.owner, form))
                         warnings = tuple(labelled(text, labels) for text in event.warnings)
                         event = replace(event, warnings=warnings)
                     yield event

@@ -152,6 +152,53 @@ class Heard(JsonRecord):
     """Whether the part is quiet, and the sound begins after it."""
 
 
+class GuessView(JsonRecord):
+    """What a passage of a sound may be."""
+
+    name: str
+    """Its kind; empty if a ``description`` says what to show."""
+    word: str
+    """The value of ``heard_as`` that asks for its picture."""
+    picture: str
+    """What is painted for it, or the name of an effect that is drawn; empty if nothing changes."""
+    share: float
+    """Its probability, by the ear alone."""
+
+
+class PassageView(JsonRecord):
+    """What the paper's method will paint for a passage of a sound, and where."""
+
+    begin: float
+    """Second of the video at which it begins."""
+    end: float
+    """Second at which it ends."""
+    shown: GuessView
+    """What it is taken for."""
+    guesses: tuple[GuessView, ...]
+    """The three likeliest kinds."""
+    is_sure: bool
+    """Whether it is clear what it is."""
+    region: str
+    """The parts of the scene that are chosen for it, as for ``region``; empty if none are."""
+    place: str
+    """A part of the scene, ``background``, ``frame``, ``spot``, ``given`` or ``drawn``; empty if nothing changes."""
+    sketch: str
+    """A drawn effect with the same subject; empty if there is none."""
+    is_surface: bool
+    """Whether it covers the ground or the sky. Another ``strength`` then needs no new sample."""
+
+
+class PictureView(JsonRecord):
+    """A picture of the table of sounds."""
+
+    picture: str
+    """What is painted, or the name of an effect that is drawn."""
+    word: str
+    """The value of ``heard_as`` that asks for it."""
+    classes: tuple[str, ...]
+    """The classes of sound that bring it."""
+
+
 class Price(JsonRecord):
     """The time that an edit would take."""
 
@@ -163,6 +210,8 @@ class Price(JsonRecord):
     """Estimated seconds of the edit on this machine; None before anything is measured."""
     is_sampled: bool = False
     """Whether the edit samples effects that playing only draws."""
+    is_stored: bool = False
+    """Whether it repairs a take whose samples should be in the store, so that it only composites."""
 
 
 class PickView(JsonRecord):

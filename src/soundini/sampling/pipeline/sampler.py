@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
+from typing import Self
 
 import numpy as np
 
@@ -145,9 +146,22 @@ class PipelineSampler(SceneSampler):
             plan.append(self._with_direction(entry))
         return [self._with_noise_level(entry) for entry in plan]
 
+    def select(self, frames: list[int]) -> Self:
+        """Give a frame the swatch of its whole take. The film then finds the one that its preview has sampled."""
+        firsts = {row: take.start for take in self._takes for row in take if self._has_swatch(row)}
+        return replace(
+            super().select(frames), embeds=self.embeds[[firsts.get(i, i) for i in frames]]
+        )
+
     def renderer(self, batch: WindowFrames) -> Renderer:
         window = batch.window
-        timeline = self._timeline.select(list(range(window.start, window.stop)))
+        rows = list(range(window.start, window.stop))
+        timeline = self._timeline.select(rows)
+        if (
+            batch.entry.kind == "swatch"
+        ):  # other frames would change its last bits, and so its key in the store
+            alone = self.dynamics[rows], self.cues.frames[rows], self.embeds[rows]
+            timeline = Timeline.of(*alone, self.pack, self.config)
         return _WINDOWS[batch.entry.kind](self, batch, timeline, self.config)
 
     def denoise(

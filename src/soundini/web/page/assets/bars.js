@@ -1,11 +1,13 @@
 // Each effect is a bar below the pictures of the video, to move and to trim. Its sound and its hits move with it.
 import { addBar } from "./adding.js";
+import { atPlayhead } from "./corrections.js";
 import {
   barOf,
   change,
   draft,
   dropRow,
   fieldsOf,
+  frameAt,
   isFull,
   isOwn,
   openRow,
@@ -26,8 +28,11 @@ import * as lane from "./lane.js";
 import { namesIn } from "./layers.js";
 import { refit } from "./synthetic.js";
 import { repair } from "./objects.js";
-import { now } from "./playback.js";
-import { layOut, secondsIn, watchView } from "./view.js";
+import { newPassages, passagesOf } from "./passages.js";
+import { arrowOf } from "./pictures.js";
+import { placeAt, watchPlan } from "./plan.js";
+import { goTo, now } from "./playback.js";
+import { layOut, secondsIn, timeAt, watchView } from "./view.js";
 
 const SHORTEST = 0.2; // seconds
 const DRAGGED = 3; // pixels from which a press moves a bar
@@ -66,6 +71,11 @@ const commit = (part, fields) => {
   return part !== "body" && refit();
 };
 
+const choosePassage = (time) => {
+  const [passages, chosen] = atPlayhead();
+  if (passagesOf(draft).length && placeAt(draft, passages, time) !== chosen) goTo(frameAt(time, Math.floor));
+};
+
 let held = null; // {x, fields} while the open bar is pressed
 const grasp = (handle, place, part) => {
   const open = () => place !== draft.row && openRow(place);
@@ -81,10 +91,11 @@ const grasp = (handle, place, part) => {
     held.fields = moved(draft, part, snapped(draft.row, part, secondsIn(event.clientX - held.x, element)));
     show();
   });
-  const letGo = ({ type }) => {
-    const fields = held?.fields;
+  const letGo = (event) => {
+    const { fields, x } = held ?? {};
     held = null;
-    if (fields && type === "pointerup") commit(part, fields);
+    if (fields && event.type === "pointerup") commit(part, fields);
+    else if (x && event.type === "pointerup") choosePassage(timeAt(event, element));
     show();
   };
   for (const end of ["pointerup", "pointercancel"]) handle.addEventListener(end, letGo);
@@ -110,8 +121,10 @@ const newLane = (place) => {
   const name = make("span", { class: "bar-name", "aria-hidden": "true" });
   const following = make("div", { class: "following" });
   body.append(wave);
-  const bar = make("div", { class: "bar" }, body, following, name, ...grips);
-  return { element: make("div", { class: "lane" }, bar), bar, body, grips, wave, name, following, shows: null };
+  const passages = newPassages();
+  const bar = make("div", { class: "bar" }, body, following, name, passages.element, ...grips);
+  const lane = make("div", { class: "lane" }, bar);
+  return { element: lane, bar, body, grips, wave, name, following, passages, shows: null };
 };
 
 const nameOf = (row, heard) => {
@@ -153,7 +166,10 @@ const fill = (shown, stored, place) => {
   shown.bar.classList.toggle("is-empty", !row.sound);
   tinted(shown.bar, row.description === null ? row.heardAs || likeliest(heard)[0] : "");
   shown.name.textContent = nameOf(row, heard);
-  shown.body.setAttribute("aria-label", shown.name.textContent);
+  const passages = passagesOf(stored);
+  shown.name.hidden = passages.length > 0;
+  shown.passages.fill(passages, barOf(stored), isOpen ? atPlayhead()[1] : null);
+  shown.body.setAttribute("aria-label", passages.map(arrowOf).join("; ") || shown.name.textContent);
   [shown.body, ...shown.grips].forEach((slider, i) => {
     const time = extent[Math.max(0, i - 1)];
     const said = i ? seconds(time) : text("scope.part", { from: brief(extent[0]), to: brief(extent[1]) });
@@ -197,6 +213,6 @@ export const addButton = makeButton(
   make("span", {}, text("bar.add")),
 );
 export const dropButton = makeTool("bar.drop", ICONS.clear, { onclick: drop });
-watch(null, (names) => String(names) !== "frame" && show());
-for (const watchOther of [watchHeard, watchFollowing, watchView]) watchOther(show);
+watch(null, (names) => (String(names) !== "frame" || passagesOf(draft).length > 1) && show());
+for (const watchOther of [watchHeard, watchPlan, watchFollowing, watchView]) watchOther(show);
 export const start = show;

@@ -3,6 +3,7 @@ import { url } from "./api.js";
 import { change, draft, effectSettingsIn, NO_EFFECT, rows, watch } from "./draft.js";
 import { make, makeButton, sentence, text, textOr } from "./dom.js";
 import { effects, soundName } from "./effects.js";
+import { isPlanned } from "./generated.js";
 import { classes } from "./hearing.js";
 import { BUSY, cancel, percentOf, stopping, submit } from "./jobs.js";
 import { isPlayed, wholeForm } from "./layers.js";
@@ -63,8 +64,7 @@ export const element = make(
   ...Object.keys(KINDS).map(option),
 );
 const appear = () =>
-  (element.hidden =
-    !draft.video || !isPlayed(draft) || draft.description !== null || rows().some((row) => row.generate));
+  (element.hidden = !draft.video || !isPlayed(draft) || draft.description !== null || rows().some(isPlanned));
 watch(null, appear);
 export const start = appear;
 

@@ -21,12 +21,24 @@ import {
   watchJobs,
 } from "./jobs.js";
 import * as generate from "./generate.js";
-import { generatedFilm, isReady, jobOf, lacksSketch, mayGenerate, sketched } from "./generated.js";
+import {
+  generatedFilm,
+  generatedJob,
+  isPlanned,
+  isReady,
+  jobOf,
+  outdatedFilm,
+  shownFilm,
+  sketched,
+  triedJob,
+} from "./generated.js";
 import * as guesses from "./guesses.js";
 import { watchHeard } from "./heard.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { offer } from "./toast.js";
 import { arrived } from "./media.js";
+import { watchPlan } from "./plan.js";
+import { planned } from "./planning.js";
 import { complain, problemOf } from "./problems.js";
 
 const MODELS_LOAD = 3000; // milliseconds after which a server that has just started may know the price
@@ -67,8 +79,8 @@ const notify = bell();
 const progress = make("div", { class: "making", hidden: true }, bar, words, notify, stop);
 const silent = make("p", { class: "warning", role: "status", hidden: true }, text("wrong.away"));
 const problem = problemOf("download", null);
-const actions = make("div", { class: "actions" }, generate.button, button, menu);
-export const element = make("div", { class: "download" }, silent, problem, actions, guesses.element);
+const actions = make("div", { class: "actions" }, generate.button, generate.tryButton, button, menu);
+export const element = make("div", { class: "download" }, silent, problem, guesses.all, actions);
 const refuse = (message) => complain("download", message);
 addEventListener("pointerdown", (event) => !menu.contains(event.target) && (menu.open = false));
 menu.addEventListener("keydown", (event) => {
@@ -94,12 +106,13 @@ const saveGenerated = (film, kind) => {
   const index = draft.frame - framesBefore(partOf(film.form)[0]);
   save(film, kind, Math.min(Math.max(0, index), film.summary.frames - 1));
 };
+const isBlank = () => soundRows().every((row) => isPlanned(row) && sketched(row).heardAs === "none");
 const missing = ({ layer }) => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
   const unmade = soundRows().find((row) => !isReady(sketched(row)));
   if (unmade) return ["download", text(unmade.generate ? "need.generated" : "need.picture")];
-  if (lacksSketch(draft) && !draft.others.length) return ["download", text("need.generated")];
+  if (outdatedFilm() || isBlank()) return ["download", text("need.generated")];
   if (!soundRows().some(layer ? isWanted : isPlayed)) return ["timeline", text("need.bar")];
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
@@ -123,6 +136,9 @@ const take = async (kind) => {
   refuse("");
   try {
     await arrived(); // uploads may still be running
+    await planned();
+    if (kind === "film" && outdatedFilm() && BUSY.includes(generatedJob()?.state))
+      return awaited.set(generatedJob().id, kind);
     const lacks = missing(KINDS[kind]);
     if (lacks) throw new Problem(lacks[1], 0, lacks[0]);
     const { scope, layer } = KINDS[kind];
@@ -148,8 +164,8 @@ const take = async (kind) => {
 
 // Show the progress of what is being made, also after the page was reloaded. It stands by the button that began it.
 const show = () => {
-  const isSketch = draft.sound && mayGenerate(draft) && !generatedFilm();
-  sketch.hidden = !isSketch || lacksSketch(draft);
+  const isSketch = isPlanned(draft) && !generatedFilm();
+  sketch.hidden = !isSketch || isBlank() || Boolean(draft.description || shownFilm());
   button.classList.toggle("strong", soundRows().length > 0 && !isSketch);
   element.hidden = !facts();
   silent.hidden = !away;
@@ -167,18 +183,21 @@ const show = () => {
       complain(job.field, job.error) || refuse(text("job.failed", { error: sentence(job.error) }));
   }
   const made = jobs.filter(({ id, scope }) => scope === "all" || awaited.has(id));
-  const own = BUSY.includes(jobOf(draft)?.state) ? jobOf(draft) : null;
+  const own = [triedJob(), jobOf(draft)].find((job) => BUSY.includes(job?.state));
   const busy = own ?? made.find(({ state }) => state === "running") ?? made.find(({ state }) => state === "queued");
-  const stopped = made[0] && ["cancelled", "interrupted"].includes(made[0].state) ? made[0] : null;
-  const job = busy ?? stopped;
-  progress.hidden = !job;
-  if (!job) return;
-  const before = own && !draft.generate ? beginRow : guesses.element;
+  const isOtherTake = made[0] && shownFilm() && made[0] !== generatedJob() && diffusionOf(made[0].form);
+  const stopped = ["cancelled", "interrupted"].includes(made[0]?.state) && !isOtherTake ? made[0] : null;
+  const job = busy ?? (generate.isStarting ? null : stopped);
+  progress.hidden = !job && !generate.isStarting;
+  if (progress.hidden) return;
+  const before = own && !draft.generate ? beginRow : actions;
   if (before.nextSibling !== progress) before.after(progress);
-  words.textContent = busy ? phase(job) : text(`job.${job.state}`);
-  if (job.share) bar.value = job.share;
+  words.textContent = busy ? phase(job) : text(job ? `job.${job.state}` : "job.starting");
+  if (job?.share) bar.value = job.share;
   else bar.removeAttribute("value");
-  bar.hidden = notify.hidden = !busy;
+  bar.hidden = Boolean(job) && !busy;
+  [notify.hidden, stop.hidden] = [!busy, !job];
+  if (!job) return;
   const action = busy ? "cancel" : "resume";
   if (stop.dataset.action !== action) settled = Date.now() + SETTLE;
   stop.dataset.action = action;
@@ -195,6 +214,8 @@ const show = () => {
 };
 watchJobs(show);
 watchHeard(show);
+watchPlan(show);
+generate.watchStarting(show);
 watch(null, show);
 
 let asking = null;

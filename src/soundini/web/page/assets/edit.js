@@ -5,9 +5,10 @@ import { choosing, watchChoosing } from "./choosing.js";
 import { draft, facts, frameAt, lastFrame, madeFrom, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import * as following from "./following.js";
-import { generatedFilm, sketched } from "./generated.js";
+import { shownFilm, sketched } from "./generated.js";
 import { watchJobs } from "./jobs.js";
 import { isPlayed, wholeForm } from "./layers.js";
+import { watchPlan } from "./plan.js";
 import { complain, showRefusal } from "./problems.js";
 import { share, watchReading } from "./reading.js";
 
@@ -57,7 +58,7 @@ export let mattes = "quick"; // then "fine", or "failed" if no fine frames came
 
 export const isRefined = () => partSeconds() <= LONG_PART; // whether the preview gets the fine mattes of its download
 const readyRows = () => soundRows().filter(isPlayed).map(sketched);
-const hasEdit = () => readyRows().length > 0 || generatedFilm() !== null;
+const hasEdit = () => readyRows().some(({ heardAs }) => heardAs !== "none") || shownFilm() !== null;
 // Return the picture of a frame. While playing, the last one before it stands in for one that is missing.
 export const pictureOf = (frame) => {
   for (let back = 0, most = playing === null ? 1 : frameCount(); back < most; back++) {
@@ -128,7 +129,7 @@ const drawFrom = async (frame, itsLevel) => {
     report(number);
   };
   try {
-    const film = generatedFilm();
+    const film = shownFilm();
     const form = film?.form ?? (await wholeForm("all"));
     const how = { ...LEVELS[itsLevel], job: film?.id };
     const at = Math.min(lastFrame(), Math.max(firstFrame(), frame));
@@ -208,7 +209,7 @@ const showMattes = (state) => {
 // Draw a short edit once more with the fine mattes of its download, if it has any, and show all of these frames at once.
 const refine = debounce(async () => {
   const isBusy = isDrawing() || choosing || isDraft() || following.share() !== null;
-  if (refining || isBusy || !pictures.size || generatedFilm() || !isRefined()) return;
+  if (refining || isBusy || !pictures.size || shownFilm() || !isRefined()) return;
   const { signal } = (refining = new AbortController());
   const fine = new Map();
   const take = (number, jpeg) => fine.set(number, { jpeg, level: SHARP, isOld: false });
@@ -235,7 +236,7 @@ const drawSoon = debounce(() => {
   report(null);
 }, SETTLE);
 // Draw all frames again after a change of the edit.
-const shownEdit = () => generatedFilm()?.id ?? madeFrom(readyRows()) + [draft.start, draft.end];
+const shownEdit = () => shownFilm()?.id ?? madeFrom(readyRows()) + [draft.start, draft.end];
 let drawnFrom = shownEdit();
 const firstLevel = () => (facts()?.width * facts()?.height > LARGE ? SHARP + 1 : SHARP);
 const drawAgain = (names = []) => {
@@ -259,6 +260,7 @@ const drawIfChanged = (names) => {
 };
 watch(null, drawIfChanged);
 watchJobs(drawIfChanged);
+watchPlan(drawIfChanged);
 watchReading((isNew) => {
   if (!isNew) return;
   if (playing === null) level = firstLevel();

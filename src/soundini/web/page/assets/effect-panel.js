@@ -6,8 +6,10 @@ import { icon, ICONS, make, makeButton, text } from "./dom.js";
 import * as describe from "./describe.js";
 import { showSettingsOf } from "./effect-settings.js";
 import { effects, generates, isRecording, soundName } from "./effects.js";
+import { isPlanned, sketched } from "./generated.js";
 import { takeSynthetic } from "./media.js";
 import { effectTile, markChosen, tile, tileGroup } from "./tiles.js";
+import { watchPlan } from "./plan.js";
 import { playBar } from "./playback.js";
 
 const MATERIALS = ["gold", "marble", "water", "ice"];
@@ -50,10 +52,10 @@ let isUndrawn = false;
 let marked = null; // the tile that was chosen last
 const show = () => {
   element.hidden = !facts() || !grid.children.length;
-  const chosen = draft.sound && draft.description === null ? draft.heardAs || heard : "";
+  const chosen = draft.sound && draft.description === null ? sketched(draft).heardAs || heard : "";
   const material = draft.description === null || MATERIALS.includes(draft.description) ? draft.description : "";
   const isOwn = isRecording(draft.sound);
-  markChosen(grid, ({ dataset }) => !draft.generate && (dataset.effect === chosen || dataset.material === material));
+  markChosen(grid, ({ dataset }) => !isPlanned(draft) && (dataset.effect === chosen || dataset.material === material));
   for (const button of grid.children) {
     const { effect, material: words } = button.dataset;
     button.lastChild.hidden = !isOwn || (isUndrawn ? words !== "" : effect !== heard);
@@ -63,7 +65,7 @@ const show = () => {
   if (pressed && pressed !== marked && grid.scrollWidth > grid.clientWidth)
     grid.scrollTo({ left: pressed.offsetLeft - (grid.clientWidth - pressed.clientWidth) / 2, behavior: "smooth" });
   marked = pressed;
-  asHeard.hidden = !isOwn || draft.generate;
+  asHeard.hidden = !isOwn || (isPlanned(draft) && !draft.heardAs && !draft.description);
   asHeard.setAttribute("aria-pressed", String(!isChosen()));
   hint.textContent = isOwn ? "" : text("effect.brings");
   element.classList.toggle("is-asked", (isUnsure && !isChosen()) || (!draft.sound && Boolean(draft.span)));
@@ -75,6 +77,7 @@ export const markHeard = (name, sure, undrawn) => {
   show();
 };
 watch(["video"], show);
+watchPlan(show);
 // Show the effects that these classes of sound name.
 export const start = (classes) => {
   for (const { name } of effects.filter((effect) => classes.includes(effect.name)))

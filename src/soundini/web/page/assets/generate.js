@@ -2,22 +2,28 @@
 import { get, orElse, post } from "./api.js";
 import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
-import { choose } from "./choosing.js";
-import { change, changeRows, diffusionNow, draft, facts, isOwn, partSeconds } from "./draft.js";
+import { choose, choosing, watchChoosing } from "./choosing.js";
+import { toGenerate } from "./corrections.js";
+import { change, changeRows, draft, facts, isOwn, partSeconds, watch } from "./draft.js";
 import { brief, debounce, duration, make, makeButton, text } from "./dom.js";
-import { isRecording, NO_SOUND } from "./effects.js";
+import { isRecording } from "./effects.js";
 import {
   asGenerated,
-  fingerprint,
+  fingerprints,
   generatedFilm,
   generatedJob,
-  lacksSketch,
+  isPlanned,
   mayGenerate,
   noteGenerated,
+  outdatedFilm,
+  shownFilm,
+  triedJob,
 } from "./generated.js";
 import { answerFor, isSilent } from "./heard.js";
-import { BUSY, find, resume, submit, watchJobs } from "./jobs.js";
+import { BUSY, cancel, find, resume, submit, watchJobs } from "./jobs.js";
 import { isWanted, wholeForm } from "./layers.js";
+import * as picker from "./picker.js";
+import * as planning from "./planning.js";
 import { goTo, playBar } from "./playback.js";
 import { complain } from "./problems.js";
 import { takes } from "./takes.js";
@@ -25,18 +31,33 @@ import { takes } from "./takes.js";
 const SETTLE = 200; // milliseconds after a change, in which another may follow
 const DOUBLE_CLICK = 500; // and in which a second click would queue another try unasked
 let needsWords = true;
-let price = null; // seconds
+let price = {};
 let awaited = ""; // the job that was begun here
 let before = null; // the film that it is another try of
+let isChanged = false; // whether a repair or a strength has changed since a take was asked for
+let isPressed = false;
+export let isStarting = false; // until the server has the job
+const listeners = [];
+export const watchStarting = (work) => listeners.push(work);
 
 const [action, time] = [make("span"), make("small")];
-export const button = makeButton({ class: "generate", onclick: () => press() }, action, time);
-const words = make("input", { type: "text", maxlength: "500", "aria-label": text("heard.text") });
-words.addEventListener("change", () => describe(words.value.trim()));
+export const button = makeButton(
+  { class: "generate", title: text("paper.key"), "aria-keyshortcuts": "G", onclick: () => press(generate) },
+  action,
+  time,
+);
+export const tryButton = makeButton(
+  { class: "trial", title: text("paper.try_info"), onclick: () => press(tryFrame) },
+  text("paper.try"),
+);
 const [hint, part] = [make("p", { class: "hint" }), make("span")];
 const all = makeButton({ class: "small", onclick: () => change({ start: null, end: null }) }, text("paper.all"));
 export const selected = make("p", { class: "hint row" }, part, all);
-const models = askingFor("recommended", () => attempt(generate));
+let wish = null; // what is done once the models are there
+const models = askingFor("recommended", () => {
+  planning.start();
+  attempt(wish);
+});
 export const element = make(
   "section",
   { class: "describe is-paper", "aria-label": text("paper.title") },
@@ -46,71 +67,106 @@ export const element = make(
     "details",
     { class: "hint" },
     make("summary", {}, text("paper.more")),
-    words,
     make("p", {}, text("paper.differences")),
     make("a", { href: text("paper.address"), target: "_blank", rel: "noreferrer" }, text("paper.name")),
   ),
 );
 
-const describe = (description) =>
-  change({ diffusion: diffusionNow(), description, generate: true, sound: draft.sound ?? NO_SOUND });
 const formToGenerate = () => wholeForm("all", asGenerated(draft), isWanted);
 const isTried = () => [...BUSY, "done"].includes(generatedJob()?.state);
+const nextSeed = () => 1 + Math.max(draft.seed, ...takes().map(({ form }) => form.seed));
 // While a take is being made, the next one waits behind it, and the picture goes on showing the first.
 const generate = async () => {
   const job = generatedJob();
   if (job && !isTried() && job.state !== "failed") return resume((awaited = job.id));
-  const seed = isTried() ? 1 + Math.max(draft.seed, ...takes().map(({ form }) => form.seed)) : draft.seed;
+  const seed = isTried() ? nextSeed() : draft.seed;
   if (BUSY.includes(job?.state)) return submit([{ ...(await formToGenerate()), seed }]);
   before = generatedFilm();
-  describe(draft.description ?? "");
+  prepareRows();
   change({ seed }, true);
-  // Other recordings join, unless an effect was chosen for them.
+  const from = fingerprints();
+  [awaited] = await submit([await formToGenerate()]);
+  return noteGenerated(awaited, from);
+};
+// Other recordings join, unless an effect was chosen for them.
+const prepareRows = () => {
+  toGenerate();
   const joins = (row) => row.description === null && isRecording(row.sound) && (!row.heardAs || isOwn(row));
   changeRows((row) => (joins(row) ? asGenerated(row) : row));
   choose(false);
   goTo(draft.frame);
-  const from = fingerprint();
-  [awaited] = await submit([await formToGenerate()]);
+  isChanged = false;
+};
+// Following the figures would take longer than sampling the frame, so that is left to the film.
+const tryFrame = async () => {
+  prepareRows();
+  if (triedJob()) return undefined;
+  const from = fingerprints();
+  const form = await formToGenerate();
+  [awaited] = await submit([{ ...form, scope: "frame", settings: [...form.settings, "effect.figures=parsed"] }]);
   return noteGenerated(awaited, from);
 };
+// The buttons are not disabled meanwhile, since they would lose the focus.
 const attempt = async (work) => {
-  button.disabled = true;
+  const start = (on) => {
+    isStarting = on;
+    listeners.forEach((tell) => tell());
+  };
+  isPressed = true;
+  start(true);
   await work().catch((error) => complain("download", error.message));
-  setTimeout(() => (button.disabled = false), DOUBLE_CLICK);
+  start(false);
+  setTimeout(() => (isPressed = false), DOUBLE_CLICK);
 };
-const press = () =>
+const press = (work) =>
+  isPressed ||
   attempt(async () => {
     allowSounds(); // within the click, so that Safari plays them afterwards
     complain("download", "");
-    if (needsWords && !draft.description) {
-      words.parentElement.open = true;
-      return complain("download", text("paper.needs_words"));
-    }
+    if (needsWords && !draft.description) return picker.open();
     if (!isWanted(draft)) return complain("download", text("need.bar"));
     const heard = answerFor(draft);
     if (heard?.envelope && isSilent(heard) && !draft.points.length)
       return complain("download", text("heard.silent", { moment: heard.loudest.toFixed(1) }));
+    wish = work;
     const isThere = (await get("/clip")).state === "ready" || (await models.need());
-    return isThere ? generate() : models.element.scrollIntoView({ block: "center" });
+    return isThere ? work() : models.element.scrollIntoView({ block: "center" });
   });
 
 const show = () => {
+  const isBusy = BUSY.includes(generatedJob()?.state);
   element.hidden = button.hidden = !facts() || !mayGenerate(draft);
-  action.textContent = text(isTried() ? "paper.again" : "paper.make");
-  time.textContent = price ? duration(price) : "";
-  button.classList.toggle("strong", Boolean(draft.sound) && !isTried());
-  if (document.activeElement !== words) words.value = draft.generate ? draft.description : "";
-  words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
+  tryButton.hidden = button.hidden || !isPlanned(draft) || isTried() || Boolean(shownFilm());
+  action.textContent = text(isTried() ? "paper.again" : outdatedFilm() ? "paper.update" : "paper.make");
+  time.textContent = price.seconds && !isBusy ? duration(price.seconds) : "";
+  button.classList.toggle("strong", isPlanned(draft) && !isTried());
   selected.hidden = element.hidden || (draft.start === null && draft.end === null);
   part.textContent = text("paper.part", { part: brief(partSeconds()), whole: brief(facts()?.seconds ?? 0) });
-  hint.textContent = text(generatedFilm() ? "paper.made" : lacksSketch(draft) ? "paper.unsketched" : "paper.about");
+  hint.textContent = text(generatedFilm() ? "paper.made" : "paper.about");
 };
+// A repair that needs no new sample is made unasked, in place of the one before.
+const repair = () => {
+  const earlier = find(awaited);
+  if (BUSY.includes(earlier?.state) && earlier.form.seed === draft.seed) cancel(awaited);
+  return attempt(generate);
+};
+let asking = null;
 const prepare = debounce(async () => {
+  const mine = (asking = {});
   const form = !element.hidden && isWanted(draft) && (await formToGenerate().catch(orElse(null)));
-  price = form && (await post("/price", form).catch(orElse({}))).seconds;
+  const seed = isTried() ? nextSeed() : draft.seed;
+  const answer = form && (await post("/price", { ...form, seed }).catch(orElse(null)));
+  if (asking !== mine) return;
+  price = answer || {};
   show();
+  if (isChanged && price.is_stored && outdatedFilm() && !generatedJob() && !choosing) repair();
 }, SETTLE);
+watch(null, (names) => {
+  if (String(names) === "frame") return;
+  asking = null;
+  isChanged ||= names.includes("repairs") || names.includes("strength");
+});
+watchChoosing(prepare);
 // Speech and silence have no picture of their own.
 export const setNeedsWords = (needs) => {
   needsWords = needs;

@@ -1,21 +1,25 @@
 // Diffusion makes the whole film in one job. Remember which job was made from which draft, so that undoing finds it again.
-import { draft, madeFrom, partEnd, partOf, partStart, soundRows } from "./draft.js";
-import { effectOf, generates, READY } from "./effects.js";
-import { heardOf } from "./heard.js";
-import { find, notify } from "./jobs.js";
+import { draft, madeFrom, partEnd, partOf, partStart, soundRows, timeOf } from "./draft.js";
+import { generates, isRecording, READY } from "./effects.js";
+import { BUSY, find, notify } from "./jobs.js";
+import { passageAt, planOf, timelineOf } from "./plan.js";
 
 const STORE = "soundini-generated";
 const KEPT = 100;
 const stored = () => JSON.parse(localStorage.getItem(STORE) ?? "[]");
-let made = stored(); // [fingerprint, id of the job]
+let made = stored(); // [fingerprint, id of the job, fingerprint without repairs and strengths]
 
 const CLOSE = 0.001; // seconds
 
 // The mix of the sounds and the part are left out: a download changes them without sampling.
-export const fingerprint = () =>
-  [...madeFrom(soundRows())].reduce((hash, sign) => (Math.imul(hash, 65599) + sign.codePointAt(0)) | 0, 0);
-export const noteGenerated = (id, from = fingerprint()) => {
-  made = [...stored(), [from, id]].slice(-KEPT);
+const hashOf = (rows) =>
+  [...madeFrom(rows)].reduce((hash, sign) => (Math.imul(hash, 65599) + sign.codePointAt(0)) | 0, 0);
+export const fingerprints = () => [
+  hashOf(soundRows()),
+  hashOf(soundRows().map((row) => ({ ...row, repairs: [], strength: 1 }))),
+];
+export const noteGenerated = (id, [exact, loose] = fingerprints()) => {
+  made = [...stored(), [exact, id, loose]].slice(-KEPT);
   try {
     localStorage.setItem(STORE, JSON.stringify(made));
   } catch {
@@ -24,25 +28,41 @@ export const noteGenerated = (id, from = fingerprint()) => {
   notify();
 };
 const holdsPart = ({ form }) => partOf(form)[0] <= partStart() + CLOSE && partOf(form)[1] >= partEnd() - CLOSE;
-// Return the job that generates the pictures of the draft as it is now, or null.
-export const generatedJob = () => {
+const lastJob = (isWanted, isLoose = false) => {
   if (!draft.video || !soundRows().some(({ generate }) => generate)) return null;
-  const now = fingerprint();
-  return made.map(([from, id]) => from === now && find(id)).findLast((job) => job && holdsPart(job)) ?? null;
+  const [exact, loose] = fingerprints();
+  const jobs = made.map((one) => (isLoose ? one[2] === loose : one[0] === exact) && find(one[1]));
+  return jobs.findLast((job) => job && holdsPart(job) && isWanted(job)) ?? null;
 };
+// Return the job that generates the pictures of the draft as it is now, or null.
+export const generatedJob = () => lastJob(({ scope }) => scope === "all");
 export const generatedFilm = () => (generatedJob()?.state === "done" ? generatedJob() : null);
+// Return the take that has been repaired or given another strength since. It plays until the new film is there.
+export const outdatedFilm = () =>
+  generatedFilm() ? null : lastJob(({ scope, state }) => scope === "all" && state === "done", true);
+export const shownFilm = () => generatedFilm() ?? outdatedFilm();
+// Return the job that tries the frame at the playhead, unless it has stopped.
+export const triedJob = () =>
+  lastJob(
+    ({ scope, form, state }) => scope === "frame" && form.at === draft.frame && [...BUSY, "done"].includes(state),
+  );
 // Return the job that samples the description of a row, or null.
 export const jobOf = (row) => (row.generate ? generatedJob() : find(row.material));
 // Return whether a row can be played: its effect is drawn, or the picture of its description is made.
 export const isReady = (row) => row.description === null || row.material === READY || jobOf(row)?.state === "done";
-// Until a sound is generated, its drawn effect stands in for it. Words have none.
-export const sketched = (row) =>
-  row.generate && !row.description && !isReady(row) ? { ...row, description: null, generate: false } : row;
+// Return whether a row waits for the paper's method. One for which an effect was chosen shows that effect.
+export const isPlanned = (row) =>
+  row.generate || (generates && row.description === null && !row.heardAs && isRecording(row.sound));
+// Until a sound is generated, drawn effects with the same subjects stand in for it. Words have none, nor have most pictures.
+export const sketched = (row) => {
+  if (!isPlanned(row) || row.description || (row.generate && isReady(row))) return row;
+  const passages = planOf(row) ?? [];
+  const effects = passages.map(({ sketch }) => sketch || "none");
+  return { ...row, description: null, generate: false, heardAs: timelineOf(row, passages, effects) };
+};
 export const asGenerated = (row) => ({ ...row, description: row.description ?? "", generate: true });
 // Return whether a row is one for the paper's method, and no material.
 export const mayGenerate = (row) => row.generate || (generates && row.description === null);
-// Return whether a row has nothing to show until it is generated. Most sounds have no drawn effect.
+// Return whether a row has nothing to show at the playhead until it is generated.
 export const lacksSketch = (row) =>
-  mayGenerate(row) &&
-  !generatedFilm() &&
-  Boolean(row.description || (row.heardAs ? !effectOf(row.heardAs) : heardOf(row)?.undrawn));
+  isPlanned(row) && !shownFilm() && Boolean(row.description || !passageAt(row, timeOf(draft.frame + 0.5))?.sketch);

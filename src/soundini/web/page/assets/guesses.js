@@ -1,56 +1,83 @@
-// Show beside "Generate" what the sound is heard as. One click corrects it.
-import { change, draft } from "./draft.js";
-import { make, makeButton, text } from "./dom.js";
-import { effects, isRecording, soundName } from "./effects.js";
-import { mayGenerate } from "./generated.js";
+// Show beside "Generate" what it will paint and where, and what else the passage at the playhead may be. One click corrects it.
+import { atPlayhead, choosePicture } from "./corrections.js";
+import { draft, frameAt, openRow, rows, watch } from "./draft.js";
+import { brief, make, makeButton, text } from "./dom.js";
+import { isRecording } from "./effects.js";
+import { isPlanned, mayGenerate } from "./generated.js";
+import * as picker from "./picker.js";
+import { arrowOf, guessName, pictureName, sampleOf } from "./pictures.js";
+import { planOf, watchPlan } from "./plan.js";
+import { goTo } from "./playback.js";
 
-export const LEAST = 0.01; // share of a guess that is offered
+const lines = make("div", { class: "plan", role: "group", "aria-label": text("plan.title") });
 const question = make("span", { class: "field-name" });
 const chips = make("span", { class: "guess-chips" });
-const others = make(
-  "select",
-  { "aria-label": text("guess.other"), onchange: () => change({ heardAs: others.value }) },
-  make("option", { value: "", hidden: true }, text("guess.other")),
-  ...effects.map(({ name }) => make("option", { value: name }, soundName(name))),
-);
 export const element = make(
   "div",
-  { class: "guesses", role: "group", "aria-label": text("heard.title"), hidden: true },
+  { class: "guesses", role: "group", "aria-label": text("heard.title") },
   question,
   chips,
-  others,
 );
+export const all = make("div", { class: "planned", hidden: true }, lines, element);
 
-// A guess keeps its button when a later analysis changes its share, so that neither a click nor the focus is lost.
-const chip = (name, share) => {
-  const button =
-    [...chips.children].find(({ value }) => value === name) ??
-    makeButton(
-      { class: "chip", value: name, onclick: () => change({ heardAs: name }) },
-      make("span", {}, soundName(name)),
-      make("span", { class: "hint" }),
-    );
-  button.lastChild.textContent = share ? `${Math.round(100 * share)} %` : "";
-  button.lastChild.hidden = !share;
-  return button;
+// Buttons stay the same elements while their words change, so that neither a click nor the focus is lost.
+const fit = (parent, count, create) => {
+  while (parent.children.length > count) parent.lastChild.remove();
+  while (parent.children.length < count) parent.append(create());
+  return [...parent.children];
 };
-const list = (guesses) => {
-  const buttons = guesses.map((guess) => chip(...guess));
-  if (buttons.length === chips.children.length && buttons.every((button, i) => button === chips.children[i])) return;
-  const focused = buttons.find((button) => button === document.activeElement);
-  chips.replaceChildren(...buttons);
-  focused?.focus({ preventScroll: true });
+const newLine = () =>
+  makeButton(
+    {},
+    make("span"),
+    make("span", { class: "plan-words" }),
+    make("span", { class: "hint" }, text("plan.change")),
+  );
+const showLine = (button, { row, passage, isChosen }, isTimed) => {
+  const [sample, words] = button.children;
+  const when = isTimed && `${text("scope.part", { from: brief(passage.begin), to: brief(passage.end) })}: `;
+  const where = passage?.place && `, ${text(`place.${passage.place}`)}`;
+  const unknown = draft.description ? `“${draft.description}”` : text(draft.sound?.id ? "plan.coming" : "plan.choose");
+  sampleOf(passage?.shown.picture, sample);
+  words.replaceChildren(when || "", make("b", {}, passage ? arrowOf(passage) : unknown), where || "");
+  button.ariaCurrent = String(isChosen);
+  button.onclick = () => {
+    if (row !== draft.row) openRow(row);
+    if (!isChosen) goTo(frameAt((passage.begin + passage.end) / 2, Math.floor));
+    picker.open();
+  };
 };
-// `heard` is the analysis of the open row, or null. Speech shows none of the guesses.
-export const show = (heard, isSpeech) => {
-  element.hidden = !mayGenerate(draft) || !isRecording(draft.sound) || Boolean(draft.description);
-  const guesses = Object.entries(heard?.guesses ?? {}).filter(([, share]) => share >= LEAST);
-  const chosen = draft.heardAs || (isSpeech ? "" : guesses[0]?.[0]);
-  if (chosen && !guesses.some(([name]) => name === chosen)) guesses.splice(2, 1, [chosen, 0]);
-  list(guesses);
-  for (const button of chips.children) button.setAttribute("aria-pressed", String(button.value === chosen));
-  const isUnsure = heard?.sure === false && !draft.heardAs;
-  element.classList.toggle("is-unsure", isUnsure);
-  question.textContent = text(isUnsure ? "guess.unsure" : heard || chosen ? "guess.sure" : "heard.listening");
-  if (document.activeElement !== others) others.value = ""; // arrow keys go on from the last choice
+const showLines = ([own, place]) => {
+  const entries = rows().flatMap((one, row) => {
+    const passages = row === draft.row ? own : (isPlanned(one) && planOf(one)) || [];
+    return passages.map((passage, i) => ({ row, passage, isChosen: row === draft.row && i === place }));
+  });
+  const told = entries.filter(({ passage, isChosen }) => isChosen || passage.shown.picture);
+  const shown = own.length
+    ? told.sort((a, b) => a.passage.begin - b.passage.begin)
+    : [{ row: draft.row, isChosen: true }];
+  fit(lines, shown.length, newLine).forEach((button, i) =>
+    showLine(button, shown[i], own.length && entries.length > 1),
+  );
 };
+const newChip = () => makeButton({ class: "chip" }, make("span"), make("span", { class: "hint" }));
+const showGuesses = ([passages, place]) => {
+  const { guesses = [], shown, is_sure: isSure = true } = passages[place] ?? {};
+  element.hidden = !isRecording(draft.sound) || !guesses.length;
+  element.classList.toggle("is-unsure", !isSure);
+  question.textContent = text(isSure ? "guess.sure" : "guess.unsure");
+  fit(chips, guesses.length, newChip).forEach((button, i) => {
+    const guess = guesses[i];
+    button.firstChild.textContent = guessName(guess);
+    button.lastChild.textContent = `${Math.round(100 * guess.share)} %`;
+    const ariaPressed = String(guess.picture === shown.picture && guess.name === shown.name);
+    Object.assign(button, { title: pictureName(guess.picture), ariaPressed, onclick: () => choosePicture(guess) });
+  });
+};
+export const start = () => {
+  all.hidden = !draft.video || !mayGenerate(draft);
+  showLines(atPlayhead());
+  showGuesses(atPlayhead());
+};
+watch(null, start);
+watchPlan(start);

@@ -16,10 +16,9 @@ import {
 import { debounce, make, makeButton, text } from "./dom.js";
 import * as describe from "./describe.js";
 import * as panel from "./effect-panel.js";
-import { effectOf, isSynthetic, soundName } from "./effects.js";
+import { effectOf, generates, isSynthetic, soundName } from "./effects.js";
 import * as generate from "./generate.js";
-import { mayGenerate } from "./generated.js";
-import * as guesses from "./guesses.js";
+import { isPlanned, mayGenerate } from "./generated.js";
 import { answerFor, heardOf, isSilent, likeliest, watchHeard } from "./heard.js";
 import { seenFrame, toLoudest } from "./lane.js";
 import * as marks from "./marks.js";
@@ -30,6 +29,7 @@ import { lacking } from "./suits.js";
 
 const SILENT = 0.003; // largest sample
 const NOTICED = 0.15; // share from which a further effect is named
+const LEAST = 0.01; // share of a guess that is offered
 const ALL = 0.9; // share of a bar from which one stretch is all of it
 export let classes = [];
 let isFresh = true; // whether the sound is new
@@ -76,7 +76,7 @@ const say = (heard) => {
   const more = others.map(([one, share]) => named("heard.also", soundName(one), share)).join("");
   const undrawn = heard?.undrawn && Object.entries(heard.guesses).find(([one]) => !effectOf(one));
   const is = name && named("heard.is", ...(undrawn || [soundName(name), share])) + more;
-  const line = !guesses.element.hidden
+  const line = mayGenerate(draft)
     ? ""
     : meant
       ? text("heard.now", { name: meant })
@@ -86,8 +86,8 @@ const say = (heard) => {
           ? text("heard.listening")
           : "";
   if (said.textContent !== line) said.textContent = line;
-  const offered = Object.keys(heard?.mean ?? {}).filter((one) => effectOf(one) && heard.mean[one] >= guesses.LEAST);
-  const isOpen = draft.description === null && guesses.element.hidden; // which would say the same
+  const offered = Object.keys(heard?.mean ?? {}).filter((one) => effectOf(one) && heard.mean[one] >= LEAST);
+  const isOpen = draft.description === null && !mayGenerate(draft); // whose plan would say the same
   const next = isOpen ? offered.find((one) => one !== (draft.heardAs || name)) : undefined;
   offer(instead, next, next && text("heard.instead", { name: soundName(next) }));
   answers.forEach((button, i) => offer(button, offered[i], offered[i] && soundName(offered[i])));
@@ -109,15 +109,16 @@ const warn = (heard) => {
 // Say which parts of a picture the sound needs.
 const advise = debounce(async () => {
   const name = draft.heardAs || likeliest(heardOf(draft))[0];
-  const needs = draft.sound && name && draft.description === null ? await lacking(name) : [];
+  const needs = draft.sound && name && draft.description === null && !isPlanned(draft) ? await lacking(name) : [];
   const parts = needs.map((part) => text(`part.${part}`)).join(", ");
   advice.textContent = parts && `${said.textContent && " · "}${text("heard.suits", { parts })}`;
 }, 500);
 
-// Each stretch that is heard in the video's own sound becomes a bar. With other sounds, a loud moment is shown first.
+// Where nothing is generated, each stretch that is heard in the video's own sound becomes a bar. With
+// other sounds, a loud moment is shown first.
 const welcome = ({ stretches, seconds }) => {
   const [begin] = barOf(draft);
-  const isPlain = isOwn(draft) && !draft.heardAs && draft.description === null;
+  const isPlain = !generates && isOwn(draft) && !draft.heardAs && draft.description === null;
   const found = isPlain ? stretches.slice(0, MOST_ROWS - draft.others.length) : [];
   isFresh = false;
   if (found.length && found[0][1] - found[0][0] < ALL * seconds)
@@ -136,7 +137,6 @@ const show = () => {
   element.ariaBusy = String(Boolean(draft.sound?.id) && !answer);
   panel.markHeard(likeliest(heard)[0], mayGenerate(draft) || (heard?.sure ?? true), Boolean(heard?.undrawn));
   const isSpeech = likeliest(heard)[0] === "none" && !heard.undrawn;
-  guesses.show(heard, isSpeech);
   const needsWords = (isSpeech && !draft.heardAs) || !draft.sound?.id;
   describe.setNeedsWords(needsWords);
   generate.setNeedsWords(needsWords);

@@ -1,6 +1,7 @@
 // Keys as in a video editor: Space or K plays and pauses, J and L move by a second, I and O set the part, arrows move by a frame,
-// and M adds a marker.
+// M adds a marker, and G generates.
 import { draft, facts, frameAt, partEnd, partStart, timeOf } from "./draft.js";
+import * as generate from "./generate.js";
 import { addHere } from "./hits.js";
 import { goTo, toggle } from "./playback.js";
 import { setPart } from "./timeline.js";
@@ -10,6 +11,7 @@ const WORK = {
   " ": toggle,
   k: toggle,
   m: addHere,
+  g: () => generate.button.hidden || generate.button.click(),
   j: () => leap(-1),
   l: () => leap(1),
   i: () => setPart(timeOf(draft.frame), Math.max(partEnd(), timeOf(draft.frame + 1))),
@@ -23,6 +25,7 @@ addEventListener("focusin", ({ target }) => (reached = target.matches(":focus-vi
 addEventListener("pointerdown", () => (reached = null));
 // Fields need all of these keys, sliders the arrows, and buttons that were reached with the keyboard need Space.
 const isTaken = (target, key) => {
+  if (target.closest("dialog")) return true;
   if (target.matches("input[type=range], [role=slider]")) return key.startsWith("arrow");
   return target.matches("input, textarea, select, canvas") || (key === " " && target === reached);
 };

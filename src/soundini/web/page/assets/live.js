@@ -2,7 +2,7 @@
 import { orElse, streamFrames, url } from "./api.js";
 import { draft, watch } from "./draft.js";
 import { make, text } from "./dom.js";
-import { generatedJob, jobOf } from "./generated.js";
+import { generatedJob, jobOf, triedJob } from "./generated.js";
 import { watchJobs } from "./jobs.js";
 
 const INSET = 0.45; // share of the frame
@@ -15,10 +15,11 @@ const load = (source) =>
     image.src = source;
   });
 
-// Draw a running job on a canvas: the source frame, and the edit over it.
+// Draw a running job on a canvas: the source frame, and the edit over it. Of a finished one, draw the result.
 export const drawLive = async (canvas, job) => {
+  const source = url.frame(job.form.video, job.preview_frame ?? job.form.at, SIDE);
   const [frame, preview] = await Promise.all([
-    load(url.frame(job.form.video, job.preview_frame ?? job.form.at, SIDE)),
+    load(job.state === "done" ? url.picture(job.id) : source),
     job.preview_box ? load(url.preview(job)) : null,
   ]);
   if (!frame) return;
@@ -34,6 +35,7 @@ export const drawLive = async (canvas, job) => {
 };
 
 // The job of the open row forms on the picture, unless the visitor has gone to a frame that it has finished.
+// A tried frame stays there until the film is asked for.
 export const forming = make("canvas", {
   class: "forming",
   role: "img",
@@ -50,20 +52,22 @@ const loadFinished = async (job, mine) => {
   mine.isLoading = false;
 };
 const follow = async () => {
-  const job = [generatedJob(), jobOf(draft)].find((one) => one?.state === "running");
+  const job =
+    [generatedJob(), jobOf(draft)].find((one) => one?.state === "running") ?? (generatedJob() ? null : triedJob());
+  const picture = job?.state === "done" ? url.picture(job.id) : job?.preview_box && url.preview(job);
   if (job?.id !== shown.id) {
     shown = { id: job?.id, frame: draft.frame };
     finished.clear();
   }
   const mine = shown;
-  if (job?.frames_done > finished.size && !mine.isLoading) loadFinished(job, mine);
+  if (job?.scope === "all" && job.frames_done > finished.size && !mine.isLoading) loadFinished(job, mine);
   const isWanted = () => shown === mine && !(draft.frame !== mine.frame && finished.has(draft.frame));
-  forming.hidden = !job?.preview_box || !mine.preview || !isWanted();
-  if (!job?.preview_box || mine.isPainting || mine.preview === url.preview(job)) return;
+  forming.hidden = !picture || !mine.preview || !isWanted();
+  if (!picture || mine.isPainting || mine.preview === picture) return;
   mine.isPainting = true;
   await drawLive(forming, job).catch(reportError);
-  Object.assign(mine, { preview: url.preview(job), isPainting: false });
-  if (shown === mine) forming.hidden = !isWanted();
+  Object.assign(mine, { preview: picture, isPainting: false });
+  follow();
 };
 export const start = () => {
   watchJobs(follow);

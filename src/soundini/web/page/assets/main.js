@@ -14,6 +14,7 @@ import { loadTimes } from "./frames.js";
 import * as heard from "./heard.js";
 import * as gallery from "./gallery.js";
 import * as generate from "./generate.js";
+import * as guesses from "./guesses.js";
 import * as hearing from "./hearing.js";
 import * as how from "./how.js";
 import { redoButton, undoButton } from "./history.js";
@@ -21,6 +22,8 @@ import { refresh } from "./jobs.js";
 import "./keys.js";
 import * as live from "./live.js";
 import * as media from "./media.js";
+import * as picker from "./picker.js";
+import * as planning from "./planning.js";
 import * as playback from "./playback.js";
 import * as reading from "./reading.js";
 import * as result from "./result.js";
@@ -61,6 +64,7 @@ page.replaceChildren(
     compare.element,
     gallery.element,
   ),
+  picker.element,
   toast.element,
   spoken,
   make("div", { class: "drop-veil", "aria-hidden": "true" }, text("drop.here")),
@@ -78,9 +82,10 @@ for (const part of [
   tiles,
   how,
   download,
+  guesses,
   compare,
 ])
   part.start();
-for (const work of [live, hearing, heard, reading, following, edit, status]) work.start();
+for (const work of [live, hearing, heard, reading, planning, following, edit, status]) work.start();
 refresh();
 media.lookAfter();

@@ -4,10 +4,12 @@ import { draft, facts, watch } from "./draft.js";
 import { debounce, make } from "./dom.js";
 import { isStarting } from "./edit.js";
 import * as following from "./following.js";
+import { sketched } from "./generated.js";
 import * as handle from "./handle.js";
 import * as hits from "./hits.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { finer } from "./objects.js";
+import { watchPlan } from "./plan.js";
 import { watchReading } from "./reading.js";
 import { source } from "./stage.js";
 
@@ -29,7 +31,7 @@ const ask = debounce(async (mine) => {
   const sound = draft.others.slice(0, draft.row).filter(counts).length;
   const asked = new URLSearchParams({ sound, handle: source.paused, draft: true });
   // Playing reports what is wrong.
-  const marks = await wholeForm("all", {}, counts)
+  const marks = await wholeForm("all", draft.generate ? {} : sketched(draft), counts)
     .then((form) => post(`/marks?${asked}`, form, mine.signal))
     .catch(orElse(NONE));
   if (asking !== mine) return;
@@ -54,6 +56,7 @@ const refresh = () => {
   if (hasEffect) ask((asking = new AbortController()));
 };
 watch(null, refresh);
+watchPlan(refresh);
 watchReading((isNew) => isNew && refresh());
 following.watchFollowing(() => following.share() === null && refresh()); // an effect steps aside for what is kept
 source.addEventListener("pause", () => refresh());

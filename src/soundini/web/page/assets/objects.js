@@ -11,6 +11,7 @@ import {
   objectOf,
   openRow,
   soundRows,
+  timeOf,
   watch,
 } from "./draft.js";
 import { debounce, make, makeButton, text } from "./dom.js";
@@ -18,10 +19,11 @@ import * as describe from "./describe.js";
 import { isStarting, mattes, redraw as drawAgain, watchEdit } from "./edit.js";
 import { chooseEffect } from "./effect-panel.js";
 import * as following from "./following.js";
-import { asGenerated, lacksSketch } from "./generated.js";
+import { isPlanned } from "./generated.js";
 import { addPart, dropPart, isPlayed, isWanted, namesIn, wholeForm } from "./layers.js";
 import { SURFACES, surfacesOf } from "./parts.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
+import { passageAt } from "./plan.js";
 import { goTo } from "./playback.js";
 import { complain } from "./problems.js";
 
@@ -58,11 +60,21 @@ const read = (bitmap) => {
 };
 export const pictureAt = async (frame) =>
   objectOf(draft) ? outlineOf(objectOf(draft), frame).catch(orElse(null)) : null;
-// Return the picture of all that the open bar changes in a frame.
+// Return the fields of a form by which a drawn effect has the region of a passage, or its site. That needs no models.
+const asDrawn = ({ region, place, sketch }, { settings }) => ({
+  effect: sketch || "fire",
+  settings: [...settings.filter((line) => sketch || !line.startsWith("effect.settings.")), "region.tight=true"],
+  ...(region
+    ? { region }
+    : { whole_frame: ["frame", "drawn"].includes(place) && !draft.object && !draft.layers.length }),
+});
+// Return the picture of all that the open bar changes in a frame, or will once it is generated.
 export const regionAt = async (at) => {
   const isOpen = (row, place) => place === draft.row;
-  const form = await wholeForm("all", lacksSketch(draft) ? asGenerated(draft) : {}, isOpen);
-  return outline({ ...form, at }, mattes === "fine").then(read, orElse(null));
+  const passage = isPlanned(draft) && passageAt(draft, timeOf(at + 0.5));
+  if (isPlanned(draft) && !passage?.place) return null;
+  const form = await wholeForm("all", passage ? { description: null, generate: false, heardAs: "" } : {}, isOpen);
+  return outline({ ...form, ...(passage && asDrawn(passage, form)), at }, mattes === "fine").then(read, orElse(null));
 };
 // Guess the object at a point by its colours. The network takes a while, above all the first time.
 export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));

@@ -5,10 +5,11 @@ import { debounce, icon, ICONS, make, makeButton, makeTool, sentence, text } fro
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { isRefined, mattes } from "./edit.js";
 import * as following from "./following.js";
-import { isReady, lacksSketch, sketched } from "./generated.js";
+import { isReady, lacksSketch, shownFilm, sketched } from "./generated.js";
 import { watchHeard } from "./heard.js";
 import { watchJobs } from "./jobs.js";
 import { addStroke, clear, dropPart, isRepair, isWanted, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
+import { watchPlan } from "./plan.js";
 import { plays, toggle } from "./playback.js";
 import { screen } from "./stage.js";
 import * as objects from "./objects.js";
@@ -128,7 +129,8 @@ let guessed = null; // the rough outline that shows while the server looks for t
 let drawings = 0;
 let isOutlined = false;
 // The region stays in sight until there is an edit to show in it.
-const isShaded = () => choosing || !draft.sound || !isReady(sketched(draft)) || lacksSketch(draft);
+const showsEdit = () => shownFilm() || (isReady(sketched(draft)) && !lacksSketch(draft));
+const isShaded = () => choosing || !draft.sound || !showsEdit();
 const placesItself = () => !draft.object && !draft.layers.length && draft.description === null;
 let found = null; // {picture, items}: the region as the server found it, and the strokes since
 let looks = 0;
@@ -344,6 +346,7 @@ const followEdit = () => shade.hidden === isShaded() && look();
 watch(null, followEdit);
 watchJobs(followEdit);
 watchHeard(followEdit);
+watchPlan(look);
 following.watchFollowing(
   () => isShaded() && (!isOutlined || draft.repairs.length) && following.knownNow()(draft.frame) && lookSoon(),
 );

@@ -5,11 +5,23 @@ import { draft, formOf, soundRows, timeOf, watch } from "./draft.js";
 import { debounce, seconds, text } from "./dom.js";
 import { isDrawing, isDrawn, isRefined, mattes, pictureOf, watchEdit } from "./edit.js";
 import * as following from "./following.js";
-import { generatedFilm, generatedJob, isReady, jobOf, lacksSketch, mayGenerate, sketched } from "./generated.js";
+import {
+  generatedFilm,
+  generatedJob,
+  isPlanned,
+  isReady,
+  jobOf,
+  lacksSketch,
+  mayGenerate,
+  outdatedFilm,
+  sketched,
+  triedJob,
+} from "./generated.js";
 import { watchHeard } from "./heard.js";
 import { BUSY, phase, watchJobs } from "./jobs.js";
 import { finished, forming } from "./live.js";
 import { takesFine, watchMattes } from "./objects.js";
+import { watchPlan } from "./plan.js";
 import { isConverting } from "./playable.js";
 import { frameNow, plays, watchPlaying } from "./playback.js";
 import * as reading from "./reading.js";
@@ -24,11 +36,14 @@ let isSampled = false; // whether the settings ask for sampling, which playing l
 const difference = () => {
   const unmade = soundRows().find((row) => !isReady(sketched(row)));
   if (finished.has(frameNow())) return text("time.generated");
+  if (outdatedFilm()) return text(BUSY.includes(generatedJob()?.state) ? "time.repairing" : "time.outdated");
   if (unmade && BUSY.includes(jobOf(unmade)?.state)) return phase(jobOf(unmade));
-  if (unmade || lacksSketch(draft)) return text(unmade && !unmade.generate ? "time.unmade" : "time.ungenerated");
+  if (unmade && !unmade.generate) return text("time.unmade");
+  if (unmade || lacksSketch(draft)) return text("time.ungenerated");
   if (!soundRows().length || generatedFilm()) return "";
   if (isSampled && soundRows().every((row) => sketched(row).description === null)) return text("time.sampled");
-  if (mayGenerate(draft)) return text(BUSY.includes(generatedJob()?.state) ? "time.meanwhile" : "time.sketch");
+  if (isPlanned(draft)) return text(BUSY.includes(generatedJob()?.state) ? "time.meanwhile" : "time.sketch");
+  if (mayGenerate(draft)) return text("time.effect");
   if (takesFine && mattes !== "fine" && !choosing)
     return text(isRefined() && mattes === "quick" ? "mattes.coming" : "mattes.later");
   if (draft.preset === "quality") return text("time.finer");
@@ -36,7 +51,8 @@ const difference = () => {
 };
 const lacking = () => {
   const percent = (done) => ({ percent: Math.floor(100 * done) });
-  const job = draft.generate && !plays && !choosing && generatedJob();
+  const job = draft.generate && !plays && !choosing && (generatedJob() ?? triedJob());
+  if (job?.scope === "frame" && job.state === "done") return text("time.tried");
   if (job?.preview_box && !forming.hidden) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
   if (isConverting(source)) return text("time.converting");
   const isSeen = plays && pictureOf(frameNow()) && !screen.matches(".is-stale");
@@ -76,5 +92,6 @@ for (const watchOther of [
   watchJobs,
   watchChoosing,
   watchHeard,
+  watchPlan,
 ])
   watchOther(show);

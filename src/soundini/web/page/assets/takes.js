@@ -10,8 +10,23 @@ import { complain } from "./problems.js";
 
 export const element = make("div", { class: "takes", role: "group", "aria-label": text("take.title"), hidden: true });
 const isTake = ({ form }) =>
-  diffusionOf(form) && form.video === draft.video?.id && !form.layer && ["", "example"].includes(form.film);
-export const takes = () => jobs.filter(isTake).toReversed();
+  diffusionOf(form) &&
+  form.scope === "all" &&
+  form.video === draft.video?.id &&
+  !form.layer &&
+  ["", "example"].includes(form.film);
+const unrepaired = (name, value) => (["keep", "add", "strength", "at"].includes(name) ? undefined : value);
+// A repaired take keeps its place. Of its films, the one that is shown counts, or else the latest.
+export const takes = () => {
+  const found = new Map();
+  for (const job of jobs.filter(isTake).toReversed()) {
+    const key = JSON.stringify(job.form, unrepaired);
+    const earlier = found.get(key);
+    const stays = earlier === generatedJob() || (earlier?.state === "done" && job.state === "cancelled");
+    if (!earlier || !stays) found.set(key, job);
+  }
+  return [...found.values()];
+};
 
 const open = (job) => restoreForm(job.form).then(playBar, (error) => complain("download", error.message));
 const buttonOf = (job) =>

@@ -1,0 +1,204 @@
+"""Say what the paper's method will paint for each passage of a sound, and where. The command and the web app both show this."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import numpy as np
+
+from soundini.config.recipe import Recipe
+from soundini.cues.wind import with_wind
+from soundini.editing.overlay import as_only_drawn
+from soundini.editing.passes import Pass
+from soundini.editing.regions import regions_for
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.looks import ShownLooks, blazes, is_sky, lies
+from soundini.hearing.pictures import phrase_of
+from soundini.hearing.said import short_name
+from soundini.hearing.table import Look, SoundClass
+from soundini.scene.footage import FootageReader
+from soundini.soundtrack.hearing import SoundTrack, is_drawn
+from soundini.soundtrack.passages import Passage, passages
+
+PLACES = {
+    "ground": "on the ground",
+    "water": "on the water",
+    "sky": "in the sky",
+    "plants": "on the plants",
+    "building": "on the buildings",
+    "mountain": "on the mountains",
+    "person": "on the people",
+    "animal": "on the animals",
+    "vehicle": "on the vehicles",
+    "background": "behind the figures",
+    "frame": "in the whole frame",
+    "spot": "at one spot",
+    "given": "in your region",
+    "drawn": "drawn, not sampled",
+}
+_DRAWN = "", "drawn"
+"""The region and the place of what an effect draws."""
+_GUESSES = 3
+_LEAST_SHARE = 0.01
+_UNLIKE_EFFECT = ("still", "soft", "other")
+"""Kinds of picture whose subject is not that of their drawn effect. Birdsong draws birds, and samples a meadow."""
+
+
+@dataclass(frozen=True)
+class Guess:
+    """What a passage may be.
+
+    Args:
+        name: of its kind, as ``soundini hear`` prints it.
+        word: the value of ``sound.heard_as`` that asks for its picture.
+        picture: the phrase of the table, or the name of an effect that is drawn. It is empty if nothing changes.
+    """
+
+    name: str
+    word: str
+    picture: str
+    share: float
+
+    @classmethod
+    def of(cls, row: SoundClass, share: float) -> "Guess":
+        is_kind = row.effect == NO_EFFECT or row.name == row.effect
+        word = row.effect if is_kind else short_name(row.name)
+        return cls(short_name(row.kind), word, phrase_of(row), share)
+
+
+@dataclass(frozen=True)
+class PlannedPassage:
+    """What is painted from one second of the video to another.
+
+    Args:
+        shown: what the passage is taken for. If words say what to show, they are its picture, and it has no name.
+        guesses: the three likeliest kinds, by the ear alone.
+        region: the parts of the scene that were chosen, in the notation of ``--region``; empty if none were.
+        place: a key of :data:`PLACES`; empty if nothing changes.
+        sketch: a drawn effect with the same subject; empty if there is none.
+        is_surface: whether it covers the ground or the sky. Another amount then needs no new sample.
+    """
+
+    begin: float
+    end: float
+    shown: Guess
+    guesses: tuple[Guess, ...]
+    is_sure: bool
+    region: str
+    place: str
+    sketch: str
+    is_surface: bool
+
+    def __str__(self) -> str:
+        name, picture = self.shown.name + "?" * (not self.is_sure), self.shown.picture
+        if not picture:
+            return "speech or silence → no change"
+        return f"{name or 'your words'} → {picture}, {PLACES[self.place]}"
+
+
+RegionOf = Callable[[SoundTrack, Look], str | None]
+"""Names the parts of the scene that a passage gets, or returns None if the user has given its region."""
+
+
+def plan_of(one: Pass) -> list[PlannedPassage]:
+    """Return the plan of a pass that is ready to run."""
+
+    def region_of(track: SoundTrack, _: Look) -> str | None:
+        if one.has_region and not one.region.chosen:
+            return None
+        rows = np.isin(one.track.aligned.times, track.aligned.times)
+        stem = max(one.stems, key=lambda each: _presence(each)[rows].sum())
+        return stem.region.chosen.split(" or ")[0]
+
+    look = None
+    if one.recipe.guidance.words and one.scene_sampler:
+        look = one.scene_sampler.dynamics.look[one.cues.strength.argmax()]
+    return _planned(one.track, one.recipe, look, region_of)
+
+
+def _presence(stem: Pass) -> np.ndarray:
+    own = stem.scene_sampler and stem.scene_sampler.stem
+    return own.presence if own else np.ones(len(stem.cues))
+
+
+def foresee(
+    track: SoundTrack,
+    recipe: Recipe,
+    reader: FootageReader | None,
+    *,
+    has_region: bool,
+    described: ShownLooks | None = None,
+) -> list[PlannedPassage]:
+    """Return the same plan before any mask is made. It needs no CLIP, unless words say what to show.
+
+    Args:
+        reader: without one, each picture gets the part of the scene that suits it best, as if the video had it.
+        described: the looks of the recipe's words, if it has any.
+    """
+
+    def region_of(own: SoundTrack, look: Look) -> str | None:
+        if has_region:
+            return None
+        if reader is None:  # few videos have the water that a sea would prefer
+            return "ground,water" if lies(look) else next(iter(look.parts), "")
+        shown = ShownLooks({"": look}, np.ones((len(own.strength), 1)))
+        return next(iter(regions_for(shown, own, recipe, reader).names), "")
+
+    if reader and reader.footage:
+        track = with_wind(track, reader.footage, recipe)
+    look = described.looks[described.main_look(track.strength)] if described else None
+    return _planned(track, recipe, look, region_of)
+
+
+def _planned(
+    track: SoundTrack, recipe: Recipe, described: Look | None, region_of: RegionOf
+) -> list[PlannedPassage]:
+    began = track.aligned.began
+    if words := recipe.guidance.words:
+        where = _DRAWN
+        if described and not as_only_drawn(track, recipe):
+            where = _placed(described, region_of(track, described))
+        end = began + track.aligned.duration
+        return [PlannedPassage(began, end, Guess("", words, words, 1), (), True, *where, "", False)]
+    plan = []
+    for each in passages(track) if track.table else ():
+        row = each.track.main_class
+        assert row is not None
+        region, place = _placed(row, region_of(each.track, row)) if phrase_of(row) else ("", "")
+        guesses = _guesses(each, row)
+        is_alike = is_drawn(row.effect) and row.picture not in _UNLIKE_EFFECT
+        plan.append(
+            PlannedPassage(
+                begin=began + each.begin,
+                end=began + each.end,
+                shown=Guess.of(row, each.track.summary.get(row.kind, 0)),
+                guesses=guesses,
+                is_sure=each.is_sure,
+                region=region,
+                place=place,
+                sketch=row.effect if is_alike else "",
+                is_surface=(lies(row) or is_sky(row)) and place not in ("given", "spot"),
+            )
+        )
+    return plan
+
+
+def _placed(look: Look, region: str | None) -> tuple[str, str]:
+    """Return the region and the place of a picture."""
+    if look.picture == "drawn":
+        return _DRAWN
+    if region is None:
+        return "", "given"
+    if blazes(look):
+        return "", "spot"
+    first = region.split(",")[0]
+    return region, first if first in PLACES else "frame"
+
+
+def _guesses(passage: Passage, chosen: SoundClass) -> tuple[Guess, ...]:
+    """Return the likeliest kinds, each with its likeliest class, or with the one that the ear has chosen."""
+    track = passage.track
+    rows: dict[str, SoundClass] = {} if track.is_labelled else {chosen.kind: chosen}
+    for name in track.predicted_classes.weighted(track.strength):
+        rows.setdefault(track.table[name].kind, track.table[name])
+    likely = ((rows[kind], share) for kind, share in track.summary.items() if kind in rows)
+    return tuple(Guess.of(row, share) for row, share in likely if share >= _LEAST_SHARE)[:_GUESSES]

@@ -1,0 +1,148 @@
+"""Before Generate, the page says what it will paint and where, and each passage can be corrected. CLIP is tiny here."""
+
+import numpy as np
+import pytest
+
+import media_factory as make
+import paper_factory
+from soundini.media.synthetic.sounds import crackle, surf
+from web_visitor import BEYOND, DRAFT, LONG, SCREENS, SHADED, TINY
+
+pytestmark = pytest.mark.parametrize("screen", ["desktop", "phone"])
+
+MEADOW = "a meadow of colourful wild flowers"
+MOST_CONTROLS = {"desktop": 59, "phone": 29}
+"""In view in 0.28.0, with the same clip and sound."""
+CONTROLS = """[...document.querySelectorAll("button, a, select, input, summary, [role=slider]")].filter(one => {
+    const { x, y, width, height } = one.getBoundingClientRect();
+    return one.checkVisibility() && one.contains(document.elementFromPoint(x + width / 2, y + height / 2)); }).length"""
+
+
+@pytest.fixture(scope="module")
+def media(tmp_path_factory):
+    """A field, and a fire that turns into waves."""
+    folder = tmp_path_factory.mktemp("two")
+    samples = np.hstack([crackle(2.0).samples[:1], surf(2.0).samples[:1]])
+    clip = make.write_video(folder / "field.mp4", [make.field()] * 8, fps=2)
+    return clip, make.write_sound(folder / "take.wav", samples, 44_100)
+
+
+@pytest.fixture
+def visitor(visit, server, media, screen):
+    visitor = visit(has_torch=True, **SCREENS[screen])
+    if visitor.page.evaluate("fetch('/api/v1/clip').then(x => x.json())")["state"] != "ready":
+        paper_factory.import_tiny_clip(server.folder)
+    server.forget_samples()
+    visitor.bring(media).click("Pause")
+    visitor.page.locator(".passage").nth(1).wait_for()
+    yield visitor
+    assert visitor.trouble == []
+
+
+def plan(visitor, words):
+    visitor.page.locator(".plan").get_by_text(words).wait_for(timeout=LONG)
+
+
+def status(visitor, words):
+    visitor.page.locator(".stage-status").get_by_text(words).wait_for(timeout=LONG)
+
+
+def search(visitor, frame, words):
+    visitor.go_to(frame)
+    visitor.page.locator(".plan [aria-current=true]").click()
+    visitor.page.keyboard.type(words)
+
+
+def pictures(visitor):
+    return [x.partition("→ ")[2] for x in visitor.page.locator(".passage b").all_inner_texts()]
+
+
+def border(visitor):
+    return float(visitor.page.locator(".border").get_attribute("aria-valuenow"))
+
+
+def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
+    page = visitor.page
+    visitor.go_to(6)
+    plan(visitor, "sea → deep blue ocean waves with white foam, on the ground")
+    assert page.evaluate(CONTROLS) <= MOST_CONTROLS[screen]
+    search(visitor, 6, "")
+    first, second, *_ = page.locator(".picker .tile").all_inner_texts()
+    assert ("ocean" in first, "waterfall" in second) == (True, True), "the guesses come first"
+    page.locator(".picker .tile").first.click()
+    assert page.evaluate(DRAFT)["heardAs"] == "", "what is chosen already changes nothing"
+    visitor.go_to(1)
+    plan(visitor, "fire → a blazing fire with tongues of flame, at one spot")
+    assert all("%" in each for each in page.locator(".passage small").all_inner_texts())
+    (_, waves), heard = pictures(visitor), border(visitor)
+    assert heard == pytest.approx(2, abs=0.5)
+
+    search(visitor, 1, "wild meadows")
+    assert visitor.faults(axe) == []
+    visitor.click(MEADOW, within=".picker")
+    plan(visitor, f"birds → {MEADOW}, on the ground")
+    assert (pictures(visitor), border(visitor)) == ([MEADOW, waves], heard)
+    status(visitor, "Not generated yet")
+    visitor.until(SHADED)
+    with page.expect_request("**/plays?*") as sketch:
+        visitor.drag(".border", page.locator(".lane").bounding_box()["width"] / 4)
+    assert sketch.value.post_data_json["heard_as"].startswith("0s:none,"), "no birds are drawn"
+    assert border(visitor) == pytest.approx(heard + 1, abs=0.3)
+    assert pictures(visitor) == [MEADOW, waves]
+    assert page.evaluate(BEYOND) == visitor.faults(axe) == []
+
+
+def test_words_paint_one_passage(visitor):
+    page = visitor.set(*TINY).page
+    search(visitor, 6, "blue tulips")
+    page.keyboard.press("Enter")
+    plan(visitor, "“blue tulips”")
+    visitor.generate()
+    (form,) = (job["form"] for job in visitor.jobs())
+    (words,) = form["also"]
+    assert form["heard_as"] == f"0s:crackle,{words['during'].partition('-')[0]}:none"
+    assert (words["description"], words["generate"]) == ("blue tulips", True)
+    assert "sound.volume=0" in words["settings"]
+
+
+def test_a_frame_is_tried_and_its_take_is_repaired_without_sampling(visitor, server):
+    page = visitor.set(*TINY, "sound.envelope=off").page
+    search(visitor, 1, "ocean foam")
+    page.locator(".picker .tile").first.click()
+    plan(visitor, "sea → deep blue ocean")
+    visitor.click("Try one frame")
+    status(visitor, "One frame, tried")
+    page.locator(".forming").wait_for()
+    assert not page.locator(".takes").is_visible()
+
+    page.locator(".generate").focus()
+    with server.holding():
+        page.keyboard.press("g")
+        page.locator(".making").get_by_text("left").wait_for()
+        assert not page.locator(".generate small").inner_text(), "one time is promised, not two"
+        assert page.locator(".generate:focus").count() == 1
+        page.locator(".generate").click()
+        page.locator(".takes").get_by_text("Take 2 · waiting").wait_for()
+        page.evaluate(f"fetch('/api/v1/jobs/{visitor.jobs()[0]['id']}/cancel', {{method: 'POST'}})")
+    page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
+    assert not page.get_by_text("Resume continues").is_visible()
+
+    visitor.click("Pause")
+    page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
+    status(visitor, "your change")
+    page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
+    visitor.click("Pause")
+    visitor.paint((0.2, 0.8), (0.4, 0.8), tool="Eraser").click("Done")
+    status(visitor, "your change")
+    page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
+    kept, weaker, _, first, _ = visitor.jobs()
+    assert [bool(job["losses"]) for job in (first, weaker, kept)] == [True, False, False]
+    assert (len(kept["form"]["keep"]), kept["form"]["strength"]) == (1, 0.5)
+    assert page.locator(".takes button").all_inner_texts() == ["Take 1", "Take 2 · stopped"]
+
+
+def test_the_first_take_says_at_once_that_it_starts(visitor):
+    visitor.page.route("**/api/v1/clip", lambda _: None)
+    visitor.page.locator(".generate").click()
+    visitor.page.locator(".making").get_by_text("Starting").wait_for()
+    assert visitor.jobs() == []

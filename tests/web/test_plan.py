@@ -1,0 +1,84 @@
+"""The plan that the page shows is that of the take. CLIP is tiny and random here."""
+
+from contextlib import closing
+
+import numpy as np
+import pytest
+from PIL import ExifTags, Image
+
+import media_factory as make
+from soundini.cli import main
+from soundini.editing.plan import PlannedPassage
+from soundini.hearing.pictures import table_pictures
+from soundini.hearing.table import read_table
+from soundini.media.synthetic.sounds import crackle, surf
+from soundini.soundtrack.deciding import said_shares
+from soundini.web import picture_sheet
+from soundini.web.form import EditForm
+from soundini.web.limits import OWN_MACHINE
+from soundini.web.service import EditService
+
+from .conftest import ME
+
+
+@pytest.fixture
+def files(tmp_path):
+    samples = np.hstack([crackle(2.0).samples[:1], surf(2.0).samples[:1]])
+    clip = make.write_video(tmp_path / "field.mp4", [make.field()] * 8, fps=2)
+    return {"video": clip, "sound": make.write_sound(tmp_path / "take.wav", samples, 44_100)}
+
+
+@pytest.fixture
+def plan(files, tmp_path):
+    with closing(EditService(tmp_path / "own", OWN_MACHINE)) as service:
+        ids = {n: service.uploads.keep(ME, n, x.read_bytes(), x.name) for n, x in files.items()}
+        yield lambda **fields: service.plan(ME, EditForm(**ids, **fields))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "asked",
+    [
+        {},
+        {"heard_as": "0s:birdsong,1s:chirp,2s:none,3s:cricket"},
+        {"heard_as": "0s:music,2s:train"},
+        {"heard_as": "gurgling"},
+        {"region": "sky"},
+    ],
+)
+def test_the_command_prints_the_plan_of_the_page(
+    plan, files, asked, installed, monkeypatch, capsys, tmp_path
+):
+    passages = [PlannedPassage(**dict(each)) for each in plan(**asked)]  # without CLIP
+    foreseen = [f"{x.begin:.1f} to {x.end:.1f} s  {x}" for x in passages]
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+    options = [f"--{name.replace('_', '-')}={value}" for name, value in asked.items()]
+    command = ["edit", files["video"], "-s", files["sound"], "-o", tmp_path / "out.mp4"]
+    assert main([*map(str, command), *options, "--preset", "pipeline", "--dry-run"]) == 0
+    assert [x.strip() for x in capsys.readouterr().out.splitlines() if "→" in x] == foreseen != []
+
+
+@pytest.mark.long
+def test_only_an_effect_with_the_same_subject_is_a_sketch(plan):
+    found = plan(heard_as="0s:birdsong,1s:sea,2s:cricket,3s:none")
+    assert [(x.sketch, x.place) for x in found] == [
+        ("", "ground"),
+        ("sea", "ground"),
+        ("", "sky"),
+        ("", ""),
+    ]
+    assert found[0].guesses[0].name == "fire", "the ear's guesses stay on offer"
+
+
+def test_the_word_of_each_picture_asks_for_it():
+    table = read_table()
+    for picture in table_pictures():
+        shares = said_shares(picture.word, [0.0], table, [], ())
+        assert [*table][shares.argmax()] in picture.classes
+
+
+def test_the_sheet_shows_the_pictures_of_todays_table():
+    with Image.open(picture_sheet.SHEET) as sheet:
+        made_of = sheet.getexif()[ExifTags.Base.ImageDescription]
+    assert made_of == picture_sheet.fingerprint(), "run bench/picture_sheet.py"
+    assert picture_sheet.SHEET.stat().st_size <= 400_000

@@ -61,7 +61,7 @@ def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe,
     status(visitor, "Sketch")
     page.locator(".generate.strong").get_by_text("about").wait_for()
     assert not page.get_by_text("Keyframes").count()
-    for selector in (".stage", ".generate", ".save", ".guesses", ".controls", ".track"):
+    for selector in (".stage", ".generate", ".save", ".plan", ".controls", ".track"):
         assert visitor.in_sight(selector), selector
     track, bar = (page.locator(name).bounding_box() for name in (".track", ".download"))
     assert not visitor.has_touch or track["y"] + track["height"] < bar["y"]

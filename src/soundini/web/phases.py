@@ -10,7 +10,7 @@ _PREPARATION = 0.35
 """Most of the work that comes before the first step."""
 _FOLLOWING, _OTHER = 0.7, 0.15
 """Shares of what is left of that, for a round through the frames. Nobody knows beforehand how many there will be."""
-_LOADING_SHARE, _LOADING_SECONDS = 0.1, 60
+_LOADING, _SECONDS_A_PERCENT = 0.1, 6
 
 
 @dataclass
@@ -23,7 +23,8 @@ class Phases:
 
     def share_by_clock(self) -> float:
         """Return a small share that grows with time, because loading the models of a take reports no progress."""
-        return _LOADING_SHARE * min(1, (time.monotonic() - self._started) / _LOADING_SECONDS)
+        percent = (time.monotonic() - self._started) // _SECONDS_A_PERCENT
+        return min(_LOADING, percent / 100)
 
     def take(self, event: object) -> None:
         match event:

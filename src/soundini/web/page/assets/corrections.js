@@ -32,7 +32,7 @@ export const chooseWords = (description) => {
   if (isFull()) return complain("download", text("bar.full", { most: MOST_ROWS }));
   const bar = placed(draft, passages[place].begin, passages[place].end, originOf(draft));
   toGenerate({ heardAs: withWord("none") });
-  return splitRow([{}, { ...bar, description, heardAs: "", volume: 0 }]);
+  return splitRow([{}, { ...bar, description, heardAs: "", volume: 0 }], 1);
 };
 export const choosePicture = ({ word, picture }) => {
   const [passages, place] = atPlayhead();

@@ -200,9 +200,13 @@ export const changeRow = (place, fields, joined) => {
   return setRows(rows().with(place, { ...rows()[place], ...fields }), draft.row, joined);
 };
 export const changeRows = (work) => setRows(rows().map(work), draft.row, true);
-// Replace the open row by several that differ from it in some fields.
-export const splitRow = (parts) =>
-  setRows(rows().toSpliced(draft.row, 1, ...parts.map((part) => ({ ...rowOf(draft), ...part }))), draft.row, true);
+// Replace the open row by several that differ from it in some fields, and open one of these.
+export const splitRow = (parts, opened = 0) =>
+  setRows(
+    rows().toSpliced(draft.row, 1, ...parts.map((part) => ({ ...rowOf(draft), ...part }))),
+    draft.row + opened,
+    true,
+  );
 // Trim the part, and leave each sound with its pictures.
 export const trimPinned = (part) => {
   const { span, offset } = pinned(draft);

@@ -65,7 +65,7 @@ const showGuesses = ([passages, place]) => {
   const { guesses = [], shown, is_sure: isSure = true } = passages[place] ?? {};
   element.hidden = !isRecording(draft.sound) || !guesses.length;
   element.classList.toggle("is-unsure", !isSure);
-  question.textContent = text(isSure ? "guess.sure" : "guess.unsure");
+  question.textContent = element.hidden ? "" : text(isSure ? "guess.sure" : "guess.unsure");
   fit(chips, guesses.length, newChip).forEach((button, i) => {
     const guess = guesses[i];
     button.firstChild.textContent = guessName(guess);

@@ -39,14 +39,13 @@ def sample(editor: SoundEditor, picture: Picture) -> np.ndarray:
 
 
 def film(editor: SoundEditor, picture: Picture) -> np.ndarray:
-    """Return the frame of a short film in which flames, or an effect that is drawn, change most."""
+    """Return flames after the flash of a bang has faded, or the frame in which a drawn effect changes most."""
     if blazes(picture.row):
         frames, box = np.stack([DUSK] * 8), np.pad(np.ones((216, 216)), 20)
         asked = {"sample_rate": RATE, "mask": box, "heard_as": picture.word, "recipe": RECIPE}
-        edited = editor(frames, NOISE, frame_rate=8, times=[0.1], **asked).frames
-    else:
-        frames = np.stack([DUSK * (3 if picture.phrase == "birds" else 1)] * 24)
-        edited = editor(frames, effect=picture.phrase, frame_rate=8).frames
+        return editor(frames, NOISE, frame_rate=8, times=[0.1], **asked).frames[4]
+    frames = np.stack([DUSK * (3 if picture.phrase == "birds" else 1)] * 24)
+    edited = editor(frames, effect=picture.phrase, frame_rate=8).frames
     return edited[np.abs(edited.astype(int) - frames).sum((1, 2, 3)).argmax()]
 
 

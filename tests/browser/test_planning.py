@@ -80,7 +80,7 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     search(visitor, 1, "wild meadows")
     assert visitor.faults(axe) == []
     visitor.click(MEADOW, within=".picker")
-    plan(visitor, f"birds → {MEADOW}, on the ground")
+    plan(visitor, f"fire → {MEADOW}, on the ground")
     assert (pictures(visitor), border(visitor)) == ([MEADOW, waves], heard)
     status(visitor, "Not generated yet")
     visitor.until(SHADED)
@@ -109,7 +109,7 @@ def test_a_frame_is_tried_and_its_take_is_repaired_without_sampling(visitor, ser
     page = visitor.set(*TINY, "sound.envelope=off").page
     search(visitor, 1, "ocean foam")
     page.locator(".picker .tile").first.click()
-    plan(visitor, "sea → deep blue ocean")
+    plan(visitor, "→ deep blue ocean")
     visitor.click("Try one frame")
     status(visitor, "One frame, tried")
     page.locator(".forming").wait_for()

@@ -1,4 +1,7 @@
+from types import SimpleNamespace
+
 import numpy as np
+import pytest
 
 from soundini.events import MaskMade, MasksReady, StepDone
 from soundini.web.phases import Phases
@@ -15,3 +18,14 @@ def test_each_phase_is_named_and_the_share_only_rises():
     assert [*dict.fromkeys(names)] == ["loading", "reading", "following", "masks", "editing"]
     assert shares == sorted(shares)
     assert 0.1 < shares[5] < shares[-4] < 0.4 < 0.95 < shares[-1] < 1
+
+
+def test_slow_following_lengthens_the_time_left_and_loading_shows_progress(monkeypatch):
+    phases, now = Phases(_started=0.0), [0.0]
+    monkeypatch.setattr("soundini.web.phases.time", SimpleNamespace(monotonic=lambda: now[0]))
+    phases.take(MaskMade(0, 24, True))
+    assert (phases.seconds_left(40), phases.share_by_clock()) == (40, 0)
+    now[0] = 30.0
+    phases.take(MaskMade(8, 24, True))
+    assert phases.seconds_left(40) == pytest.approx(60 + 26)
+    assert 0 < phases.share_by_clock() <= 0.1

@@ -229,7 +229,7 @@ class LiveJob:
         if self.shown.state != "running":
             return None
         if self._began is None or self._done <= self._began[1]:
-            return self.promised * (1 - (self.shown.share or 0)) or None
+            return self._phases.seconds_left(self.promised) if self.promised else None
         first_time, first_done = self._began
         pace = (self._last - first_time) / (self._done - first_done)
         return max(0.0, pace * (1 - self._done) - (time.monotonic() - self._last))

@@ -11,6 +11,8 @@ _PREPARATION = 0.35
 _FOLLOWING, _OTHER = 0.7, 0.15
 """Shares of what is left of that, for a round through the frames. Nobody knows beforehand how many there will be."""
 _LOADING, _SECONDS_A_PERCENT = 0.1, 6
+_TELLING = 0.1
+"""Share of a round from which its pace is trusted."""
 
 
 @dataclass
@@ -20,6 +22,17 @@ class Phases:
     _base: float = 0.0
     _frames: int = 0
     _started: float = field(default_factory=time.monotonic)
+    _round: tuple[float, float] = (0.0, 0.0)
+    """When the present round through the frames began, and the share of it that is done."""
+
+    def seconds_left(self, promised: float) -> float:
+        """Estimate the rest of an edit before its steps. A round that outlasts its share of the promise goes by its own pace."""
+        began, done = self._round
+        planned = promised * (1 - self.share)
+        if self.name != "following" or done < _TELLING:
+            return planned
+        following = (time.monotonic() - began) * (1 - done) / done
+        return max(planned, following + promised * (1 - _PREPARATION))
 
     def share_by_clock(self) -> float:
         """Return a small share that grows with time, because loading the models of a take reports no progress."""
@@ -32,9 +45,11 @@ class Phases:
                 name = "following" if is_following else "masks" if frames else "reading"
                 if name != self.name or frames < self._frames:
                     self._begin(name)
-                self._frames = frames
+                    self._round = time.monotonic(), 0.0
+                self._frames, done = frames, min(1, frames / total if total else 0)
+                self._round = self._round[0], done
                 span = (_PREPARATION - self._base) * (_FOLLOWING if is_following else _OTHER)
-                self.share = self._base + span * min(1, frames / total if total else 0)
+                self.share = self._base + span * done
             case MasksReady():
                 self._begin("editing")
             case StepDone():

@@ -164,7 +164,10 @@ const fill = (shown, stored, place) => {
   layOut(shown.bar, extent).hidden = extent[1] <= extent[0];
   shown.bar.classList.toggle("is-open", isOpen);
   shown.bar.classList.toggle("is-empty", !row.sound);
-  tinted(shown.bar, row.description === null ? row.heardAs || likeliest(heard)[0] : "");
+  tinted(
+    shown.bar,
+    row.description === null ? row.heardAs || likeliest(heard)[0] : row.generate ? likeliest(heard)[0] : "",
+  );
   shown.name.textContent = nameOf(row, heard);
   const passages = passagesOf(stored);
   shown.name.hidden = passages.length > 0;

@@ -63,6 +63,6 @@ export const sketched = (row) => {
 export const asGenerated = (row) => ({ ...row, description: row.description ?? "", generate: true });
 // Return whether a row is one for the paper's method, and no material.
 export const mayGenerate = (row) => row.generate || (generates && row.description === null);
-// Return whether a row has nothing to show at the playhead until it is generated.
-export const lacksSketch = (row) =>
-  isPlanned(row) && !shownFilm() && Boolean(row.description || !passageAt(row, timeOf(draft.frame + 0.5))?.sketch);
+// Return whether a row has nothing to show in a frame until it is generated.
+export const lacksSketch = (row, frame = draft.frame) =>
+  isPlanned(row) && !shownFilm() && Boolean(row.description || !passageAt(row, timeOf(frame + 0.5))?.sketch);

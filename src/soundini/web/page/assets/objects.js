@@ -132,13 +132,13 @@ export const repair = (place, lost) => {
   isRepaired = true;
 };
 
-const fate = (name, work) => {
+const fate = (name, work, title) => {
   const onclick = () => {
     const thing = picked;
     choose(false);
     work(thing);
   };
-  return makeButton({ class: "small strong", onclick }, text(`object.${name}`));
+  return makeButton({ class: "small strong", title, onclick }, text(`object.${name}`));
 };
 const group = (...buttons) =>
   make("div", { class: "row fates", role: "group", "aria-label": text("object.fate") }, ...buttons);
@@ -151,12 +151,16 @@ const mend =
   (field) =>
   ({ mark, frame }) =>
     change({ repairs: [...draft.repairs.filter((one) => one.mark !== mark), { field, frame, mark }] });
-export const adding = fate("joins", mend("add"));
+export const adding = fate("joins", mend("add"), text("object.joins_info"));
 const alone = ({ numbers, mark, frame }) =>
   SURFACES.includes(mark)
     ? change({ object: "", layers: [{ frame, base: null, items: [{ tool: "part", name: mark, frame }] }] })
     : take(numbers).catch((error) => complain("masks", error.message));
-export const repairs = group(fate("stays", mend("keep")), adding, fate("alone", alone));
+export const repairs = group(
+  fate("stays", mend("keep"), text("object.stays_info")),
+  adding,
+  fate("alone", alone, text("object.alone_info")),
+);
 const sam = askingFor("sam", () => {
   finer.hidden = true;
   askedFor = "";

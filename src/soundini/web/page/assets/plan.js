@@ -22,6 +22,12 @@ export const notePlan = (key, row, passages) => {
   listeners.forEach((work) => work());
 };
 const roundOf = (row) => (row.loop && heardOf(row)?.recording_seconds) || Infinity;
+// A picture that was chosen beside the guesses does not rename the sound.
+const withHeardName = (passage) => {
+  const { shown, guesses } = passage;
+  const isGuess = !shown.name || !guesses.length || guesses.some(({ picture }) => picture === shown.picture);
+  return isGuess ? passage : { ...passage, shown: { ...shown, name: guesses[0].name } };
+};
 // Return the passages of a row within its bar, or null. Of a sound that repeats, these are of its first round.
 // While a plan is awaited, the last one with the same choices stands in, or with `isLoose` any of the same sound.
 export const planOf = (row, isLoose = false) => {
@@ -31,7 +37,12 @@ export const planOf = (row, isLoose = false) => {
   const [first, last] = barOf(row);
   const stop = Math.min(last, first + roundOf(row));
   const within = (one) => ({ ...one, begin: Math.max(one.begin, first), end: Math.min(one.end, stop) });
-  return plan?.passages.map(within).filter(({ begin, end }) => end - begin > SHORTEST) ?? null;
+  return (
+    plan?.passages
+      .map(within)
+      .map(row.heardAs ? withHeardName : (one) => one)
+      .filter(({ begin, end }) => end - begin > SHORTEST) ?? null
+  );
 };
 // Return the place in some passages of the one that is heard at a second of the video, or of the nearest.
 export const placeAt = (row, passages, time) => {

@@ -134,6 +134,13 @@ const isShaded = () => choosing || !draft.sound || !showsEdit();
 const placesItself = () => !draft.object && !draft.layers.length && draft.description === null;
 let found = null; // {picture, items}: the region as the server found it, and the strokes since
 let looks = 0;
+export let isLooking = false;
+const listeners = [];
+export const watchLooking = (work) => listeners.push(work);
+const setLooking = (on) => {
+  isLooking = on;
+  listeners.forEach((work) => work());
+};
 // Ask the server for the region, unless it is only painted.
 const look = async () => {
   const mine = ++looks;
@@ -142,8 +149,10 @@ const look = async () => {
   const isFine = onlyParts() && mattes === "fine"; // the parts that the page knows are the quick ones
   const isWished = choosing || (lacksSketch(draft) && isRefined());
   const isAsked = isWanted(draft) && (draft.repairs.length || (isWished && (isAutomatic || isFine)));
+  setLooking(isShaded() && !found);
   const picture = isShaded() && (await (isAsked ? objects.regionAt : objects.pictureAt)(draft.frame));
   if (mine !== looks) return;
+  setLooking(false);
   found = picture ? { picture, items: [] } : null;
   redraw();
 };

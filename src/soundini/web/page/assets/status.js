@@ -14,6 +14,7 @@ import {
   lacksSketch,
   mayGenerate,
   outdatedFilm,
+  shownFilm,
   sketched,
   triedJob,
 } from "./generated.js";
@@ -25,6 +26,7 @@ import { watchPlan } from "./plan.js";
 import { isConverting } from "./playable.js";
 import { frameNow, plays, watchPlaying } from "./playback.js";
 import * as reading from "./reading.js";
+import { isLooking, watchLooking } from "./regions.js";
 import { screen, source, status } from "./stage.js";
 
 const SETTLE = 300; // milliseconds after a change, in which another may follow
@@ -39,7 +41,7 @@ const difference = () => {
   if (outdatedFilm()) return text(BUSY.includes(generatedJob()?.state) ? "time.repairing" : "time.outdated");
   if (unmade && BUSY.includes(jobOf(unmade)?.state)) return phase(jobOf(unmade));
   if (unmade && !unmade.generate) return text("time.unmade");
-  if (unmade || lacksSketch(draft)) return text("time.ungenerated");
+  if (unmade || lacksSketch(draft, frameNow())) return text(isLooking ? "time.outlining" : "time.ungenerated");
   if (!soundRows().length || generatedFilm()) return "";
   if (isSampled && soundRows().every((row) => sketched(row).description === null)) return text("time.sampled");
   if (isPlanned(draft)) return text(BUSY.includes(generatedJob()?.state) ? "time.meanwhile" : "time.sketch");
@@ -56,9 +58,11 @@ const lacking = () => {
   if (job?.preview_box && !forming.hidden) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
   if (isConverting(source)) return text("time.converting");
   const isSeen = plays && pictureOf(frameNow()) && !screen.matches(".is-stale");
-  if (isDrawing() && !isDrawn(frameNow()) && !isSeen) return text(isSlow ? "time.first" : "time.drawing");
+  if (isDrawing() && !isDrawn(frameNow()) && !isSeen)
+    return text(shownFilm() ? "time.loading" : isSlow ? "time.first" : "time.drawing");
   if (reading.share !== null && (soundRows().length || draft.object)) return text("time.draft", percent(reading.share));
-  return following.share() === null ? difference() : text("time.following", percent(following.share()));
+  const isCounted = following.share() === null || BUSY.includes(generatedJob()?.state); // a take has its own percentage
+  return isCounted ? difference() : text("time.following", percent(following.share()));
 };
 const show = () => {
   const words = lacking();
@@ -93,5 +97,6 @@ for (const watchOther of [
   watchChoosing,
   watchHeard,
   watchPlan,
+  watchLooking,
 ])
   watchOther(show);

@@ -17,7 +17,7 @@ from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.limits import MissingError
 from soundini.web.overlays import OverlayState
-from soundini.web.pace import Pace
+from soundini.web.pace import LOADING_SECONDS, Pace
 from soundini.web.views import OverlayProgress
 from thinning import extra
 
@@ -82,7 +82,7 @@ def test_a_price_is_told_once_something_was_measured(service, form_for):
     assert service.estimate(ME, form.model_copy(update={"sound": ""})) == price
 
 
-def test_a_take_is_promised_what_the_first_took_less_what_that_left_in_the_store():
+def test_a_take_is_promised_more_after_a_slow_one_and_less_for_what_is_in_the_store():
     pace, recipe = Pace("embedded"), load_preset("pipeline")
     pace.calibrate(embedded_pack())
     form = EditForm(video="a" * 32, description="", generate=True, preset="pipeline")
@@ -92,12 +92,13 @@ def test_a_take_is_promised_what_the_first_took_less_what_that_left_in_the_store
         sampling = 0.0 if pace.has_samples(asked, lambda: True) else 40.0
         return pace.take(asked, pace.seconds(recipe, 24, 640 * 360, asked) + sampling)
 
-    pace.learn_take(form, promise(), 300.0)
+    first = promise() - LOADING_SECONDS
+    pace.learn_take(form, promise(), 4 * promise())
     pace.note_samples(form)
     assert promise(strength=0.5) == promise()
     assert not pace.has_samples(form.model_copy(update={"strength": 0.5}), lambda: False)
-    assert promise(video="b" * 32) == pytest.approx(300)
-    assert promise(keep=("animal",)) < 0.4 * promise(seed=1) < 0.4 * 250
+    assert promise(video="b" * 32) == pytest.approx(2 * first)
+    assert promise(keep=("animal",)) < 0.4 * promise(seed=1) < 0.4 * 1.66 * first
 
 
 def test_a_finished_edit_corrects_the_estimate(monkeypatch):

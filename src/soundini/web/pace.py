@@ -33,6 +33,8 @@ SURVEYING = (SURVEY_SECONDS, 0.5)
 PAINTING = (0.07, 0.23)
 COMPOSITING = (0.37, 0.93)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
+LOADING_SECONDS = 40
+"""Time in which a server's first take imports its libraries and loads its networks."""
 VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
@@ -122,7 +124,8 @@ class Pace:
         work = sum(each + more * pixels / 1e6 for each, more in costs)
         # A take outlasts what keeps the machine busy now, and has a correction of its own.
         if form.is_pipeline:
-            return frames * work / self._threads**THREADS_POWER
+            loading = LOADING_SECONDS * (not self._generated)
+            return loading + frames * work / self._threads**THREADS_POWER
         pixel_seconds = self._pixel_seconds or SAMPLING_SECONDS / self._threads
         samples = is_sampled(recipe, self._models) and not form.is_described
         sampling = pixel_seconds * _sampled_pixels(recipe) * len(form.each) * samples
@@ -164,10 +167,9 @@ class Pace:
         return wanted in takes or (is_alike and shows_surfaces())
 
     def learn_take(self, form: EditForm, promised: float, seconds: float) -> None:
-        """Correct that estimate by all of its first error, and then by half."""
-        factor = self._generated.get(form.is_pipeline)
-        error = seconds / promised
-        self._generated[form.is_pipeline] = error if factor is None else factor * error**0.5
+        """Correct that estimate by half of its error. The rest may be due to the clip, or to previews that ran beside it."""
+        factor = self._generated.get(form.is_pipeline, 1.0)
+        self._generated[form.is_pipeline] = factor * (seconds / promised) ** 0.5
 
 
 def _part_of(form: EditForm) -> object:

@@ -89,7 +89,7 @@ KINDS = {
         ),
         more_steps=4,
         enlarged=1.25,
-        sparser=4,
+        sparser=2,
         emphasis=0.5,
     ),
     "soft": PictureKind(

@@ -56,7 +56,7 @@ READ_SIDE = 960
 FOLLOWING_SECONDS = 0.5
 """Usual processor time in which the network follows an object through a frame."""
 
-_METHOD = 8
+_METHOD = 9
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
 """Frames from one keyframe to the next: usually, and for the ground or while the flow agrees with the seeker."""

@@ -52,8 +52,8 @@ _HELD = 0.25
 """Largest area of what a figure holds, relative to its own. A larger piece is of its neighbour."""
 _OF_FIGURE = 0.5
 """Share of a mask that the parser must see as a figure for it to be one."""
-_SIDES = {256: 1 / 8, 320: 1 / 2}
-"""Smaller sides of the network's input, each with the largest share of the frame that a window then covers."""
+_QUICK_SIDE, _SMALL_WINDOW = 320, 1 / 8
+"""A smaller side of the network's input, and the largest share of the frame that a window then covers. At 256, dogs lose legs."""
 _CUT_OFF = 0.03
 """Share of a window's side that an object has to touch to count as reaching beyond it."""
 
@@ -62,11 +62,11 @@ class NetworkSeeker:
     """Finds an object near where it was.
 
     Args:
-        is_quick: whether a small object is followed at one of :data:`_SIDES`. It is still picked at the full side.
+        is_quick: whether a small object is followed at :data:`_QUICK_SIDE`. It is still picked at the full side.
     """
 
     def __init__(self, sam: Sam, parse: Parse, *, is_quick: bool = False) -> None:
-        self._sides = _SIDES if is_quick else {}
+        self._is_quick = is_quick
         self._sam = sam
         self._parse = parse
 
@@ -86,8 +86,8 @@ class NetworkSeeker:
         def look(box: Box) -> tuple[Box, Encoded, Proposal, list[Point]]:
             window = window_around(box, shape)
             share = window.width * window.height / (shape[0] * shape[1])
-            sides = [side for side, most in self._sides.items() if share < most]
-            encoded = self._sam.encode(cut(picture, window), *sides[:1])
+            side = [_QUICK_SIDE] if self._is_quick and share < _SMALL_WINDOW else []
+            encoded = self._sam.encode(cut(picture, window), *side)
             inside = [_clicked(point, window, shape) for point in points if point.adds]
             (first,) = self._sam.propose(encoded, _corners(box, window) + inside)
             # Found again by its own memory, the mask is as whole as in the frames that follow.

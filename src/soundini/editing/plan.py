@@ -72,7 +72,7 @@ class PlannedPassage:
     Args:
         shown: what the passage is taken for. If words say what to show, they are its picture, and it has no name.
         guesses: the three likeliest kinds, by the ear alone.
-        region: the parts of the scene that were chosen, in the notation of ``--region``; empty if none were.
+        region: the parts of the scene that were chosen, with commas between them; empty if none were.
         place: a key of :data:`PLACES`; empty if nothing changes.
         sketch: a drawn effect with the same subject; empty if there is none.
         is_surface: whether it covers the ground or the sky. Another amount then needs no new sample.

@@ -1,4 +1,4 @@
-"""Sample a small picture for each one of the table of sounds, and write the sheet that the web app shows.
+"""Sample each picture of the table of sounds, and write them as the sheet of thumbnails that the web app shows.
 
     python bench/picture_sheet.py FOLDER
 

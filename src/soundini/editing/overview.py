@@ -90,7 +90,7 @@ class Overview:
     def plan(
         self, pack: Pack, footage: Footage | None, zone: Sequence[str] = ()
     ) -> list[PlannedPassage]:
-        """Say what the pipeline will paint for the first sound.
+        """Return what the paper's method will paint in each passage of the first sound, and where.
 
         Args:
             pack: the embedded one will do, unless words say what to show.

@@ -128,7 +128,7 @@ def foresee(
     has_region: bool,
     described: ShownLooks | None = None,
 ) -> list[PlannedPassage]:
-    """Return the same plan before any mask is made. It needs no CLIP, unless words say what to show.
+    """Predict what :func:`plan_of` will return, before any mask is made and without loading CLIP.
 
     Args:
         reader: without one, each picture gets the part of the scene that suits it best, as if the video had it.

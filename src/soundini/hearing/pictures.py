@@ -22,7 +22,7 @@ class Picture:
 
 
 def phrase_of(row: SoundClass) -> str:
-    """Say what the pipeline shows for a row. What it draws is named by its effect, and speech shows nothing."""
+    """Name the picture of a row: by its first phrase, by its effect if it is drawn, or not at all if it is speech."""
     if row.effect == NO_EFFECT:
         return ""
     return row.effect if row.picture == "drawn" else row.phrases[0]

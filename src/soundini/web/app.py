@@ -125,7 +125,7 @@ def make_page_router() -> APIRouter:
         suffix = name[name.rindex(".") :]
         headers = {**caching, "vary": "accept-encoding"}
         if "gzip" in request.headers.get("accept-encoding", ""):
-            content, headers["content-encoding"] = gzip.compress(content, mtime=0), "gzip"
+            content, headers["content-encoding"] = _compressed(name), "gzip"
         return Response(content, media_type=_TYPES[suffix], headers=headers)
 
     def page(language: str) -> Response:
@@ -156,6 +156,11 @@ def _page(language: str) -> str:
     for name, value in values.items():
         html = html.replace(f"{{{{{name}}}}}", value)
     return html
+
+
+@cache
+def _compressed(name: str) -> bytes:
+    return gzip.compress(_assets()[name], mtime=0)
 
 
 @cache

@@ -156,12 +156,12 @@ class PipelineSampler(SceneSampler):
     def renderer(self, batch: WindowFrames) -> Renderer:
         window = batch.window
         rows = list(range(window.start, window.stop))
-        timeline = self._timeline.select(rows)
-        if (
-            batch.entry.kind == "swatch"
-        ):  # other frames would change its last bits, and so its key in the store
+        if batch.entry.kind == "swatch":
+            # Other frames would change its last bits, and so its key in the store.
             alone = self.dynamics[rows], self.cues.frames[rows], self.embeds[rows]
             timeline = Timeline.of(*alone, self.pack, self.config)
+        else:
+            timeline = self._timeline.select(rows)
         return _WINDOWS[batch.entry.kind](self, batch, timeline, self.config)
 
     def denoise(

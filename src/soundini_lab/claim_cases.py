@@ -2,8 +2,8 @@
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from functools import lru_cache
+from dataclasses import dataclass, field, replace
+from functools import lru_cache, partial
 from itertools import cycle
 from pathlib import Path
 from typing import ClassVar, Literal
@@ -23,7 +23,9 @@ from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
 from soundini_lab.data import SOUND_CLASS, SUFFIXES
 
-Course = Literal["steady", "swelling", "changing", "whole", "other"]
+Course = Literal["steady", "swelling", "changing", "pair", "whole", "other"]
+CHANGES = ("changing", "pair")
+"""The courses with two sounds: fire and waves for every clip, or a pair of recordings of its own."""
 FRAMES = 6
 GAP = 9
 """Distance between the frames under a changing sound, since the encoder hears about a second. All others are consecutive."""
@@ -36,6 +38,8 @@ SWELL = 24
 KINDS = ("fire", "sea", "thunderstorm", "underwater")
 IN_SKY, ON_GROUND = ("crickets", "rooster"), ("birdsong", "sheep")
 """Sounds other than fire, water and storms, by their place. They have no synthetic stand-ins."""
+_OF_SKY = ("thunderstorm", *IN_SKY)
+_OF_GROUND = ("fire", "sea", *ON_GROUND)
 LEAST_PART = 0.1
 """Share of the frame that the sky or the ground has to fill. With less ground, the lowest third of the frame takes its place."""
 FIRE_SIZE = (0.55, 0.3)
@@ -89,6 +93,7 @@ class Case:
     Args:
         recordings: a file for each kind that has one, known by its content. The others are synthetic.
         other: a second sound, of :data:`IN_SKY` or :data:`ON_GROUND`, if there is a recording of it.
+        pair: the kinds and files of two sounds that follow each other, if the clip has such a pair.
     """
 
     clip: DemoClip | FolderClip
@@ -97,9 +102,12 @@ class Case:
     recordings: tuple[tuple[str, Path], ...] = field(default=(), repr=False)
     hashes: tuple[str, ...] = ()
     other: str = ""
+    pair: tuple[tuple[str, Path], ...] = field(default=(), repr=False)
 
     def kinds(self, course: Course) -> tuple[str, str]:
-        """Return what is heard at the first frame and at the last. Both sounds of a change suit the ground."""
+        """Return what is heard at the first frame and at the last. Both sounds of a change suit one place."""
+        if course == "pair":
+            return self.pair[0][0], self.pair[1][0]
         if course == "changing":
             return ("sea", "fire") if self.seed % 2 else ("fire", "sea")
         kind = {"whole": "underwater", "other": self.other}.get(course, self.kind)
@@ -108,9 +116,10 @@ class Case:
     def sound(self, course: Course, fps: float) -> np.ndarray:
         """Return mono samples at :data:`RATE`. The frames fall on the loudest moments of the recordings."""
         half = FRAMES / fps / 2
-        if course == "changing":
+        if course in CHANGES:
+            case = replace(self, recordings=self.pair) if course == "pair" else self
             return np.concatenate(
-                [self.excerpt(x, half, peak_at=half / 2) for x in self.kinds(course)]
+                [case.excerpt(x, half, peak_at=half / 2) for x in self.kinds(course)]
             )
         samples = self.excerpt(self.kinds(course)[0], SECONDS, peak_at=half)
         if course == "swelling":
@@ -134,13 +143,14 @@ class Case:
 def read_film(case: Case, course: Course) -> tuple[np.ndarray, np.ndarray, float]:
     """Return the frames of a case, the masks that suit its sound, and their frame rate."""
     frames = case.clip.read()
-    gap = (len(frames) - 1) // (FRAMES - 1) if course == "changing" else 1
+    gap = (len(frames) - 1) // (FRAMES - 1) if course in CHANGES else 1
     frames, (kind, _) = frames[::gap][:FRAMES], case.kinds(course)
     if course == "whole":
         masks = np.ones(frames.shape[:3], np.float32)
-    elif course == "changing":
-        masks = np.concatenate([_ground(frame[None]) for frame in frames])
-    elif kind in ("thunderstorm", *IN_SKY):
+    elif course in CHANGES:
+        find = partial(_part, "sky") if kind in _OF_SKY else _ground
+        masks = np.concatenate([find(frame[None]) for frame in frames])
+    elif kind in _OF_SKY:
         masks = _part("sky", frames)
     elif kind == "fire":
         masks = _place_on(_ground(frames).min(0)) * (1 - _part("person,animal", frames))
@@ -226,10 +236,27 @@ def davis_cases(folder: Path) -> list[Case]:
         kind: _files(folder / "sounds" / labels.get(kind, kind), SUFFIXES["sounds"])
         for kind in (*KINDS, *IN_SKY, *ON_GROUND)
     }
-    cases = _cases(clips, recordings)
-    for path in {path for case in cases for _, path in case.recordings}:
+    cases = [_with_pair(x, folder / "changes" / x.clip.name) for x in _cases(clips, recordings)]
+    for path in {path for case in cases for _, path in case.recordings + case.pair}:
         require_audible(load_sound(path), path)
     return cases
+
+
+def _with_pair(case: Case, folder: Path) -> Case:
+    """Add the two recordings in a folder, which are named ``1-KIND`` and ``2-KIND``."""
+    if not (paths := _files(folder, SUFFIXES["sounds"])):
+        return case
+    kinds = [path.stem.partition("-")[2] for path in paths]
+    places = _OF_GROUND, _OF_SKY
+    if len(paths) != 2 or not any(len({*kinds} & {*place}) == 2 for place in places):
+        raise MediaError(
+            "{folder} needs two sounds such as 1-fire.wav and 2-sea.wav; choose two of {ground}, or two of {sky}",
+            folder=folder,
+            ground=", ".join(_OF_GROUND),
+            sky=", ".join(_OF_SKY),
+        )
+    hashes = (*case.hashes, *kinds, *map(file_hash, paths))
+    return replace(case, pair=tuple(zip(kinds, paths, strict=True)), hashes=hashes)
 
 
 def real_films(folder: Path) -> dict[str, tuple[np.ndarray, float]]:

@@ -58,12 +58,14 @@ class Variant:
         off: the weight that is set to 0, if any.
         method: ``pipeline`` for the published loop, ``source`` for no edit, or a baseline.
         aided: whether it gets our temporal aids. All get those for a single frame.
+        told: whether it is told the true classes of a change, so that the ear cannot err.
     """
 
     off: Mapping[str, Any] = field(default_factory=dict)
     course: Course = "steady"
     method: str = "pipeline"
     aided: bool = True
+    told: bool = False
 
     def configure(self, config: PipelineConfig) -> PipelineConfig:
         plain = {} if self.aided else dict.fromkeys(TEMPORAL_AIDS, False) | {"views__shared": False}
@@ -92,6 +94,10 @@ VARIANTS = {
     "swelling": Variant(course="swelling"),
     "changing": Variant(course="changing"),
     "changing without L_DSG": Variant(WITHOUT["L_DSG"], "changing"),
+    "changing with the true classes": Variant(course="changing", told=True),
+    "fresh pair": Variant(course="pair"),
+    "fresh pair without L_DSG": Variant(WITHOUT["L_DSG"], "pair"),
+    "fresh pair with the true classes": Variant(course="pair", told=True),
     "whole source": Variant(course="whole", method="source"),
     "whole frame": Variant(course="whole"),
     "whole frame without L_SG": Variant(WITHOUT["L_SG"], "whole"),
@@ -102,7 +108,8 @@ VARIANTS = {
 
 
 def variants_of(case: Case) -> list[str]:
-    return [name for name, variant in VARIANTS.items() if variant.course != "other" or case.other]
+    has_sounds = {"other": case.other, "pair": case.pair}
+    return [name for name, variant in VARIANTS.items() if has_sounds.get(variant.course, True)]
 
 
 @dataclass(frozen=True)
@@ -133,17 +140,18 @@ class Examiner:
         pipe = copy(self.pipe)
         pipe.config = variant.configure(pipe.config)
         sound, times = read_audio(case.sound(variant.course, fps), RATE, fps, len(source))
-        z = pipe.encode_audio(sound, len(source), fps=fps)
-        track = hear_audio(pipe.pack, pipe.config, sound, times)
+        kinds = case.kinds(variant.course)
+        said = _true_classes(kinds, len(source) / fps / 2) if variant.told else ""
+        z = None if said else pipe.encode_audio(sound, len(source), fps=fps)
+        track = hear_audio(pipe.pack, pipe.config, sound, times, said)
         timeline = make_timeline(pipe.pack, pipe.config, track, z)
         if variant.method == "source":
             edited = source
         elif variant.method == "pipeline":
-            edited = pipe(source, sound, masks, fps=fps, generator=case.seed).frames
+            edited = pipe(source, sound, masks, fps=fps, heard_as=said, generator=case.seed).frames
         else:
             recipe = _recipe(case, variant, pipe.config)
             edited = _run_baseline(pipe, recipe, source, masks, timeline)
-        kinds = case.kinds(variant.course)
         change = np.abs(edited.astype(np.float32) - source).mean(3)
         amounts = np.average(change, (1, 2), regions + 1e-9)
         return {
@@ -161,7 +169,7 @@ class Examiner:
         self, kinds: tuple[str, str], edited: np.ndarray, regions: np.ndarray
     ) -> dict[str, float]:
         """Measure whether the first and the last frame show their sounds, and the paper's figure for consistency."""
-        judge = self.judge.with_other_sounds() if kinds[0] in OTHER_SENTENCES else self.judge
+        judge = self.judge.with_other_sounds() if OTHER_SENTENCES.keys() & kinds else self.judge
         probabilities = judge.probabilities(judge.region(edited[_ENDS], regions[_ENDS])).numpy()
         columns = [judge.classes.index(kind) for kind in kinds]
         clip = self.pipe.pack.text_space
@@ -176,6 +184,12 @@ class Examiner:
             "clip": float((embeds[_ENDS] * sentences).sum(1).mean()),
             "consistency": float((embeds[1:] * embeds[:-1]).sum(1).mean()),
         }
+
+
+def _true_classes(kinds: tuple[str, str], border: float) -> str:
+    """Spell a change for ``heard_as``, in whose table a rooster is a chicken unless it crows."""
+    first, last = (kind.replace("rooster", "crowing") for kind in kinds)
+    return f"0s:{first},{border:.3f}s:{last}"
 
 
 def _is_misheard(kinds: tuple[str, str], timeline: Timeline) -> bool:

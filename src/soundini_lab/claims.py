@@ -64,6 +64,7 @@ PARTS = {
     "a steady sound": AIDED,
     "a sound that swells": "swelling",
     "a change between fire and waves": "changing",
+    "a fresh pair of sounds": "fresh pair",
     "a whole frame under water": "whole frame",
     "other sounds": "other sound",
 }
@@ -97,10 +98,17 @@ CLAIMS = (
     ),
     Claim("the plain loop shows the sound", "probability", PLAIN, "source"),
     Claim("a louder sound gives more", "last_change", "swelling", "swelling", 1, "first_change"),
-    Claim(
-        "the picture follows a changing sound", "probability", "changing", "changing", 1, "swapped"
+    *(
+        Claim(words, "probability", variant, variant, 1, "swapped")
+        for words, variant in (
+            ("the picture follows a changing sound", "changing"),
+            ("it follows with the true classes", "changing with the true classes"),
+            ("the picture follows a fresh pair of sounds", "fresh pair"),
+            ("it follows that pair with the true classes", "fresh pair with the true classes"),
+        )
     ),
     Claim("L_DSG helps it to follow", "probability", "changing", "changing without L_DSG"),
+    Claim("L_DSG helps with a fresh pair", "probability", "fresh pair", "fresh pair without L_DSG"),
     *(
         Claim(f"L_flow steadies the {loop}", metric, loop, f"{loop} without L_flow", sign)
         for loop in (PLAIN, AIDED)
@@ -212,7 +220,8 @@ def case_table(results: Results, *names: str) -> list[list[str]]:
     for case in (case for case, name in results if name == names[0]):
         misheard = "yes" if results[case, names[0]]["misheard"] else ""
         shown = (f"{results[case, name]['probability']:.2f}" for name in names)
-        rows.append([case.clip.name, case.kinds(VARIANTS[names[0]].course)[0], misheard, *shown])
+        sounds = " to ".join(dict.fromkeys(case.kinds(VARIANTS[names[0]].course)))
+        rows.append([case.clip.name, sounds, misheard, *shown])
     return rows
 
 
@@ -239,6 +248,7 @@ def write_claims(
         "SigLIP's probability in each case:",
         case_table(results, "source", f"{AIDED} without L_SG", PLAIN, AIDED),
         case_table(results, "other source", "other sound without L_SG", "other sound"),
+        case_table(results, "fresh pair", "fresh pair with the true classes"),
         PictureSheet(page.stem, rows),
     ]
     write_page(page, "The paper's claims", command, about, parts)

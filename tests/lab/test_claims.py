@@ -204,6 +204,50 @@ def test_other_sounds_go_to_the_sky_or_the_ground_if_they_have_recordings(davis)
     assert min(sky[:20, 50:].mean(), ground[32:, 50:].mean()) > 0.95
 
 
+def write_pair(folder, *names):
+    folder.mkdir(parents=True)
+    for seed, name in enumerate(names):
+        sounds.write_wav(folder / f"{name}.wav", sounds.crackle(1, seed=seed))
+
+
+def test_a_clip_with_a_pair_of_its_own_is_edited_where_both_sounds_belong(davis):
+    before = davis_cases(davis)
+    write_pair(davis / "changes/a", "1-rooster", "2-crickets")
+    write_pair(davis / "changes/b", "1-sheep", "2-fire")
+    cases = davis_cases(davis)
+    assert ["fresh pair" in variants_of(case) for case in cases] == [True, True, False]
+    assert [case.kinds("pair") for case in cases[:2]] == [
+        ("rooster", "crickets"),
+        ("sheep", "fire"),
+    ]
+    assert repr(cases[0]) != repr(before[0]), "its edits are made again"
+    sky, ground = (read_film(case, "pair")[1].mean(0) for case in cases[:2])
+    assert min(sky[:20, 50:].mean(), ground[32:, 50:].mean()) > 0.95
+    assert np.array_equal(cases[1].sound("changing", 3), before[1].sound("changing", 3))
+    assert np.array_equal(cases[1].sound("pair", 3), cases[0].sound("pair", 3))
+
+
+def test_with_the_true_classes_nothing_is_misheard(davis, home, tmp_path):
+    paper_factory.import_tiny_clip(home)
+    write_pair(davis / "changes/a", "1-rooster", "2-crickets")
+    pipe = SoundiniPipeline.from_pretrained()
+    pipe.config = pipe.config.replace(size=32, views__views=1, num_inference_steps=2)
+    examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[0]
+    names = "fresh pair", "fresh pair with the true classes"
+    heard, told = (examiner.task(case, name).finish() for name in names)
+    assert (heard["misheard"], told["misheard"]) == (True, False)
+    assert heard["last_change"] != told["last_change"]
+
+
+@pytest.mark.parametrize(
+    "names", [["1-fire"], ["1-fire", "2-fire"], ["1-fire", "2-crickets"], ["fire", "sea"]]
+)
+def test_a_pair_needs_two_known_sounds_of_one_place(davis, capsys, names):
+    write_pair(davis / "changes/b", *names)
+    assert main(["benchmark", "paper", "--data", str(davis), "--run", str(davis / "run")]) == 2
+    assert "needs two sounds such as 1-fire.wav" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize(
     ("damage", "words"),
     [
@@ -238,7 +282,9 @@ def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     page.write_text("| claim | measured | with | without | difference | holds |\n")
     assert main(command) == main(command) == 0
     for claim in claims.CLAIMS:
-        assert (claim.words in page.read_text()) == (VARIANTS[claim.ours].course != "other")
+        assert (claim.words in page.read_text()) == (
+            VARIANTS[claim.ours].course not in ("other", "pair")
+        )
     assert "paper --run FOLDER --data DATA`: 3 cases" in page.read_text()
     assert "| real surf |" in page.read_text()
     assert (davis / "claims.png").is_file()

@@ -38,8 +38,9 @@ class Benchmark:
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder of the suite's videos and sounds. Default: the folder of the suite. For ``paper``, a folder in the layout of DAVIS,
     whose clips are edited by the recordings in its sounds/fire, sounds/ocean_waves, sounds/underwater_bubbles,
-    sounds/thunderstorm, sounds/birdsong, sounds/sheep, sounds/crickets and sounds/rooster. Two files such as changes/CLIP/1-fire.wav
-    and changes/CLIP/2-sea.wav give a clip a change of its own. The videos in the folder real are measured for comparison."""
+    sounds/thunderstorm, sounds/birdsong, sounds/sheep, sounds/crickets and sounds/rooster. Two files such as
+    changes/CLIP/1-fire.wav and changes/CLIP/2-sea.wav give a clip a change of its own. The videos in the folder real are
+    measured for comparison."""
     photographs: Annotated[Path | None, arg(metavar="DATA")] = None
     """A folder with images.csv. Also measures how far edits are from its held-out photographs of the sound's class."""
     i3d: Annotated[Path | None, arg(metavar="FILE")] = None

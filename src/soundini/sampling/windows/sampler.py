@@ -30,6 +30,8 @@ from soundini.sampling.windows.store import FinishedWindow, Progress, RunningWin
 
 TIDY_PIXELS = 50_000_000
 """Number of edited pixels between two calls of :func:`return_memory`. A call after every small window is slow."""
+TIDY_VALUES = 2_000_000
+"""Number of values in a sample from which it is also called after each step. Such tensors leave wide gaps in the heap."""
 SINGLE_FRAMES = {"guidance__lambda_flow": 0, "guidance__lambda_directional": 0}
 """Settings for frames that are not neighbours."""
 
@@ -401,6 +403,8 @@ class _Steps:
                 continue
             x = step.x
             done += 1
+            if x.numel() > TIDY_VALUES:
+                return_memory()
             losses = _read_back(step.diagnostics) or losses
             if resumes and progress.store is not None:
                 progress.store.save(

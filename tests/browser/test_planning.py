@@ -1,12 +1,14 @@
 """Before Generate, the page says what it will paint and where, and each passage can be corrected. CLIP is tiny here."""
 
+import re
+
 import numpy as np
 import pytest
 
 import media_factory as make
 import paper_factory
 from soundini.media.synthetic.sounds import crackle, surf
-from web_visitor import BEYOND, DRAFT, LONG, SCREENS, SHADED, TINY
+from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, SHADED, TINY
 
 pytestmark = pytest.mark.parametrize("screen", ["desktop", "phone"])
 
@@ -139,6 +141,24 @@ def test_a_frame_is_tried_and_its_take_is_repaired_without_sampling(visitor, ser
     assert [bool(job["losses"]) for job in (first, weaker, kept)] == [True, False, False]
     assert (len(kept["form"]["keep"]), kept["form"]["strength"]) == (1, 0.5)
     assert page.locator(".takes button").all_inner_texts() == ["Take 1", "Take 2 · stopped"]
+
+
+def test_a_take_waits_for_its_frames_and_shows_its_warnings_and_how_to_repair_it(visitor):
+    page, held = visitor.set(*TINY, "guidance.strength=0.3").page, []
+    page.route(re.compile(r"/plays\?.*job=\w"), lambda route: held.append(route))
+    page.locator(".generate").click()
+    page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
+    status(visitor, "Loading the take")
+    assert not page.evaluate(PLAYS)
+    (job,) = visitor.jobs()
+    assert page.locator(".is-paper .warnings li").count() == len(job["summary"]["warnings"]) > 0
+    held[-1].continue_()
+    page.unroute_all()
+    visitor.until(PLAYS)
+    visitor.click("Pause")
+    status(visitor, "Is something covered?")
+    visitor.click("Choose an object").click("Done")
+    page.locator(".stage-status").get_by_text("covered").wait_for(state="detached")
 
 
 def test_the_first_take_says_at_once_that_it_starts(visitor):

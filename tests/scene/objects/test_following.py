@@ -216,6 +216,25 @@ def test_the_edge_is_that_of_the_large_picture(make_film):
     assert wrong < 0.5 * (enlarged != large.mask(0)).sum()
 
 
+@pytest.mark.parametrize(("ground", "line"), [(220, 40), (30, 200)])
+def test_a_thin_line_keeps_no_rim_of_the_ground(ground, line):
+    picture = np.full((90, 120, 3), ground, np.uint8)
+    picture[44:46, 20:100] = line
+    logits = np.full((90, 120), -8, np.float32)
+    logits[42:48, 20:100] = 8
+    matte = fitted_matte(logits, picture)
+    assert matte[44:46, 22:98].min() > 0.95
+    assert matte[[42, 43, 46, 47]].max() < 0.1
+
+
+def test_a_pale_leg_is_not_taken_for_the_rim_of_a_line():
+    picture = np.full((90, 120, 3), 220, np.uint8)
+    picture[20:50, 30:90] = picture[60:62, 40:46] = 40
+    logits = np.full((90, 120), -8, np.float32)
+    logits[20:50, 30:90] = logits[50:70, 40:46] = 8
+    assert fitted_matte(logits, picture)[56:66, 42:44].min() > 0.9
+
+
 def test_a_blurred_edge_stays_soft(make_film):
     film = make_film(scale=4)
     logits = np.where(film.mask(0), 8, -8).astype(np.float32)

@@ -1,7 +1,8 @@
 """Turn the logits of an object into a matte whose edge is that of the picture.
 
 Near the outline, a pixel is taken for a mix of the colours just inside and just outside. That is trusted as far as the two
-differ, each is even, and a mix of them explains the pixel. Elsewhere the logits decide.
+differ, each is even, and a mix of them explains the pixel. Elsewhere the logits decide. A line such as a lead has no
+inside, so its colour is the one that differs most from the background.
 """
 
 import cv2
@@ -22,6 +23,8 @@ _UNEVEN = 2.0
 """Weight of the variance of both colours against their squared difference."""
 _CLEAR = 0.12
 """Share of the other colour that a pixel may have and still be pure."""
+_THIN = 3
+"""Half the width, in units of the reach, up to which a part of an object is a line."""
 
 
 def plain_matte(logits: np.ndarray, size: tuple[int, int]) -> np.ndarray:
@@ -46,8 +49,25 @@ def fitted_matte(logits: np.ndarray, picture: np.ndarray) -> np.ndarray:
     if picture.dtype == np.uint8:
         colours /= 255
     share = smoothstep(cut(logits, near), -_SOFTNESS, _SOFTNESS)
-    cut(matte, near)[:] = _unmixed(share, colours, reach)
+    cut(matte, near)[:] = _narrowed(_unmixed(share, colours, reach), colours, reach)
     return matte
+
+
+def _narrowed(share: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray:
+    """Take an even background out of an object that is mostly lines, which the network draws a pixel or two too wide."""
+    square = np.ones((2 * round(_THIN * reach) + 1,) * 2, np.uint8)
+    body = cv2.dilate(cv2.morphologyEx(share, cv2.MORPH_OPEN, square), square)
+    if 2 * (share * body).sum() >= share.sum():  # a pale leg beside a dark spot would be lost
+        return share
+    weights = (1 - cv2.dilate(share, np.ones((3, 3)))) ** 4 + np.float32(1e-6)
+    total = blur(weights, _THIN * reach)
+    outside = blur(colours * weights[..., None], _THIN * reach) / total[..., None]
+    distance = np.linalg.norm(colours - outside, axis=-1)
+    variance = blur(distance**2 * weights, _THIN * reach) / total
+    contrast = cv2.dilate(distance * share, square) ** 2 + np.float32(1e-8)
+    trust = smoothstep(contrast / (contrast + _NOISE + _UNEVEN * variance), 0.8, 0.95)
+    mix = ((distance / np.sqrt(contrast) - _CLEAR) / (1 - _CLEAR)).clip(0, 1)
+    return share * (1 - trust * (1 - body) * (1 - mix))
 
 
 def _unmixed(share: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray:

@@ -5,7 +5,7 @@ import { allowSounds } from "./audios.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { toGenerate } from "./corrections.js";
 import { change, changeRows, draft, facts, isOwn, partSeconds, watch } from "./draft.js";
-import { brief, debounce, duration, make, makeButton, text } from "./dom.js";
+import { brief, debounce, duration, make, makeButton, sentence, text } from "./dom.js";
 import { isRecording } from "./effects.js";
 import {
   asGenerated,
@@ -53,6 +53,7 @@ export const tryButton = makeButton(
 const [hint, part] = [make("p", { class: "hint" }), make("span")];
 const all = makeButton({ class: "small", onclick: () => change({ start: null, end: null }) }, text("paper.all"));
 export const selected = make("p", { class: "hint row" }, part, all);
+const warnings = make("ul", { class: "warnings", "aria-live": "polite", hidden: true });
 let wish = null; // what is done once the models are there
 const models = askingFor("recommended", () => {
   planning.start();
@@ -61,6 +62,7 @@ const models = askingFor("recommended", () => {
 export const element = make(
   "section",
   { class: "describe is-paper", "aria-label": text("paper.title") },
+  warnings,
   hint,
   models.element,
   make(
@@ -143,6 +145,9 @@ const show = () => {
   selected.hidden = element.hidden || (draft.start === null && draft.end === null);
   part.textContent = text("paper.part", { part: brief(partSeconds()), whole: brief(facts()?.seconds ?? 0) });
   hint.textContent = text(generatedFilm() ? "paper.made" : "paper.about");
+  const warned = (generatedFilm()?.summary.warnings ?? []).map(sentence);
+  warnings.hidden = !warned.length;
+  if (warnings.textContent !== warned.join("")) warnings.replaceChildren(...warned.map((one) => make("li", {}, one)));
 };
 // A repair that needs no new sample is made unasked, in place of the one before.
 const repair = () => {

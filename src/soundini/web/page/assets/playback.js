@@ -3,8 +3,9 @@ import { allowSounds, silence, sound } from "./audios.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { barOf, change, draft, facts, frameAt, lastFrame, partStart, put, timeOf, watch } from "./draft.js";
 import { icon, ICONS, makeButton, text } from "./dom.js";
-import { playAt, rest } from "./edit.js";
+import { isDrawing, isDrawn, playAt, rest, watchEdit } from "./edit.js";
 import * as following from "./following.js";
+import { shownFilm } from "./generated.js";
 import { isConverting, isUnplayable } from "./playable.js";
 import { complain } from "./problems.js";
 import { showEdit, source } from "./stage.js";
@@ -12,6 +13,7 @@ import { showEdit, source } from "./stage.js";
 export let plays = false;
 let shownFrame = -1;
 let painting = 0;
+let awaitsTake = false; // whether playing begins with the first frame that arrives
 const listeners = [];
 export const play = makeButton({ class: "round strong" });
 
@@ -37,7 +39,10 @@ const stop = () => {
   turn();
   showEdit(draft.frame);
 };
-const pause = () => plays && stop();
+const pause = () => {
+  awaitsTake = false;
+  if (plays) stop();
+};
 export const goTo = (frame) => {
   pause();
   change({ frame: Math.min(facts().frames - 1, Math.max(0, frame)) });
@@ -47,9 +52,13 @@ export const playBar = () => {
   if (draft.object && following.share() !== null) return;
   const [begin, end] = barOf(draft);
   if (now() < begin || now() > end - 0.5) goTo(frameAt(begin));
-  playEdit();
+  if (!shownFilm() || isDrawn(frameNow()) || !isDrawing()) return playEdit();
+  pause(); // or the source would play in place of the take
+  awaitsTake = true;
 };
+watchEdit(() => awaitsTake && (isDrawn(draft.frame) || !isDrawing()) && playEdit());
 export const playEdit = () => {
+  awaitsTake = false;
   if (plays) return;
   complain("timeline", "");
   allowSounds();
@@ -97,6 +106,7 @@ source.addEventListener("error", () => {
 });
 watchChoosing(() => choosing && pause());
 watch(["video"], () => {
+  awaitsTake = false;
   plays = false; // the position in the video before is not kept
   stop();
 });

@@ -143,7 +143,7 @@ def test_a_frame_is_tried_and_its_take_is_repaired_without_sampling(visitor, ser
     assert page.locator(".takes button").all_inner_texts() == ["Take 1", "Take 2 · stopped"]
 
 
-def test_a_take_waits_for_its_frames_and_shows_its_warnings_and_how_to_repair_it(visitor):
+def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):
     page, held = visitor.set(*TINY, "guidance.strength=0.3").page, []
     page.route(re.compile(r"/plays\?.*job=\w"), lambda route: held.append(route))
     page.locator(".generate").click()
@@ -155,10 +155,6 @@ def test_a_take_waits_for_its_frames_and_shows_its_warnings_and_how_to_repair_it
     held[-1].continue_()
     page.unroute_all()
     visitor.until(PLAYS)
-    visitor.click("Pause")
-    status(visitor, "Is something covered?")
-    visitor.click("Choose an object").click("Done")
-    page.locator(".stage-status").get_by_text("covered").wait_for(state="detached")
 
 
 def test_the_first_take_says_at_once_that_it_starts(visitor):

@@ -1,12 +1,14 @@
-import re
-
 import numpy as np
 import pytest
+import torch
 from PIL import Image
 
+import hub_factory
+import media_factory as make
 import paper_factory
-from soundini import WeightedTerm
+from soundini import SoundiniPipeline, WeightedTerm
 from soundini.cli.demo import write_examples
+from soundini.media.synthetic.sounds import crackle, write_wav
 from soundini.paper.pipeline import config
 
 from .pages import ROOT, blocks_of
@@ -22,11 +24,9 @@ def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, mon
     monkeypatch.setattr(config, "load_preset", lambda _: brief)
     monkeypatch.chdir(tmp_path)
     write_examples(tmp_path)
-    names = {"WeightedTerm": WeightedTerm}
+    names = {}
     (example,) = (one for one in blocks_of(ROOT / "docs/method.md") if "av.open" in one.text)
-    models = (ROOT / "docs/models.md").read_text()
-    (loss,) = re.findall(r"(class Dark:.+?)edit_file.+?`(result = .+?)`", models, re.DOTALL)
-    exec("\n".join([example.text, *loss]), names)
+    exec(example.text, names)
     changed = (np.stack(names["frames"]) != np.stack(names["video"])).any((0, 3))
     assert changed[names["mask"] == 1].mean() > 0.3
     assert not changed[names["mask"] == 0].any()
@@ -34,6 +34,32 @@ def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, mon
     given = {"video": names["video"][:2], "mask": names["mask"]}
     exec(short.text, given)
     assert (np.stack(given["frames"]) != np.stack(given["video"])).any()
-    assert "dark" in names["result"].losses
     with Image.open("fire.gif") as film:
         assert film.n_frames == len(names["video"])
+
+
+@pytest.mark.long
+def test_a_researchers_own_loss_encoder_and_prior_each_steer_the_pipeline(
+    home, tmp_path, monkeypatch
+):
+    paper_factory.import_tiny_clip(home)
+    brief = config.load_preset("pipeline").replace(sampling__steps=4, sampling__coarse=32)
+    monkeypatch.setattr(config, "load_preset", lambda _: brief)
+    monkeypatch.chdir(tmp_path)
+    write_wav(tmp_path / "fire.wav", crackle(2.0))
+    hub_factory.save_pixel(tmp_path / "my-model")
+    pipe, video, mask = (
+        SoundiniPipeline.from_pretrained(),
+        np.stack([make.field()] * 2),
+        np.ones(make.field().shape[:2]),
+    )
+    names = {"SoundiniPipeline": SoundiniPipeline, "pipe": pipe, "video": video, "mask": mask}
+    blocks = [one.text for one in blocks_of(ROOT / "docs/models.md") if one.language == "python"]
+    with torch.random.fork_rng(devices=[]):
+        exec("\n".join(blocks), names)
+    plain = pipe(video, "fire.wav", mask, fps=25 / 3).frames
+    idle = pipe(video, "fire.wav", mask, fps=25 / 3, terms=[WeightedTerm(0, names["Dark"]())])
+    assert names["darker"].losses["dark"][-1] < idle.losses["dark"][-1]
+    assert not np.array_equal(names["resampled"].frames, plain)
+    unguided = names["with_encoder"](video, "fire.wav", mask, fps=25 / 3, lambda_sound=0)
+    assert names["tinted"].losses["sound"][-1] < 0.9 * unguided.losses["sound"][-1]

@@ -1,5 +1,6 @@
 """Name other people's models in commands, recipes and batches. A server on this machine stands for the Hub."""
 
+import ast
 import json
 import re
 from contextlib import closing
@@ -9,6 +10,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+import torch.nn.functional as F
 from huggingface_hub import snapshot_download
 
 import hub_factory as hub
@@ -250,15 +252,40 @@ def test_an_encoder_without_words_gets_the_chain_too(debug, clip, monkeypatch):
     assert not np.array_equal(result.frames, clip)
 
 
-def test_the_examples_for_researchers_run(place):
+def classes_of_the_page():
+    """Run the imports and classes of its examples, without their edits."""
+    code = "".join(re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL))
+    kept = [x for x in ast.parse(code).body if not isinstance(x, ast.Assign | ast.Expr)]
+    exec(ast.unparse(ast.Module(kept, [])), names := {})
+    return names
+
+
+@pytest.mark.parametrize("preset", ["pipeline", "paper-small"])
+def test_a_file_takes_the_own_parts_of_the_examples(place, preset):
     hub.save_pixel(place / "my-model")
+    own = classes_of_the_page()
+
+    class HalfSize(own["PixelPrior"]):
+        def encode(self, frames):
+            return F.avg_pool2d(frames, 2)
+
+        def decode(self, latents):
+            return F.interpolate(latents, scale_factor=2, mode="bilinear")
+
     with torch.random.fork_rng(devices=[]):
-        exec("".join(re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)), {})
-    assert "dark" in recipe_of("dark")["losses"]
-    assert recipe_of("prior")["models"]["name"] == "HalfSize"
-    assert recipe_of("encoder")["models"]["sound_encoder"] == "LoudIsRed"
-    pictures = set()
-    for name in ("dark", "prior", "encoder"):
+        prior = own["PixelPrior"]() if preset == "pipeline" else HalfSize()
+    quick = load_preset(preset).replace(sampling__steps=3, sampling__coarse=0, region__size=32)
+    part, pictures = {"box": (0.2, 0.2, 0.6, 0.6), "end": 3, "recipe": quick}, set()
+    parts = {
+        "terms": [soundini.WeightedTerm(1.0, own["Dark"]())],
+        "prior": prior,
+        "encoder": own["LoudIsRed"](),
+    }
+    for name, value in parts.items():
+        soundini.edit_file("street.mp4", "fire.wav", f"{name}.mp4", **{name: value}, **part)
         with Video(Path(f"{name}.mp4")) as video:
             pictures.add(next(iter(video.frames(2, 3))).rgb.tobytes())
+    assert "dark" in recipe_of("terms")["losses"]
+    assert recipe_of("prior")["models"]["name"] == type(prior).__name__
+    assert recipe_of("encoder")["models"]["sound_encoder"] == "LoudIsRed"
     assert len(pictures) == 3

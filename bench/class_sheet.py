@@ -33,7 +33,7 @@ def sample(pipe: SoundiniPipeline, row: SoundClass) -> Image.Image:
     shares = np.float32([[name == row.name for name in track.table]])
     track = replace(track, chosen_classes=Classes(tuple(track.table), shares))
     timeline = make_timeline(pack, config, track, None)
-    stages = plan_refinements(pack.denoiser, config, (256, 256), timeline.kind.stages)[:-1]
+    stages = plan_refinements(pack.denoiser, config, (256, 256), timeline.tuning.stages)[:-1]
     start = Start.plain(timeline, stages[-1].size).mottled(0)
     *_, last = denoise(pipe, BatchedPrior(pack.denoiser, 1), stages, start, None, 0, (), Seam())
     picture = Image.fromarray(np.uint8(255 * to_array(last.x))).resize((SIDE, SIDE))
@@ -45,7 +45,7 @@ def sample(pipe: SoundiniPipeline, row: SoundClass) -> Image.Image:
 def main(output: str, *names: str) -> None:
     table, pipe = read_table(), SoundiniPipeline.from_pretrained()
     asked = (table[name] for name in names or table)
-    rows = {row.phrases[0]: row for row in asked if row.picture in ("still", "soft")}
+    rows = {row.phrases[0]: row for row in asked if row.treatment in ("still", "soft")}
     sheet = Image.new("RGB", (COLUMNS * SIDE, -(-len(rows) // COLUMNS) * SIDE))
     for i, row in enumerate(rows.values()):
         sheet.paste(sample(pipe, row), (i % COLUMNS * SIDE, i // COLUMNS * SIDE))

@@ -32,7 +32,7 @@ def sample(editor: SoundEditor, picture: Picture) -> np.ndarray:
     asked = {"mask": np.ones(GREY.shape[1:3]), "heard_as": picture.word, "recipe": recipe}
     for event in editor.stream(GREY, NOISE, sample_rate=RATE, frame_rate=1, **asked):
         if isinstance(event, StepDone):
-            if row.picture == "still" and len(event.preview) > 2 * SIDE:
+            if row.treatment == "still" and len(event.preview) > 2 * SIDE:
                 break
             previews.append(event.preview)
     return previews[-1]
@@ -56,7 +56,7 @@ def main(folder: Path) -> None:
     sheet = Image.new("RGB", (SIDE * COLUMNS, SIDE * -(-len(pictures) // COLUMNS)))
     for number, picture in enumerate(pictures):
         if not (path := folder / f"{picture.phrase}.png").exists():
-            is_drawn = picture.row.picture == "drawn"
+            is_drawn = picture.row.treatment == "drawn"
             make = film if is_drawn or blazes(picture.row) else sample
             Image.fromarray(make(drawing if is_drawn else sampling, picture)).save(path)
         with Image.open(path) as tile:

@@ -1,4 +1,4 @@
-"""Make the pictures of the paper's method: the README's film and sheet, unselected edits, and edits without each loss.
+"""Make the pictures of the paper's method: the README's film, a selection, unselected edits, and edits without each loss.
 
     python bench/pipeline_film.py MEDIA [--only film range unselected losses] [--keep FOLDER] [-o docs/images]
 
@@ -19,10 +19,13 @@ from looks import CUPS, JUGGLER, PALMS, STREET, Looks, Tile, read_clip
 from PIL import Image, ImageDraw, ImageOps
 from tyro.conf import Positional, arg
 
-from soundini import Sound, SoundiniPipeline
+from soundini import Sound, SoundiniPipeline, load_preset
+from soundini.hearing.ear import embedded_ear
 from soundini.media.loudness import peaks
 from soundini.media.sound import load_sound, resample
 from soundini.media.synthetic.sounds import RATE, write_wav
+from soundini.soundtrack.hearing import hear
+from soundini.soundtrack.passages import Passage, passages
 from soundini_lab.claim_edits import WITHOUT
 
 CHERRIES, COFFEE = "cherries_30_320x180.mp4", "04_coffee.mp4"
@@ -31,8 +34,8 @@ SECONDS = 4
 FRAME_RATE = 24
 EDITED_SIZE = 960, 540
 WIDTH, HEIGHT = 640, 360
-LANE = 40
-"""Height of the waveform below a picture."""
+LANE, LINE = 40, 24
+"""Heights of the waveform and of the words below a picture."""
 
 
 class Shot(NamedTuple):
@@ -45,9 +48,12 @@ class Shot(NamedTuple):
     seconds: int = 1
 
 
-FILM = Shot(JUGGLER, "fireplace", seconds=5)
+FILM = Shot(JUGGLER, "soundtrack", seconds=6)
+SOUNDTRACK = (("birds", 2, 0.5), ("fireplace", 2, 0.6), ("waves", 2, 1.0))
+"""Its recordings in equal parts, each with the second at which it begins and its relative level."""
+CHANGE = Shot(PALMS, "fireplace", seconds=5)
 CROSSFADE = 1.9, 2.6
-"""Seconds at which the fire begins to fade into the waves, and at which it is gone."""
+"""Seconds at which the fire of that edit begins to fade into the waves, and at which it is gone."""
 UNSELECTED = (
     Shot(STREET, "waves", 2),
     Shot(CHERRIES, "fireplace"),
@@ -64,11 +70,11 @@ RANGE = {
     "waves": (UNSELECTED[0], 12),
     "thunder": (UNSELECTED[2], 0),
     "birdsong": (UNSELECTED[6], 12),
-    "a fire, with --object": (Shot(COFFEE, "fireplace", 2, "--object 0.34,0.42,0.18,0.46"), 12),
+    "a fire": (FILM, 80),
     "crickets": (UNSELECTED[7], 12),
-    "a train, which brings coal": (Shot(CUPS, "train", 2), 12),
+    "rain, which is mostly drawn": (UNSELECTED[5], 12),
 }
-"""The README's selection: a caption, an edit and one of its frames."""
+"""A caption, an edit and one of its frames."""
 
 
 def excerpt_of(shot: Shot, media: Path) -> Sound:
@@ -78,12 +84,21 @@ def excerpt_of(shot: Shot, media: Path) -> Sound:
 
 
 def fire_then_waves(media: Path) -> Sound:
-    fire, waves = (excerpt_of(shot, media) for shot in (FILM, FILM._replace(recording="waves")))
+    fire, waves = (excerpt_of(shot, media) for shot in (CHANGE, CHANGE._replace(recording="waves")))
     seconds = np.arange(fire.samples.size) / fire.sample_rate
     fade = np.interp(seconds, CROSSFADE, (0, np.pi / 2)).astype(np.float32)
     first, second = (sound.samples / sound.samples.std() for sound in (fire, waves))
     mixed = np.cos(fade) * first + 0.4 * np.sin(fade) * second
     return Sound(0.9 * mixed / np.abs(mixed).max(), fire.sample_rate)
+
+
+def soundtrack(media: Path) -> Sound:
+    length, parts = FILM.seconds * RATE // len(SOUNDTRACK), []
+    for recording, begin, level in SOUNDTRACK:
+        part = excerpt_of(Shot(FILM.clip, recording, begin), media).samples[:, :length]
+        parts.append(level * part / part.std())
+    joined = np.hstack(parts)
+    return Sound(0.9 * joined / np.abs(joined).max(), RATE)
 
 
 def write_excerpt(shot: Shot, media: Path, path: Path) -> None:
@@ -126,7 +141,7 @@ def edit(shot: Shot, media: Path, kept: Path) -> tuple[list[Image.Image], list[I
     if not edited.exists():
         folder.mkdir(parents=True, exist_ok=True)
         write_excerpt(shot, media, source)
-        write_wav(take, fire_then_waves(media) if shot == FILM else excerpt_of(shot, media))
+        write_wav(take, soundtrack(media) if shot == FILM else excerpt_of(shot, media))
         command = [sys.executable, "-m", "soundini", "edit", source, "--sound", take, "-o", edited]
         subprocess.run([*command, "--preset", "pipeline", *shot.options.split()], check=True)
     return read_film(source), read_film(edited)
@@ -137,22 +152,28 @@ def with_source(frame: Image.Image, source: Image.Image) -> Image.Image:
     return frame
 
 
-def with_waveform(picture: Image.Image, sound: Sound, done: float) -> Image.Image:
-    """Draw the waveform below a picture, and highlight the share ``done`` that has already played."""
-    page = Image.new("RGB", (WIDTH, HEIGHT + LANE), "#18181b")
+def with_sound(picture: Image.Image, sound: Sound, heard: list[Passage], now: float) -> Image.Image:
+    """Draw the waveform and the name of each passage below a picture, and highlight what has played."""
+    page = Image.new("RGB", (WIDTH, HEIGHT + LANE + LINE), "#18181b")
     page.paste(picture)
-    pen = ImageDraw.Draw(page)
+    pen, scale = ImageDraw.Draw(page), WIDTH / sound.duration
     middle = HEIGHT + LANE / 2
     for column, level in enumerate(peaks(sound, WIDTH)[1] * LANE / 2):
-        colour = "#fb923c" if column <= done * WIDTH else "#52525b"
+        colour = "#fb923c" if column <= now * scale else "#52525b"
         pen.line([column, middle - level, column, middle + level], colour)
+    for passage in heard:
+        colour = "white" if passage.begin <= now < passage.end else "#71717a"
+        left = passage.begin * scale
+        pen.line([left, HEIGHT, left, page.height], "#71717a")
+        pen.text((left + 8, HEIGHT + LANE), f"heard: {passage.name}", colour, font_size=16)
     return page
 
 
 def film(media: Path, kept: Path, output: Path) -> None:
-    sound, (before, after) = fire_then_waves(media), edit(FILM, media, kept)
+    sound, (before, after) = soundtrack(media), edit(FILM, media, kept)
+    heard = passages(hear(sound, embedded_ear(), load_preset("pipeline").sound))
     frames = map(with_source, after, before)
-    pictures = [with_waveform(frame, sound, i / len(after)) for i, frame in enumerate(frames)]
+    pictures = [with_sound(frame, sound, heard, i / FRAME_RATE) for i, frame in enumerate(frames)]
     write_film(pictures, sound.samples, output / "pipeline.mp4", crf=27)
     first, *others = pictures[1::2]
     how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 32, "method": 5, "kmax": 1}

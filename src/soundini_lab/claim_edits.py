@@ -195,7 +195,7 @@ def _true_classes(kinds: tuple[str, str], border: float) -> str:
 def _is_misheard(kinds: tuple[str, str], timeline: Timeline) -> bool:
     """Return whether the first or the last frame is taken for another sound than its own."""
     looks = (timeline.sound.look[end] for end in _ENDS)
-    heard = ({look.picture, getattr(look, "name", "")} for look in looks)
+    heard = ({look.treatment, getattr(look, "name", "")} for look in looks)
     return any(_HEARD[kind].isdisjoint(each) for kind, each in zip(kinds, heard, strict=True))
 
 

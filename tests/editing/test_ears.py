@@ -7,10 +7,12 @@ import pytest
 
 import media_factory as make
 from soundini.base.generators import finish
+from soundini.base.sealed import read_sealed
 from soundini.config.presets import override
 from soundini.config.stored import completed
 from soundini.editing.files import prepare_edit
 from soundini.errors import ModelError
+from soundini.jobs.heard import read_decided
 from soundini.jobs.job import Job
 from soundini.legacy.hearing.releases import hear_as
 from soundini.legacy.hearing.tagger import OldTagger, old_tagger
@@ -72,6 +74,17 @@ def test_an_older_job_needs_its_ears_until_it_has_stored_what_they_hear(ask, dow
         assert heard(job.as_stored(finish(job.preparing()))) == "fire"
         download.unlink()
         assert heard(finish(job.preparing())) == "fire"
+
+
+def test_a_job_stores_the_treatment_of_a_class_under_its_first_name(ask):
+    with closing(prepare_edit(ask())) as edit, Job.create(edit) as job:
+        job.as_stored(edit)
+        _, facts = read_sealed(next(job.folder.rglob("heard-0.safetensors")))
+        assert facts["table"]["Fire"]["picture"] == "fire"
+        assert (
+            read_decided(job.folder / "windows", 0, len(edit.frames)).table["Fire"].treatment
+            == "fire"
+        )
 
 
 def test_a_job_hears_again_if_what_it_stored_is_damaged(ask):

@@ -529,7 +529,7 @@ def test_a_fire_and_its_explosion_share_a_window(prepare):
         [STILL] * 8, "0s:fire,0.5s:explosion", sound__times="0.5", window__frames=8
     ) as edit:
         sampler = edit.passes[0].sampler
-    assert ({*sampler.kinds}, len(sampler.plan)) == ({"fire", "explosion"}, 1)
+    assert ({*sampler.entry_kinds}, len(sampler.plan)) == ({"fire", "explosion"}, 1)
 
 
 @pytest.mark.parametrize("said", ["underwater", "sonar", "0s:sea,0.3s:underwater"])
@@ -886,7 +886,7 @@ def test_a_loss_of_the_user_leaves_the_compositor_as_it_is(prepare):
         (one,) = edit.passes
         given = edit.pack, one.recipe, one.footage, one.region, one.track
         other = plan_pass(*given, terms=(WeightedTerm(0, RangeGuidance()),))
-    assert other.sampler.kinds == one.sampler.kinds == ["surface"]
+    assert other.sampler.entry_kinds == one.sampler.entry_kinds == ["surface"]
 
 
 def test_a_fire_keeps_its_pace_where_the_frame_rate_drops(prepare):
@@ -906,7 +906,7 @@ def test_words_run_the_pipeline_with_an_encoder_that_reads_none(prepare, monkeyp
     monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "fire")
     with prepare([STILL], "", models=load_pack("embedded"), guidance__text="flames") as edit:
         assert isinstance(sampler := edit.passes[0].sampler, PipelineSampler)
-    assert sampler.kinds == ["fire"]
+    assert sampler.entry_kinds == ["fire"]
 
 
 def test_the_sound_is_heard_once_for_the_region_and_the_frames(prepare, monkeypatch):

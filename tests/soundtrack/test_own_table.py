@@ -44,4 +44,4 @@ def test_new_phrases_keep_the_kind_of_picture_and_color_is_understood():
     check_table(text := "class,phrases,color\nFire,blue gas flames,0 0 1\n")
     own, shipped = read_table(text)["Fire"], read_table()["Fire"]
     assert (own.phrases, own.colour) == (("blue gas flames",), (0, 0, 1))
-    assert (own.picture, own.motion, own.parts) == ("fire", shipped.motion, shipped.parts)
+    assert (own.treatment, own.motion, own.parts) == ("fire", shipped.motion, shipped.parts)

@@ -80,7 +80,9 @@ def test_a_knock_is_drawn_only_over_an_ambience(beneath, picture):
     track = listen(along(HISS[:RATE], 1), embedded_ear(), "knock")
     also = Classes(("Cricket",), np.full((10, 1), beneath))
     assert (
-        with_drawn_knocks(replace(track, also_heard=also, is_labelled=False)).table["Knock"].picture
+        with_drawn_knocks(replace(track, also_heard=also, is_labelled=False))
+        .table["Knock"]
+        .treatment
         == picture
     )
 

@@ -55,7 +55,7 @@ def _of_pass(one: Pass) -> Depth:
     if (sampler := one.scene_sampler) is None:
         return Depth.GRADE
     row = int(sampler.dynamics.held.argmax())
-    kind, look = sampler.kinds[row], sampler.dynamics.look[row]
+    kind, look = sampler.entry_kinds[row], sampler.dynamics.look[row]
     if blazes(look):
         return Depth.LIGHT
     if kind in ("surface", "tile"):
@@ -64,7 +64,7 @@ def _of_pass(one: Pass) -> Depth:
 
 
 def _of_surface(look: Look) -> Depth:
-    if look.picture == "thunderstorm":  # it strikes at once, while another sky still recedes
+    if look.treatment == "thunderstorm":  # it strikes at once, while another sky still recedes
         return Depth.STORM
     return Depth.GROUND if lies(look) and not is_sky(look) else Depth.SKY
 

@@ -51,7 +51,7 @@ def find_drawn(track: SoundTrack, recipe: Recipe) -> Classes:
         names, shares = shown_classes(track.chosen_effects, 1)
         found = {rain.name: shares[:, names.index(rain.name)]} if rain.name in names else {}
         for row, share in zip(track.table.values(), track.chosen_classes.shares.T, strict=True):
-            if replaces and row.picture == "drawn" and is_drawn(row.effect) and share.any():
+            if replaces and row.treatment == "drawn" and is_drawn(row.effect) and share.any():
                 found[row.effect] = found.get(row.effect, 0) + share
     return Classes(tuple(found), np.reshape([*found.values()], (-1, len(track.strength))).T)
 
@@ -75,7 +75,7 @@ def as_only_drawn(track: SoundTrack, recipe: Recipe) -> SoundTrack | None:
         return replace(track, chosen_effects=drawn, is_labelled=True)
     heard = track.chosen_classes[last_heard(track.strength)].mean
     rows = (track.table[name] for name, share in heard.items() if share)
-    return track if all(x.picture == "drawn" or x.effect == NO_EFFECT for x in rows) else None
+    return track if all(x.treatment == "drawn" or x.effect == NO_EFFECT for x in rows) else None
 
 
 def note_drawn(effect: str) -> Message:

@@ -116,7 +116,7 @@ class Overview:
         track = self._hear(pack)
         shown = looks_of(track, pack, self.request.recipe.guidance.words)
         look = shown.by_frame[track.strength.argmax()]
-        return look.picture if blazes(look) else ""
+        return look.treatment if blazes(look) else ""
 
     def _hear(self, pack: Pack) -> SoundTrack:
         return track_of(pack, self.request.recipe, self.sounds()[0][0])

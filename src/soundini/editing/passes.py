@@ -416,7 +416,7 @@ def _with_overlay(one: Pass) -> Pass:
         return one
     drawn = find_drawn(one.track, one.recipe)
     if one.scene_sampler:
-        drawn = with_bubbles(drawn, one.scene_sampler.kinds)
+        drawn = with_bubbles(drawn, one.scene_sampler.entry_kinds)
     if not (one.cues.strength @ drawn.shares).any() or (
         one.region.is_object and drawn.names == ("rain",)
     ):

@@ -165,7 +165,7 @@ def _planned(
         assert row is not None
         region, place = _placed(row, region_of(each.track, row)) if phrase_of(row) else ("", "")
         guesses = _guesses(each, row)
-        is_alike = is_drawn(row.effect) and row.picture not in _UNLIKE_EFFECT
+        is_alike = is_drawn(row.effect) and row.treatment not in _UNLIKE_EFFECT
         plan.append(
             PlannedPassage(
                 begin=began + each.begin,
@@ -184,7 +184,7 @@ def _planned(
 
 def _placed(look: Look, region: str | None) -> tuple[str, str]:
     """Return the region and the place of a picture."""
-    if look.picture == "drawn":
+    if look.treatment == "drawn":
         return _DRAWN
     if region is None:
         return "", "given"

@@ -13,7 +13,7 @@ from soundini.editing.overlay import as_only_drawn
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import ShownLooks, blazes, is_sky, pictures_of
+from soundini.hearing.looks import ShownLooks, blazes, is_sky, treatments_of
 from soundini.hearing.table import SAMPLED, Look
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
@@ -140,12 +140,12 @@ def regions_for(
     shots, ranks, regions, look = reader.read(FLOW_SIDE).camera.shots, [], [], None
     if shown:
         is_sampled = (
-            pictures_of(shown.by_frame) != "drawn" if recipe.effect.has("any_sound") else True
+            treatments_of(shown.by_frame) != "drawn" if recipe.effect.has("any_sound") else True
         )
         look = shown.looks[shown.main_look(track.strength * is_sampled)]
-        pictures = {look.picture for look in shown.by_frame if look.kind != NO_EFFECT}
+        treatments = {look.treatment for look in shown.by_frame if look.kind != NO_EFFECT}
         may_surround = recipe.window.is_pipeline and recipe.effect.has("close_ups")
-        if may_surround and pictures == {"underwater"} and not any(x.is_card for x in shots):
+        if may_surround and treatments == {"underwater"} and not any(x.is_card for x in shots):
             return SuitedRegions()  # water lies in front of the figures too
     has_stand_in = look and needed_part(look.parts) and takes_stand_ins(recipe)
     for shot in shots:
@@ -239,7 +239,7 @@ def _suited(
         return figures or first_seen(["ground,water"]) or BACKGROUND
     heard = None if recipe.guidance.words else track.main_class
     spares_subject = recipe.window.is_pipeline and recipe.effect.has("any_sound")
-    is_pattern = spares_subject and look.picture == "still" and not is_sky(look)
+    is_pattern = spares_subject and look.treatment == "still" and not is_sky(look)
     if not first_seen(["ground,water"], LITTLE_GROUND):
         if is_pattern and is_close_up:
             return BACKGROUND
@@ -248,5 +248,5 @@ def _suited(
     suited = takewhile(BACKGROUND.__ne__, look.parts)
     regions = ["ground,water" if part == "ground" else part for part in suited]
     # A pattern needs room to be recognised, and so do waves: a far strip of water would hardly show them.
-    needs_room = is_pattern or (spares_subject and look.picture == "water")
+    needs_room = is_pattern or (spares_subject and look.treatment == "water")
     return (needs_room and first_seen(regions, LITTLE_GROUND)) or first_seen(regions) or BACKGROUND

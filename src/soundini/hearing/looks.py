@@ -21,14 +21,19 @@ LOOKS = {
         ("flames", "blazing orange flames", "a fireball"),
         ("vehicle", "ground"),
         MOTIONS["blaze"],
-        picture="fire",
+        treatment="fire",
     ),
     "lava": Look(("lava", "glowing embers", "mud"), GROUND, MOTIONS["creep"]),
-    "waves": Look(("ocean waves", "the sea", "a flood"), WATER, MOTIONS["surge"], picture="water"),
-    "falls": Look(("a waterfall",), WATER, MOTIONS["fall"], picture="water"),
-    "stream": Look(("a river", "rapids", "a brook"), WATER, MOTIONS["flow"], picture="water"),
+    "waves": Look(
+        ("ocean waves", "the sea", "a flood"), WATER, MOTIONS["surge"], treatment="water"
+    ),
+    "falls": Look(("a waterfall",), WATER, MOTIONS["fall"], treatment="water"),
+    "stream": Look(("a river", "rapids", "a brook"), WATER, MOTIONS["flow"], treatment="water"),
     "pond": Look(
-        ("a pond", "rain falling on puddles", "a swamp"), WATER, MOTIONS["ripple"], picture="water"
+        ("a pond", "rain falling on puddles", "a swamp"),
+        WATER,
+        MOTIONS["ripple"],
+        treatment="water",
     ),
     "plants": Look(("a meadow", "flowers", "grass", "a field"), GROUND, MOTIONS["sway"]),
     "soil": Look(
@@ -38,7 +43,7 @@ LOOKS = {
         ("storm clouds", "lightning", "a sunset", "northern lights", "fireworks"),
         SKY,
         MOTIONS["drift"],
-        picture="soft",
+        treatment="soft",
     ),
     "stars": Look(("stars in the night sky", "a galaxy"), SKY, MOTIONS["turn"]),
     "coating": Look(
@@ -48,33 +53,33 @@ LOOKS = {
     ),
     "wall": Look(("ivy", "graffiti", "bricks"), ("building",), MOTIONS["still"]),
     "underwater": Look(
-        ("underwater", "bubbles", "a coral reef"), (), MOTIONS["float"], picture="soft"
+        ("underwater", "bubbles", "a coral reef"), (), MOTIONS["float"], treatment="soft"
     ),
-    "rain": Look(("falling rain", "a blizzard"), (), MOTIONS["pour"], picture="other"),
-    "drops": Look(("raindrops on a window",), (), MOTIONS["trickle"], picture="other"),
-    "mist": Look(("fog", "smoke", "a dust storm"), (), MOTIONS["waft"], picture="soft"),
+    "rain": Look(("falling rain", "a blizzard"), (), MOTIONS["pour"], treatment="other"),
+    "drops": Look(("raindrops on a window",), (), MOTIONS["trickle"], treatment="other"),
+    "mist": Look(("fog", "smoke", "a dust storm"), (), MOTIONS["waft"], treatment="soft"),
 }
 """The looks of texts and of the embeddings of published sound encoders, by the name under which a command reports them."""
 _STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
 
 
 def is_water(look: Look) -> bool:
-    return look.picture in ("water", "puddles")
+    return look.treatment in ("water", "puddles")
 
 
 def is_rain(look: Look) -> bool:
-    return look.picture in ("puddles", "drops")
+    return look.treatment in ("puddles", "drops")
 
 
 def floods(look: Look) -> bool:
     """Return whether it is water in which figures wade."""
-    return look.picture == "water"
+    return look.treatment == "water"
 
 
 def submerges(look: Look) -> bool:
     """Return whether it is a view under water."""
-    return look.picture == "underwater" or (
-        look.picture == "soft" and look.motion == MOTIONS["float"]
+    return look.treatment == "underwater" or (
+        look.treatment == "soft" and look.motion == MOTIONS["float"]
     )
 
 
@@ -145,12 +150,12 @@ def stands(look: Look) -> bool:
 
 
 def blazes(look: Look) -> bool:
-    return look.picture in ("fire", "explosion")
+    return look.treatment in ("fire", "explosion")
 
 
 def lies(look: Look) -> bool:
     return not {"ground", "water"}.isdisjoint(look.parts[:2]) and not stands(look)
 
 
-def pictures_of(looks: Iterable[Look]) -> np.ndarray:
-    return np.array([look.picture for look in looks])
+def treatments_of(looks: Iterable[Look]) -> np.ndarray:
+    return np.array([look.treatment for look in looks])

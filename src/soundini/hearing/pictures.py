@@ -25,7 +25,7 @@ def phrase_of(row: SoundClass) -> str:
     """Name the picture of a row: by its first phrase, by its effect if it is drawn, or not at all if it is speech."""
     if row.effect == NO_EFFECT:
         return ""
-    return row.effect if row.picture == "drawn" else row.phrases[0]
+    return row.effect if row.treatment == "drawn" else row.phrases[0]
 
 
 def table_pictures() -> list[Picture]:

@@ -7,9 +7,10 @@ from difflib import get_close_matches
 from functools import cached_property, lru_cache
 from pathlib import Path
 from types import MappingProxyType
-from typing import Self
+from typing import Annotated, Self
 
 import numpy as np
+from pydantic import Field
 
 from soundini.base.settings_files import parse_number, parse_table
 from soundini.config.section import suggest
@@ -18,11 +19,11 @@ from soundini.hearing.listener import NO_EFFECT
 
 TABLE = Path(__file__).with_name("classes.csv")
 COLUMNS = ("class", "effect", "phrases", "parts", "motion", "thing", "picture", "colour")
-PICTURES = (
+TREATMENTS = (
     *("fire", "explosion", "thunderstorm", "water", "puddles", "drops", "underwater"),
     *("still", "soft", "drawn", "other"),
 )
-"""How a sampled sound is shown. The first three take the sites and the hits of the effects with their names.
+"""How a picture is sampled and composited. The first three take the sites and the hits of the effects with their names.
 
 Only the pipeline tells the last four apart. Flowers and stones are ``still``, and clouds and mist are ``soft``. What it cannot
 sample is ``drawn`` by the effect of its row.
@@ -78,13 +79,13 @@ MOTIONS = {
 
 @dataclass(frozen=True)
 class Look:
-    """How a sound or a text is shown.
+    """The description of a picture: what it shows, where it belongs, and how it moves.
 
     Args:
         phrases: descriptions of a good shot, for CLIP, the best first.
         parts: parts of the scene that suit it, the best first. Without any of them it takes the background.
         thing: what a thing would be made of; if it is empty, the first phrase says so.
-        picture: one of :data:`PICTURES`.
+        treatment: one of :data:`TREATMENTS`. Tables and stored jobs call it ``picture``.
         colour: from which the pipeline starts, as RGB in [0, 1]. Without one, CLIP estimates it from the target.
     """
 
@@ -93,7 +94,7 @@ class Look:
     motion: MaterialMotion
     _: KW_ONLY
     thing: str = ""
-    picture: str = "still"
+    treatment: Annotated[str, Field(alias="picture")] = "still"
     colour: tuple[float, ...] = ()
 
     @property
@@ -200,40 +201,40 @@ def _parse(
     look = shipped if shipped and not phrases else Look(phrases, ("ground",), MOTIONS["still"])
     effect = cells.get("effect", SAMPLED).lower()
     effect = effect if effect in (SAMPLED, NO_EFFECT) else effect_named(effect)
-    if shipped and phrases and _keeps_kind(cells, shipped, effect):
+    if shipped and phrases and _keeps_treatment(cells, shipped, effect):
         look = Look(phrases, shipped.parts, shipped.motion)
-        cells = cells | {"picture": shipped.picture}
+        cells = cells | {"picture": shipped.treatment}
     parts = words("parts", PARTS) or look.parts
     motion = next((MOTIONS[name] for name in words("motion", MOTIONS)), look.motion)
-    picture = _default_picture(effect, parts, motion)
+    treatment = _default_treatment(effect, parts, motion)
     if shipped and look.phrases == shipped.phrases:
         look = replace(look, colour=shipped.colour)
-        is_alike = picture == _default_picture(shipped.effect, shipped.parts, shipped.motion)
-        if is_alike and (shipped.picture != "drawn" or effect != SAMPLED):
-            picture = shipped.picture
-    picture = next(iter(words("picture", PICTURES)), picture)
-    if picture == "drawn" and effect == SAMPLED:
+        is_alike = treatment == _default_treatment(shipped.effect, shipped.parts, shipped.motion)
+        if is_alike and (shipped.treatment != "drawn" or effect != SAMPLED):
+            treatment = shipped.treatment
+    treatment = next(iter(words("picture", TREATMENTS)), treatment)
+    if treatment == "drawn" and effect == SAMPLED:
         raise ValueError(Message("line {line} has no {column}", {"line": line, "column": "effect"}))
     return SoundClass(
         look.phrases,
         parts,
         motion,
         thing=cells.get("thing", look.thing),
-        picture=picture,
+        treatment=treatment,
         colour=_parse_colour(line, cells["colour"]) if "colour" in cells else look.colour,
         name=cells["class"],
         effect=effect,
     )
 
 
-def _keeps_kind(cells: Mapping[str, str], shipped: SoundClass, effect: str) -> bool:
+def _keeps_treatment(cells: Mapping[str, str], shipped: SoundClass, effect: str) -> bool:
     """Return whether a row only gives new phrases to a sampled picture. Blue flames are still a fire."""
-    is_sampled = shipped.picture not in ("drawn", "other") and effect in (SAMPLED, shipped.effect)
+    is_sampled = shipped.treatment not in ("drawn", "other") and effect in (SAMPLED, shipped.effect)
     return is_sampled and cells.keys().isdisjoint(("parts", "motion", "picture"))
 
 
-def _default_picture(effect: str, parts: Sequence[str], motion: MaterialMotion) -> str:
-    """Choose the picture of a row that names none."""
+def _default_treatment(effect: str, parts: Sequence[str], motion: MaterialMotion) -> str:
+    """Choose the treatment of a row that names none."""
     if motion is MOTIONS["blaze"]:
         return "explosion" if effect == "explosion" else "fire"
     if effect == "rain":

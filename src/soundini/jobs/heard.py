@@ -84,7 +84,7 @@ def _of_track(one: Pass) -> _Stored:
     facts = {
         "named": track.named,
         "is_labelled": track.is_labelled,
-        "table": _TABLE.dump_python(dict(track.table), mode="json"),
+        "table": _TABLE.dump_python(dict(track.table), mode="json", by_alias=True),
     }
     for name in _CLASSES:  # the frames of a passage share one row
         classes: Classes = getattr(track, name)
@@ -104,9 +104,9 @@ def _of_sampler(one: Pass) -> _Stored:
     arrays |= {"look": np.array([*map(numbers.get, dynamics.look)]), "overlaid": sampler.overlaid}
     arrays |= vars(sampler.stem) if sampler.stem else {}
     return arrays, {
-        "looks": _LOOKS.dump_python([*numbers], mode="json"),
+        "looks": _LOOKS.dump_python([*numbers], mode="json", by_alias=True),
         "flowing": _FLOWING.dump_python([*dynamics.flowing], mode="json"),
-        "kinds": [*sampler.kinds],
+        "kinds": [*sampler.entry_kinds],
     }
 
 
@@ -121,5 +121,5 @@ def _restored(one: Pass, arrays: dict[str, np.ndarray], facts: dict[str, Any]) -
         look=np.fromiter(_LOOKS.validate_python(facts["looks"]), object)[arrays["look"]],
         flowing=np.fromiter(_FLOWING.validate_python(facts["flowing"]), object),
     )
-    shown = {"dynamics": dynamics, "kinds": facts["kinds"], "overlaid": arrays["overlaid"]}
+    shown = {"dynamics": dynamics, "entry_kinds": facts["kinds"], "overlaid": arrays["overlaid"]}
     return replace(one, sampler=replace(one.scene_sampler, embeds=embeds, **shown))

@@ -16,14 +16,14 @@ def as_begun_by(release: str, sampler: Sampler, recipe: Recipe, region: Region) 
     """Plan the windows of a job. In those releases a shot without ground or sky was overlaid, or spared if another had any."""
     if not (isinstance(sampler, KeyframeSampler) and release.startswith(_RELEASES)):
         return sampler.planned(recipe, region.bounds)
-    kinds, bounds = list(sampler.kinds), list(region.bounds)
+    kinds, bounds = list(sampler.entry_kinds), list(region.bounds)
     has_better = bool({*region.suited} - {"", BACKGROUND})
     for row in (row for row, name in enumerate(region.suited) if name == BACKGROUND):
         if has_better:
             bounds[row] = None
         elif sampler.overlaid[row] and kinds[row] == "tile" and recipe.region.fill is not True:
             kinds[row] = "frame"
-    return replace(sampler, kinds=kinds).planned(recipe, bounds)
+    return replace(sampler, entry_kinds=kinds).planned(recipe, bounds)
 
 
 def as_planned_by(release: str, keyframe: PlanEntry) -> PlanEntry:

@@ -23,11 +23,11 @@ def has_horizons(placement: Placement) -> bool:
 
 def shows_backdrop(placement: Placement, look: Look) -> bool:
     """Return whether a look replaces the background, for lack of a place of its own."""
-    if look.picture not in LASTING:
+    if look.treatment not in LASTING:
         return False
     if stand_in := placement.find_stand_in(look.parts):
         return has_horizons(placement) and stand_in.is_missing and stand_in.part == "sky"
-    is_mist = look.picture == "soft" and placement.is_background
+    is_mist = look.treatment == "soft" and placement.is_background
     return placement.is_behind_close_up or (has_horizons(placement) and is_mist)
 
 

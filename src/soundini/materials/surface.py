@@ -118,7 +118,7 @@ class Tiling:
     @property
     def is_lasting(self) -> bool:
         """Whether it is a still or a soft picture of the pipeline."""
-        return isinstance(self.tile, Projection) and self.look.picture in LASTING
+        return isinstance(self.tile, Projection) and self.look.treatment in LASTING
 
 
 def render_surface(at: Backdrop, tiling: Tiling) -> Frame:
@@ -136,7 +136,7 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     render = partial(_render_solid, facing)
     rains = is_rain(look) and placement.recipe.effect.has("drawn_rain")
     is_overhead = facing is CEILING and is_sky(look)
-    if look.picture == "still" and tiling.is_lasting and not is_overhead:
+    if look.treatment == "still" and tiling.is_lasting and not is_overhead:
         render = partial(
             _render_things, facing, in_front=is_missing, is_subdued=placement.is_portrait
         )

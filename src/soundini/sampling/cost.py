@@ -22,9 +22,9 @@ from soundini.paper.loop.footprint import Footprint, footprint
 from soundini.paper.loop.stages import stages_of
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.kinds import KINDS
 from soundini.paper.pipeline.stages import plan_stages
 from soundini.paper.pipeline.temporal import guided_stride
+from soundini.paper.pipeline.tunings import TUNINGS
 from soundini.paper.stored import StoredResults
 from soundini.sampling.windows.dispatch import method_of
 from soundini.sampling.windows.method import SOUNDINI
@@ -79,12 +79,12 @@ def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfi
 
 def _pipeline_cost(pack: ModelPack, recipe: Recipe, frames: int, side: int) -> float:
     """Return the step costs of a sea in some frames of a film at :data:`_USUAL_RATE`."""
-    kind, window, prior = KINDS["water"], recipe.window, pack.denoiser
+    tuning, window, prior = TUNINGS["water"], recipe.window, pack.denoiser
     coarse = round_side(recipe.sampling.coarse or side, prior.stride)
     config = PipelineConfig.from_recipe(recipe)
-    stages = plan_stages(prior, config, (coarse, coarse), (side, side), kind)
+    stages = plan_stages(prior, config, (coarse, coarse), (side, side), tuning)
     stride = stride_at(window, _USUAL_RATE)
-    guided = round(window.frames / guided_stride(kind, stride / _USUAL_RATE))
+    guided = round(window.frames / guided_stride(tuning, stride / _USUAL_RATE))
     work, is_slim = (window.frames, guided, pack.joint.image_size), isinstance(prior, SlimDenoiser)
     each = sum(pipeline_step_costs(stage, *work, is_slim=is_slim).sum() for stage in stages)
     return frames * (float(each) / (stride * max(1, window.frames - 1)) + _FRAME_COST * side**2)

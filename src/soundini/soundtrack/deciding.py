@@ -42,7 +42,7 @@ def with_effects(table: Table, effects: Iterable[str]) -> dict[str, SoundClass]:
         if name not in known and (name == NO_EFFECT or name in all_effects()):
             words = synonyms(name) or (name.replace("_", " "),)
             motion = MOTIONS["gale" if name in snowy_forms().values() else "still"]
-            rows[name] = SoundClass(words, ("ground",), motion, name, name, picture="drawn")
+            rows[name] = SoundClass(words, ("ground",), motion, name, name, treatment="drawn")
     return rows
 
 

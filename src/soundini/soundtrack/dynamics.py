@@ -11,7 +11,7 @@ from soundini.base.pixels import smoothstep
 from soundini.base.runs import runs
 from soundini.config.written import parse_envelope
 from soundini.effects.registry import builtin_effects
-from soundini.hearing.looks import ShownLooks, normalised, pictures_of
+from soundini.hearing.looks import ShownLooks, normalised, treatments_of
 from soundini.kit.effect import Effect
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
@@ -97,7 +97,7 @@ class Dynamics:
             attack: seconds by which the level looks ahead at the beginning, and at a hit of a sound that does not strike.
         """
         shown, times = shown[heard], edges[:-1]
-        starts, pictures = times - times[0], pictures_of(shown.by_frame)
+        starts, treatments = times - times[0], treatments_of(shown.by_frame)
         ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
         peaks = np.array([strength[i:end].max() for i, end in enumerate(ends)])
         is_hit = np.diff(hit_ages(driver, times), prepend=0) < 0
@@ -105,13 +105,13 @@ class Dynamics:
             is_hit &= peaks - np.interp(starts - RISE_TIME, starts, strength) >= LEAST_RISE
         first = int(np.argmax(strength > FAINT))
         is_hit[first] |= 0 < starts[first] <= FULL_AFTER  # too early for an onset
-        strikes = np.isin(pictures, STRIKING) & (ages is not None)
+        strikes = np.isin(treatments, STRIKING) & (ages is not None)
         ages = np.zeros(len(starts)) if ages is None else ages
         is_hit = np.where(strikes, np.diff(ages, prepend=0) < 0, is_hit)
         level = without_attack(
             strength, times, np.flatnonzero(is_hit).tolist(), np.where(strikes, FULL_AFTER, attack)
         )
-        level *= (ages < NOT_YET) | (pictures != "explosion")
+        level *= (ages < NOT_YET) | (treatments != "explosion")
         held = held_strength(level, times, driver)
         begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)
         spans = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
@@ -135,7 +135,7 @@ class Dynamics:
 
     def ease_lasting(self, driver: AlignedSound) -> Dynamics:
         """Let still and soft pictures last through pauses, and grow slowly. A curve that the user drew stays as it is."""
-        lasts = np.isin(pictures_of(self.look), LASTING) & may_linger(driver)
+        lasts = np.isin(treatments_of(self.look), LASTING) & may_linger(driver)
         eased = limit_rise(self.held, self.times).astype(self.held.dtype)
         level, held = (np.where(lasts, eased, each) for each in (self.level, self.held))
         return replace(self, level=level, held=held)
@@ -152,13 +152,13 @@ class Dynamics:
 
 
 def striking_effects(shown: ShownLooks) -> list[Effect]:
-    return [builtin_effects()[name] for name in STRIKING if name in pictures_of(shown.by_frame)]
+    return [builtin_effects()[name] for name in STRIKING if name in treatments_of(shown.by_frame)]
 
 
 def wait_for_bangs(shown: ShownLooks, heard: np.ndarray, ages: np.ndarray) -> np.ndarray:
     """Return :attr:`Dynamics.heard` with the sound before an explosion going on until its bang."""
     heard = heard.copy()
-    for first, stop in runs(pictures_of(shown.by_frame[heard]) == "explosion"):
+    for first, stop in runs(treatments_of(shown.by_frame[heard]) == "explosion"):
         bang = next((row for row in range(first, stop) if ages[row] < ages[row - 1]), stop)
         is_due = bang < stop and ages[bang - 1] - ages[first] < min(FORESIGHT, ages[first])
         if first and (is_due or ages[first] >= NOT_YET):

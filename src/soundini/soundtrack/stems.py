@@ -81,9 +81,9 @@ def with_drawn_knocks(track: SoundTrack) -> SoundTrack:
     alone = track.chosen_classes.shares[~track.also_heard.shares.any(1)].any(0)
     are_over = np.asarray(track.chosen_classes.shares.any(0) & ~alone)
     drawn = {
-        name: replace(row, picture="drawn")
+        name: replace(row, treatment="drawn")
         for (name, row), is_over in zip(track.table.items(), are_over, strict=True)
-        if is_over and row.effect in BANGS and row.picture == "still"
+        if is_over and row.effect in BANGS and row.treatment == "still"
     }
     return replace(track, table={**track.table, **drawn})
 
@@ -94,13 +94,13 @@ def find_stems(track: SoundTrack, dynamics: Dynamics) -> list[Stem]:
     if len({each.name for each in runs}) < 2:
         return []
     middles = dynamics.times - dynamics.times[0] + dynamics.durations / 2
-    names = dict.fromkeys(x.name for x in runs if dynamics.look[x.rows[0]].picture != "drawn")
+    names = dict.fromkeys(x.name for x in runs if dynamics.look[x.rows[0]].treatment != "drawn")
     return [_stem_of([x for x in runs if x.name == name], middles) for name in names]
 
 
 def _name_of(look: Look) -> str:
     """Name a look so that those which turn into each other within one window, such as a river and a sea, are equal."""
-    return look.picture if look.picture in ("fire", "water", *STRIKING) else look.phrases[0]
+    return look.treatment if look.treatment in ("fire", "water", *STRIKING) else look.phrases[0]
 
 
 def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
@@ -120,13 +120,13 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
             runs[-1] = replace(runs[-1], goes=(end + QUICKEST, end + 2 * QUICKEST))
         elif runs and (runs[-1].name, name) == ("fire", "explosion"):  # the fire explodes
             name = "fire"
-        if look.picture == "explosion":
+        if look.treatment == "explosion":
             goes = end, end + _SMOKE
         is_beneath = any(x.name == name and x.goes[0] >= begin for x in runs[-2:])
         if (
             is_beneath
-            or look.picture == "explosion"
-            or (look.picture in STRIKING and comes[0] == begin)
+            or look.treatment == "explosion"
+            or (look.treatment in STRIKING and comes[0] == begin)
         ):
             comes = begin - 1e-6, begin
         runs.append(_Run(name, rows, comes, goes, _shares_place(looks[rows[-1] :][:2])))
@@ -143,7 +143,7 @@ def _is_over_ambience(track: SoundTrack, looks: np.ndarray, rows: Sequence[int])
 
 
 def _shares_place(looks: np.ndarray) -> bool:
-    are_sampled = all(look.picture != "drawn" for look in looks)
+    are_sampled = all(look.treatment != "drawn" for look in looks)
     return are_sampled and (all(map(lies, looks)) or all(map(is_sky, looks)))
 
 

@@ -33,7 +33,7 @@ STILL = make.texture(64, 96, 0)
 BOX = np.pad(np.ones((48, 60)), ((10, 6), (18, 18)))
 DISC = np.hypot(*np.mgrid[-32:32, -48:48]) < 28
 Z = torch.eye(512)
-SHOWN = {row.picture: row for row in reversed(list(read_table().values()))}
+SHOWN = {row.treatment: row for row in reversed(list(read_table().values()))}
 
 
 @pytest.fixture(scope="module")

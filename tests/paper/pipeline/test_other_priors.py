@@ -13,8 +13,8 @@ from soundini.paper.loop.footprint import Footprint
 from soundini.paper.packs.debug import debug_pack
 from soundini.paper.pipeline import memory
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.kinds import KINDS
 from soundini.paper.pipeline.stages import plan_stages
+from soundini.paper.pipeline.tunings import TUNINGS
 
 SMALL = PipelineConfig.from_recipe(load_preset("pipeline"))
 SIZES = (32, 32), (64, 64)
@@ -25,7 +25,7 @@ def amplitudes(schedule):
     prior.schedule = schedule
     return [
         schedule.abar(x.t) ** 0.5
-        for s in plan_stages(prior, SMALL, *SIZES, KINDS["water"])
+        for s in plan_stages(prior, SMALL, *SIZES, TUNINGS["water"])
         for x in s.steps
     ]
 
@@ -45,7 +45,7 @@ def test_any_schedule_keeps_as_much_of_the_picture_as_ours(config):
 
 
 def test_the_papers_settings_keep_the_published_timesteps():
-    (stage,) = plan_stages(Blur(), PipelineConfig(), *SIZES, KINDS["water"])
+    (stage,) = plan_stages(Blur(), PipelineConfig(), *SIZES, TUNINGS["water"])
     assert [step.t for step in stage.steps] == respace(1000, 100)[::-1]
 
 
@@ -61,7 +61,7 @@ def test_weights_that_are_not_frozen_record_only_the_guided_frames(is_first_stag
 def test_the_gradient_is_counted_at_the_size_of_the_first_stage(monkeypatch):
     monkeypatch.setattr(memory, "footprint", lambda *_, **__: Footprint(400, 200, 10, 1, 0))
     monkeypatch.setattr(memory, "free_bytes", lambda _: 400)
-    stages = plan_stages(Blur(), SMALL, *SIZES, KINDS["water"])
+    stages = plan_stages(Blur(), SMALL, *SIZES, TUNINGS["water"])
     assert memory.fit_network(debug_pack(), SMALL, stages, 9).kept == 3
 
 

@@ -24,9 +24,9 @@ from soundini.paper.packs.networks import add_prior, load_encoders
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo
-from soundini.paper.pipeline.kinds import PictureKind
 from soundini.paper.pipeline.memory import BatchedPrior, fit_network
 from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages
+from soundini.paper.pipeline.tunings import Tuning
 
 
 class BasePipeline:
@@ -112,11 +112,11 @@ class BasePipeline:
         self._progress_bar_config = kwargs
 
     def _plan(
-        self, clip: MaskedVideo, config: PipelineConfig, kind: PictureKind
+        self, clip: MaskedVideo, config: PipelineConfig, tuning: Tuning
     ) -> tuple[list[PipelineStage], BatchedPrior]:
         """Choose the stages and the batches, or refuse frames that do not fit into memory."""
-        fine = clip.size_for(round(kind.enlarged * GROWTH * config.size))
-        stages = plan_stages(self.pack.denoiser, config, clip.size, fine, kind)
+        fine = clip.size_for(round(tuning.enlarged * GROWTH * config.size))
+        stages = plan_stages(self.pack.denoiser, config, clip.size, fine, tuning)
         return stages, fit_network(self.pack, config, stages, len(clip.frames))
 
     def _take_steps(

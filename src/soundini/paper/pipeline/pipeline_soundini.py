@@ -36,7 +36,6 @@ from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.base import BasePipeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, make_terms, read_audio
-from soundini.paper.pipeline.kinds import KINDS
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.motion import find_motion
 from soundini.paper.pipeline.seam import Seam
@@ -44,6 +43,7 @@ from soundini.paper.pipeline.sound import embed_audio, hear_audio, make_timeline
 from soundini.paper.pipeline.stages import PipelineStage, with_steps_for
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids
+from soundini.paper.pipeline.tunings import TUNINGS
 
 
 @dataclass(frozen=True, eq=False)
@@ -127,15 +127,15 @@ class SoundiniPipeline(BasePipeline):
 
         # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
         clip = MaskedVideo(video, mask, config, self.pack.denoiser.stride, output_type)
-        stages, network = self._plan(clip, config, KINDS["other"])
+        stages, network = self._plan(clip, config, TUNINGS["other"])
         sound, times = read_audio(audio, sample_rate, fps, len(clip.frames))
         track = hear_audio(self.pack, config, sound, times, heard_as)
         z = None if heard_as else self.encode_audio(sound, len(times), fps=fps)
         # The paper has one stage, which starts from the source and fills the mask. Our small networks get aids here.
         timeline = make_timeline(self.pack, config, track, z)
-        if (kind := timeline.kind).stages:
-            config = config if num_inference_steps else with_steps_for(kind, config)
-            stages, network = self._plan(clip, config, kind)
+        if (tuning := timeline.tuning).stages:
+            config = config if num_inference_steps else with_steps_for(tuning, config)
+            stages, network = self._plan(clip, config, tuning)
         start = clip.make_start(stages[-1].size, timeline, self.pack, config, seed)
         motion = find_motion(clip, start, self.pack, config)
 

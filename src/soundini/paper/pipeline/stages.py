@@ -12,7 +12,7 @@ from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule, Transition, plan_transitions, respace
 from soundini.paper.loop.stages import Cascade
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.kinds import PictureKind, Refinement
+from soundini.paper.pipeline.tunings import Refinement, Tuning
 
 GROWTH = 1.8
 """Factor on the sides in the second stage."""
@@ -52,12 +52,12 @@ def plan_stages(
     config: PipelineConfig,
     coarse: tuple[int, int],
     size: tuple[int, int],
-    kind: PictureKind,
+    tuning: Tuning,
 ) -> list[PipelineStage]:
     """Plan one stage at the coarse size, and more if the settings ask for them and there are enough steps and pixels."""
     count = config.num_inference_steps
-    if config.second_stage and size != coarse and count >= 3 * len(kind.stages) > 0:
-        return plan_refinements(prior, config, size, kind.stages)
+    if config.second_stage and size != coarse and count >= 3 * len(tuning.stages) > 0:
+        return plan_refinements(prior, config, size, tuning.stages)
     # Its frames are already steady, so the second stage starts from less noise than that of a keyframe.
     cascade = Cascade(0.56 * config.strength, last_levels=(0.25, 0.14), step_decay=0.43)
     spans = cascade.split(count, config.strength, GROWTH)
@@ -77,10 +77,12 @@ def plan_stages(
     ]
 
 
-def with_steps_for(kind: PictureKind, config: PipelineConfig) -> PipelineConfig:
-    """Give a kind its own number of steps, if the settings still have that of the preset."""
+def with_steps_for(tuning: Tuning, config: PipelineConfig) -> PipelineConfig:
+    """Give a tuning its own number of steps, if the settings still have that of the preset."""
     is_open = config.second_stage and config.num_inference_steps == _USUAL_STEPS
-    return config.replace(num_inference_steps=kind.more_steps * _USUAL_STEPS) if is_open else config
+    return (
+        config.replace(num_inference_steps=tuning.more_steps * _USUAL_STEPS) if is_open else config
+    )
 
 
 def plan_refinements(

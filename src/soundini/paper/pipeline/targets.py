@@ -69,7 +69,7 @@ def choose_looks(track: SoundTrack, pack: ModelPack, words: str) -> ShownLooks:
     looks = dict(LOOKS)
     for name, event in _EVENTS.items():
         if mentions(words, (row := read_table()[event]).effect):
-            looks[name] = replace(looks[name], picture=row.picture, colour=row.colour)
+            looks[name] = replace(looks[name], treatment=row.treatment, colour=row.colour)
     return ShownLooks(looks, pack.looks.nearest(embed_passages(track, pack, words)))
 
 
@@ -208,8 +208,8 @@ def shift_targets(pack: ModelPack, targets: Tensor, shown: np.ndarray, phrase: s
     wanted = looks.targets(looks.embed_words(phrase).expand(len(targets), -1))
     if phrase == CLOUDS:
         wanted = without_land(looks, wanted, shown)
-    first = {row.picture: row for row in reversed(list(table.values()))}
-    rows = [table.get(getattr(look, "name", "")) or first[look.picture] for look in shown]
+    first = {row.treatment: row for row in reversed(list(table.values()))}
+    rows = [table.get(getattr(look, "name", "")) or first[look.treatment] for look in shown]
     embeds = {row: embed_phrases(pack.text_space, row.phrases) for row in set(rows)}
     shipped = torch.stack([embeds[row] for row in rows])
     return F.normalize(wanted + (targets - as_targets(pack, shipped, shown)))

@@ -8,10 +8,10 @@ from torch import Tensor
 from soundini.paper.diffusion.noise import FrameNoise
 from soundini.paper.flow.pairs import FlowPairs, average_along, carry_noise
 from soundini.paper.geometry import blurred
-from soundini.paper.pipeline.kinds import PictureKind
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.stages import PipelineStage
 from soundini.paper.pipeline.timeline import Timeline, per_frame
+from soundini.paper.pipeline.tunings import Tuning
 
 _SMALL_REGION = 0.25
 """Share of the crop below which a gradient is scaled down. All of it falls on few pixels there, and would turn them to noise."""
@@ -24,15 +24,15 @@ _SHARED_PULL = 3
 _PATCH, _PEAK, _CHROMA = 0.05, 3.0, 0.4
 """For :func:`_even_out`: the size of a patch as a share of the side, the limit in deviations, and the colour that stays."""
 _WIDE_PATCH, _RICH_CHROMA = 0.12, 0.6
-"""The same for kinds with stages of their own. A whole flower or stone has to fit into a patch."""
+"""The same for tunings with stages of their own. A whole flower or stone has to fit into a patch."""
 _RIPPLE_BLUR = 0.6
 _GRAIN, _GRAIN_BLUR = 0.025, 1.8
 """For clouds: the deviation of their grain, and its size in pixels."""
 
 
-def guided_stride(kind: PictureKind, interval: float) -> int:
+def guided_stride(tuning: Tuning, interval: float) -> int:
     """Return the stride of the frames whose gradient a step computes, given the seconds from one frame to the next."""
-    return 1 + round(kind.skipped / interval)
+    return 1 + round(tuning.skipped / interval)
 
 
 class TemporalAids:
@@ -56,12 +56,12 @@ class TemporalAids:
     ) -> None:
         self.timeline, self.seam = timeline, seam
         self._stage, self._config = stage, stage.config
-        kind = "independent" if stage.config.warped_noise else "shared_start"
+        sharing = "independent" if stage.config.warped_noise else "shared_start"
         frames = tuple(timeline.frames.tolist())
-        self._noise = FrameNoise(seed, frames, stage.size, kind, device=device)
+        self._noise = FrameNoise(seed, frames, stage.size, sharing, device=device)
         self._motion = self.pairs = None
         self._durations = timeline.sound.durations
-        self._stride = guided_stride(timeline.kind, self._durations.mean())
+        self._stride = guided_stride(timeline.tuning, self._durations.mean())
         self._shots = np.zeros(len(frames))
         self._is_break = timeline.is_onset[1:] | np.diff(timeline.flashes > 0)
         if motion:
@@ -119,13 +119,13 @@ class TemporalAids:
         if self._motion and guided:
             givers = [*range(self.seam.shared), *guided]
             weights = self._weights(self.timeline.mix("reach"), givers)
-            if self.timeline.kind.stages:  # or what stands still would change after each seam
+            if self.timeline.tuning.stages:  # or what stands still would change after each seam
                 weights[:, : self.seam.shared] *= _SHARED_PULL
             gradient = self.seam.replay(name := f"gradient {step}", gradient)
             gradient = self.seam.record(
                 name, average_along(gradient, self._motion, weights, m, norm=2)
             )
-        if self._stage.is_exact and self._config.second_stage and self.timeline.kind.stages:
+        if self._stage.is_exact and self._config.second_stage and self.timeline.tuning.stages:
             return _even_out(gradient, m, _WIDE_PATCH, _RICH_CHROMA)
         if self._stage.first:
             gradient = _even_out(gradient, m, _PATCH, _CHROMA) * per_frame(

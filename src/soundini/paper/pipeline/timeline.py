@@ -1,4 +1,4 @@
-"""What the aids make of the sound at each frame: its target, its colour, and the settings of its kind of picture."""
+"""What the aids make of the sound at each frame: its target, its colour, and its tuning."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from soundini.paper.joint.looks import BOLT
 from soundini.paper.joint.palette import Palette
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.kinds import KINDS, PictureKind, kinds_of
 from soundini.paper.pipeline.targets import cool_targets
+from soundini.paper.pipeline.tunings import TUNINGS, Tuning, tunings_of
 from soundini.soundtrack.dynamics import STRIKING, Dynamics
 
 _STORM, _CLOUDS = "dark storm clouds with lightning", "heavy dark grey rain clouds"
@@ -34,7 +34,7 @@ class Timeline:
         targets: the embeddings that guide the frames, ``[N, D]``.
         colours: from which they start, ``[N, 3]`` in [-1, 1].
         levels: how much of its region the edit fills, from 0 to 1.
-        shares: of each of :data:`KINDS`, which add up to 1.
+        shares: of each of :data:`TUNINGS`, which add up to 1.
         is_onset: whether a frame is the first after a bang or a clap.
         flashes: the brightness of lightning, from 0 to 1.
         bursts: False in older jobs, whose explosions swell.
@@ -54,9 +54,9 @@ class Timeline:
     def of(
         cls, sound: Dynamics, frames: np.ndarray, z: Tensor, pack: ModelPack, config: PipelineConfig
     ) -> Timeline:
-        """Read the looks of a sound. Without aids, all frames are of one kind, and their targets are ``z``."""
-        kinds, targets = kinds_of(sound, config), z.cpu().clone()
-        if bursts := np.flatnonzero(kinds == "explosion").tolist():
+        """Read the looks of a sound. Without aids, all frames have one tuning, and their targets are ``z``."""
+        tunings, targets = tunings_of(sound, config), z.cpu().clone()
+        if bursts := np.flatnonzero(tunings == "explosion").tolist():
             targets[bursts] = cool_targets(pack, targets[bursts], sound[bursts])
         colours = np.zeros((len(z), 3))
         if pack.has_looks and not all(look.colour for look in sound.look):
@@ -66,7 +66,7 @@ class Timeline:
                 colours[row] = 2 * np.array(look.colour) - 1
         is_hit = sound.is_hit.copy()
         is_hit[0] |= sound.age[0] < sound.durations[0]
-        emphasis = np.array([KINDS[kind].emphasis for kind in kinds], np.float32)
+        emphasis = np.array([TUNINGS[tuning].emphasis for tuning in tunings], np.float32)
         if pack.has_looks and (rows := np.flatnonzero(emphasis).tolist()):
             shifts = torch.from_numpy(emphasis[rows, None]) * pack.looks.distinct(targets[rows])
             targets[rows] = F.normalize(targets[rows] + shifts)
@@ -76,19 +76,21 @@ class Timeline:
             targets=targets.to(pack.device),
             colours=colours,
             levels=(sound.level + sound.held) / 2,
-            shares={name: 1.0 * (kinds == name) for name in KINDS},
-            is_onset=is_hit & np.isin(kinds, STRIKING),
+            shares={name: 1.0 * (tunings == name) for name in TUNINGS},
+            is_onset=is_hit & np.isin(tunings, STRIKING),
             flashes=np.zeros(len(z)),
         )
 
     def mix(self, setting: str) -> np.ndarray:
-        """Return a field of :class:`PictureKind` for each frame."""
-        return np.sum([self.shares[n] * getattr(kind, setting) for n, kind in KINDS.items()], 0)
+        """Return a field of :class:`Tuning` for each frame."""
+        return np.sum(
+            [self.shares[n] * getattr(tuning, setting) for n, tuning in TUNINGS.items()], 0
+        )
 
     @property
-    def kind(self) -> PictureKind:
-        """The kind that most frames show."""
-        return KINDS[max(KINDS, key=lambda name: self.shares[name].sum())]
+    def tuning(self) -> Tuning:
+        """The tuning that most frames have."""
+        return TUNINGS[max(TUNINGS, key=lambda name: self.shares[name].sum())]
 
     @property
     def burns(self) -> np.ndarray:
@@ -111,7 +113,7 @@ class Timeline:
         return replace(self, sound=replace(sound, durations=self.sound.durations), levels=blank)
 
     def cross_fade(self) -> Timeline:
-        """Let the kind and the colour of a picture turn gradually into the next, unless an onset lies between them."""
+        """Let the tuning and the colour of a picture turn gradually into the next, unless an onset lies between them."""
         times, onsets = self.sound.times, self.is_onset.cumsum()
         firsts = np.maximum(times.searchsorted(times - CROSS_FADE / 2), onsets.searchsorted(onsets))
 

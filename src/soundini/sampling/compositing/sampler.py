@@ -9,7 +9,7 @@ import numpy as np
 from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.effects.registry import builtin_effects
-from soundini.hearing.looks import blazes, floods, pictures_of, stands
+from soundini.hearing.looks import blazes, floods, stands, treatments_of
 from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
 from soundini.placement.placement import Placement, Placements
@@ -25,13 +25,13 @@ class SceneSampler(Sampler):
     """The base of the pipeline's sampler and of that of keyframes.
 
     Args:
-        kinds: the kind of entry that shows each frame.
+        entry_kinds: the kind of entry that shows each frame.
         overlaid: whether the region of each frame is all of it, or mostly figures.
         label: the class of sound that is shown most; empty if words say what to show.
         stem: when it shows, if its soundtrack has other pictures too.
     """
 
-    kinds: Sequence[Kind]
+    entry_kinds: Sequence[Kind]
     overlaid: np.ndarray
     dynamics: Dynamics
     label: str
@@ -60,8 +60,10 @@ class SceneSampler(Sampler):
     @property
     def imitated(self) -> list[Effect]:
         """The effects at whose sites, and with whose hits, it shows what it samples."""
-        pictures = pictures_of(self.dynamics.look)[~np.isin(self.kinds, ("frame", "coat"))]
-        names = ({"fire", "explosion"} & {*self.kinds}) | ({"thunderstorm"} & {*pictures})
+        treatments = treatments_of(self.dynamics.look)[
+            ~np.isin(self.entry_kinds, ("frame", "coat"))
+        ]
+        names = ({"fire", "explosion"} & {*self.entry_kinds}) | ({"thunderstorm"} & {*treatments})
         return [builtin_effects()[name] for name in sorted(names)]
 
     @property
@@ -71,7 +73,7 @@ class SceneSampler(Sampler):
     @property
     def shows_water(self) -> bool:
         """Whether it lays water in which figures wade."""
-        shown = zip(self.kinds, self.dynamics.look, strict=True)
+        shown = zip(self.entry_kinds, self.dynamics.look, strict=True)
         return any(kind not in ("frame", "coat") and floods(look) for kind, look in shown)
 
     @property
@@ -86,13 +88,13 @@ class SceneSampler(Sampler):
 
     @property
     def shows_hits(self) -> bool:
-        has_bolts = "thunderstorm" in pictures_of(self.dynamics.look)
-        return has_bolts or "frame" in self.kinds or "explosion" in self.kinds
+        has_bolts = "thunderstorm" in treatments_of(self.dynamics.look)
+        return has_bolts or "frame" in self.entry_kinds or "explosion" in self.entry_kinds
 
     def select(self, frames: list[int]) -> Self:
         return replace(
             super().select(frames),
-            kinds=[self.kinds[i] for i in frames],
+            entry_kinds=[self.entry_kinds[i] for i in frames],
             overlaid=self.overlaid[frames],
             dynamics=self.dynamics[frames],
             stem=self.stem and self.stem[frames],
@@ -117,5 +119,5 @@ def choose_compositor(look: Look, placement: Placement, overlaid: bool) -> Kind:
     # A background without people is a whole frame too.
     keeps_shapes, region = overlaid and not placement.find_stand_in(look.parts), placement.region
     if blazes(look) and (not keeps_shapes or (region.chosen and not region.is_object)):
-        return "explosion" if look.picture == "explosion" else "fire"
+        return "explosion" if look.treatment == "explosion" else "fire"
     return "frame" if keeps_shapes or stands(look) else "surface"

@@ -103,7 +103,7 @@ class KeyframeSampler(SceneSampler):
 
     @cached_property
     def has_only_tiles(self) -> bool:
-        return self.is_warm and set(self.kinds) == {"tile"}
+        return self.is_warm and set(self.entry_kinds) == {"tile"}
 
     @property
     def needs_overlay(self) -> bool:

@@ -75,7 +75,7 @@ def plan_chain(
     steady = as_targets(pack, embeds, dynamics.look)
     return KeyframeSampler(
         planner=planner,
-        kinds=[
+        entry_kinds=[
             _as_needed(x, needs) for x in map(choose_compositor, dynamics.look, shots, overlaid)
         ],
         overlaid=np.array(overlaid),

@@ -87,7 +87,7 @@ def split_windows(chain: KeyframeSampler, aspect: float | None = None) -> list[W
     if chain.has_only_tiles and chain.planner.uses_grid:
         spans = at_intervals(shots, config.stride)
     else:
-        is_hit = chain.dynamics.is_hit & np.isin(chain.kinds, ("frame", "explosion"))
+        is_hit = chain.dynamics.is_hit & np.isin(chain.entry_kinds, ("frame", "explosion"))
         spans = at_hits(shots, np.flatnonzero(is_hit).tolist(), config)
     spans = with_passages(spans, chain.dynamics.level * [box is not None for box in chain.bounds])
     return plan_windows(
@@ -107,7 +107,7 @@ def plan_keyframes(chain: KeyframeSampler) -> list[PlanEntry]:
     levels = choose_noise_levels(chain.windows, dynamics, chain.bounds, chain.cues.camera, height)
     plan: list[PlanEntry] = []
     for window, level in zip(chain.windows, levels, strict=True):
-        kind = chain.kinds[window.stop - 1]
+        kind = chain.entry_kinds[window.stop - 1]
         loudness = chain.cues.strength if kind == "frame" else dynamics.held
         if window.box is None or not loudness[window.start : window.stop].any():
             plan.append(PlanEntry(window))
@@ -178,7 +178,7 @@ def _plan_tile(chain: KeyframeSampler, keyframe: PlanEntry, plan: list[PlanEntry
     """Plan a surface. Its first tile comes with calm water or a bolt, and later ones only resample its detail."""
     recipe, is_first = chain.recipe, keyframe.predecessor is None
     row = (keyframe if is_first else plan[-keyframe.depth]).window.stop - 1
-    look, is_storm = chain.dynamics.look[row], chain.dynamics.look[row].picture == "thunderstorm"
+    look, is_storm = chain.dynamics.look[row], chain.dynamics.look[row].treatment == "thunderstorm"
     settings = {
         **UNCONDITIONAL,
         "guidance__strength": surface_guidance(recipe, on_ground=lies(look)),

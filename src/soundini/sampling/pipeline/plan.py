@@ -10,7 +10,7 @@ from soundini.base.runs import runs
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.errors import ConfigError, Option
-from soundini.hearing.looks import ShownLooks, blazes, is_sky, pictures_of, submerges
+from soundini.hearing.looks import ShownLooks, blazes, is_sky, submerges, treatments_of
 from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
 from soundini.masks.parts import BACKGROUND, names_in
@@ -21,8 +21,8 @@ from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.base import check_pixel_model
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.kinds import kinds_of
 from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
+from soundini.paper.pipeline.tunings import tunings_of
 from soundini.placement.placement import Placement, Placements
 from soundini.sampling.compositing.sampler import choose_compositor, is_overlaid
 from soundini.sampling.pipeline.fronts import flares
@@ -89,12 +89,12 @@ def plan_pipeline(
     if is_unaided and not (words or isinstance(pack.joint, PhraseSpace)):
         z = embed_track(track, pack.joint)
     else:
-        z = embed_moments(track, pack, words)[_unmixed(dynamics, kinds_of(dynamics, config))]
+        z = embed_moments(track, pack, words)[_unmixed(dynamics, tunings_of(dynamics, config))]
         z = as_targets(pack, z, dynamics.look)
     dynamics, kinds, overlaid = _placed(dynamics, placements, cues)
     return PipelineSampler(
         config=config,
-        kinds=kinds,
+        entry_kinds=kinds,
         overlaid=overlaid,
         pack=pack,
         recipe=recipe,
@@ -126,9 +126,9 @@ def plan_stem(
     return replace(
         whole,
         stem=stem,
-        kinds=kinds,
+        entry_kinds=kinds,
         overlaid=overlaid,
-        embeds=stem_targets(stem, whole.embeds, pictures_of(dynamics.look)),
+        embeds=stem_targets(stem, whole.embeds, treatments_of(dynamics.look)),
         dynamics=replace(dynamics, level=size * dynamics.level, held=size * dynamics.held),
         label=shown[dynamics.heard].main_look(stem.presence),
         placements=placements,
@@ -152,7 +152,7 @@ def _as_sampled(shown: ShownLooks, recipe: Recipe, *, has_terms: bool) -> ShownL
     plain += [] if recipe.effect.has("depths") else ["underwater"]
     plain += ["drawn"] if recipe.region.fill is False or has_terms else []
     looks = {
-        n: replace(x, picture="other", colour=()) if x.picture in plain else x
+        n: replace(x, treatment="other", colour=()) if x.treatment in plain else x
         for n, x in shown.looks.items()
     }
     return replace(shown, looks=looks)
@@ -166,9 +166,9 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
     if is_open and has("sampled_things") and overlaid and placement.is_given:
         names_figure = any(name in FOREGROUND for name in names_in(placement.region.named))
         is_thing = names_figure or placement.is_a(outlines_thing)
-        if look.picture == "fire" and (is_thing or placement.spills):
+        if look.treatment == "fire" and (is_thing or placement.spills):
             return "burning"
-        if look.picture == "explosion" and placement.spills:
+        if look.treatment == "explosion" and placement.spills:
             return "explosion"
         if is_thing and not blazes(look):
             return "coat"
@@ -180,25 +180,25 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
 def _yield_to_drawn(dynamics: Dynamics) -> Dynamics:
     """Fade the levels out before a passage that is drawn, and in after it. Nothing is sampled there."""
     edges = [-np.inf, *dynamics.times[1:], np.inf]
-    spans = ((edges[a], edges[b]) for a, b in runs(pictures_of(dynamics.look) != "drawn"))
+    spans = ((edges[a], edges[b]) for a, b in runs(treatments_of(dynamics.look) != "drawn"))
     shown = presence(spans, dynamics.times)
     return replace(dynamics, level=shown * dynamics.level, held=shown * dynamics.held)
 
 
 def _place_look(look: Look, placement: Placement) -> Look:
     """Make a still or soft picture the backdrop of a close-up. A strip of ground or sky would mostly be hidden."""
-    if look.picture not in LASTING or not placement.is_behind_close_up:
+    if look.treatment not in LASTING or not placement.is_behind_close_up:
         return look
-    has_backdrops, is_still = placement.recipe.effect.has("backdrops"), look.picture == "still"
+    has_backdrops, is_still = placement.recipe.effect.has("backdrops"), look.treatment == "still"
     suits = not is_sky(look) if is_still else has_backdrops and placement.is_portrait
     return replace(look, parts=(BACKGROUND,)) if suits else look
 
 
-def _unmixed(dynamics: Dynamics, kinds: np.ndarray) -> np.ndarray:
-    """Return for each frame one whose embedding holds nothing of another kind of picture, nor of another swatch."""
+def _unmixed(dynamics: Dynamics, tunings: np.ndarray) -> np.ndarray:
+    """Return for each frame one whose embedding holds nothing of another tuning, nor of another swatch."""
     times, rows = dynamics.times, dynamics.heard.copy()
-    shown = zip(kinds, dynamics.look, strict=True)
-    for run in runs_of(look.phrases[0] if kind == "still" else kind for kind, look in shown):
+    shown = zip(tunings, dynamics.look, strict=True)
+    for run in runs_of(look.phrases[0] if name == "still" else name for name, look in shown):
         begin, end = times[rows[[run[0], run[-1]]]]
         margin = min(_MIXED, (end - begin) / 2)
         inner = begin + margin * (run[0] > 0), end - margin * (run[-1] < len(rows) - 1)

@@ -113,7 +113,7 @@ class _Surface(TakeLayer):
         level = at.held - _FLASH * flash if self.is_storm else at.level
         box = shown_box(at.placement, self.look, self.box)
         shown, cover = Projection.of(to_array(picture), box), cover_of(at, self.look)
-        if self.look.picture in LASTING:  # a quiet sunrise is smaller, and no brighter
+        if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
             cover, level = min(at.held / COVERED, 1), _UNDIMMED
         return begin_surface(
             at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)

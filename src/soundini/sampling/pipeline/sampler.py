@@ -17,7 +17,6 @@ from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.loop.setup import set_up_models
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.kinds import FROM_SWATCH, KINDS, PictureKind, kinds_of
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
 from soundini.paper.pipeline.seam import Seam
@@ -31,6 +30,7 @@ from soundini.paper.pipeline.stages import (
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.timeline import Timeline
+from soundini.paper.pipeline.tunings import FROM_SWATCH, TUNINGS, Tuning, tunings_of
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.pipeline.burning import LINGERING, BurningWindow
 from soundini.sampling.pipeline.coats import CoatWindow
@@ -112,11 +112,11 @@ class PipelineSampler(SceneSampler):
         hits += [row - 1 for row in hits if row in self._fire_rows]
         windows: list[Window] = []
         for take in self._takes:
-            kind, box = self._kinds[take.start], self._crop_of(take)
-            frames = 1 + math.ceil(max(1, self.recipe.window.frames - 1) / kind.sparser)
+            tuning, box = self._tunings[take.start], self._crop_of(take)
+            frames = 1 + math.ceil(max(1, self.recipe.window.frames - 1) / tuning.sparser)
             config = self.recipe.window.replace(frames=frames, overlap=1)
-            side = (FROM_SWATCH if self._has_swatch(take.start) else kind).enlarged * region.size
-            shape = box if box and self.kinds[take.start] != "coat" else Box(0, 0, 1, 1)
+            side = (FROM_SWATCH if self._has_swatch(take.start) else tuning).enlarged * region.size
+            shape = box if box and self.entry_kinds[take.start] != "coat" else Box(0, 0, 1, 1)
             size = area_size(shape, round(side), stride)
             rows = spread_keyframes(take.start, take.stop, hits, self._strides)
             for first, stop in split_frames(len(rows), config):
@@ -133,7 +133,7 @@ class PipelineSampler(SceneSampler):
             if window.box is None or not self._is_shown(start):
                 plan.append(PlanEntry(window))
                 continue
-            kind, shared = self._kind_of(start), bool(plan) and plan[-1].window.stop > start
+            kind, shared = self._entry_kind(start), bool(plan) and plan[-1].window.stop > start
             rows = window.sampled_rows[shared:]
             entry = PlanEntry(window, kind, rows, len(rows), len(plan) - 1 if shared else None)
             follows = bool(plan and plan[-1].rows) and not shared and start not in cuts
@@ -209,7 +209,7 @@ class PipelineSampler(SceneSampler):
         if not entry.rows:
             return np.zeros(0)
         size, frames, row = self.size_of(entry), entry.pictures, entry.window.start
-        if (key := repr((size, frames, entry.kind, self._kinds[row]))) not in self._costs:
+        if (key := repr((size, frames, entry.kind, self._tunings[row]))) not in self._costs:
             work = frames, self.guided_of(frames, row), self.pack.joint.image_size
             is_slim = isinstance(self.pack.denoiser, SlimDenoiser)
             costs = [
@@ -222,31 +222,35 @@ class PipelineSampler(SceneSampler):
         if self.terms or not self.config.share_gradient:
             return frames
         interval = self._strides[row] * self.cues.durations[row]
-        return max(1, round(frames / guided_stride(self._kinds[row], interval)))
+        return max(1, round(frames / guided_stride(self._tunings[row], interval)))
 
     def gradient_share(self, entry: PlanEntry) -> float:
         return gradient_share(self._stages(entry.window.size, entry))
 
     def _stages(self, size: tuple[int, int], entry: PlanEntry) -> list[PipelineStage]:
-        prior, side, kind = (
+        prior, side, tuning = (
             self.pack.denoiser,
             self.recipe.sampling.coarse,
-            self._kinds[entry.window.start],
+            self._tunings[entry.window.start],
         )
         config = self.config.replace(min_change=self.recipe_of(entry).guidance.min_change)
-        coarse, config = size, with_steps_for(kind, config)
+        coarse, config = size, with_steps_for(tuning, config)
         if 0 < side < self.recipe.region.size:
             coarse = area_size(Box(0, 0, size[1], size[0]), side, prior.stride)
         if self._starts_from_swatch(entry):
             return plan_refinements(prior, config, size, FROM_SWATCH.stages)
-        return plan_stages(prior, config, coarse, size, kind)
+        return plan_stages(prior, config, coarse, size, tuning)
 
     def _with_noise_level(self, entry: PlanEntry) -> PlanEntry:
-        """Note where a kind with stages of its own starts, for a dry run."""
-        kind = FROM_SWATCH if self._starts_from_swatch(entry) else self._kinds[entry.window.start]
-        if not (kind.stages and self.config.second_stage):
+        """Note where a tuning with stages of its own starts, for a dry run."""
+        tuning = (
+            FROM_SWATCH if self._starts_from_swatch(entry) else self._tunings[entry.window.start]
+        )
+        if not (tuning.stages and self.config.second_stage):
             return entry
-        return replace(entry, noise_level=round(self.config.strength * kind.stages[0].levels[0], 2))
+        return replace(
+            entry, noise_level=round(self.config.strength * tuning.stages[0].levels[0], 2)
+        )
 
     def _with_direction(self, entry: PlanEntry) -> PlanEntry:
         """Let L_DSG follow small steps near a change of class. Elsewhere they are the encoder's jitter."""
@@ -263,12 +267,14 @@ class PipelineSampler(SceneSampler):
     def _samples_changes(self) -> bool:
         return self.recipe.effect.has("sampled_changes")
 
-    def _kind_of(self, row: int) -> Kind:
+    def _entry_kind(self, row: int) -> Kind:
         """Return the kind of the entries that show a frame. An explosion that adjoins a fire takes its site."""
-        if self.kinds[row] == "explosion" and row in self._fire_rows:
+        if self.entry_kinds[row] == "explosion" and row in self._fire_rows:
             return "fire"
         return (
-            "still" if self.kinds[row] == "surface" and self._has_swatch(row) else self.kinds[row]
+            "still"
+            if self.entry_kinds[row] == "surface" and self._has_swatch(row)
+            else self.entry_kinds[row]
         )
 
     @cached_property
@@ -276,7 +282,7 @@ class PipelineSampler(SceneSampler):
         return {
             row
             for take in self._takes
-            if "fire" in self.kinds[take.start : take.stop]
+            if "fire" in self.entry_kinds[take.start : take.stop]
             for row in take
         }
 
@@ -284,12 +290,14 @@ class PipelineSampler(SceneSampler):
         return not entry.is_draft and self._has_swatch(entry.window.start)
 
     def _has_swatch(self, row: int) -> bool:
-        is_still = self.kinds[row] in ("surface", "coat") and self._kinds[row] is KINDS["still"]
+        is_still = (
+            self.entry_kinds[row] in ("surface", "coat") and self._tunings[row] is TUNINGS["still"]
+        )
         return is_still and self.config.second_stage
 
     def _plan_swatch(self, first: Window) -> PlanEntry:
         side = round_side(
-            KINDS["still"].enlarged * self.recipe.region.size, self.pack.denoiser.stride
+            TUNINGS["still"].enlarged * self.recipe.region.size, self.pack.denoiser.stride
         )
         window = replace(first, stop=first.start + 1, size=(side, side), keyframes=None)
         return PlanEntry(window, "swatch", [first.start], 1, is_draft=True)
@@ -300,20 +308,27 @@ class PipelineSampler(SceneSampler):
         shots = np.searchsorted(self.cues.shot_borders, range(len(self.cues)), "right")
 
         def shown(row: int) -> object:
-            if self._samples_changes and self.kinds[row] in ("fire", "explosion"):
+            if self._samples_changes and self.entry_kinds[row] in ("fire", "explosion"):
                 return shots[row], "fire"
             look, surface = self.dynamics.look[row], None
-            if self.kinds[row] == "surface":  # its compositor keeps the first look of a take
-                surface = look.picture, self.placement_of(row).find_stand_in(look.parts)
+            if self.entry_kinds[row] == "surface":  # its compositor keeps the first look of a take
+                surface = look.treatment, self.placement_of(row).find_stand_in(look.parts)
             swatch = self._has_swatch(row) and look.phrases[0]
-            return shots[row], self.kinds[row], self._kinds[row], is_sky(look), surface, swatch
+            return (
+                shots[row],
+                self.entry_kinds[row],
+                self._tunings[row],
+                is_sky(look),
+                surface,
+                swatch,
+            )
 
         each = runs_of(self._is_shown(row) and shown(row) for row in range(len(self.cues)))
         return [range(rows[0], rows[-1] + 1) for rows in each]
 
     def _returns_by_noise(self, row: int) -> bool:
         """Return whether all takes of a picture share their crop and their noise. It then comes back as it was."""
-        return self.stem is not None and self.dynamics.look[row].picture in LASTING
+        return self.stem is not None and self.dynamics.look[row].treatment in LASTING
 
     def _with_noise_of_take(self, start: Start, entry: PlanEntry) -> Start:
         """Count the frames from the first of their take, unless a user's terms read the numbers."""
@@ -337,10 +352,10 @@ class PipelineSampler(SceneSampler):
 
     def _bounds_of(self, take: range) -> Box:
         """Return the box around a take's masks. A surface goes on beyond its crop, so stray specks of it do not count."""
-        if self.kinds[take.start] == "depths":
+        if self.entry_kinds[take.start] == "depths":
             return Box(0, 0, *self.frame_size[::-1])
         whole = reduce(Box.union, filter(None, self.bounds[take.start : take.stop]))
-        if self.kinds[take.start] != "surface":
+        if self.entry_kinds[take.start] != "surface":
             return whole
         masks, first = self.placements.region.masks, self.placements.footage.frames.start
         ends = []
@@ -355,26 +370,26 @@ class PipelineSampler(SceneSampler):
 
     def _lingers(self, row: int) -> bool:
         """Return whether the flames of a thing burn on in a frame that has lost its matte."""
-        if self.kinds[row] != "burning" or not self.recipe.effect.has("lingering_flames"):
+        if self.entry_kinds[row] != "burning" or not self.recipe.effect.has("lingering_flames"):
             return False
         times, shots = self.dynamics.times, self.cues.shots
         recent = range(int(times.searchsorted(times[row] - LINGERING, "right")), row)
         return any(
             self.bounds[i]
             and self.dynamics.held[i:row].all()
-            and {*self.kinds[i:row]} == {"burning"}
+            and {*self.entry_kinds[i:row]} == {"burning"}
             for i in recent
             if shots[i] == shots[row]
         )
 
     @cached_property
-    def _kinds(self) -> list[PictureKind]:
-        return [KINDS[name] for name in kinds_of(self.dynamics, self.config)]
+    def _tunings(self) -> list[Tuning]:
+        return [TUNINGS[name] for name in tunings_of(self.dynamics, self.config)]
 
     @cached_property
     def _strides(self) -> np.ndarray:
         """The stride that suits the duration of each frame."""
-        sparser = np.array([kind.sparser for kind in self._kinds])
+        sparser = np.array([tuning.sparser for tuning in self._tunings])
         if self.stem is not None:
             sparser *= 1 + is_sparse(self.stem, self.dynamics)
         rates = (sparser / self.cues.durations.clip(1e-3)).round(3)

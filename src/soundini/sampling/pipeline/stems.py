@@ -8,7 +8,7 @@ from torch import Tensor
 
 from soundini.base.runs import runs
 from soundini.cues.sheet import Cues
-from soundini.hearing.looks import ShownLooks, pictures_of
+from soundini.hearing.looks import ShownLooks, treatments_of
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.changes import QUICKEST
@@ -28,13 +28,13 @@ def follow_stem(
 ) -> Dynamics:
     """Return the dynamics of a stem as if no other sound were heard. Outside its passages, it holds its nearest level."""
     cues, heard = whole.cues, whole.dynamics.heard[stem.nearest]
-    pictures, is_own = pictures_of(shown.by_frame[heard]), stem.nearest == np.arange(len(cues))
+    treatments, is_own = treatments_of(shown.by_frame[heard]), stem.nearest == np.arange(len(cues))
     strength = cues.strength.copy()
-    for first, stop in runs(is_own & np.isin(pictures, LASTING) & may_linger(driver)):
+    for first, stop in runs(is_own & np.isin(treatments, LASTING) & may_linger(driver)):
         opening = min(stop, int(cues.times.searchsorted(cues.times[first] + _OPENING)))
         strength[first] = strength[first:opening].max()
     strength = strength[stem.nearest] * (presence(driver.during, driver.times, 0) > 0)
-    ages = _own_ages(cues, is_own & np.isin(pictures, STRIKING), driver)
+    ages = _own_ages(cues, is_own & np.isin(treatments, STRIKING), driver)
     speed = whole.recipe.sampling.drift.speed
     dynamics = Dynamics.of(shown, heard, driver, cues.edges, strength, ages, speed, BRIEF_ATTACK)
     return replace(dynamics.ease_lasting(driver), is_hit=dynamics.is_hit & is_own)
@@ -54,20 +54,20 @@ def _own_ages(cues: Cues, strikes: np.ndarray, driver: AlignedSound) -> np.ndarr
 
 def is_sparse(stem: Stem, dynamics: Dynamics) -> np.ndarray:
     """Return where half as many sampled frames do: in drifting smoke, and while a picture leaves after a hard cut."""
-    is_smoke = (pictures_of(dynamics.look) == "explosion") & (stem.presence < 1)
+    is_smoke = (treatments_of(dynamics.look) == "explosion") & (stem.presence < 1)
     return is_smoke | (np.diff(stem.presence, append=1) < -0.4 * dynamics.durations / QUICKEST)
 
 
-def stem_targets(stem: Stem, embeds: Tensor, pictures: np.ndarray) -> Tensor:
+def stem_targets(stem: Stem, embeds: Tensor, treatments: np.ndarray) -> Tensor:
     """Return the target of each frame, given those of the whole soundtrack.
 
     A lasting picture has one for all its passages, so it returns as it was. What moves turns towards the other sound as it
     comes and goes, which is where L_DSG acts.
     """
     own = np.unique(stem.nearest)
-    if pictures[0] in LASTING:
+    if treatments[0] in LASTING:
         return F.normalize(embeds[own.tolist()].mean(0, keepdim=True)).repeat(len(embeds), 1)
     columns = embeds[own.tolist()].float().numpy(force=True).T
     bridged = np.stack([np.interp(range(len(embeds)), own, each) for each in columns], 1)
-    other = embeds.new_tensor(_TURN * (1 - stem.presence) * (pictures != "explosion"))
+    other = embeds.new_tensor(_TURN * (1 - stem.presence) * (treatments != "explosion"))
     return F.normalize(embeds.new_tensor(bridged).lerp(embeds, other[:, None]))

@@ -65,7 +65,9 @@ class SwatchRenderer(Renderer):
     @property
     def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]]:
         def composite(picture: Tensor) -> tuple[int, np.ndarray]:
-            kind = "coat" if self.sampler.kinds[self.batch.window.start] == "coat" else "still"
+            kind = (
+                "coat" if self.sampler.entry_kinds[self.batch.window.start] == "coat" else "still"
+            )
             alone = render_alone(self.sampler, self.batch, 0, kind, to_array(picture))
             return alone.glimpse(alone.start.frames)
 
@@ -107,7 +109,7 @@ class StillWindow(SurfaceWindow):
         for frame in frames:  # in place, because they are large
             frame.lerp_(frame.mean((1, 2), keepdim=True), _FLATTER)
             light = frame.mean(0, keepdim=True)
-            frame.lerp_(light, self.timeline.kind.greyer)
+            frame.lerp_(light, self.timeline.tuning.greyer)
             frame += _SHARPER * (light - blurred(light[None], 1)[0])
         return frames
 

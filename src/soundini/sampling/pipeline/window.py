@@ -155,7 +155,7 @@ class PipelineWindow(Renderer):
 
     def _behind_front(self, frame: Frame, row: int) -> Frame:
         stem, look = self.sampler.stem, self.sampler.dynamics.look[row]
-        if stem is None or flares(self.sampler.kinds[row], look):
+        if stem is None or flares(self.sampler.entry_kinds[row], look):
             return frame
         shares = float(stem.spread[row]), float(stem.displaced[row])
         return behind_front(frame, *shares, descends=is_sky(look))

@@ -1,11 +1,11 @@
-"""The settings with which each kind of picture is sampled."""
+"""The settings with which each treatment of the table is sampled."""
 
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 import numpy as np
 
-from soundini.hearing.looks import is_water, pictures_of
+from soundini.hearing.looks import is_water, treatments_of
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.soundtrack.dynamics import Dynamics
 
@@ -32,8 +32,8 @@ class Refinement(NamedTuple):
 
 
 @dataclass(frozen=True)
-class PictureKind:
-    """How one kind of picture is sampled.
+class Tuning:
+    """How the pictures of one treatment are sampled.
 
     Args:
         lifetime: seconds in which the correlation of its noise falls to 1/e.
@@ -68,14 +68,14 @@ class PictureKind:
     emphasis: float = 0.0
 
 
-KINDS = {
-    "fire": PictureKind(lifetime=0.65, reach=0.1, steadiness=0.5, detail=1.7, ripples=0.1),
-    "explosion": PictureKind(lifetime=1.0, reach=0.12, steadiness=0.6, ripples=0.06),
-    "thunderstorm": PictureKind(detail=0.55, greyer=0.62, calmer=0.3, paler=0.4),
-    "water": PictureKind(
+TUNINGS = {
+    "fire": Tuning(lifetime=0.65, reach=0.1, steadiness=0.5, detail=1.7, ripples=0.1),
+    "explosion": Tuning(lifetime=1.0, reach=0.12, steadiness=0.6, ripples=0.06),
+    "thunderstorm": Tuning(detail=0.55, greyer=0.62, calmer=0.3, paler=0.4),
+    "water": Tuning(
         lifetime=1.5, reach=0.2, steadiness=0.7, detail=1.3, ripples=0.1, greyer=0.1, paler=0.4
     ),
-    "still": PictureKind(
+    "still": Tuning(
         lifetime=100.0,
         reach=1.0,
         steadiness=2.0,
@@ -92,7 +92,7 @@ KINDS = {
         sparser=2,
         emphasis=0.5,
     ),
-    "soft": PictureKind(
+    "soft": Tuning(
         lifetime=30.0,
         reach=1.0,
         steadiness=2.0,
@@ -108,19 +108,19 @@ KINDS = {
         sparser=2,
         emphasis=0.3,
     ),
-    "other": PictureKind(),
+    "other": Tuning(),
 }
 FROM_SWATCH = replace(
-    KINDS["still"],
+    TUNINGS["still"],
     stages=(Refinement(1, 0.11, 0.35, (0.2, 0.03), 6.0, 1.5, 1, 0.33),),
     enlarged=2.0,
 )
 """Frames that start from a still picture. They take only a last stage."""
 
 
-def kinds_of(sound: Dynamics, config: PipelineConfig) -> np.ndarray:
-    """Return the key of :data:`KINDS` for each frame."""
-    pictures = np.where([*map(is_water, sound.look)], "water", pictures_of(sound.look))
-    pictures = np.where(pictures == "underwater", "soft", pictures)
+def tunings_of(sound: Dynamics, config: PipelineConfig) -> np.ndarray:
+    """Return the key of :data:`TUNINGS` for each frame."""
+    names = np.where([*map(is_water, sound.look)], "water", treatments_of(sound.look))
+    names = np.where(names == "underwater", "soft", names)
     is_aided = config.natural_motion or config.key_flames
-    return np.where(np.isin(pictures, list(KINDS)) & is_aided, pictures, "other")
+    return np.where(np.isin(names, list(TUNINGS)) & is_aided, names, "other")

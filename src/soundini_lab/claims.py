@@ -45,6 +45,10 @@ nine classes, or thirteen for the other sounds."""
 LEGEND = f"""These are means over all cases, with the 95 % interval of their paired differences. A claim is unclear if that
 includes 0. It has no visible effect if the films, or two measures in grey levels, differ by less than {VISIBLE:g}. A claim
 about what the films show is not recognised if SigLIP names less than {RECOGNISED:.2f} of our frames."""
+FILM_LEGEND = """Steadiness is the correlation of neighbouring frames' detail along the video's own flow, and a frozen image gets
+1. Motion is the distance between that flow and the source's, in pixels a second, so flicker counts as motion. Detail is the mean
+local contrast in grey levels. The CLIP score is the cosine between the region and a sentence about the sound, and the CLIP
+consistency that between neighbouring frames."""
 VOTES_LEGEND = """`edits/pairs` shows two edits in each picture, in random order and without names. Let somebody choose the more
 realistic one, and write a line such as `PICTURE,above` (or `below` or `tie`) for each into `edits/votes.csv`. Then run the
 command again."""
@@ -243,6 +247,7 @@ def write_claims(
         LEGEND,
         hearing_table(results),
         film_table(results, real),
+        FILM_LEGEND,
         VOTES_LEGEND,
         vote_table(results, folder),
         "SigLIP's probability in each case:",

@@ -43,7 +43,7 @@ def test_the_torchrun_command_of_the_docs_works():
     taken = parse_args(words)
     assert taken.training_script == "soundini"
     assert taken.training_script_args == words[5:]
-    docs = (Path(__file__).parents[2] / "docs" / "models.md").read_text()
+    docs = (Path(__file__).parents[2] / "src" / "soundini_lab" / "README.md").read_text()
     commands = [line for line in docs.split("`") if line.strip().startswith("torchrun")]
     assert commands
     assert all("-m -- soundini" in command for command in commands)

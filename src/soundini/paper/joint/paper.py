@@ -181,8 +181,15 @@ class ClipTowers(nn.Module):
         if self._file is None:
             return self._embed_text(texts)
         stored = StoredResults(self._hash, self.device, self.mean.dtype)
-        embeds = stored.once([*texts], lambda: self._embed_text(texts).numpy(force=True))
+        embeds = stored.once([*texts], lambda: self._reader()._embed_text(texts).numpy(force=True))
         return torch.tensor(embeds, device=self.device)
+
+    def _reader(self) -> ClipTowers:
+        """Return the towers that embed a text. On a CPU they map the file anew, so their 150 MB leave memory with them."""
+        if self._file is None or not self.mean.is_cpu or self.mean.dtype != torch.float32:
+            return self
+        with no_collection():
+            return ClipTowers.from_folder(self._file.parent)
 
     def _embed_text(self, texts: Sequence[str]) -> Tensor:
         self.network.to(self.device)  # the text tower may be on the CPU, see offload()

@@ -151,7 +151,8 @@ def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):
     status(visitor, "Loading the take")
     assert not page.evaluate(PLAYS)
     (job,) = visitor.jobs()
-    assert page.locator(".is-paper .warnings li").count() == len(job["summary"]["warnings"]) > 0
+    assert page.locator(".side > .warnings li").count() == len(job["summary"]["warnings"]) > 0
+    assert visitor.has_touch or visitor.in_sight(".side > .warnings")
     held[-1].continue_()
     page.unroute_all()
     visitor.until(PLAYS)

@@ -53,7 +53,7 @@ export const tryButton = makeButton(
 const [hint, part] = [make("p", { class: "hint" }), make("span")];
 const all = makeButton({ class: "small", onclick: () => change({ start: null, end: null }) }, text("paper.all"));
 export const selected = make("p", { class: "hint row" }, part, all);
-const warnings = make("ul", { class: "warnings", "aria-live": "polite", hidden: true });
+export const warnings = make("ul", { class: "warnings", "aria-live": "polite", hidden: true });
 let wish = null; // what is done once the models are there
 const models = askingFor("recommended", () => {
   planning.start();
@@ -62,7 +62,6 @@ const models = askingFor("recommended", () => {
 export const element = make(
   "section",
   { class: "describe is-paper", "aria-label": text("paper.title") },
-  warnings,
   hint,
   models.element,
   make(

@@ -54,6 +54,7 @@ page.replaceChildren(
     "div",
     { class: "side" },
     download.element,
+    generate.warnings,
     media.element,
     generate.selected,
     effectPanel.element,

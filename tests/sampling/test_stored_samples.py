@@ -72,7 +72,7 @@ def disc(tmp_path):
     return str(make.write_image(tmp_path / "disc.png", make.disc_mask((64, 64))))
 
 
-@pytest.mark.parametrize("heard_as", ["sea", "fire", "birdsong"])
+@pytest.mark.parametrize("heard_as", ["sea", "fire", "birdsong", "0s:birdsong,0.4s:sea"])
 def test_a_protected_mask_is_only_composited_and_gives_the_frames_of_a_fresh_edit(
     edit, disc, heard_as
 ):

@@ -91,7 +91,7 @@ def start_of(pipe, sound, fps, frames, mask=BOX):
 def test_clouds_lose_their_grain_but_neither_their_bolt_nor_water_its_ripples(pipe, hear):
     hear(["thunderstorm", "water"])
     heard = timeline_of(pipe, hiss(), 2, 2)
-    _, stage = plan_stages(Blur(), pipe.config, (16, 16), (32, 32), heard.kind)
+    _, stage = plan_stages(Blur(), pipe.config, (16, 16), (32, 32), heard.tuning)
     x = 0.01 * torch.randn(2, 3, 32, 32, generator=torch.Generator().manual_seed(0))
     x[..., 28] = 1
     aids = TemporalAids(stage, heard, None, 0, x.device, Seam())
@@ -225,7 +225,7 @@ def test_only_the_flames_of_a_fire_reach_the_video(pipe, hear, mask):
     assert not (burns & (np.diff(1.0 * mask, axis=0, prepend=1) > 0)).any()
 
 
-@pytest.mark.parametrize("kind", timeline.KINDS)
+@pytest.mark.parametrize("kind", timeline.TUNINGS)
 def test_frames_without_a_mask_stay_as_they_are(pipe, hear, kind):
     hear(kind)
     masked = [False, True, True, False, True, False]

@@ -73,11 +73,14 @@ class RegionWindow(PipelineWindow):
     def make_start(self) -> tuple[Start, FlowPairs]:
         pack, frames = self.sampler.pack, self.batch.frames
         source = to_model(
-            [x.source for x in frames], self.box, self.batch.window.size, device=pack.device
+            [*map(self.scene_of, frames)], self.box, self.batch.window.size, device=pack.device
         )
         mask = self._cropped(x.mask if x.sampled_mask is None else x.sampled_mask for x in frames)
         motion = region_motion(estimate_pairs(source, pack.flow), source, binary(mask))
         return self.start_from(source, mask), motion
+
+    def scene_of(self, frame: Frame) -> np.ndarray:
+        return frame.source
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
         sampler, edges = self.sampler, self.box.inner_edges(self.sampler.frame_size)
@@ -153,6 +156,10 @@ class SurfaceWindow(RegionWindow):
             if road is not None:
                 flows[:, i], drives = torch.from_numpy(road).float(), True
         return start, FlowPairs.unoccluded(*flows) if drives else motion
+
+    def scene_of(self, frame: Frame) -> np.ndarray:
+        """Leave out earlier passes, so that a repair of those does not change this one's samples."""
+        return frame.seen.picture
 
     def make_layer(self) -> TakeLayer:
         shares = self.timeline.shares

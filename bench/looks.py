@@ -1,6 +1,6 @@
 """Draw the pictures of docs/ that show edits.
 
-    python bench/looks.py CLIPS [--only effects amount ...] [-o docs/images]
+    python bench/looks.py CLIPS [--only effects layer ...] [-o docs/images]
 
 CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound.
 """
@@ -34,7 +34,6 @@ JUGGLER = "05_default_juggle.mp4"
 KINDS = tuple(name for name in CLASSES if name != NO_EFFECT)
 """The eight effects of fire, water and weather."""
 STEADY = "sound.envelope=off"
-ON_THE_PATH = "effect.place=0.68,0.8"
 SOUND_SECONDS = 4.0
 SIDE = 480
 """Longer side in pixels at which clips are edited."""
@@ -141,16 +140,6 @@ def effects(looks: Looks) -> None:
     looks.save("effects", tiles, (320, 180), 3)
 
 
-def amount(looks: Looks) -> None:
-    """Show less and more of an effect."""
-    tiles: list[Tile] = []
-    for effect in ("fire", "snow_wind"):
-        for level in (0.25, 0.5, 1):
-            after = looks.edit(STREET, effect, 9, STEADY, ON_THE_PATH, f"effect.amount={level}")
-            tiles.append((f"{effect}, --amount {level}", after[1][-1]))
-    looks.save("amount", tiles, (360, 202), 3)
-
-
 def layer(looks: Looks) -> None:
     """Lay the transparent effect over black, white and the source."""
     before, after = looks.edit(STREET, "fire", 9, STEADY, region="plants")
@@ -165,7 +154,7 @@ def layer(looks: Looks) -> None:
 
 
 PICTURES: dict[str, Callable[[Looks], None]] = {
-    draw.__name__: draw for draw in (effects, every_sound, amount, layer)
+    draw.__name__: draw for draw in (effects, every_sound, layer)
 }
 
 

@@ -95,6 +95,19 @@ def test_a_followed_trunk_hides_only_what_stands_behind_it_and_is_no_figure():
     assert layers.background.min() == 1
 
 
+def test_a_wall_between_two_figures_is_not_followed_as_a_thing():
+    parts, trunk = np.zeros((len(PARTS), *SIZE), np.float32), np.s_[:70, 70:80]
+    parts[PARTS.index("ground")][40:] = parts[PARTS.index("plants")][:40] = 1
+    for place, part in (
+        (trunk, "plants"),
+        (np.s_[:45, 5:15], "person"),
+        (np.s_[:45, 30:40], "person"),
+    ):
+        parts[:, *place] = np.eye(len(PARTS))[PARTS.index(part), :, None, None]
+    ((_, prompt),) = standing_things(0, parts)
+    assert 70 <= prompt.x * SIZE[1] < 80
+
+
 def test_a_figure_is_in_the_air_during_a_jump_and_not_while_it_walks_nearer():
     def lifts(feet):
         film = footage(len(feet))

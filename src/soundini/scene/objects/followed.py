@@ -120,9 +120,7 @@ def subjects_of(shot: ShotFootage, mattes: MatteSource, most: int = 1) -> list[P
 def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
     """Return prompts for each of the largest things that stand on the ground of a shot."""
     frame, picture = [*(glimpses := _glimpses(shot)).items()][len(glimpses) // 2]
-    return [
-        _in_frames(shot, x) for x in standing_things(frame, mattes.parts(picture))[:MAIN_THINGS]
-    ]
+    return [_in_frames(shot, x) for x in standing_things(frame, mattes.parts(picture), MAIN_THINGS)]
 
 
 def frame_of_ground(shot: ShotFootage, mattes: MatteSource) -> int | None:

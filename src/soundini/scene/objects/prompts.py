@@ -28,6 +28,8 @@ _SMALLEST = 0.002
 """Least area of a subject, as a fraction of the frame."""
 _LOWEST = 0.06
 """Least height of a thing in front of the ground, as a fraction of the frame's."""
+_BEHIND = 0.15
+"""Least fraction of the ground that lies beyond the foot of a thing. With less, it is a piece of the backdrop."""
 _CENTRE_SPREAD = 0.3
 """Distance from the middle of the frame, in its sides, at which a pixel counts for 0.6."""
 _MINOR = 0.15
@@ -97,20 +99,26 @@ def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) ->
     return [each.prompt for each in typical[:most] if each.weight > _MINOR * typical[0].weight]
 
 
-def standing_things(frame: int, shares: np.ndarray) -> list[list[Prompt]]:
+def standing_things(frame: int, shares: np.ndarray, most: int | None = None) -> list[list[Prompt]]:
     """Return a box and a point for each thing that has ground on both sides, the largest first. Figures do not count.
 
     The parser sees only the part in front of the ground, so the box is twice as high.
+
+    Args:
+        most: how many of the largest are considered. A piece of the backdrop among them is left out, and not replaced.
     """
     height, width = shares.shape[1:]
+    ground = total_share(shares, "ground", "water") > 0.5
     is_free = (total_share(shares, "ground", "water", *FOREGROUND) > 0.5).view(np.uint8)
     between = cv2.morphologyEx(is_free, cv2.MORPH_BLACKHAT, np.ones((1, width // 3 | 1), np.uint8))
     between = cv2.morphologyEx(between, cv2.MORPH_OPEN, np.ones((round(_LOWEST * height) | 1, 1)))
     found = []
-    for inside in pieces(between > 0, pixels=round(_SMALLEST * between.size)):
+    for inside in pieces(between > 0, pixels=round(_SMALLEST * between.size))[:most]:
         row, column = divmod(int(cv2.blur(depths_in(inside), (3, 9)).argmax()), width)
         box = bounds(inside)
         assert box is not None
+        if ground[: box.bottom].sum() <= _BEHIND * ground.sum():
+            continue
         top = max(0, box.y - box.height)
         around = Prompt(
             frame, box.x / width, top / height, box.width / width, (box.bottom - top) / height

@@ -10,6 +10,7 @@ import numpy as np
 from soundini.base.boxes import Box, bounds
 from soundini.base.resize import fit_within
 from soundini.scene.figures import depths_in, pieces
+from soundini.scene.ground import GROUND
 from soundini.scene.objects.logits import cut
 from soundini.scene.parts import FOREGROUND, total_share
 
@@ -29,7 +30,7 @@ _SMALLEST = 0.002
 _LOWEST = 0.06
 """Least height of a thing in front of the ground, as a fraction of the frame's."""
 _BEHIND = 0.15
-"""Least fraction of the ground that lies beyond the foot of a thing. With less, it is a piece of the backdrop."""
+"""A thing can hide a fire if more than this fraction of the ground lies behind it. Otherwise it counts as backdrop."""
 _CENTRE_SPREAD = 0.3
 """Distance from the middle of the frame, in its sides, at which a pixel counts for 0.6."""
 _MINOR = 0.15
@@ -108,8 +109,8 @@ def standing_things(frame: int, shares: np.ndarray, most: int | None = None) -> 
         most: how many of the largest are considered. A piece of the backdrop among them is left out, and not replaced.
     """
     height, width = shares.shape[1:]
-    ground = total_share(shares, "ground", "water") > 0.5
-    is_free = (total_share(shares, "ground", "water", *FOREGROUND) > 0.5).view(np.uint8)
+    ground = total_share(shares, *GROUND) > 0.5
+    is_free = (total_share(shares, *GROUND, *FOREGROUND) > 0.5).view(np.uint8)
     between = cv2.morphologyEx(is_free, cv2.MORPH_BLACKHAT, np.ones((1, width // 3 | 1), np.uint8))
     between = cv2.morphologyEx(between, cv2.MORPH_OPEN, np.ones((round(_LOWEST * height) | 1, 1)))
     found = []

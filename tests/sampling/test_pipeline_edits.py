@@ -384,6 +384,17 @@ def test_each_piece_of_a_region_burns(on_lawn, tmp_path, said, spread):
     assert change[-2][small][..., 0].max() > 50
 
 
+@pytest.mark.parametrize(
+    "said", ["0s:sea,1s:none", "0s:fire,1s:none", "0s:violin,1s:none", "0s:sea,1s:none,2.5s:fire"]
+)
+def test_a_picture_leaves_within_half_a_second_of_a_passage_that_changes_nothing(
+    on_lawn, prepare, said
+):
+    changed = change_of(prepare([view()] * 12, said, {}, 4, sound__envelope="loudness"))
+    assert changed[2].any()
+    assert not changed[6:9].any()
+
+
 def test_a_soft_passage_shows_beside_a_loud_one(on_lawn, prepare, sound):
     noise = np.random.default_rng(0).normal(0, 0.1, (1, 32_000)).astype(np.float32)
     noise[:, 16_000:] /= 20

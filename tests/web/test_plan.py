@@ -1,5 +1,6 @@
 """The plan that the page shows is that of the take. CLIP is tiny and random here."""
 
+import re
 from contextlib import closing
 
 import numpy as np
@@ -56,6 +57,32 @@ def test_the_command_prints_the_plan_of_the_page(
     command = ["edit", files["video"], "-s", files["sound"], "-o", tmp_path / "out.mp4"]
     assert main([*map(str, command), *options, "--preset", "pipeline", "--dry-run"]) == 0
     assert [x.strip() for x in capsys.readouterr().out.splitlines() if "→" in x] == foreseen != []
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("options", "seconds"),
+    [
+        ("--preset pipeline --during 1s-3s", ["1.0 to 3.0"]),
+        ("--preset pipeline --during 0s-1s,3s-4s", ["0.0 to 1.0", "3.0 to 4.0"]),
+        ("--preset pipeline --sound-at 1.5s", ["1.5 to 4.0"]),
+        ("--preset pipeline --during 1s-3s --text lava", ["1.0 to 3.0"]),
+        (
+            "--preset pipeline --heard-as 0s:explosion,1s:none",
+            ["0.0 to 2.2", "2.2 to 4.0"],
+        ),
+        ("--during 1s-3s --heard-as 0s:fire,1s:sea", ["1.0 to 2.0", "2.0 to 3.0"]),
+    ],
+)
+def test_the_printed_plan_has_the_times_of_the_film(
+    files, options, seconds, installed, monkeypatch, capsys, tmp_path
+):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+    said = [] if "--heard-as" in options or "--text" in options else ["--heard-as", "fire"]
+    command = ["edit", files["video"], "-s", files["sound"], "-o", tmp_path / "out.mp4"]
+    dry = ["--dry-run"] if "pipeline" in options else []
+    assert main([*map(str, command), *options.split(), *said, *dry]) == 0
+    assert re.findall(r"^ +(\S+ to \S+) s  ", capsys.readouterr().out, re.MULTILINE) == seconds
 
 
 @pytest.mark.long

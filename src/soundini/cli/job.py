@@ -349,10 +349,11 @@ def _print_timeline(one: Pass, rest: Pass | None) -> None:
     """Print what becomes of each passage of a sound, if it has several. Another pass may take those that are not drawn."""
     from soundini.hearing.listener import NO_EFFECT
     from soundini.soundtrack.hearing import is_drawn
-    from soundini.soundtrack.passages import passages, short_name
+    from soundini.soundtrack.passages import short_name
+    from soundini.soundtrack.showing import as_shown
 
-    found = passages(one.track)
-    for each in found[:_LISTED_PASSAGES] if len(found) > 1 else ():
+    found = as_shown(one.track, one.driver)
+    for each, (begin, end) in found[:_LISTED_PASSAGES] if len(found) > 1 else ():
         name, method = short_name(each.name), _way_of(one)
         if each.effect == NO_EFFECT:
             name, method = "speech or silence", "unchanged"
@@ -362,8 +363,7 @@ def _print_timeline(one: Pass, rest: Pass | None) -> None:
             method = "unchanged"
         elif each.effect in one.unsampled and each.effect != "rain":  # its puddles are sampled
             method = "drawn"
-        began = one.track.aligned.began
-        span = f"{began + each.begin:.1f} to {began + each.end:.1f} s"
+        span = f"{begin:.1f} to {end:.1f} s"
         print(f"  {span:>16}  {name + '?' * (not each.is_clear):<18} {method}")
     _print_unlisted(len(found))
 

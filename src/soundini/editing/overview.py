@@ -98,7 +98,9 @@ class Overview:
             zone: the parts of the scene in which the user's region lies. They decide between close guesses.
         """
         request, recipe, reader = with_mattes(self.request, []), self.request.recipe, None
-        track = heard_in_stems(self._hear(pack), pack, recipe)
+        sound, driver = self.sounds()[0]
+        track = heard_in_stems(track_of(pack, recipe, sound), pack, recipe)
+        driver = driver if request.driven_by else track.aligned
         if zone and track.table:
             track = choose_classes(track, recipe.sound.heard_as, zone)
         if footage is not None:
@@ -109,7 +111,7 @@ class Overview:
                 reader = footage_reader(video.info, *bounds, request.models, footage)
         words, has_region = recipe.guidance.words, request.mask.has_region
         described = looks_of(track, pack, words) if words else None
-        return foresee(track, recipe, reader, has_region=has_region, described=described)
+        return foresee(track, driver, recipe, reader, has_region=has_region, described=described)
 
     def name_effect(self, pack: Pack) -> str:
         """Name the effect at whose site the first sound is sampled, if any."""

@@ -50,6 +50,7 @@ from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, listen
 from soundini.soundtrack.names import described_kind
 from soundini.soundtrack.passages import times_of
+from soundini.soundtrack.showing import without_lingering
 from soundini.soundtrack.strikes import has_hits
 from soundini.soundtrack.timeline import presence
 
@@ -367,6 +368,7 @@ def plan_pass(
         classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
             is_heard = is_heard * _beside_speech(track)
+            driving = driving if pack.is_for_older_job else without_lingering(driving, track)
 
     def write(imitated: Sequence[Effect] = ()) -> Cues:
         cues = write_cues(placements, classes, driving, recipe, imitated)

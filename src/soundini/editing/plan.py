@@ -16,8 +16,10 @@ from soundini.hearing.pictures import phrase_of
 from soundini.hearing.said import short_name
 from soundini.hearing.table import Look, SoundClass
 from soundini.scene.footage import FootageReader
+from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack, is_drawn
-from soundini.soundtrack.passages import Passage, passages
+from soundini.soundtrack.passages import Passage
+from soundini.soundtrack.showing import as_shown, times_shown
 
 PLACES = {
     "ground": "on the ground",
@@ -112,7 +114,7 @@ def plan_of(one: Pass) -> list[PlannedPassage]:
     look = None
     if one.recipe.guidance.words and one.scene_sampler:
         look = one.scene_sampler.dynamics.look[one.cues.strength.argmax()]
-    return _planned(one.track, one.recipe, look, region_of)
+    return _planned(one.track, one.driver, one.recipe, look, region_of)
 
 
 def _presence(stem: Pass) -> np.ndarray:
@@ -122,6 +124,7 @@ def _presence(stem: Pass) -> np.ndarray:
 
 def foresee(
     track: SoundTrack,
+    driver: AlignedSound,
     recipe: Recipe,
     reader: FootageReader | None,
     *,
@@ -146,21 +149,27 @@ def foresee(
     if reader and reader.footage:
         track = with_wind(track, reader.footage, recipe)
     look = described.looks[described.main_look(track.strength)] if described else None
-    return _planned(track, recipe, look, region_of)
+    return _planned(track, driver, recipe, look, region_of)
 
 
 def _planned(
-    track: SoundTrack, recipe: Recipe, described: Look | None, region_of: RegionOf
+    track: SoundTrack,
+    driver: AlignedSound,
+    recipe: Recipe,
+    described: Look | None,
+    region_of: RegionOf,
 ) -> list[PlannedPassage]:
-    began = track.aligned.began
     if words := recipe.guidance.words:
         where = _DRAWN
         if described and not as_only_drawn(track, recipe):
             where = _placed(described, region_of(track, described))
-        end = began + track.aligned.duration
-        return [PlannedPassage(began, end, Guess("", words, words, 1), (), True, *where, "", False)]
+        said, began = Guess("", words, words, 1), driver.began
+        return [
+            PlannedPassage(began + begin, began + end, said, (), True, *where, "", False)
+            for begin, end in times_shown(driver)
+        ]
     plan = []
-    for each in passages(track) if track.table else ():
+    for each, (begin, end) in as_shown(track, driver) if track.table else ():
         row = each.track.main_class
         assert row is not None
         region, place = _placed(row, region_of(each.track, row)) if phrase_of(row) else ("", "")
@@ -168,8 +177,8 @@ def _planned(
         is_alike = is_drawn(row.effect) and row.treatment not in _UNLIKE_EFFECT
         plan.append(
             PlannedPassage(
-                begin=began + each.begin,
-                end=began + each.end,
+                begin=begin,
+                end=end,
                 shown=Guess.of(row, each.track.summary.get(row.kind, 0)),
                 guesses=guesses,
                 is_sure=each.is_sure,

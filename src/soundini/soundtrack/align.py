@@ -119,6 +119,7 @@ class AlignedSound:
         after_silence: whether its beginning is an onset.
         tagger: finds speech and microphone noise in place of the embedded ear.
         borders: seconds between passages that each have their own range of loudness.
+        unchanged: the seconds of passages that change nothing. No picture lingers into them.
     """
 
     sound: Sound | None
@@ -131,6 +132,7 @@ class AlignedSound:
     after_silence: bool = True
     tagger: Tagger | None = None
     borders: tuple[float, ...] = ()
+    unchanged: tuple[Span, ...] = ()
 
     @cached_property
     def given_times(self) -> np.ndarray | None:

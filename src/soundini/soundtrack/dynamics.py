@@ -34,6 +34,8 @@ BRIEF_ATTACK = 0.05
 """Seconds in which the envelope of the pipeline rises. Looking further ahead would flatten a swell."""
 LINGERS = 1.5
 """Seconds for which a picture outlasts its sound before it fades."""
+LEAVING = 0.45
+"""Seconds in which it leaves if a passage follows that changes nothing."""
 QUIET = 0.15
 """Fraction of the highest strength below which a frame keeps the picture of the sound before."""
 STEADIED = 1.5
@@ -183,7 +185,13 @@ def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound)
     """Hold a strength through pauses, unless the user drew it or tied it to the beat."""
     if not may_linger(driver):
         return strength
-    held = lingering(strength, times, np.full(len(times), LINGERS))
+    ends = driver.times.searchsorted([end for _, end in driver.unchanged])
+    stretches = zip(np.split(strength, ends), np.split(times, ends), strict=True)
+    held = np.concatenate([lingering(x, at, np.full(len(x), LINGERS)) for x, at in stretches])
+    for begin, end in driver.unchanged:
+        rows = slice(*driver.times.searchsorted((begin, end)))
+        # Cubed, because water recedes only over the lowest tenth of the strength.
+        held[rows] *= (1 - (driver.times[rows] - begin) / LEAVING).clip(0) ** 3
     return np.minimum(held, presence(driver.during, driver.times))
 
 

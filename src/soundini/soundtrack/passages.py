@@ -23,6 +23,8 @@ SHORTEST_SAMPLED = 1.0
 """Seconds that a sound must last to be sampled unasked. A cough in a speech changes nothing."""
 NOTICED = 0.1
 """Fraction of a sound's strength from which a passage is worth a doubt."""
+SMOKE = 1.2
+"""Seconds for which the smoke of an explosion outlasts its passage."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -19,11 +19,9 @@ from soundini.soundtrack.changes import QUICKEST, time_change
 from soundini.soundtrack.deciding import runs_of
 from soundini.soundtrack.dynamics import STRIKING, Dynamics
 from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.passages import passages
+from soundini.soundtrack.passages import SMOKE, passages
 from soundini.soundtrack.timeline import Span
 
-_SMOKE = 1.2
-"""Seconds for which the smoke of an explosion outlasts its passage."""
 _LONGEST_EVENT = 3.1
 """Seconds up to which a bang between two passages of one sound does not interrupt it."""
 
@@ -121,7 +119,7 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
         elif runs and (runs[-1].name, name) == ("fire", "explosion"):  # the fire explodes
             name = "fire"
         if look.treatment == "explosion":
-            goes = end, end + _SMOKE
+            goes = end, end + SMOKE
         is_beneath = any(x.name == name and x.goes[0] >= begin for x in runs[-2:])
         if (
             is_beneath

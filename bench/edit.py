@@ -77,7 +77,7 @@ def write_case(case: Case, shot: list[Image.Image], path: Path) -> None:
     with av.open(str(path), "w") as film:
         options = {"crf": "18", "preset": "veryfast", "bf": "0"}
         stream = film.add_stream("libx264", rate=FRAME_RATE, options=options)
-        stream.width, stream.height = case.size
+        stream.codec_context.width, stream.codec_context.height = case.size
         frames = (av.VideoFrame.from_image(ImageOps.fit(picture, case.size)) for picture in turn)
         encoded = [packet for frame in frames for packet in stream.encode(frame)]
         encoded += stream.encode(None)

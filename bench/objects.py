@@ -72,7 +72,7 @@ def x264_seconds(pictures: list[np.ndarray]) -> float:
     begun = time.process_time()
     with av.open(os.devnull, "w", "h264") as out:
         stream = out.add_stream("libx264", rate=FRAME_RATE, options={"threads": "1"})
-        stream.width, stream.height = SIZE
+        stream.codec_context.width, stream.codec_context.height = SIZE
         for frame in (*frames, None):
             stream.encode(frame)
     return time.process_time() - begun

@@ -22,6 +22,7 @@ from tyro.conf import Positional, arg
 from soundini import Sound, SoundiniPipeline, load_preset
 from soundini.hearing.ear import embedded_ear
 from soundini.media.loudness import peaks
+from soundini.media.output_sound import AAC_OPTIONS
 from soundini.media.sound import load_sound, resample
 from soundini.media.synthetic.sounds import RATE, write_wav
 from soundini.soundtrack.hearing import hear
@@ -123,9 +124,9 @@ def write_film(
 ) -> None:
     with av.open(str(path), "w", options={"movflags": "faststart"}) as film:
         video = film.add_stream("libx264", rate=FRAME_RATE, options={"crf": str(crf)})
-        video.width, video.height = pictures[0].size
+        video.codec_context.width, video.codec_context.height = pictures[0].size
         if sound is not None:
-            audio = film.add_stream("aac", rate=RATE, layout="mono")
+            audio = film.add_stream("aac", RATE, AAC_OPTIONS, layout="mono")
             samples = av.AudioFrame.from_ndarray(sound, "fltp", "mono")
             samples.sample_rate = RATE
             film.mux([*audio.encode(samples), *audio.encode(None)])

@@ -65,7 +65,8 @@ import sys, av
 with av.open(sys.argv[1]) as source, av.open(sys.argv[2], "w") as out:
     video = source.streams.video[0]
     stream = out.add_stream("libx264", video.average_rate, dict(each.split("=") for each in sys.argv[3:]))
-    stream.width, stream.height, stream.pix_fmt = video.width, video.height, "yuv420p"
+    context, source = stream.codec_context, video.codec_context
+    context.width, context.height, context.pix_fmt = source.width, source.height, "yuv420p"
     for frame in source.decode(video):
         out.mux(stream.encode(frame))
     out.mux(stream.encode(None))
@@ -80,8 +81,8 @@ def write_resized(source: Path, path: Path, frames: int) -> None:
             frame.reformat(*SIZE, "yuv420p") for frame in islice(clip.decode(video=0), frames)
         ]
         stream = out.add_stream("libx264", rate=FRAME_RATE, options={"crf": "14"})
-        stream.width, stream.height = SIZE
-        stream.pix_fmt = "yuv420p"
+        stream.codec_context.width, stream.codec_context.height = SIZE
+        stream.codec_context.pix_fmt = "yuv420p"
         for number, resized in enumerate(islice(cycle(pictures), frames)):
             resized.pts = number
             resized.time_base = Fraction(1, FRAME_RATE)
@@ -94,7 +95,7 @@ def write_repeated(source: Path, path: Path, times: int) -> None:
     rate = read_info(source).frame_rate
     with av.open(str(path), "w") as out:
         stream = out.add_stream("libx264", rate, {"crf": "14", "preset": "veryfast"})
-        stream.width, stream.height = SIZE
+        stream.codec_context.width, stream.codec_context.height = SIZE
         for turn in range(times):
             with av.open(str(source)) as clip:
                 for frame in clip.decode(video=0):

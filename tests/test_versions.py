@@ -22,6 +22,12 @@ def test_every_dependency_has_a_tested_version_that_it_allows():
             assert need.specifier.contains(tested.version), need
 
 
+def test_pyav_stays_at_the_major_versions_that_we_know():
+    needs = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
+    (pyav,) = (need for need in map(Requirement, needs) if need.name == "av")
+    assert list(pyav.specifier.filter(["17.1", "18.0", "19.2", "20.0"])) == ["18.0", "19.2"]
+
+
 def test_open_clip_stays_at_the_major_version_whose_layers_we_run_by_name():
     extras = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"][
         "optional-dependencies"

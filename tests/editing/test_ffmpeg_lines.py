@@ -48,8 +48,8 @@ def test_an_unusual_matrix_is_made_a_usual_one(tmp_path, name):
     path = tmp_path / name
     with av.open(str(path), "w") as out:
         stream = out.add_stream("libx264", rate=24, options={"crf": "0"})
-        stream.height, stream.width, stream.pix_fmt = 64, 96, "yuv444p"
         context = stream.codec_context
+        context.height, context.width, context.pix_fmt = 64, 96, "yuv444p"
         context.color_range, context.colorspace = 1, 8
         for index in range(4):
             frame = av.VideoFrame.from_ndarray(

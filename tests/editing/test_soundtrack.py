@@ -158,7 +158,9 @@ def phone_film(path, rate, timecode):
     with av.open(str(path), "w") as out:
         out.metadata.update(location=PLACE, timecode=timecode)
         stream = out.add_stream("libx264", rate=rate)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width = 96
+        stream.codec_context.height = 64
+        stream.codec_context.pix_fmt = "yuv420p"
         for number, picture in zip((0, 1, 3, 4, 6, 7), make.moving_frames(6), strict=True):
             frame = av.VideoFrame.from_ndarray(picture)
             frame.pts = number

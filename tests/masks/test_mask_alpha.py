@@ -30,8 +30,8 @@ def rgba(i=0):
 def write_rgba(path, codec, pixel_format, count=4):
     with av.open(str(path), "w") as out:
         stream = out.add_stream(codec, rate=24, options={"lossless": "1"} if "vp9" in codec else {})
-        stream.height, stream.width = SIZE
-        stream.pix_fmt = pixel_format
+        stream.codec_context.height, stream.codec_context.width = SIZE
+        stream.codec_context.pix_fmt = pixel_format
         for i in range(count):
             frame = av.VideoFrame.from_ndarray(np.ascontiguousarray(rgba(i)), format="rgba")
             frame = frame.reformat(format=pixel_format)

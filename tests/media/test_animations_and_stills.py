@@ -115,7 +115,9 @@ def test_frames_without_a_time_come_before_those_that_have_one(tmp_path):
     options = {"avoid_negative_ts": "disabled"}
     with av.open(str(path), "w", container_options=options) as out:
         stream = out.add_stream("mpeg4", rate=25)
-        stream.height, stream.width, stream.pix_fmt = 64, 96, "yuv420p"
+        stream.codec_context.height = 64
+        stream.codec_context.width = 96
+        stream.codec_context.pix_fmt = "yuv420p"
         for index, picture in enumerate(make.moving_frames(20)):
             frame = av.VideoFrame.from_ndarray(picture, format="rgb24")
             frame.pts, frame.time_base = index - 8, Fraction(1, 25)

@@ -48,7 +48,9 @@ def test_the_track_that_players_show_is_edited(tmp_path):
     with av.open(str(tmp_path / "a.mkv"), "w") as out:
         streams = [out.add_stream("ffv1", rate=24) for _ in range(2)]
         for stream, shown in zip(streams, (0, 1), strict=True):
-            stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+            stream.codec_context.width = 96
+            stream.codec_context.height = 64
+            stream.codec_context.pix_fmt = "yuv420p"
             stream.disposition = shown
         for stream, level in zip(streams, (0, 200), strict=True):
             frame = av.VideoFrame.from_ndarray(np.full((64, 96, 3), level, np.uint8))
@@ -66,7 +68,9 @@ def test_date_place_title_and_timecode_are_kept(tmp_path):
     with av.open(str(tmp_path / "a.mp4"), "w") as out:
         out.metadata.update(said, timecode="01:00:59:24")
         stream = out.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+        stream.codec_context.width = 96
+        stream.codec_context.height = 64
+        stream.codec_context.pix_fmt = "yuv420p"
         for picture in make.moving_frames(4):
             out.mux(stream.encode(av.VideoFrame.from_ndarray(picture)))
         out.mux(stream.encode(None))

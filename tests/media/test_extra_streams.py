@@ -130,7 +130,9 @@ def test_a_second_lens_is_reported(tmp_path):
     with av.open(str(tmp_path / "a.mp4"), "w") as out:
         streams = [out.add_stream("libx264", rate=24) for _ in range(2)]
         for stream in streams:
-            stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
+            stream.codec_context.width = 96
+            stream.codec_context.height = 64
+            stream.codec_context.pix_fmt = "yuv420p"
         for stream in streams:
             for picture in make.moving_frames(3):
                 out.mux(stream.encode(av.VideoFrame.from_ndarray(picture)))
@@ -146,7 +148,9 @@ def test_transparency_is_reported(tmp_path):
     picture[:, :48, 3] = 0
     with av.open(str(path), "w") as out:
         stream = out.add_stream("png", rate=24)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "rgba"
+        stream.codec_context.width = 96
+        stream.codec_context.height = 64
+        stream.codec_context.pix_fmt = "rgba"
         for _ in range(3):
             out.mux(stream.encode(av.VideoFrame.from_ndarray(picture, "rgba")))
     assert "its transparency is not in the output" in str(left_out(path))
@@ -158,7 +162,9 @@ def test_a_cover_is_reported(tmp_path):
         film, cover = out.add_stream("libx264", rate=24), out.add_stream("png", rate=24)
         cover.disposition = av.stream.Disposition.attached_pic
         for stream, pixels in ((film, "yuv420p"), (cover, "rgb24")):
-            stream.width, stream.height, stream.pix_fmt = 96, 64, pixels
+            stream.codec_context.width = 96
+            stream.codec_context.height = 64
+            stream.codec_context.pix_fmt = pixels
         for picture in make.moving_frames(3):
             out.mux(film.encode(av.VideoFrame.from_ndarray(picture)))
         out.mux(film.encode(None))
@@ -296,7 +302,9 @@ def test_raw_dv_has_the_rate_of_its_frames(tmp_path):
     path = tmp_path / "tape.dv"
     with av.open(str(path), "w") as out:
         stream = out.add_stream("dvvideo", rate=Fraction(30000, 1001))
-        stream.width, stream.height, stream.pix_fmt = 720, 480, "yuv411p"
+        stream.codec_context.width = 720
+        stream.codec_context.height = 480
+        stream.codec_context.pix_fmt = "yuv411p"
         for picture in make.moving_frames(3, (480, 720)):
             frame = av.VideoFrame.from_ndarray(picture).reformat(format="yuv411p")
             out.mux(stream.encode(frame))

@@ -19,8 +19,8 @@ def write_fields(path, order, size=(64, 96), pixel_format="yuv420p", codec="libx
     mark = Filters(("setparams", f"field_mode={order}"))
     with av.open(str(path), "w") as out:
         stream = out.add_stream(codec, rate=25, options=options)
-        stream.height, stream.width = size
-        stream.pix_fmt = pixel_format
+        stream.codec_context.height, stream.codec_context.width = size
+        stream.codec_context.pix_fmt = pixel_format
         for index in range(8):
             picture = make.texture(*size, 3)
             for row in range(size[0]):

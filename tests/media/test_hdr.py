@@ -85,12 +85,12 @@ def write_hdr(path, transfer, codec="libx265"):
             {"crf": "1", "x265-params": "log-level=none"} if codec == "libx265" else {"qp": "1"}
         )
         stream = out.add_stream(codec, rate=24, options=options)
-        stream.width, stream.height, stream.pix_fmt = 32 * len(PATCHES), 32, "yuv420p10le"
         context = stream.codec_context
+        context.width, context.height, context.pix_fmt = 32 * len(PATCHES), 32, "yuv420p10le"
         context.color_range, context.colorspace = 1, 9
         context.color_primaries, context.color_trc = 9, transfer
         for index in range(3):
-            frame = av.VideoFrame(stream.width, stream.height, "yuv420p10le")
+            frame = av.VideoFrame(context.width, context.height, "yuv420p10le")
             for plane, row, width in zip(frame.planes, levels, (32, 16, 16), strict=True):
                 target = np.frombuffer(plane, np.uint16).reshape(plane.height, -1)
                 target[:, : plane.width] = np.repeat(np.rint(row), width)

@@ -32,8 +32,8 @@ def held(path):
     with av.open(str(path), "w") as out:
         stream = out.add_stream("libx264", rate=10, options={"bf": "0"})
         pictures = make.moving_frames(12)
-        stream.height, stream.width = pictures[0].shape[:2]
-        stream.pix_fmt = "yuv420p"
+        stream.codec_context.height, stream.codec_context.width = pictures[0].shape[:2]
+        stream.codec_context.pix_fmt = "yuv420p"
         stream.codec_context.time_base = Fraction(1, 100)
         packets = []
         for index, picture in enumerate(pictures):

@@ -42,10 +42,15 @@ def write(path, samples, rate):
     with av.open(str(path), "w") as out:
         stream = out.add_stream(codec, rate=rate)
         stream.codec_context.layout = "mono" if len(samples) == 1 else "stereo"
-        frame = av.AudioFrame.from_ndarray(samples, format="fltp", layout=stream.layout.name)
+        frame = av.AudioFrame.from_ndarray(
+            samples, format="fltp", layout=stream.codec_context.layout.name
+        )
         frame.sample_rate, frame.pts = rate, 0
         resampler = av.AudioResampler(
-            stream.codec_context.format.name, stream.layout.name, rate, stream.frame_size or 1024
+            stream.codec_context.format.name,
+            stream.codec_context.layout.name,
+            rate,
+            stream.codec_context.frame_size or 1024,
         )
         for part in (*resampler.resample(frame), *resampler.resample(None)):
             out.mux(stream.encode(part))
@@ -165,7 +170,9 @@ def write_asf(path, flash, rate=44100):
     """As film(), in Windows Media, whose sound has no 48 kHz at this rate of bits."""
     with av.open(str(path), "w", format="asf") as out:
         video = out.add_stream("wmv2", rate=24, options={"g": "12"})
-        video.width, video.height, video.pix_fmt = 96, 64, "yuv420p"
+        video.codec_context.width = 96
+        video.codec_context.height = 64
+        video.codec_context.pix_fmt = "yuv420p"
         sound = out.add_stream("wmav2", rate=rate, layout="mono")
         sound.codec_context.bit_rate = 96000
         for index in range(48):

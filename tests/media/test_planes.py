@@ -194,8 +194,8 @@ def test_ten_bits_are_read_and_written(tmp_path, codec):
     path = tmp_path / "a.mov" if codec == "prores_ks" else tmp_path / "a.mkv"
     with av.open(str(path), "w") as out:
         stream = out.add_stream(codec, rate=24)
-        stream.height, stream.width = SIZE
-        stream.pix_fmt = "yuv422p10le"
+        stream.codec_context.height, stream.codec_context.width = SIZE
+        stream.codec_context.pix_fmt = "yuv422p10le"
         for index in range(2):
             frame = av.VideoFrame(96, 64, "yuv422p10le")
             for plane, values in zip(

@@ -155,7 +155,7 @@ def test_a_recording_ends_where_its_file_says(tmp_path, name, codec):
     assert load_sound(tmp_path / name).samples.shape == samples.shape
 
 
-@pytest.mark.parametrize(("stated", "kept"), [(23_000, 23_000), (9_000, 24_576)])
+@pytest.mark.parametrize(("stated", "kept"), [(23_000, 23_000), (9_000, 24_000)])
 def test_apples_length_counts_unless_it_is_far_off(tmp_path, stated, kept):
     path = tmp_path / "a.m4a"
     bar_in(path, "aac")

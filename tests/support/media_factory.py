@@ -141,13 +141,15 @@ def write_video(
         options = {"mbtree": "0", **(options or {"crf": "12"})}
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate=Fraction(fps), options=options or {})
-        stream.height, stream.width = pictures[0].shape[:2]
+        stream.codec_context.height, stream.codec_context.width = pictures[0].shape[:2]
         _set_format(stream, pixel_format, tick, color, aspect)
         if rotation or mirrored:
             stream.set_display_rotation(rotation, hflip=mirrored)
         sound = None
         if audio is not None:
-            sound = container.add_stream(audio_codec, rate=RATE)
+            # The default coder of FFmpeg 9 can loop forever at a click.
+            coder = {"aac_coder": "twoloop"} if audio_codec == "aac" else {}
+            sound = container.add_stream(audio_codec, rate=RATE, options=coder)
             sound.codec_context.layout = "mono" if audio.shape[0] == 1 else "stereo"
         for picture, at in zip(pictures, ticks, strict=True):
             frame = _converted(picture, pixel_format, color, matrix)
@@ -166,8 +168,8 @@ def _set_format(
     color: tuple[int, int, int, int],
     aspect: Fraction | None,
 ) -> None:
-    stream.pix_fmt = pixel_format
     context = stream.codec_context
+    context.pix_fmt = pixel_format
     context.time_base = stream.time_base = tick
     context.thread_count = 1
     context.color_range, context.colorspace, context.color_primaries, context.color_trc = color

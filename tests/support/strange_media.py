@@ -82,8 +82,8 @@ def with_tracks(
     with av.open(str(path), "w") as out:
         video = out.add_stream("libx264", rate=24)
         pictures = make.moving_frames(frames)
-        video.height, video.width = pictures[0].shape[:2]
-        video.pix_fmt = "yuv420p"
+        video.codec_context.height, video.codec_context.width = pictures[0].shape[:2]
+        video.codec_context.pix_fmt = "yuv420p"
         tracks = []
         for number, _ in enumerate(sounds):
             track = out.add_stream("aac", rate=make.RATE)

@@ -32,6 +32,7 @@ from soundini.media.opening import (
     reason,
 )
 from soundini.media.packets import RESTART, clock_restarts
+from soundini.media.pyav import as_fraction
 from soundini.media.rare import PatchedFile, sound_parts
 
 AUDIBLE_PEAK = 10 ** (-80 / 20)
@@ -277,7 +278,8 @@ def _timed_blocks(
     before: SoundBlock | None = None
     mixer = _Mixer()
     codec: str | None = None
-    stated = _stated_end(container, stream)
+    ends = _stated_ends(container, stream)
+    stated = next(ends, None)
     (frames,) = tee(_frames(container, stream, path), 1)
     for frame, name in frames:
         if not 0 < frame.sample_rate <= MAX_SAMPLE_RATE:
@@ -289,13 +291,13 @@ def _timed_blocks(
             )
         samples = mixer.mix(frame, path)
         if stated is not None and frame.pts is not None:
-            kept = round((stated - frame.pts * Fraction(frame.time_base or 1)) * frame.sample_rate)
+            kept = round((stated - frame.pts * as_fraction(frame.time_base)) * frame.sample_rate)
             is_beyond = frame.samples - kept > frame.sample_rate / 1000  # ends are stated in ms
             # If much follows, the statement is wrong.
             if is_beyond and next(islice(copy(frames), _MAX_PADDING, None), None) is None:
                 samples = samples[:, : max(0, kept)]
             elif is_beyond:
-                stated = None
+                stated = next(ends, None)
         begin = clock.start_of(frame, None if before is None else before.end, copy(frames))
         if before is not None and begin < before.end:
             samples = samples[:, round((before.end - begin) * frame.sample_rate) :]
@@ -309,16 +311,20 @@ def _timed_blocks(
         yield before
 
 
-def _stated_end(container: InputContainer, stream: AudioStream) -> Fraction | None:
-    """Return the stream time at which MP4 or Matroska says that a track ends. FFmpeg decodes the padding after it too."""
+def _stated_ends(container: InputContainer, stream: AudioStream) -> Iterator[Fraction]:
+    """Yield the stream times at which MP4 or Matroska says that a track ends, the most exact one first.
+
+    FFmpeg may decode the padding after the end too.
+    """
     if container.format.name.startswith("matroska") and container.duration:
-        return Fraction(container.duration, av.time_base)
+        yield Fraction(container.duration, av.time_base)
     if not container.format.name.startswith("mov") or not stream.duration:
-        return None
+        return
     # Apple's tag lists 0, the samples before the recording, those after it, and its own.
     gapless = re.match(r"(?: ?\w{8}){3} ([0-9A-F]{16})", container.metadata.get("iTunSMPB", ""))
-    ticks = (gapless and int(gapless[1], 16)) or stream.duration
-    return ((stream.start_time or 0) + ticks) * Fraction(stream.time_base or 1)
+    for ticks in (gapless and int(gapless[1], 16), stream.duration):
+        if ticks:
+            yield ((stream.start_time or 0) + ticks) * as_fraction(stream.time_base)
 
 
 def _continues(before: SoundBlock, block: SoundBlock) -> bool:
@@ -360,7 +366,7 @@ class _Clock:
             due: the end of the previous frame; None for the first one.
             after: the frames that follow; one is taken if it is needed.
         """
-        stamp = frame.pts * Fraction(frame.time_base or 1) if frame.pts is not None else None
+        stamp = frame.pts * as_fraction(frame.time_base) if frame.pts is not None else None
         if self._origin is None:
             self._origin = Fraction(0) if stamp is None else stamp
         is_repeated = stamp == self._stamp
@@ -397,11 +403,11 @@ def picture_start(path: Path) -> Fraction | None:
         video = find_video(container)
         if video is None or video.codec_context is None or video.codec_context.codec is None:
             return None
-        base = Fraction(video.time_base or 1)
+        base = as_fraction(video.time_base)
         with suppress(av.error.FFmpegError):  # reading the pictures reports what is wrong
             for frame in frames_of(container, video):
                 if frame.pts is not None:
-                    return frame.pts * Fraction(frame.time_base or base)
+                    return frame.pts * as_fraction(frame.time_base, base)
                 break
         return None if video.start_time is None else video.start_time * base
 
@@ -415,7 +421,7 @@ def _is_missing(gap: Fraction, frame: AudioFrame, after: Iterator[tuple[AudioFra
     coming, _ = next(after, (None, ""))
     if coming is None or coming.pts is None or frame.pts is None:
         return False
-    step = (coming.pts - frame.pts) * Fraction(frame.time_base or 1)
+    step = (coming.pts - frame.pts) * as_fraction(frame.time_base)
     return abs(step - length) <= _ROUNDING
 
 

@@ -20,6 +20,7 @@ from soundini.media.containers import ISO_BOXES, is_cut_off, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import unsupported_kind
 from soundini.media.limits import IDLE_SECONDS
+from soundini.media.pyav import LENIENT, drop_illegible
 from soundini.media.rare import repaired
 
 _TEXT = "tty"
@@ -117,6 +118,9 @@ def _seen_contents(path: Path) -> list[Contents]:
 
 def _contents(container: InputContainer) -> Contents:
     tracks = container.streams.audio
+    chapters = container.chapters()
+    for chapter in chapters:
+        drop_illegible(chapter["metadata"])
     return Contents(
         format=container.format.name,
         seconds=container.duration / av.time_base if container.duration else None,
@@ -126,7 +130,7 @@ def _contents(container: InputContainer) -> Contents:
         has_attachments=bool(container.streams.attachments),
         default_tracks=tuple(map(is_default, tracks)),
         tags={**container.metadata, **(tracks[0].metadata if tracks else {})},
-        chapters=tuple(container.chapters()),
+        chapters=tuple(chapters),
     )
 
 
@@ -135,13 +139,16 @@ def open_part(path: Path, part: io.RawIOBase | io.BytesIO | None) -> InputContai
     # Logging can deadlock: the decoder waits for Python, which closes the decoder. Older versions of torchvision enable it.
     av.logging.set_level(None)
     # A playlist can contain addresses. The whitelist restricts FFmpeg to local files.
-    return av.open(
+    container = av.open(
         f"file:{path}" if part is None else part,
         "r",
         options={"protocol_whitelist": "file"},
-        metadata_errors="ignore",
         timeout=IDLE_SECONDS.value,
+        **LENIENT,
     )
+    for tagged in (container, *container.streams):
+        drop_illegible(tagged.metadata)
+    return container
 
 
 def packets_of(container: InputContainer, stream: VideoStream | AudioStream) -> Iterator[Packet]:

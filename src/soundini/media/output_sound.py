@@ -14,6 +14,7 @@ import av
 import av.error
 import numpy as np
 from av.audio.frame import AudioFrame
+from av.stream import Disposition
 from numpy.lib.stride_tricks import sliding_window_view
 
 from soundini.errors import MediaError, Message, on_failure
@@ -26,6 +27,7 @@ from soundini.media.decoding import (
     track_title,
 )
 from soundini.media.opening import contents_of, open_input, packets_of, reason
+from soundini.media.pyav import as_fraction
 from soundini.media.sound import Sound, resample
 
 if TYPE_CHECKING:
@@ -37,6 +39,8 @@ AudioMode = Literal["none", "guide", "source", "mix", "fill"]
 
 _AAC_RATES = (8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000, 64000, 88200, 96000)
 _MP4_AUDIO = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac", "alac"}
+AAC_OPTIONS = {"flags": "+bitexact", "aac_coder": "twoloop"}
+"""The default coder of FFmpeg 9, which PyAV 19 brings, can loop forever at a loud click after silence."""
 _BIT_RATE = 192_000
 _BLOCK = 1024
 _CEILING = 0.85
@@ -276,8 +280,10 @@ class _CopyFeed:
             if not (source.codec_context.sample_rate and source.codec_context.channels):
                 raise ValueError("no audio stream that can be copied")
             self._stream = output.add_stream_from_template(source)
+            # PyAV 19 also copies the mark of the default track, but players must take the one that is added first.
+            self._stream.disposition = Disposition(0)
             self._stream.metadata.update(_track_metadata(source))
-        self._time_base = Fraction(source.time_base or 1)
+        self._time_base = as_fraction(source.time_base)
         self._shift = round(((picture_start(path) or Fraction(0)) + start) / self._time_base)
         self._stop = None if end is None else (end - start) / self._time_base
         self._packets = self._window()
@@ -351,7 +357,7 @@ class _EncodeFeed:
         self._rate = rate
         self._blocks = blocks
         self._written = 0
-        self._stream = output.add_stream("aac", rate=rate, options={"flags": "+bitexact"})
+        self._stream = output.add_stream("aac", rate=rate, options=AAC_OPTIONS)
         self._stream.metadata.update(about)
         self._stream.codec_context.layout = self._layout
         self._stream.codec_context.format = "fltp"

@@ -14,6 +14,7 @@ from av.video.stream import VideoStream
 from soundini.media.file_cache import once_per_file
 from soundini.media.limits import FRAMES
 from soundini.media.opening import find_video, open_input, packets_of
+from soundini.media.pyav import as_fraction
 from soundini.media.video_info import VideoInfo, read_info, video_stream
 
 _ONE_FRAME_PER_PACKET = {
@@ -107,9 +108,9 @@ def clock_restarts(path: Path) -> list[Restart]:
         stream = find_video(container)
         if stream is None:
             return restarts
-        base = Fraction(stream.time_base or 1)
+        base = as_fraction(stream.time_base)
         rate = stream.average_rate or stream.guessed_rate
-        nominal = 1 / Fraction(rate) if rate else Fraction(0)
+        nominal = 1 / as_fraction(rate) if rate else Fraction(0)
         before: Fraction | None = None
         end = Fraction(0)
         shift = Fraction(0)

@@ -123,5 +123,5 @@ def decode_still(path: Path) -> VideoFrame | None:
         stream = find_video(container)
         if not stream or not stream.codec_context or stream.disposition & Disposition.dependent:
             return None  # at best one tile of a damaged HEIC
-        check_largest_size(path, stream.width, stream.height)
+        check_largest_size(path, stream.codec_context.width, stream.codec_context.height)
         return next(frames_of(container, stream), None)

@@ -166,14 +166,15 @@ def _webp_film(path: Path) -> bytes:
             out = io.BytesIO()
             with av.open(out, "w", format="mov") as container:
                 stream = container.add_stream("png", rate=25, options={"compression_level": "1"})
-                stream.width, stream.height = image.size
-                stream.pix_fmt = "rgba" if image.mode == "RGBA" else "rgb24"
+                stream.codec_context.width, stream.codec_context.height = image.size
+                pixel_format = "rgba" if image.mode == "RGBA" else "rgb24"
+                stream.codec_context.pix_fmt = pixel_format
                 stream.codec_context.time_base = stream.time_base = _TICK
                 time = 0
                 for number, picture in enumerate(ImageSequence.Iterator(image)):
                     check_frame_number(path, number)
                     pixels = np.asarray(picture.convert(image.mode))
-                    frame = VideoFrame.from_ndarray(pixels, format=stream.pix_fmt)
+                    frame = VideoFrame.from_ndarray(pixels, format=pixel_format)
                     frame.pts = time
                     frame.time_base = _TICK
                     length = int(duration_ms(picture))

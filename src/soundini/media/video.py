@@ -28,6 +28,7 @@ from soundini.media.hdr import SdrConverter
 from soundini.media.limits import VIDEO_SECONDS, IdleTimeout, check_frame_number
 from soundini.media.opening import frames_of, open_input, packets_of, reason
 from soundini.media.packets import RESTART, SeekPoint, find_entry, frame_ticks
+from soundini.media.pyav import as_fraction
 from soundini.media.video_info import Filters, VideoInfo, read_info, stream_duration, video_stream
 
 _MIN_SKIPPED_FRAMES = 24
@@ -262,7 +263,7 @@ class Video:
             self._open.append(container)
             try:
                 stream = video_stream(container, self.info.path)
-                stream.thread_type = "AUTO"
+                stream.codec_context.thread_type = "AUTO"
                 stream.codec_context.thread_count = _decoder_threads(self.info)
                 for timed in self._timed(container, stream, begin):
                     yield timed
@@ -313,7 +314,7 @@ class Video:
 
     def _own_duration(self, frame: AvFrame) -> Fraction:
         """Return a frame's duration in seconds, as the file states it or by the frame rate."""
-        stated = frame.duration * Fraction(frame.time_base or self.info.time_base)
+        stated = frame.duration * as_fraction(frame.time_base, self.info.time_base)
         return stated or 1 / self.info.frame_rate
 
     def _decoded(
@@ -405,7 +406,7 @@ class Video:
         """Return the time that the file states for a frame, in seconds."""
         if frame.pts is None:
             return None
-        return frame.pts * Fraction(frame.time_base or self.info.time_base)
+        return frame.pts * as_fraction(frame.time_base, self.info.time_base)
 
     def _damage(self, frame: int, why: str | Message) -> MediaError:
         if frame == 0:

@@ -33,6 +33,7 @@ from soundini.media.opening import (
     packets_of,
     reason,
 )
+from soundini.media.pyav import as_fraction
 
 FieldOrder = Literal["tff", "bff"]
 """The first field of an interlaced frame: that of the top row, or that of the second row."""
@@ -302,9 +303,9 @@ def _describe(
     left, top, right, bottom = hidden or (0, 0, 0, 0)
     width = frame.width - left - right
     height = frame.height - top - bottom
-    time_base = Fraction(stream.time_base or Fraction(1, 90000))
+    time_base = as_fraction(stream.time_base, Fraction(1, 90000))
     orientation = Orientation.of_frame(frame)
-    aspect = Fraction(stream.sample_aspect_ratio or 1) or Fraction(1)
+    aspect = as_fraction(stream.sample_aspect_ratio)
     if orientation.transpose:
         width, height, aspect = height, width, 1 / aspect
     tags = _tags_of(stream)
@@ -346,7 +347,7 @@ def _describe(
 def _frame_rate(stream: VideoStream) -> Fraction:
     """Return the first stated rate that is possible. Raw DV states the ticks of its clock as its average rate."""
     rates = stream.average_rate, stream.guessed_rate, stream.base_rate
-    possible = (Fraction(rate) for rate in rates if rate and rate <= _MAX_RATE)
+    possible = (as_fraction(rate) for rate in rates if rate and rate <= _MAX_RATE)
     return next(possible, _FALLBACK_RATE)
 
 
@@ -381,7 +382,7 @@ def _kept_metadata(container: InputContainer, stream: VideoStream) -> tuple[tupl
 def stream_duration(stream: VideoStream) -> Fraction | None:
     """Return the length of the video stream alone, in seconds, or None if it is not stated."""
     if stream.duration:
-        return stream.duration * Fraction(stream.time_base or 1)
+        return stream.duration * as_fraction(stream.time_base)
     # Matroska states it as a tag, "00:00:02.041000000".
     match = _MATROSKA_DURATION.fullmatch(stream.metadata.get("DURATION", ""))
     if match is None:
@@ -441,7 +442,7 @@ class Filters:
                 width=frame.width,
                 height=frame.height,
                 format=frame.format,
-                time_base=frame.time_base or Fraction(1, 25),
+                time_base=as_fraction(frame.time_base, Fraction(1, 25)),
             )
             nodes = [
                 graph.add(name, **settings)

@@ -271,7 +271,7 @@ class VideoWriter:
             rate=like.nominal_rate,
             options={**quality, "preset": preset, **_DETERMINISTIC, **fields},
         )
-        stream.thread_type = "FRAME"
+        stream.codec_context.thread_type = "FRAME"
         threads = _ENCODED_PIXELS // (like.width * like.height)
         stream.codec_context.thread_count = min(max(1, threads), _MOST_THREADS)
         prepare(stream.codec_context, like, "rgb24" if rgb else self._pixel_format, tags)

@@ -17,6 +17,7 @@ import torch
 from soundini.base.files import write_whole
 from soundini.errors import ConfigError, MediaError
 from soundini.hearing.spectra import RATE, WINDOW_COLUMNS, band_magnitudes, network_input
+from soundini.media.pyav import LENIENT
 from soundini.media.sound import resample
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini_lab.data import read_manifest
@@ -168,7 +169,7 @@ def _decode(content: bytes, seconds: int) -> np.ndarray:
             "r",
             wav,
             {"probesize": "4096"} if wav else {},
-            metadata_errors="ignore",
+            **LENIENT,
         ) as container:
             resampler = av.AudioResampler("flt", "mono", RATE, frame_size=RATE)
             for frame in container.decode(audio=0):

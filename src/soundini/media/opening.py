@@ -1,6 +1,7 @@
 """Opens media files. Errors say in one line what is wrong and what to do."""
 
 import io
+import re
 import stat
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -25,6 +26,7 @@ from soundini.media.rare import repaired
 
 _TEXT = "tty"
 """FFmpeg's name for text that it draws as pictures."""
+_UNREAD_BYTES = re.compile(r"\(\d+ bytes not processed\)")
 _DEFAULT = 0x1  # AV_DISPOSITION_DEFAULT. In MP4, the track is switched on.
 _ATTACHED_PICTURE = 0x400  # AV_DISPOSITION_ATTACHED_PIC: the cover of a music file
 
@@ -120,7 +122,7 @@ def _contents(container: InputContainer) -> Contents:
     tracks = container.streams.audio
     chapters = container.chapters()
     for chapter in chapters:
-        drop_illegible(chapter["metadata"])
+        drop_illegible(chapter.get("metadata", {}))
     return Contents(
         format=container.format.name,
         seconds=container.duration / av.time_base if container.duration else None,
@@ -198,9 +200,9 @@ def is_still(container: InputContainer, stream: VideoStream) -> bool:
 
 
 def reason(error: Exception) -> str:
-    """Return FFmpeg's description of an error, without numbers and file names."""
+    """Return FFmpeg's or Pillow's description of an error, without numbers and file names."""
     words = getattr(error, "strerror", None) or str(error) or type(error).__name__
-    return " ".join(words.split())
+    return " ".join(_UNREAD_BYTES.sub("", words).split())
 
 
 def _unknown(path: Path, error: Exception) -> MediaError:

@@ -89,6 +89,24 @@ def test_no_dependency_is_compiled(tmp_path, target):
     assert all("--only-binary :all:" in line or "--no-deps" in line for line in installs)
 
 
+def test_a_fresh_installation_is_bound_by_no_constraints(tmp_path):
+    command = [
+        MAKE,
+        "--dry-run",
+        "-f",
+        MAKEFILE,
+        "fresh",
+        f"PYTHON={sys.executable}",
+        "TORCH_INDEX=x",
+    ]
+    shutil.copy(MAKEFILE, tmp_path)
+    steps = subprocess.check_output(command, cwd=tmp_path, text=True)
+    assert "--constraint" not in steps
+    assert "--editable" not in steps
+    assert f"git+file://localhost{tmp_path}" in steps
+    assert steps.count("soundini demo") == steps.count("--preset pipeline") == 2
+
+
 def run_recipe(folder, recipe, *variables, path=os.defpath):
     """Run one line with the Makefile's variables, and without this machine's settings for pip or proxies."""
     (folder / "line.mk").write_text(f"line:\n\t@{recipe}\n")

@@ -1,9 +1,12 @@
 """The tested versions, against what the package says it needs."""
 
+import ast
+import re
 import tomllib
 from itertools import chain
 from pathlib import Path
 
+import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
@@ -20,6 +23,24 @@ def test_every_dependency_has_a_tested_version_that_it_allows():
             (tested,) = pins[canonicalize_name(need.name)].specifier
             assert tested.operator == "=="
             assert need.specifier.contains(tested.version), need
+
+
+@pytest.mark.long
+def test_no_message_advises_a_command_that_can_replace_a_hosts_torch():
+    """Constraints pin torch, and upgrading soundini or torch may bring another build of it."""
+    extras = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"][
+        "optional-dependencies"
+    ]
+    tested = re.findall("^transformers==.*", (ROOT / "constraints.txt").read_text(), re.MULTILINE)
+    allowed = re.compile(
+        rf'"\.\[[a-z,]+\]"|"{extras["objects"][0]}"|{tested[0]},|(av|pillow-heif|ai-edge-litert)\b'
+    )
+    for path in chain((ROOT / "src").rglob("*.py"), (ROOT / "integrations").rglob("*.py")):
+        source = path.read_text("utf-8")
+        for node in ast.walk(ast.parse(source)) if "pip install" in source else ():
+            if isinstance(node, ast.Constant) and isinstance(node.value, str):
+                for arguments in node.value.split("pip install ")[1:]:
+                    assert allowed.match(arguments), (path, arguments)
 
 
 def test_pyav_stays_at_the_major_versions_that_we_know():

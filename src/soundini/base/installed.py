@@ -33,7 +33,7 @@ def fitting_library(*others: type[Exception]) -> Iterator[None]:
         yield
     except (ImportError, AttributeError, TypeError, *others) as error:
         raise ModelError(
-            "the installed transformers does not fit the network for objects ({why}); in your clone of soundini, "
-            'run: pip install -c constraints.txt ".[objects]"',
+            "the installed transformers does not fit the network for objects ({why}); "
+            "run: pip install transformers==5.27.1, which can affect other programs or nodes in this Python",
             why=error,
         ) from error

@@ -62,7 +62,7 @@ if TYPE_CHECKING:
 
 _WITHOUT_SAM = Message(
     "figures and the ground get rough outlines, because SAM needs transformers 5; "
-    'in your clone of soundini, run: pip install -c constraints.txt ".[objects]"'
+    'run: pip install "transformers>=5.1,<6", which can affect other programs or nodes in this Python'
 )
 
 

@@ -12,6 +12,7 @@ from typing import Literal
 from PIL import Image
 
 from soundini.base.files import is_of_system, write_whole
+from soundini.base.settings_files import check_quotes
 from soundini.errors import MediaError, SoundiniError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.media.sound import load_sound
@@ -168,10 +169,12 @@ def index_folder(folder: Path) -> Iterator[tuple[Path, int]]:
 def read_manifest(path: Path) -> list[dict[str, str]]:
     try:
         with path.open(encoding="utf-8", newline="") as file:
+            check_quotes(file.read())
+            file.seek(0)
             reader = csv.DictReader(file)
             missing = {"path", "label"} - set(reader.fieldnames or ())
             rows = [] if missing else list(reader)
-    except (OSError, UnicodeDecodeError, csv.Error) as error:
+    except (OSError, ValueError, csv.Error) as error:
         reason = getattr(error, "strerror", None) or error
         raise MediaError(
             "cannot read {file}: {why}; soundini data index makes a manifest from folders",

@@ -18,6 +18,7 @@ from torch.utils.data import DataLoader, Dataset
 from torchvision.transforms.v2 import InterpolationMode
 from torchvision.transforms.v2.functional import center_crop, resize
 
+from soundini.base.settings_files import check_quotes
 from soundini.errors import MediaError
 from soundini.events import PicturesSeen
 from soundini.media.photograph import open_pictures
@@ -56,8 +57,10 @@ def read_manifest(path: Path) -> list[VggSoundClip]:
     """
     try:
         with path.open(newline="", encoding="utf-8") as file:
+            check_quotes(file.read())
+            file.seek(0)
             clips = [_clip(path, n, row) for n, row in enumerate(csv.reader(file), 1) if row]
-    except (OSError, UnicodeDecodeError, csv.Error) as error:
+    except (OSError, ValueError, csv.Error) as error:
         reason = getattr(error, "strerror", None) or error
         raise MediaError(
             "cannot read {file}: {why}; name VGG-Sound's list of clips", file=path, why=reason

@@ -231,6 +231,26 @@ def test_a_cell_beyond_the_last_column_is_refused(text, lost):
         parse_table(text, "time")
 
 
+@pytest.mark.parametrize(
+    ("text", "line"),
+    [
+        ('time,notes\n0,"a\n1,b\n2,c\n', 2),
+        ('time;notes\n0;"two\nlines"\n1;"a\n2;"b"\n', 4),
+        ('time,notes\n0,a\n1,"b', 3),
+        ('time,"notes\n0,a\n', 1),
+        pytest.param('time,notes\n0,"a\n' + "1,b\n" * 40_000, 2, id="longer than a cell may be"),
+    ],
+)
+def test_an_unclosed_quote_is_refused_with_its_line(text, line):
+    with pytest.raises(ValueError, match=f"line {line}: a double quote is not closed"):
+        parse_table(text, "time")
+
+
+def test_quotes_that_swallow_nothing_are_harmless():
+    table = parse_table('"time";"notes"\n"0" ;"wet" moss\n1;a 5" nail\n"2\n";b\n', "time")
+    assert [row["notes"] for _, row in table] == ["wet moss", 'a 5" nail', "b"]
+
+
 def test_empty_surplus_cells_and_line_breaks_within_a_cell_are_harmless():
     table = parse_table('class,phrases\nFrog,"wet\nmoss", ,\nDog,sand\n', "class")
     assert table == [

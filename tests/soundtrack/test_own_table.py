@@ -28,6 +28,7 @@ def test_an_effect_may_be_spelt_as_in_an_option(word, effect):
         ("class,effect\nDog,firewroks\n", "firewroks.*fireworks"),
         ("class,effects\nDog,fire\n", "no column effect;"),
         ("class,phrases\nFrog,a swamp, with green water\n", "beyond the last column"),
+        ('class,phrases\nFrog,"moss\nDog,sand\n', "line 2: a double quote is not closed"),
         ("class,phrases\nFrog,moss\nFrog,slime\n", "line 3: an earlier line has 'Frog'"),
     ],
 )

@@ -139,7 +139,7 @@ def parse_yaml(text: str) -> Any:
 
 
 def parse_table(
-    text: str, column: str, *, units: bool = False, drops_surplus: bool = False
+    text: str, column: str, *, units: bool = False, lenient: bool = False
 ) -> list[tuple[int, dict[str, str]]] | None:
     """Parse a table as spreadsheets save it.
 
@@ -149,18 +149,18 @@ def parse_table(
         text: the whole table. Lines above the header are ignored.
         column: name of a column that the table must have, in lower case.
         units: ignore brackets at the end of the columns' names, as in ``Time (s)``.
-        drops_surplus: ignore cells beyond the last column. Stored recipes may hold tables that have some.
+        lenient: ignore cells beyond the last column, and unclosed quotes. Stored recipes may hold tables that have them.
 
     Returns:
         The line number of each row, and its non-empty cells by the name of their column in lower case. None if the column is
         missing.
 
     Raises:
-        ValueError: two columns have the same name, or a row has more cells than there are columns.
+        ValueError: two columns have the same name, a row has more cells than there are columns, or a quote is not closed.
     """
     try:
         for delimiter in ",;\t":
-            if (table := _table_with(text, delimiter, column, units, drops_surplus)) is not None:
+            if (table := _table_with(text, delimiter, column, units, lenient)) is not None:
                 return table
     except csv.Error as error:  # a cell of over 131,072 characters
         raise ValueError(str(error)) from None
@@ -168,13 +168,15 @@ def parse_table(
 
 
 def _table_with(
-    text: str, delimiter: str, column: str, units: bool, drops_surplus: bool
+    text: str, delimiter: str, column: str, units: bool, lenient: bool
 ) -> list[tuple[int, dict[str, str]]] | None:
     rows = csv.reader(io.StringIO(text), delimiter=delimiter)
     for head in rows:
         names = [_UNIT.sub("", name) if units else name for name in head]
         names = [name.strip().lower().replace(" ", "_") for name in names]
         if column in names:
+            if not lenient:
+                check_quotes(text, delimiter)
             named = [name for name in names if name and name[0] != "#"]
             if twice := [name for name in named if named.count(name) > 1]:
                 raise ValueError(
@@ -186,7 +188,7 @@ def _table_with(
             table = []
             for row in rows:
                 surplus = next(filter(None, map(str.strip, row[len(names) :])), "")
-                if surplus and not (drops_surplus or row[0].lstrip().startswith("#")):
+                if surplus and not (lenient or row[0].lstrip().startswith("#")):
                     values = {"line": rows.line_num, "cell": surplus, "sign": delimiter}
                     raise ValueError(
                         Message(
@@ -201,6 +203,33 @@ def _table_with(
                     table.append((rows.line_num, filled))
             return table
     return None
+
+
+def check_quotes(table: str, delimiter: str = ",") -> None:
+    """Refuse a CSV table with an unclosed quote, whose cell would swallow the following rows.
+
+    Raises:
+        ValueError: it has one.
+    """
+    # The added line lets a quote in the last row run over two lines too.
+    lines = [*io.StringIO(table, newline=""), "\n"]
+    rows = csv.reader(lines, delimiter=delimiter)
+    done = 0
+    try:
+        for _ in rows:
+            # Strict parsing also refuses text after a closing quote, which is harmless within one line.
+            if rows.line_num > done + 1:
+                next(csv.reader(lines[done : rows.line_num], delimiter=delimiter, strict=True))
+            done = rows.line_num
+    except csv.Error:
+        if rows.line_num == done + 1:
+            raise
+        raise ValueError(
+            Message(
+                "line {line}: a double quote is not closed; put another one at the end of its cell",
+                {"line": done + 1},
+            )
+        ) from None
 
 
 def _unquoted(cell: str) -> str:

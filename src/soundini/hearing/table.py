@@ -148,13 +148,13 @@ def read_table(own: str = "", effect_named: Callable[[str], str] = str) -> Mappi
 
 
 def check_typing(own: str) -> None:
-    """Refuse what :func:`read_table` passes over: surplus cells, repeated classes and misspelt columns.
+    """Refuse what :func:`read_table` passes over: surplus cells, unclosed quotes, repeated classes and misspelt columns.
 
     Stored recipes may have those, and have to run. Columns with other names may hold the user's notes.
     """
     seen: set[str] = set()
     try:
-        for line, cells in _rows(own, drops_surplus=False):
+        for line, cells in _rows(own, lenient=False):
             for column in cells.keys() - COLUMNS:
                 for meant in get_close_matches(column, set(COLUMNS) - cells.keys(), 1, 0.8):
                     raise ValueError(Message("it has no column {column}", {"column": meant}))
@@ -172,8 +172,8 @@ def _unreadable(error: ValueError) -> ConfigError:
     )
 
 
-def _rows(text: str, *, drops_surplus: bool = True) -> list[tuple[int, dict[str, str]]]:
-    rows = parse_table(text, "class", drops_surplus=drops_surplus) if text else []
+def _rows(text: str, *, lenient: bool = True) -> list[tuple[int, dict[str, str]]]:
+    rows = parse_table(text, "class", lenient=lenient) if text else []
     if rows is None:
         raise ValueError(Message("it has no column {column}", {"column": "class"}))
     for line, cells in rows:

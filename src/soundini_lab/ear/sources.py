@@ -15,6 +15,7 @@ import numpy as np
 import torch
 
 from soundini.base.files import write_whole
+from soundini.base.settings_files import check_quotes
 from soundini.errors import ConfigError, MediaError
 from soundini.hearing.spectra import RATE, WINDOW_COLUMNS, band_magnitudes, network_input
 from soundini.media.pyav import LENIENT
@@ -66,10 +67,12 @@ class Repository:
 def read_sources(path: Path = SOURCES) -> list[Repository]:
     try:
         with path.open(encoding="utf-8-sig", newline="") as file:
+            check_quotes(file.read())
+            file.seek(0)
             sources = [Repository(**row) for row in csv.DictReader(file)]
         if all(source.split in _SECONDS for source in sources):
             return sources
-    except (OSError, TypeError, ValueError):
+    except (OSError, TypeError, ValueError, csv.Error):
         pass
     raise ConfigError(
         "{file} is no list of sources; give it the columns repository, commit, licence and split (train, dev or test)",

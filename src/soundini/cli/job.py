@@ -20,7 +20,7 @@ from soundini.cli.progress import (
     shown_preparation,
     stop_on_interrupt,
 )
-from soundini.errors import ConfigError, MediaError, Message, NotFiniteError, shell_command
+from soundini.errors import ConfigError, MediaError, Message, NotFiniteError, Option, shell_command
 from soundini.events import EditDone, EditEvent, FileDone, StepDone
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
@@ -89,7 +89,8 @@ def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
 def _describe_ways(request: EditRequest) -> str:
     ways = dict.fromkeys(_describe_way(recipe, request.models) for recipe in request.recipes)
     models = ", ".join(filter(None, (request.models, request.prior, request.listener)))
-    hint = "; --preset pipeline is the paper's method" * ("keyframes" in ways and not request.prior)
+    paper = Message("; {option} is the paper's method", {"option": Option("preset", "pipeline")})
+    hint = shown(paper) * ("keyframes" in ways and not request.prior)
     return f"{'; '.join(ways)}; models: {models}{hint}"
 
 
@@ -383,7 +384,11 @@ def _print_time(edit: FileEdit, console: Console) -> None:
         way = f"sampled by {edit.pack.name}" if edit.steps else way
         print(f"it is {way}, in about {format_span(seconds)}", flush=True)
     if any(one.replaces_material for one in edit.passes):
-        print("paper-cpu draws fires, explosions and storms; --models paper-small samples them")
+        hint = Message(
+            "paper-cpu draws fires, explosions and storms; {option} samples them",
+            {"option": Option("models", "paper-small")},
+        )
+        print(shown(hint))
 
 
 def describe_sound(one: Pass, *, with_end: bool = True) -> str:
@@ -420,7 +425,8 @@ def _describe_picture(one: Pass) -> str:
         words = f'; it shows "{row.phrases[0]}"' if row else f"; the kind of material is {label}"
     stands = one.has_place and not one.has_region and any(each.spreads for each in one.effects)
     if (region := one.region.chosen) and not stands:
-        words += f"; the region that suits it is {region} (choose another with --region)"
+        other = Message("choose another with {option}", {"option": Option("region")})
+        words += f"; the region that suits it is {region} ({shown(other)})"
     return words
 
 

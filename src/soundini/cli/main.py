@@ -9,6 +9,7 @@ import sys
 import warnings
 from collections.abc import Callable, Sequence
 from contextlib import redirect_stderr, redirect_stdout
+from difflib import get_close_matches
 from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, get_args
@@ -22,6 +23,7 @@ from soundini.cli.doctor import Doctor
 from soundini.cli.edit import Edit, Preview, Resume
 from soundini.cli.effects import Effects
 from soundini.cli.failures import fail, notes_of
+from soundini.cli.flags import running, typed
 from soundini.cli.hear import Hear
 from soundini.cli.help import commands_help, edit_help
 from soundini.cli.jobs import Jobs
@@ -31,12 +33,13 @@ from soundini.cli.repeated import overridden, refuse_repeated
 from soundini.cli.settings import Settings
 from soundini.cli.web import Web
 from soundini.cli.weights import Weights
-from soundini.errors import SoundiniError, needing_torch
+from soundini.errors import Message, Option, SoundiniError, needing_torch
 
 if TYPE_CHECKING:
     from soundini_lab.commands import LabCommand
 
 _DASHED = re.compile(r"-.+", re.DOTALL)
+_FLAG = re.compile(r"(?<!\S)--\w[\w-]*")
 _NUMBERS = re.compile(r"-[\d.,-]+")
 _HELP = ("-h", "--help", "--help-all")
 _BEFORE_FILES = {"-o", "--output", "-s", "--sound", "-m", "--mask", "--recipe"}
@@ -89,7 +92,11 @@ def main(argv: Sequence[str] | None = None) -> int:
     atexit.register(gc.freeze)
     if isinstance(sys.stdout, io.TextIOWrapper):  # a log on Windows has few characters
         sys.stdout.reconfigure(errors="backslashreplace")
-    return run_command(lambda: _run(sys.argv[1:] if argv is None else list(argv)))
+    from soundini_lab.commands import LabCommand  # not at the top: the laboratory imports us
+
+    arguments = sys.argv[1:] if argv is None else list(argv)
+    with typed(arguments, Command | LabCommand):
+        return run_command(lambda: _run(arguments))
 
 
 def _restart_in_utf8() -> None:
@@ -124,11 +131,12 @@ def run_command(run: Callable[[], int]) -> int:
     except (MemoryError, RuntimeError) as error:
         if not _is_out_of_memory(error):
             raise
-        words = (
+        full = Message(
             "the memory is full; for drawing, lower region.detail; "
-            "for sampling, --set compute.chunk=1, then lower window.frames or region.size"
+            "for sampling, {option}, then lower window.frames or region.size",
+            {"option": Option("compute.chunk", "1")},
         )
-        return fail(words, error=error)
+        return fail(shown(full), error=error)
 
 
 def parse(argv: Sequence[str]) -> "Command | LabCommand":
@@ -137,7 +145,7 @@ def parse(argv: Sequence[str]) -> "Command | LabCommand":
     Raises:
         SystemExit: help was printed, or the arguments are wrong and stderr says why.
     """
-    from soundini_lab.commands import LabCommand  # not at the top: the laboratory imports us
+    from soundini_lab.commands import LabCommand
 
     arguments = _with_dashed_files(argv)
     if arguments[:2] in (["mask", "preview"], ["mask", "export"], ["mask", "clear"]):
@@ -228,15 +236,20 @@ def _first_error(box: str) -> str:
     first, *others = re.split(r"\n[\u2500-]+\n", "\n".join(lines))
     helped = {title: rest.split("\n")[0] for title, _, rest in (o.partition("\n") for o in others)}
     takes = helped.get("Argument helptext:")
-    near = helped.get("Perhaps you meant:")
     wrong = re.search(r"'(.*?)'", first)
     if takes and wrong:
         option, _, kind = takes.partition(" ")
         return f"{option} takes {_KINDS.get(kind, kind)}, not {wrong[0]}"
-    words = first.split("\n\n")[0].replace("'None', ", "")
-    return (
-        f"{words}; the nearest is {near}" if near else f"{words.rstrip('.')}; see soundini --help"
-    )
+    words = first.split("\n\n")[0].replace("'None', ", "").rstrip(".")
+    command = f"soundini {running().name}".strip()
+    flags = running().flags
+    unknown = [flag for flag in _FLAG.findall(words) if flag not in flags]
+    near = []
+    if unknown and words.startswith("Unrecognized"):
+        # tyro would take its suggestion from the options of all commands.
+        words = f"{command} has no option {unknown[0]}"
+        near = get_close_matches(unknown[0], flags, 1, 0.75)
+    return f"{words}; the nearest is {near[0]}" if near else f"{words}; see {command} --help"
 
 
 def _is_out_of_memory(error: Exception) -> bool:

@@ -16,6 +16,7 @@ from tyro.conf import FlagCreatePairsOff, Positional, UseAppendAction, arg
 
 from soundini.base.memory import no_collection
 from soundini.base.settings_files import read_text
+from soundini.cli.flags import running
 from soundini.config.help import describe, values_of
 from soundini.config.presets import PIPELINE, override, parse_assignments, setting
 from soundini.config.recipe import Recipe
@@ -408,8 +409,18 @@ def print_warning(message: Message | str, width: int = 12) -> None:
 
 
 def _typed(option: Option) -> str:
-    value = f" {shell_command(option.value)}" if option.value else ""
-    name = (FLAG_OF | {"also": "and"}).get(option.name, option.name)
-    if "." not in name:
-        return f"--{name.replace('_', '-')}{value}"
-    return f"--set {option}" if option.value else name
+    """Write an option as the running command takes it, or else after the name of a command that does."""
+    command = running()
+    name, value = FLAG_OF.get(option.name, option.name), option.value
+    flag = "--and" if name == "also" else f"--{name.replace('_', '-')}"
+    can_be_set = option.name in FLAG_OF and "--set" in command.flags
+    if "." in name or (can_be_set and command.owner(flag)):
+        if not value:
+            return option.name
+        name, flag, value = "set", "--set", str(option)
+    elif value:
+        value = shell_command(value)
+    owner = command.owner(flag)
+    if (command.name, owner) == ("batch", "edit"):  # the options of an edit are the keys of a row
+        return f"{name}: {value}" if value else name
+    return " ".join(filter(None, (owner and f"soundini {owner}", flag, value)))

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import fields
 from itertools import pairwise, takewhile
 
+from soundini.cli.flags import running
 from soundini.cli.options import FLAG_OF, OF_ALL, MaskOptions, RecipeOptions
 from soundini.errors import ConfigError, Message
 
@@ -31,9 +32,9 @@ _OPTION = re.compile(r"--?([a-z][\w-]*)(?:=(.*))?", re.DOTALL)
 def refuse_repeated(arguments: Sequence[str]) -> None:
     for option, _ in _repeated(arguments):
         if option in _ONCE:
-            raise ConfigError(
-                "{option} is given twice; {remedy}", option=option, remedy=_ONCE[option]
-            )
+            is_lacking = any(map(running().owner, re.findall(r"--[a-z-]+", _ONCE[option])))
+            remedy = "give it once" if is_lacking else _ONCE[option]
+            raise ConfigError("{option} is given twice; {remedy}", option=option, remedy=remedy)
 
 
 def overridden(arguments: Sequence[str]) -> Iterator[Message]:

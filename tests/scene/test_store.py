@@ -168,3 +168,28 @@ def test_clips_stay_within_the_limit_and_go_before_objects(tmp_path, monkeypatch
             assert store.size() <= store.LIMIT
     assert [sum(bool(clip.load(key)) for key in range(9)) for clip in clips] == [2, 0, 2]
     assert followed.exists()
+
+
+def test_a_full_clip_gives_up_what_was_used_least_recently(tmp_path, monkeypatch):
+    monkeypatch.setattr(store, "LIMIT", 16_000)
+    clip = clip_of(tmp_path / "a", b"a")
+    for key in range(8):
+        for file in store.folder().glob("*/*"):
+            os.utime(file, (1, file.stat().st_mtime - 60))
+        clip.load(0)
+        clip.save(key, VALUES)
+    clip.save("too large", {"values": np.zeros(5000, np.uint8)})
+    assert [key for key in (*range(8), "too large") if clip.load(key)] == [0, 6, 7]
+
+
+def test_all_that_is_made_of_a_clip_has_one_share(tmp_path, monkeypatch):
+    monkeypatch.setattr(store, "LIMIT", 16_000)
+    other = clip_of(tmp_path / "other", b"other")
+    other.save(0, VALUES)
+    taken = store.size()
+    (tmp_path / "a").write_bytes(b"a")
+    for made in ("mattes", "crops", "samples"):
+        for key in range(3):
+            store.StoredClip(tmp_path / "a", made).save(key, VALUES)
+    assert 0 < store.size() - taken <= store.CLIP_SHARE * store.LIMIT
+    assert other.load(0)

@@ -26,7 +26,7 @@ from soundini.errors import MediaError
 LIMIT = 2 * 10**9
 """Bytes beyond which folders are deleted."""
 CLIP_SHARE = 1 / 4
-"""Fraction of the limit that one clip may take."""
+"""Fraction of the limit that all folders of one clip may take. Beyond it, their least recently used files are deleted."""
 _STEP = 1 / 64
 """Fraction of the limit that is made free at once, because measuring the store takes longer than writing a file."""
 _HASHED_BYTES = 2**27
@@ -111,7 +111,9 @@ class StoredArrays(ABC):
 
     def load(self, key: object) -> tuple[dict[str, np.ndarray], Any] | None:
         """Return the arrays and the JSON value that were saved for a key with the same ``repr``."""
-        path = self._path(key)
+        path = self.path_of(key)
+        with suppress(OSError):
+            os.utime(path)
         with suppress(OSError):
             if (found := read_sealed(path)) and found[1].get("name") == path.stem:
                 return found[0], found[1]["facts"]
@@ -121,7 +123,7 @@ class StoredArrays(ABC):
         """Keep something, unless what it depends on has changed or gone since."""
         if not self._name or self._name != self._present_name():
             return
-        path = self._path(key)
+        path = self.path_of(key)
         data = sealed(arrays, {"name": path.stem, "facts": facts})
         with suppress(OSError, MediaError):
             make(path.parent)
@@ -130,22 +132,23 @@ class StoredArrays(ABC):
                     file.partial.write_bytes(data)
                     rename_over(file.partial, path)
 
+    def path_of(self, key: object) -> Path:
+        return self._store / self._name / f"{_digest(self._name, key)}.safetensors"
+
     @abstractmethod
     def _present_name(self) -> str:
         """Name the folder by all that its content depends on, or return nothing if that cannot be read."""
-
-    def _path(self, key: object) -> Path:
-        return self._store / self._name / f"{_digest(self._name, key)}.safetensors"
 
     def _take_room(self, own: Path, needed: int) -> bool:
         with self._lock:
             if needed > self._room:
                 # The last free bytes of a disk are left to the output.
-                spare = shutil.disk_usage(own).free - CLIP_SHARE * LIMIT
-                left = min(spare, CLIP_SHARE * LIMIT - _bytes_in(own))
-                if needed > left:
+                share = CLIP_SHARE * LIMIT
+                most = min(share, shutil.disk_usage(own).free - share)
+                if needed > most:
                     return False
-                self._room = min(left, max(needed, _STEP * LIMIT))
+                self._room = min(most, max(needed, _STEP * LIMIT))
+                _trim_files(_sharing(own), share - self._room)
                 trim(own, self._room)
             self._room -= needed
             return True
@@ -193,13 +196,32 @@ def _digest(*values: object) -> str:
     return hashlib.blake2b(repr(values).encode(), digest_size=12).hexdigest()
 
 
-def _bytes_in(entry: Path) -> int:
-    total = 0
-    with os.scandir(entry) as files:
+def _sharing(entry: Path) -> list[Path]:
+    """Return the folders that have one share with a folder: all those of its clip, or else itself."""
+    if not entry.name.startswith(_CLIP):
+        return [entry]
+    return [*filter(_is_entry, entry.parent.glob(entry.name.rpartition("-")[0] + "-*"))]
+
+
+def _trim_files(entries: list[Path], most: float) -> None:
+    """Delete the least recently used files of some folders until they take at most so many bytes."""
+    files = sorted(file for entry in entries for file in _files_in(entry))
+    total = sum(taken for *_, taken in files)
+    for _, path, taken in files:
+        if total > most:
+            delete(Path(path))
+            total -= taken
+
+
+def _files_in(entry: Path) -> list[tuple[int, str, int]]:
+    """List the time of the last use, the path and the bytes of each file."""
+    found = []
+    with suppress(FileNotFoundError), os.scandir(entry) as files:  # another process may delete it
         for file in files:
             with suppress(FileNotFoundError):  # it was being written, and has its name now
-                total += file.stat().st_size if re.fullmatch(_FILES, file.name) else 0
-    return total
+                if re.fullmatch(_FILES, file.name):
+                    found.append((file.stat().st_mtime_ns, file.path, file.stat().st_size))
+    return found
 
 
 def _is_entry(path: Path) -> bool:
@@ -216,5 +238,5 @@ def _entries() -> list[tuple[Path, int]]:
         with suppress(OSError):  # another process may delete it
             if _is_entry(path):
                 used = path.stat().st_mtime - _CLIP_AGE * path.name.startswith(_CLIP)
-                found.append((used, path, _bytes_in(path)))
+                found.append((used, path, sum(taken for *_, taken in _files_in(path))))
     return [(path, taken) for _, path, taken in sorted(found)]

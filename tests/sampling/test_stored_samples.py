@@ -6,19 +6,27 @@ import sys
 from contextlib import closing
 from copy import deepcopy
 from dataclasses import replace
+from itertools import takewhile
+from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
 
 import media_factory as make
+import soundini
 from soundini import load_preset
+from soundini.base.generators import finish
 from soundini.editing import files
 from soundini.events import FrameDone, StepDone
 from soundini.hearing.ear import Ear
 from soundini.hearing.table import read_table
+from soundini.jobs.job import Job
 from soundini.masks import requested
+from soundini.paper import stored
 from soundini.request.edit import EditRequest
+from soundini.sampling.windows.store import FinishedWindow
+from soundini.sampling.windows.stored_sample import StoredSample
 from soundini.scene import store
 
 pytestmark = pytest.mark.long
@@ -131,6 +139,71 @@ def test_a_prior_that_was_trained_since_is_sampled_anew(edit, pack):
     with torch.no_grad():
         trained.unet.conv_out.bias += 0.1
     assert edit(models=replace(pack.with_prior_for(pipeline=True), denoiser=trained))[1] == steps
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"compute__device": "cpu"},
+        {"compute__chunk": 1, "compute__checkpoint": True, "compute__offload": True},
+    ],
+    ids=["device", "memory"],
+)
+def test_the_name_of_the_device_and_the_use_of_memory_take_no_sample(edit, change):
+    first, _ = edit()
+    again, steps = edit(**change)
+    assert steps == 0
+    assert np.array_equal(again, first)
+
+
+def test_a_sample_under_a_callers_autocast_serves_no_other_edit(pack):
+    with torch.autocast("cpu", torch.bfloat16):
+        StoredSample(pack, "inputs").save_window(FinishedWindow(np.zeros(1, np.float32)))
+        assert StoredSample(pack, "inputs").load_window()
+    assert StoredSample(pack, "inputs").load_window() is None
+
+
+@pytest.mark.usefixtures("edit")
+def test_a_changed_loss_is_sampled_anew(tmp_path):
+    copy = shutil.copytree(Path(soundini.__file__).parent, tmp_path / "soundini")
+    words = "edit in.mp4 --sound noise.wav --preset pipeline --heard-as sea --box 8,24,48,32 --mattes quick"
+    words += " --set sampling.steps=2 --set region.size=40 -o"
+
+    def samples(output):
+        command = [sys.executable, "-m", "soundini", *words.split(), output]
+        ran = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+        return "it is sampled by" in ran.stdout
+
+    assert samples("first.mp4")
+    loop = copy / "paper" / "pipeline" / "pipeline_soundini.py"
+    code = loop.read_text("utf-8")
+    loop.write_text(code.replace("return total, L", "return -total, L"), "utf-8")
+    assert samples("negated.mp4")
+
+
+@pytest.mark.usefixtures("edit")
+def test_a_job_keeps_its_samples_when_the_source_changes_under_it(pack, tmp_path, monkeypatch):
+    request = EditRequest(
+        video=tmp_path / "in.mp4",
+        sound=str(tmp_path / "noise.wav"),
+        output=tmp_path / "out.mp4",
+        mask=BOX,
+        models="paper-small",
+        recipe=RECIPE.replace(sound__heard_as="sea"),
+    )
+
+    def windows(folder, until=None):
+        job, prepared = finish(Job.beginning(request, tmp_path / folder, pack))
+        with job, closing(prepared), closing(job.run(prepared)) as events:
+            steps = (each.window for each in events if isinstance(each, StepDone))
+            return {*takewhile(lambda window: window != until, steps)}
+
+    (source := tmp_path / "source").mkdir()
+    monkeypatch.setattr(stored, "_PACKAGE", source)
+    assert windows("job", until=1) == {0}
+    (source / "loss.py").write_text("changed = True")
+    assert windows("job") == {1}
+    assert 0 in windows("another")
 
 
 def test_a_damaged_sample_is_made_again(edit):

@@ -2,7 +2,9 @@
 
 import hashlib
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import fields, is_dataclass
+from pathlib import Path
 
 import numpy as np
 import torch
@@ -10,15 +12,32 @@ import torch
 from soundini import __version__
 from soundini.scene.store import StoredArrays
 
+_PACKAGE = Path(__file__).parents[1]
+
+
+def _hash_source() -> bytes:
+    """Hash the code and the tables of the whole package. A list of what the loop calls would soon be out of date."""
+    digest = hashlib.blake2b()
+    for path in sorted(each for each in _PACKAGE.rglob("*") if each.suffix in (".py", ".csv")):
+        with suppress(OSError):  # an editor is replacing it
+            digest.update(path.read_bytes())
+    return digest.digest()
+
+
+_IMPORTED = _hash_source()
+"""If the files change later, a process may run either code: a server keeps the old one, and a notebook reloads."""
+
 
 def digest_of(*given: object) -> str:
-    """Hash some values together with this release and the machine's arithmetic.
+    """Hash some values together with this release, its source and the machine's arithmetic.
 
     They may be tensors, arrays, containers or dataclasses of them, and whatever its ``repr`` describes in full.
     """
     processor = torch.backends.cpu.get_cpu_capability(), torch.get_num_threads()
     digest = hashlib.blake2b(digest_size=12)
-    for part in _bytes_of((__version__, torch.__version__, processor, given)):
+    for part in _bytes_of(
+        (__version__, _IMPORTED, _hash_source(), torch.__version__, processor, given)
+    ):
         digest.update(part)
     return digest.hexdigest()
 

@@ -170,7 +170,7 @@ def _footprint_of(sampler: Sampler, size: tuple[int, int]) -> Footprint:
     count = partial(footprint, pack, recipe, size, recompute=recipe.compute.recomputes)
     if not (sampler.is_storable and recipe.window.is_pipeline):
         return count()
-    key = size, recipe.model_dump_json(include={"guidance", "compute"})
+    key = size, recipe.model_dump_json(include={"guidance"}), recipe.compute.recomputes
     counted = StoredResults(models_of(pack)).once(key, lambda: np.array(astuple(count())))
     return Footprint(*counted.tolist())
 

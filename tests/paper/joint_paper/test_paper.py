@@ -9,6 +9,7 @@ from torch import nn
 from soundini.checkpoints.files import random_tensors
 from soundini.checkpoints.formats import find_format
 from soundini.errors import ModelError
+from soundini.models.store import CLIP
 from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
 from soundini.paper.joint.protocol import JointSpace
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, PAPER_MEL, decibel_image, mel_power
@@ -116,3 +117,10 @@ def test_the_same_on_a_gpu(folders, waveform, gpu, monkeypatch):
     out = space.embed_images(images.to(gpu)), space.embed_sound(waveform.to(gpu), times)
     for a, b in zip(out, expected, strict=True):
         assert torch.allclose(a.cpu(), b, atol=1e-4)
+
+
+def test_a_callers_autocast_rounds_no_stored_text(installed):
+    towers = ClipTowers.from_folder(installed / "models" / CLIP, lazy=True)
+    with torch.autocast("cpu", torch.bfloat16):
+        towers.embed_text(["rain"])
+    assert torch.equal(towers.embed_text(["rain"]), towers._embed_text(["rain"]))

@@ -95,6 +95,15 @@ def test_memories_act_as_in_the_predictor_of_the_library(network, model, sam):
         assert np.abs(best.logits - theirs).max() < 0.01 * np.abs(theirs).max()
 
 
+def test_a_callers_autocast_changes_no_mask(network, model, sam, make_film):
+    def logits(of):
+        return of.propose(of.encode(make_film().picture(0)), [(0.2, 0.3, 1)])[0].logits
+
+    with torch.autocast("cpu", torch.bfloat16):
+        inside = logits(network.Sam(model, "cpu"))
+    assert np.array_equal(inside, logits(sam))
+
+
 def test_bfloat16_gives_nearly_the_same_masks(network, sam, make_film, monkeypatch):
     def logits():
         encoded = sam.encode(make_film().picture(0))

@@ -181,7 +181,12 @@ class ClipTowers(nn.Module):
         if self._file is None:
             return self._embed_text(texts)
         stored = StoredResults(self._hash, self.device, self.mean.dtype)
-        embeds = stored.once([*texts], lambda: self._reader()._embed_text(texts).numpy(force=True))
+        with torch.autocast(
+            self.device.type, enabled=False
+        ):  # a caller's would round what is stored
+            embeds = stored.once(
+                [*texts], lambda: self._reader()._embed_text(texts).numpy(force=True)
+            )
         return torch.tensor(embeds, device=self.device)
 
     def _reader(self) -> ClipTowers:

@@ -7,7 +7,7 @@ from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.stored_sample import StoredSample
 
-_SETTINGS = {"seed", "sampling", "guidance", "compute"}
+_SETTINGS = {"seed", "sampling", "guidance"}
 
 
 class StoredCanvas(StoredSample):
@@ -16,4 +16,4 @@ class StoredCanvas(StoredSample):
         plan = inputs.indices, inputs.renewal, len(inputs.own_terms)
         prompts = pack.denoiser.read([inputs.phrases[i] for i in inputs.indices])
         tensors = [each for each in vars(inputs).values() if isinstance(each, torch.Tensor)]
-        super().__init__(pack, settings, plan, prompts, tensors)
+        super().__init__(pack, settings, recipe.compute.compile, plan, prompts, tensors)

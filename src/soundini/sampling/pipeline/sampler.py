@@ -82,7 +82,6 @@ class _Loop:
     motion: FlowPairs | None
     seam: Seam
     seed: int
-    frames_at_once: int
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -171,7 +170,7 @@ class PipelineSampler(SceneSampler):
         loop = self._loop_of(inputs, recipe)
         return denoise(
             SoundiniPipeline(self.pack),
-            BatchedPrior(self.pack.denoiser, loop.frames_at_once),
+            BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or len(inputs.source)),
             loop.stages,
             loop.start,
             loop.motion,
@@ -189,12 +188,12 @@ class PipelineSampler(SceneSampler):
         # A resumed window has recorded some of its steps already.
         loop = replace(loop, seam=Seam(loop.seam.first))
         video = None if entry.kind == "swatch" else self.placements.footage.video
-        settings = recipe.sampling.class_label, recipe.compute
+        settings = recipe.sampling.class_label, recipe.compute.compile
         return StoredSample(self.pack, loop, settings, video=video)
 
     def _loop_of(self, inputs: WindowInputs, recipe: Recipe) -> _Loop:
         assert isinstance(inputs, PipelineInputs)
-        count, _, height, width = inputs.source.shape
+        height, width = inputs.source.shape[2:]
         start = self._with_noise_of_take(inputs.start, inputs.entry)
         return _Loop(
             self._stages((height, width), inputs.entry),
@@ -202,7 +201,6 @@ class PipelineSampler(SceneSampler):
             inputs.pairs if self.config.follows_flow else None,
             inputs.seam,
             recipe.seed,
-            recipe.compute.frames_at_once or count,
         )
 
     def step_costs(self, entry: PlanEntry) -> np.ndarray:

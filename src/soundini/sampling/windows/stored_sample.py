@@ -13,15 +13,20 @@ from soundini.scene.store import StoredClip
 def models_of(pack: ModelPack) -> object:
     """Name the networks of a pack and their arithmetic."""
     prior = pack.denoiser
-    types = getattr(prior, "autocast", None), next(prior.parameters()).dtype
+    weights = next(prior.parameters())
+    device = weights.device  # unlike that of the pack, it has one spelling
+    callers = torch.is_autocast_enabled(device.type) and torch.get_autocast_dtype(device.type)
+    types = getattr(prior, "autocast", None), weights.dtype, callers
     # A program may have trained the prior since it was read.
     sums = torch.stack([each.sum(dtype=torch.float32) for each in prior.parameters()])
     prediction = prior.prediction_type, prior.schedule.alphas_cumprod
-    return pack.name, pack.weight_hashes(), sums, pack.flow.name, pack.device, types, prediction
+    return pack.name, pack.weight_hashes(), sums, pack.flow.name, device, types, prediction
 
 
 class StoredSample:
     """The result of a window, under a hash of its models and of all that its loop is given.
+
+    How the work is divided to fit into memory is no part of that, because it only changes the rounding.
 
     Args:
         video: the file whose pixels it holds. It then counts towards that clip's share of the store, and is forgotten with it.
@@ -30,6 +35,10 @@ class StoredSample:
     def __init__(self, pack: ModelPack, *given: object, video: Path | None = None) -> None:
         self._key = digest_of(models_of(pack), given)
         self._stored = StoredClip(video, "samples") if video else StoredResults(self._key)
+
+    @property
+    def file(self) -> Path:
+        return self._stored.path_of(self._key)
 
     def load_window(self) -> FinishedWindow | None:
         if (found := self._stored.load(self._key)) is None:

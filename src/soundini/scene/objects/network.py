@@ -212,9 +212,8 @@ class Sam:
 
     @contextmanager
     def _running(self) -> Iterator[None]:
-        with fitting_library(), torch.inference_mode():
-            if multiplies_bfloat16(self._device):
-                with torch.autocast(self._device.type, torch.bfloat16):
-                    yield
-            else:
-                yield
+        """Set the arithmetic, whatever a caller's autocast is. The mattes are stored for later edits."""
+        half = torch.bfloat16 if multiplies_bfloat16(self._device) else None
+        arithmetic = torch.autocast(self._device.type, half, enabled=half is not None)
+        with fitting_library(), torch.inference_mode(), arithmetic:
+            yield

@@ -167,6 +167,8 @@ class EditDone:
             or if the sound neither rises nor falls.
         sampled: where the edit was sampled (``frame``, ``tile``, ``plate``), each with the losses that acted there.
         warnings: what the finished frames show to be wrong, such as that none has changed.
+        sample_files: for each sampled window, the file that holds it for as long as the store keeps it. None for a window
+            that cannot be stored, or that a resumed job had finished before.
     """
 
     frames: int
@@ -177,6 +179,7 @@ class EditDone:
     follows: float | None = None
     sampled: Mapping[str, list[str]] = field(default_factory=dict)
     warnings: tuple[Message, ...] = ()
+    sample_files: tuple[Path | None, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True)

@@ -18,6 +18,7 @@ from soundini.cli import main
 from soundini.errors import ConfigError, ModelError
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
+from soundini.scene import store
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parts import PARTS
 from soundini.web.form import EditForm
@@ -297,6 +298,20 @@ def test_the_papers_method_follows_a_drawn_effect_and_takes_no_prior(service, fo
     assert service.marks(ME, both, 1).handle
     job = wait(service, ME, service.submit(ME, both))
     assert (job.state, job.label) == ("done", "field.mp4 + fire.wav + rain + paper"), job.error
+
+
+def test_a_take_counts_as_stored_while_the_store_has_all_its_samples(service, form, home):
+    paper_factory.import_tiny_clip(home)
+    tiny = (*BRIEF, "region.size=32", "window.rate=2", "window.frames=2")
+    asked = {"description": "", "generate": True, "preset": "pipeline", "heard_as": "fire"}
+    take = form.model_copy(update={**asked, "settings": tiny})
+    repair = take.model_copy(update={"keep": ("animal",)})
+    assert not service.estimate(ME, repair).is_stored
+    assert wait(service, ME, service.submit(ME, take)).state == "done"
+    assert service.estimate(ME, repair).is_stored
+    samples = store.StoredClip(service.uploads.find(ME, form.video).path, "samples")
+    next(store.folder().glob(f"{samples._name}/*")).unlink()
+    assert not service.estimate(ME, repair).is_stored
 
 
 def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, home, tmp_path):

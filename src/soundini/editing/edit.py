@@ -98,6 +98,7 @@ def run_passes(
         loudness_correlation(level, changes),
         progress.sampled,
         (UNCHANGED,) if is_unchanged else (),
+        tuple(progress.sample_files),
     )
 
 

@@ -13,6 +13,7 @@ from soundini.effects.registry import find_effect
 from soundini.errors import ConfigError
 from soundini.masks.parts import parts_of
 from soundini.media.video import Video
+from soundini.request.edit import EditRequest
 from soundini.scene.mattes import matte_source
 from soundini.scene.objects.colours import ParsedPicture
 from soundini.scene.objects.following import ObjectNetwork, load_network
@@ -42,7 +43,9 @@ class FilePictures:
         self.folder = folder
         self.uploads = uploads
         self.models = models
-        self.device = device
+        # Torch aborts the process if two threads compute on Apple's GPU, so only the queue's thread does.
+        self.device = "cpu" if device.startswith("mps") else device
+        self._queue_device = device
         # If two threads import diffusers at once, one of them finds it half imported.
         self._loading = threading.Lock()
         self._finding = threading.Lock()
@@ -50,6 +53,10 @@ class FilePictures:
         self._finders: Latest[ParsedPicture] = Latest(_KEPT_FINDERS)
         self._network: ObjectNetwork | None = None
         self._effect_pictures = EffectPictures(folder, models)
+
+    def _for_queue(self, request: EditRequest) -> EditRequest:
+        recipes = [each.replace(compute__device=self._queue_device) for each in request.recipes]
+        return request.with_recipes(recipes)
 
     def playable(self, owner: str, file_id: str) -> Path:
         """Return a copy of a video or a sound that every browser plays."""

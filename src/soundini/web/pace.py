@@ -2,7 +2,8 @@
 
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from pathlib import Path
 
 import numpy as np
 
@@ -51,7 +52,7 @@ MIN_FRAMES = 5
 """Shorter edits say little: most of their time goes into starting."""
 _PLAIN = EditForm()
 _REMEMBERED = 64
-"""Takes that are expected to be in the store still."""
+"""Takes whose samples are looked for in the store."""
 
 
 class Pace:
@@ -65,7 +66,7 @@ class Pace:
         self._correction = 1.0
         self._described: float | None = None
         self._generated: dict[bool, float] = {}  # by whether it is the pipeline
-        self._takes: deque[EditForm] = deque(maxlen=_REMEMBERED)
+        self._takes: deque[tuple[EditForm, Sequence[Path | None]]] = deque(maxlen=_REMEMBERED)
         self._played: tuple[float, float] | None = None
 
     def calibrate(self, pack: Pack) -> None:
@@ -111,7 +112,7 @@ class Pace:
         )
         costs = [CODING]
         if form.is_pipeline:  # which downloads the network first
-            is_known = _part_of(form) in map(_part_of, [*self._takes])
+            is_known = _part_of(form) in [_part_of(take) for take, _ in [*self._takes]]
             costs += [FOLLOWING] * unfollowed + [SURVEYING] * (not is_known and not form.object)
         elif load_network():
             costs += [FOLLOWING] * (unfollowed or recipe.effect.figures == "followed")
@@ -157,14 +158,20 @@ class Pace:
         """Correct the sum of :meth:`seconds` and :meth:`generating` by earlier takes."""
         return self._generated.get(form.is_pipeline, 1.0) * seconds
 
-    def note_samples(self, form: EditForm) -> None:
-        self._takes.append(_sampled_of(form))
+    def note_samples(self, form: EditForm, files: Sequence[Path | None] = ()) -> None:
+        """Remember a take, with its :attr:`~soundini.events.EditDone.sample_files`."""
+        self._takes.append((_sampled_of(form), files))
 
     def has_samples(self, form: EditForm, shows_surfaces: Callable[[], bool]) -> bool:
-        """Return whether an earlier take has sampled the same. The samples of a surface do not depend on its strength."""
-        takes, wanted = [*self._takes], _sampled_of(form)
-        is_alike = _at_full_strength(wanted) in map(_at_full_strength, takes)
-        return wanted in takes or (is_alike and shows_surfaces())
+        """Return whether the store still has all samples of a like take. Those of a surface do not depend on its strength."""
+        wanted = _sampled_of(form)
+        alike = [
+            take
+            for take, files in [*self._takes]
+            if _at_full_strength(take) == _at_full_strength(wanted)
+            and all(file and file.is_file() for file in files)
+        ]
+        return wanted in alike or (bool(alike) and shows_surfaces())
 
     def learn_take(self, form: EditForm, promised: float, seconds: float) -> None:
         """Correct that estimate by half of its error. The rest may be due to the clip, or to previews that ran beside it."""

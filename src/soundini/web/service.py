@@ -23,7 +23,7 @@ from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
-from soundini.events import FileDone, FrameDone
+from soundini.events import EditDone, FileDone, FrameDone
 from soundini.hearing.listener import Listener
 from soundini.hearing.table import read_table
 from soundini.hearing.tagger import Tagger
@@ -77,7 +77,7 @@ class EditService(JobResults):
     Args:
         folder: for all files of the server. It is created if needed. By default ``web`` in soundini's home.
         prior: for keyframes, as in a request. Visitors cannot name one.
-        device: on which all edits sample and follow objects, as ``compute.device``.
+        device: on which all jobs sample and follow objects, as ``compute.device``.
     """
 
     def __init__(
@@ -104,9 +104,11 @@ class EditService(JobResults):
             self.recommended = SharedModel(RECOMMENDED, limits, self._loading)
             self._pace = Pace(models)
             self._models = ModelCache()
-            self._player = FramePlayer(self._pace.observe, self._open, models, device)
+            self._player = FramePlayer(self._pace.observe, self._open, models, self.device)
             # A second one, so that no change waits for the large parser.
-            self._fine_player = FramePlayer(lambda *_: None, self._open, models, device, "fine")
+            self._fine_player = FramePlayer(
+                lambda *_: None, self._open, models, self.device, "fine"
+            )
             self._overlays: dict[str, OverlayState] = {}
             self.queue = JobQueue(folder, limits, keep, self._load, self._run)
         except BaseException:
@@ -537,7 +539,7 @@ class EditService(JobResults):
         form = job.shown.form
         labels = {**self._labels(job.owner, form), job.folder: "", self.folder: ""}
         with in_labels(labels):
-            request = self.edit_request(job.owner, form, job.folder)
+            request = self._for_queue(self.edit_request(job.owner, form, job.folder))
             materials = self._materials(job.owner, form)
             if film := self._film(job.owner, form.film):
                 yield from run_job(request, form, job.folder, self._models, materials, film)
@@ -559,6 +561,8 @@ class EditService(JobResults):
             with closing(run_job(request, form, job.folder, self._models, materials)) as events:
                 for event in events:
                     frames += isinstance(event, FrameDone)
+                    if isinstance(event, EditDone) and form.is_pipeline and form.scope == "all":
+                        self._pace.note_samples(self._with_end(job.owner, form), event.sample_files)
                     if isinstance(event, FileDone):
                         if is_timed and job.is_unbroken:
                             spent = time.monotonic() - began
@@ -566,8 +570,6 @@ class EditService(JobResults):
                             self._pace.learn(request.recipe, frames, height * width, spent, form)
                         if promised and job.is_unbroken and job.shown.losses:
                             learn(promised, time.monotonic() - asked)
-                        if form.is_pipeline and form.scope == "all":
-                            self._pace.note_samples(self._with_end(job.owner, form))
                         warnings = tuple(labelled(text, labels) for text in event.warnings)
                         event = replace(event, warnings=warnings)
                     yield event
@@ -579,9 +581,9 @@ class EditService(JobResults):
 
     def _load(self) -> None:
         with suppress(SoundiniError):  # the first job will report it
-            recipe = preset_for(self.models, "fast").replace(compute__device=self.device)
+            recipe = preset_for(self.models, "fast")
             nothing = EditRequest(video=Path(), output=Path(), models=self.models, recipe=recipe)
-            self._pace.calibrate(self._open(nothing))
+            self._pace.calibrate(self._open(self._for_queue(nothing)))
 
 
 def _lock_folder(folder: Path) -> FileLock:

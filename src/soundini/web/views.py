@@ -211,7 +211,7 @@ class Price(JsonRecord):
     is_sampled: bool = False
     """Whether the edit samples effects that playing only draws."""
     is_stored: bool = False
-    """Whether it repairs a take whose samples should be in the store, so that it only composites."""
+    """Whether it repairs a take whose samples are in the store, so that it only composites."""
 
 
 class PickView(JsonRecord):

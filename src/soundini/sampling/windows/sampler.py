@@ -346,6 +346,7 @@ class _Steps:
         progress, entry = self.progress, self.sampler.plan[index]
         if isinstance(stored, FinishedWindow):
             finished = stored
+            progress.sample_files += [None] if entry.rows else []
         elif entry.rows:
             finished = yield from self._sample(index, renderer, stored)
         else:
@@ -363,6 +364,7 @@ class _Steps:
         sampler = self.sampler
         inputs, recipe = renderer.prepare(), sampler.recipe_of(sampler.plan[index])
         cache = sampler.cache_of(sampler.plan[index], inputs)
+        self.progress.sample_files.append(cache.file if cache else None)
         if cache and (finished := cache.load_window()):
             return finished
         began = time.perf_counter() - (running.seconds if running else 0.0)

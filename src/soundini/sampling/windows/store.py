@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Protocol
 
 import numpy as np
@@ -91,6 +92,9 @@ class WindowStore(Protocol):
 
 
 class WindowCache(Protocol):
+    @property
+    def file(self) -> Path: ...
+
     def load_window(self) -> FinishedWindow | None: ...
 
     def save_window(self, window: FinishedWindow) -> None: ...
@@ -108,6 +112,7 @@ class Progress:
         warp: likewise.
         lags: likewise, by how many steps the work that is done lags behind their count.
         sampled: see :class:`~soundini.events.EditDone`.
+        sample_files: likewise.
     """
 
     store: WindowStore | None
@@ -118,6 +123,7 @@ class Progress:
     warp: dict[int, WarpSums] = field(default_factory=dict)
     lags: dict[int, float] = field(default_factory=dict)
     sampled: dict[str, list[str]] = field(default_factory=dict)
+    sample_files: list[Path | None] = field(default_factory=list)
 
     def spend(self, seconds: float) -> None:
         self.seconds += seconds

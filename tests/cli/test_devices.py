@@ -1,7 +1,9 @@
 """The device of commands that take no recipe."""
 
 from contextlib import closing
+from types import SimpleNamespace
 
+import numpy as np
 import pytest
 import torch
 
@@ -25,12 +27,12 @@ def test_a_missing_device_is_refused_at_once(run, command, tmp_path, monkeypatch
 
 
 def test_the_server_gives_its_device_to_every_sound(tmp_path):
-    with closing(EditService(tmp_path / "web", models="debug", device="mps")) as service:
+    with closing(EditService(tmp_path / "web", models="debug", device="cuda:1")) as service:
         with make.write_video(tmp_path / "a.mp4", 2).open("rb") as file:
             video = service.uploads.add(ME, "video", file, "a.mp4").id
         form = EditForm(video=video, effect="rain", also=[{"effect": "fire"}])
         recipes = service.edit_request(ME, form, tmp_path).recipes
-    assert [recipe.compute.device for recipe in recipes] == ["mps", "mps"]
+    assert [recipe.compute.device for recipe in recipes] == ["cuda:1", "cuda:1"]
 
 
 @pytest.mark.parametrize("found", ["cpu", "cuda"])
@@ -56,6 +58,21 @@ def test_doctor_tries_a_device_against_the_cpu(monkeypatch, seconds, factor, adv
     times, factors, output = iter((1, seconds)), iter((1, factor)), UNetDenoiser.output
     monkeypatch.setattr("soundini.sampling.trial.try_loop", lambda _: (next(times), []))
     monkeypatch.setattr(UNetDenoiser, "output", lambda *given: output(*given) * next(factors))
+    assert advice in doctor.against_cpu("debug", "cpu:0")
+
+
+@pytest.mark.parametrize(
+    ("logits", "advice"),
+    [(np.eye(8), "so use --device"), (-np.eye(8), "other results"), (None, "fails, so use")],
+)
+def test_doctor_lets_sam_propose_a_mask_on_both_devices(monkeypatch, logits, advice):
+    def load(device):
+        proposal = SimpleNamespace(logits=np.eye(8) if device == "cpu" else logits)
+        return SimpleNamespace(sam=SimpleNamespace(encode=id, propose=lambda *_: [proposal]))
+
+    times = iter((1, 0.5))
+    monkeypatch.setattr("soundini.sampling.trial.try_loop", lambda _: (next(times), []))
+    monkeypatch.setattr("soundini.scene.objects.following.load_network", load)
     assert advice in doctor.against_cpu("debug", "cpu:0")
 
 

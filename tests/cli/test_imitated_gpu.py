@@ -74,6 +74,15 @@ assert (pipe(video[[0] * 4], np.sin(np.arange(44100)), mask, sample_rate=44100, 
 pipe.unet.half()  # as on CUDA
 assert (pipe(video[[0] * 4], sound, mask, fps=5, num_inference_steps=1).frames != 99).any()
 """
+SAM = """
+import numpy as np
+from soundini.scene.objects.network import Sam, empty_model
+
+sam = Sam(empty_model(), "gpu")
+seen = sam.encode(np.zeros((64, 64, 3), np.uint8), 64)
+memory = sam.remember(seen, sam.propose(seen, [(0.5, 0.5, 1)])[0])
+assert np.isfinite(sam.propose(seen, [], [memory])[0].logits).all()
+"""
 
 
 @pytest.fixture(scope="module")
@@ -103,6 +112,10 @@ def frames_of(path):
 
 def test_it_refuses_what_a_gpu_refuses(run_there, home):
     run_there(MISTAKES, home)
+
+
+def test_sam_runs_there(run_there, home):
+    run_there(SAM, home)
 
 
 def test_the_pipeline_and_an_encoder_with_weights_run_there(run_there, installed):

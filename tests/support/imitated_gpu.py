@@ -172,6 +172,9 @@ def install():
     backend.set_rng_state = lambda *_: None
     backend.device = lambda _: nullcontext()
     backend.get_amp_supported_dtype = lambda: [torch.float16, torch.bfloat16]
+    # Its tensors cannot be inference tensors, which have no version counter.
+    inference_mode = torch.inference_mode
+    torch.inference_mode = lambda mode=True: torch.no_grad() if mode else inference_mode(False)
     _Operations().__enter__()
     _Functions().__enter__()
 

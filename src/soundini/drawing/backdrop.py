@@ -39,7 +39,7 @@ class Backdrop:
     @cached_property
     def scene(self) -> Scene:
         """The picture between the bars, with the mask as its matte."""
-        frame, inside = self.frame, self.stage.inside
+        frame, inside = self.frame.without_overlay(), self.stage.inside
         layers = frame.correct("other").layers()
         picture = layers.picture
         if frame.source is not frame.seen.picture or self.stage.shown < 1:
@@ -79,7 +79,7 @@ class Backdrop:
         frame = self.frame
         alphas = [] if frame.front is None else [frame.front]
         if occluders:
-            seen = frame.correct("other")
+            seen = frame.without_overlay().correct("other")
             alphas.append(seen.in_frame(seen.layers().hiding(0, occluders)))
         if self.placement.recipe.region.invert:
             alphas.append(1 - frame.mask)

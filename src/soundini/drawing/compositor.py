@@ -163,6 +163,8 @@ def composited(
         layer = EditLayer(below, stage.inside(item.edited), cover=stage.inside(item.mask))
         front = frame.front if item.front is None else item.front
         edited = Compositor(stage, cues[[row]], recipe, filmed, front).composite(layer)
+        if frame.overlay is not None:
+            edited = frame.overlay.lay_over(edited, frame.source)
         yield replace(frame, edited=edited)
 
 

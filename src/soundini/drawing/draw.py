@@ -117,7 +117,7 @@ class Drawing:
         def below(frame: Frame) -> Frame:
             given.append(frame)
             mask = np.full_like(frame.mask, frame.mask.any()) if everywhere else frame.mask
-            return replace(frame.passed_on(mask), front=frame.front)
+            return replace(frame.passed_on(mask), front=frame.front, overlay=frame.overlay)
 
         # No thread draws ahead, because the frames are being sampled meanwhile.
         rows = count()
@@ -241,6 +241,7 @@ class _Pass:
         layout: ShotLayout | None,
         occluders: tuple[str, ...] | None,
     ) -> None:
+        self._overlay, frame = frame.overlay, frame.without_overlay()
         covered = (covered_part(each.effect) for each in takes)
         seen, mask = frame.correct(next(filter(None, covered), "other")), frame.mask
         assert seen.mattes is not None
@@ -284,6 +285,11 @@ class _Pass:
         return self._effects.top
 
     def draw(self, frame: np.ndarray, until: int) -> np.ndarray:
+        if self._overlay is None:
+            return self._draw(frame, until)
+        return self._overlay.lay_over(self._draw(self._overlay.lift_from(frame), until), frame)
+
+    def _draw(self, frame: np.ndarray, until: int) -> np.ndarray:
         below = self._staged
         if frame is not below.frame:
             below = self._drawing._staged(frame, self._compositor.stage)

@@ -15,6 +15,7 @@ from soundini.events import EditEvent
 from soundini.kit.order import Work
 from soundini.scene.footage import Seen
 from soundini.scene.mattes import Mattes
+from soundini.scene.overlay import Overlay
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. ``bench/edit.py`` measures it."""
@@ -47,6 +48,7 @@ class Frame:
         seen: the frame as it was filmed. Whatever is measured is measured in this one.
         front: alpha of what stands in front of the whole edit, if anything does.
         waders: the alpha of each kept thing that stands in water, between the bars. ``front`` lacks their feet.
+        overlay: what is kept and is no part of the scene, if anything is. ``front`` includes its solid part.
         added: the matte of what the user has added to the region, between the bars.
         sampled_mask: ``mask`` as it is without what is kept, if that differs.
 
@@ -60,6 +62,7 @@ class Frame:
     seen: Seen
     front: np.ndarray | None = field(default=None, kw_only=True)
     waders: Sequence[np.ndarray] = field(default=(), kw_only=True)
+    overlay: Overlay | None = field(default=None, kw_only=True)
     added: np.ndarray | None = field(default=None, kw_only=True)
     sampled_mask: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
@@ -68,6 +71,17 @@ class Frame:
         """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
         history = self.history if self.history and self.history.result is self.edited else None
         return Frame(self.edited, mask, self.edited, self.seen, history=history)
+
+    def without_overlay(self) -> "Frame":
+        """Return the frame as it would be without its overlay, which nothing may then mirror or wash around."""
+        if (overlay := self.overlay) is None:
+            return self
+        seen, between_bars = self.seen, Overlay(self.seen.stage.inside(overlay.alpha))
+        picture = overlay.lift_from(seen.picture)
+        source = picture if self.source is seen.picture else overlay.lift_from(self.source)
+        mattes = seen.mattes and seen.mattes.mapped(between_bars.fill)
+        seen, mask = replace(seen, picture=picture, mattes=mattes), overlay.fill(self.mask)
+        return replace(self, source=source, mask=mask, seen=seen, overlay=None)
 
     def correct(self, part: str) -> Seen:
         """Return ``seen`` with mattes in which what is added is some part of the scene, and each wader a figure."""

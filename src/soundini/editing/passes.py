@@ -248,16 +248,19 @@ class Pass:
         mask, kept = self.region.of_frame(row)
         stage, mattes = frame.seen.stage, frame.seen.mattes
         added = None if self.region.added is None else stage.inside(self.region.added[row])
-        waders = []
-        if kept is not None and mattes is not None and self.shows_water:
-            still = stage.inside(self.placements.of_frame(int(self.cues.frames[row])).still_kept)
-            waders = find_waders(stage.inside(kept), still, mattes)
-            kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
+        waders, overlay = [], None
+        if kept is not None:
+            number = int(self.cues.frames[row])
+            divided = self.placements.of_frame(number).kept.of_frame(number, self.region.frame_size)
+            kept, overlay = divided.in_scene, divided.overlay
+            if mattes is not None and self.shows_water:
+                waders = find_waders(stage.inside(divided.may_wade))
+                kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
+            kept = kept if overlay is None else np.maximum(kept, overlay.is_solid)
         added = added if added is not None and self.takes_added and added.any() else None
         own = self.region.masks[row] if self.region.has_slivers else None
-        return replace(
-            frame.passed_on(mask), front=kept, waders=waders, added=added, sampled_mask=own
-        )
+        frame = replace(frame.passed_on(mask), front=kept, waders=waders, overlay=overlay)
+        return replace(frame, added=added, sampled_mask=own)
 
     def run(self, stream: Stream, progress: Progress, first_window: int) -> Stream:
         frames = self.frames(stream)

@@ -103,6 +103,7 @@ class RegionSource:
             made.added,
             by_frame,
             made.has_slivers,
+            made.each_kept,
         )
 
 

@@ -1,9 +1,10 @@
 """Make the finished masks that a user asks for. Edits, exports, previews and the page's outline all do it here."""
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import reduce
 from itertools import repeat
+from typing import Literal
 
 import cv2
 import numpy as np
@@ -40,6 +41,19 @@ Spooling = Generator[MaskMade, None, MaskSpool]
 
 
 @dataclass(frozen=True, eq=False)
+class KeptMatte:
+    """The alpha of one thing that is kept, and the way in which it was named."""
+
+    alpha: MaskSpool
+    way: Literal["file", "object", "parts"]
+
+    @classmethod
+    def of(cls, text: str, alpha: MaskSpool) -> "KeptMatte":
+        request = MaskRequest.of_correction(text)
+        return cls(alpha, "file" if request.paths else "object" if request.object else "parts")
+
+
+@dataclass(frozen=True, eq=False)
 class ClipMasks:
     """The masks of all frames of a sound.
 
@@ -48,12 +62,14 @@ class ClipMasks:
         kept: alpha of what stays in front; None if nothing does.
         added: alpha of what was added; None if nothing was.
         has_slivers: whether the region has yet to be extended by :func:`up_to_kept`. Its samples do not depend on that.
+        each_kept: the mattes that ``kept`` unites.
     """
 
     region: Iterator[np.ndarray]
     kept: MaskSpool | None
     added: MaskSpool | None
     has_slivers: bool = False
+    each_kept: Sequence[KeptMatte] = ()
 
     def edited(self) -> Iterator[np.ndarray]:
         if self.kept is None:
@@ -120,16 +136,17 @@ class MaskMaker:
             edge = RegionConfig(feather=region.feather if region.explicit_feather else 0)
             masks = map(np.maximum, masks, refine_masks(added, edge, []))
             own.append(added)
-        mattes = yield from self.resolving([t for t in request.keep if t not in inherited], "keep")
+        each = yield from self._keeping([t for t in request.keep if t not in inherited])
         named = "" if by_frame or region.invert else request.region or ""
-        shared = yield from self.resolving(_without_parts(inherited, [named, *request.add]), "keep")
-        kept = _unite([*mattes, *(reduce(_release, own, matte) for matte in shared)])
+        shared = yield from self._keeping(_without_parts(inherited, [named, *request.add]))
+        each += [replace(matte, alpha=reduce(_release, own, matte.alpha)) for matte in shared]
+        kept = _unite([matte.alpha for matte in each])
         keeps_object = any(MaskRequest.of_correction(text).object for text in request.keep)
         if kept is None or not keeps_object or not (request.object or request.region):
-            return ClipMasks(masks, kept, added)
+            return ClipMasks(masks, kept, added, each_kept=each)
         if request.object or has_alpha(request.region or ""):
-            return ClipMasks(map(_without_kept, masks, kept), kept, added)
-        return ClipMasks(masks, kept, added, has_slivers=True)
+            return ClipMasks(map(_without_kept, masks, kept), kept, added, each_kept=each)
+        return ClipMasks(masks, kept, added, has_slivers=True, each_kept=each)
 
     def spooling(self, masks: Iterable[np.ndarray]) -> Spooling:
         spool = MaskSpool()
@@ -148,6 +165,12 @@ class MaskMaker:
                 request = MaskRequest.of_correction(text)
                 self.resolved[text, region] = yield from self._correction(request, region, option)
         return [matte for text in items if any((matte := self.resolved[text, region]).bounds)]
+
+    def _keeping(self, items: Sequence[str]) -> Generator[MaskMade, None, list[KeptMatte]]:
+        each = []
+        for text in items:
+            each += [KeptMatte.of(text, x) for x in (yield from self.resolving([text], "keep"))]
+        return each
 
     def _correction(self, request: MaskRequest, region: RegionConfig, option: str) -> Spooling:
         given = GivenMasks(self.clip, region, self.notes, option)

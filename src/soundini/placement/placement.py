@@ -6,7 +6,6 @@ from functools import cached_property
 from itertools import islice
 from typing import Any
 
-import cv2
 import numpy as np
 
 from soundini.base.boxes import Box
@@ -23,6 +22,7 @@ from soundini.kit.scene import Moment, Scene
 from soundini.kit.subject import portrait_share
 from soundini.kit.water import HAS_GROUND
 from soundini.masks.parts import BACKGROUND, has_alpha, names_in
+from soundini.placement.kept import KeptInShot
 from soundini.placement.plane import (
     CEILING,
     FLOOR,
@@ -212,13 +212,8 @@ class Placement:
         return bool(border.mean() > BACKDROP_BORDER and mask[plain].sum() > mask[~plain].sum())
 
     @cached_property
-    def still_kept(self) -> np.ndarray:
-        """1 where the matte of what is kept is the same at both ends of the shot, and 0 elsewhere."""
-        assert self.region.kept is not None
-        first, last = (self.region.kept[self.shot.first + n] for n in (0, len(self.shot) - 1))
-        changes = cv2.dilate(cv2.absdiff(first, last), np.ones((9, 9))) > 0
-        labels = cv2.connectedComponents((np.maximum(first, last) > 0).view(np.uint8))[1]
-        return (~np.isin(labels, [0, *np.unique(labels[changes])])).astype(np.float32)
+    def kept(self) -> KeptInShot:
+        return KeptInShot(self.footage, self.shot, self.region.each_kept)
 
     def find_stand_in(self, parts: tuple[str, ...]) -> StandIn | None:
         """Place a surface that belongs on some parts, if none of them was chosen for the shot. A user's region always counts."""

@@ -10,7 +10,7 @@ import numpy as np
 from soundini.base.boxes import Box
 from soundini.base.indexed import Indexed, Picked
 from soundini.base.resize import shrink
-from soundini.masks.requested import up_to_kept
+from soundini.masks.requested import KeptMatte, up_to_kept
 from soundini.masks.spool import MaskSpool
 
 
@@ -29,6 +29,7 @@ class Region:
         added: the matte of what was added to the region, if anything was. The masks include it.
         suited: those of ``chosen`` that each frame has.
         has_slivers: see :class:`~soundini.masks.requested.ClipMasks`.
+        each_kept: likewise. These always have all frames of the footage.
     """
 
     masks: Indexed[np.ndarray]
@@ -41,6 +42,7 @@ class Region:
     added: Indexed[np.ndarray] | None = None
     suited: Sequence[str] = ()
     has_slivers: bool = False
+    each_kept: Sequence[KeptMatte] = ()
 
     @classmethod
     def of_whole_frames(cls, count: int) -> Region:
@@ -48,7 +50,7 @@ class Region:
 
     @property
     def spools(self) -> list[MaskSpool]:
-        mattes = self.masks, self.kept, self.added
+        mattes = self.masks, self.kept, self.added, *(each.alpha for each in self.each_kept)
         return [each for each in mattes if isinstance(each, MaskSpool)]
 
     def select(self, frames: list[int]) -> Region:

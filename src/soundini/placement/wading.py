@@ -7,22 +7,15 @@ from soundini.kit.water import WADE
 from soundini.scene.figures import pieces
 from soundini.scene.legs import find_dry_part
 from soundini.scene.mattes import Mattes
-from soundini.scene.parts import FOREGROUND, total_share
+from soundini.scene.parts import total_share
 
 SPECK = 0.02
 """Share of what is kept below which a piece does not wade."""
 
 
-def find_waders(kept: np.ndarray, still: np.ndarray, mattes: Mattes) -> list[np.ndarray]:
-    """Return the alpha of each kept thing that stands in the picture, and so in water that is there.
-
-    Args:
-        still: where the matte is the same all through the shot. Unless a figure is seen there, that is a logo or a caption.
-    """
-    size = kept.shape[::-1]
-    is_overlay = shrink(still, size) * (1 - shrink(total_share(mattes.parts, *FOREGROUND), size))
-    found = pieces(kept > 0.02, SPECK)
-    return [kept * x for x in found if not x[-1].any() and is_overlay[x].mean() < 0.5]
+def find_waders(kept: np.ndarray) -> list[np.ndarray]:
+    """Return the alpha of each kept thing that stands in the picture, and so in water that is there."""
+    return [kept * x for x in pieces(kept > 0.02, SPECK) if not x[-1].any()]
 
 
 def bare_feet(kept: np.ndarray, waders: list[np.ndarray], mattes: Mattes) -> np.ndarray:
@@ -34,7 +27,7 @@ def bare_feet(kept: np.ndarray, waders: list[np.ndarray], mattes: Mattes) -> np.
         wet = alpha * np.clip((rows - level) / 3 + 1, 0, 1, dtype=np.float32)
         if _may_stoop(alpha, mattes):
             wet *= 1 - find_dry_part(alpha)
-        kept = kept - wet
+        kept = (kept - wet).clip(0)
     return kept
 
 

@@ -134,23 +134,25 @@ class Mattes:
 
     def levelled(self, stage: Stage) -> Mattes:
         """Turn them as the picture is turned for drawing."""
-        if stage.room == 1:
-            return self
+        return self if stage.room == 1 else replace(self.mapped(stage.levelled), flow=None)
 
-        def turned(figure: Figure) -> Figure:
-            alpha = stage.levelled(figure.alpha)
+    def mapped(self, change: Callable[[np.ndarray], np.ndarray]) -> Mattes:
+        """Change all fields but the flow by a function that takes any size. A figure's foot moves with its lowest row."""
+
+        def changed(figure: Figure) -> Figure:
+            alpha = change(figure.alpha)
             return replace(
                 figure, alpha=alpha, foot=figure.foot + lowest_row(alpha) - lowest_row(figure.alpha)
             )
 
         def outlines(names: tuple[str, ...]) -> np.ndarray | None:
-            upright = self.outlines and self.outlines(names)
-            return None if upright is None else stage.levelled(upright)
+            old = self.outlines and self.outlines(names)
+            return None if old is None else change(old)
 
-        parts = np.stack([stage.levelled(part) for part in self.parts])
-        figures = self.figures and tuple(map(turned, self.figures))
-        logits = None if self.ground_logits is None else stage.levelled(self.ground_logits)
-        return Mattes(parts, figures, self.outlines and outlines, ground_logits=logits)
+        parts = np.stack([change(part) for part in self.parts])
+        figures = self.figures and tuple(map(changed, self.figures))
+        logits = None if self.ground_logits is None else change(self.ground_logits)
+        return Mattes(parts, figures, self.outlines and outlines, self.flow, logits)
 
 
 class MatteSource(Protocol):

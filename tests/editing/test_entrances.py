@@ -109,7 +109,7 @@ def test_every_entrance_gives_the_same_mattes(tmp_path, monkeypatch):
         return seen[-1]
 
     monkeypatch.setattr(inputs.RegionSource, "reading", watched)
-    _, kept, added = wanted = mattes(by_command)
+    _, kept, added, *_ = wanted = mattes(by_command)
     assert kept[1, int(0.7 * size[0]), int(0.76 * size[1])] == kept[1, 2, 2] == 1
     assert 0.01 < added.mean() < 0.1
     entrances = (by_recipe, by_timeline, by_batch, by_edit_file, by_editor, by_http, by_comfyui)

@@ -59,9 +59,12 @@ def test_a_kept_mask_stays_in_front_of_every_way(models, how, hiss):
     assert np.abs(kept[~CORE] - FRAMES[-1, ~CORE].astype(int)).mean() > 1
 
 
-def test_what_is_kept_takes_the_light_of_the_edit():
+def test_a_kept_thing_that_moves_takes_the_light_of_the_edit():
+    Path("masks").mkdir()
+    for frame, shift in enumerate((-6, -3, 0)):
+        make.write_image(Path(f"masks/{frame}.png"), np.roll(DISC, shift, 1))
     editor = SoundEditor.from_pretrained()
-    plain, kept = (editor(FRAMES, effect="night", keep=x).frames[-1] for x in ((), "disc.png"))
+    plain, kept = (editor(FRAMES, effect="night", keep=x).frames[-1] for x in ((), "masks/"))
     around = (make.disc_mask(SIZE, 40) > 0.5) & (DISC == 0)
     light = plain[around].mean() / FRAMES[0, around].mean()
     assert light < 0.6

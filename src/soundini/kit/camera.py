@@ -9,6 +9,7 @@ from soundini.base.pixels import blur, grey, smoothstep
 from soundini.kit.scene import Scene
 
 GUST_SPEED = 450.0  # at which gusts cross the picture, units per second
+STRETCH = 0.2  # share by which bending may stretch or squeeze a picture; more would smear it
 TREE_HEIGHT = 0.25  # from which plants bend fully, picture heights
 SHAKE_PERIOD = 0.06  # seconds from one position of a shaking camera to the next
 ROLL_PERIOD = 0.11  # the same for its angle
@@ -126,6 +127,11 @@ def bent_plants(scene: Scene, distance: float) -> tuple[np.ndarray, np.ndarray]:
     gusts = scene.noise("gusts", 300 * scene.unit, passing, octaves=2)
     twigs = scene.noise("twigs", 30 * scene.unit, period=0.15, octaves=1)
     bend = blur(smoothstep(soft, 0.5, 0.9), 1) * blur(tall.clip(0, 1), 2) * gusts
+    shift = abs(distance) * scene.unit * bend * (0.75 + 0.5 * twigs)
+    shift[:, [0, -1]] = 0  # nothing was filmed beyond the border
+    slope = STRETCH * columns
+    shift = np.minimum.accumulate(shift - slope, 1) + slope
+    shift = np.minimum.accumulate((shift + slope)[:, ::-1], 1)[:, ::-1] - slope
     rows, columns = np.indices(scene.size, np.float32)
-    columns -= scene.enlarged(distance * scene.unit * bend * (0.75 + 0.5 * twigs))
+    columns -= scene.enlarged(np.copysign(shift, distance).astype(np.float32))
     return rows, columns

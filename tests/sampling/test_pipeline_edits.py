@@ -8,6 +8,7 @@ from functools import partial
 from itertools import pairwise, takewhile
 from unittest.mock import Mock
 
+import cv2
 import numpy as np
 import pytest
 import torch
@@ -264,6 +265,10 @@ def on_lawn(prepare, monkeypatch):
     return lambda heard_as, mask, **more: change_of(
         prepare([view()] * 9, heard_as, mask, 16, **more)
     )
+
+
+def let_nothing_fly(monkeypatch):
+    monkeypatch.setattr("soundini.editing.passes.with_flying", lambda drawn, *_: drawn)
 
 
 def test_a_figure_wades(on_lawn):
@@ -527,6 +532,15 @@ def test_directional_guidance_turns_the_frames_towards_the_change_of_sound(prepa
     assert distance(3000) < distance(0) - 0.02
 
 
+@pytest.mark.parametrize(("said", "acts"), [("sea", True), ("fire", True), ("drip", False)])
+def test_directional_guidance_acts_where_one_sound_swells(prepare, sound, said, acts):
+    noise = np.random.default_rng(0).normal(0, 0.1, 16_000) * np.repeat([0.2, 1], 8000)
+    make.write_sound(sound, np.float32(noise[None]), 16_000)
+    with prepare([STILL] * 7, said, sound__envelope="loudness") as edit:
+        steps = [x for x in edit.run(sources(edit)) if isinstance(x, StepDone)]
+    assert any(x.losses.get("directional") for x in steps) == acts
+
+
 def test_the_last_flames_before_another_sound_are_still_a_fire(prepare):
     with prepare([STILL] * 8, "0s:fire,0.5s:birdsong") as edit:
         samplers = (x.sampler for x in (edit.passes[0], *edit.passes[0].others))
@@ -696,7 +710,8 @@ def test_a_still_or_soft_picture_is_the_backdrop_of_a_close_up(on_lawn, prepare,
 
 
 @pytest.mark.parametrize("said", ["crowing", "cricket", "steam"])
-def test_without_a_sky_no_house_shows_through_a_soft_picture(on_lawn, prepare, said):
+def test_without_a_sky_no_house_shows_through_a_soft_picture(on_lawn, prepare, monkeypatch, said):
+    let_nothing_fly(monkeypatch)
     edited, frame = [], view().copy()
     for shift in (0, 4):
         frame[:36] = np.where((np.arange(128) + shift) % 8 < 4, 60, 190)[:, None]
@@ -770,7 +785,8 @@ def test_one_swatch_serves_all_takes_of_its_sound(prepare, samples, pack):
     assert len(samples) == 5
 
 
-def test_a_meadow_hides_feet_and_tints_nothing_else(on_lawn):
+def test_a_meadow_hides_feet_and_tints_nothing_else(on_lawn, monkeypatch):
+    let_nothing_fly(monkeypatch)
     change = np.abs(on_lawn("birdsong", {})[3])
     person = change[PERSON][:, 2:-2]
     assert person[-1].mean() > 10
@@ -818,6 +834,86 @@ def test_a_meadow_stays_on_its_ground_through_a_pan_and_a_seam_and_resumes(prepa
     before, after = whole[:-1, 48:88, 10:120], whole[1:, 48:88]
     panned, fixed = (np.abs(before - after[:, :, x : x + 110]).mean((1, 2, 3)) for x in (8, 10))
     assert (panned < 0.5 * fixed).all()
+
+
+@pytest.fixture
+def moved_by(on_lawn, prepare, sound):
+    """Edit two seconds of a still by a hiss with some gain in each quarter of a second."""
+
+    def edit(said, gains, mask=None, **settings):
+        noise = np.random.default_rng(0).normal(0, 0.1, 32_000) * np.repeat(gains, 4000)
+        make.write_sound(sound, np.float32(noise[None]), 16_000)
+        settings |= {"sound__envelope": "loudness", "effect__amount": 3}
+        return change_of(prepare([view()] * 24, said, mask or {}, 12, **settings))
+
+    return edit
+
+
+def steps_of(film):
+    return np.abs(np.diff(film, axis=0)).mean((1, 2, 3))
+
+
+GUST, KNOCK = [0.3] * 5 + [1] * 3, [0.3] * 6 + [1, 0.3]
+
+
+def test_plants_bend_with_a_gust_and_the_figure_among_them_stays(moved_by):
+    film = moved_by("horse", GUST)
+    steps = steps_of(film[:, 56:])
+    assert steps[19:].mean() > 2 * steps[11:14].mean() > 0
+    assert not film[(np.s_[:], *PERSON)][:, 2:28, 2:-2].any()
+
+
+@pytest.mark.parametrize("said", ["knock", "beep"])
+def test_what_trembles_or_pulses_rests_until_an_onset(moved_by, said):
+    steps = steps_of(moved_by(said, KNOCK)[:, 56:])
+    assert steps[17:19].max() > 1 > 10 * steps[13:16].max()
+
+
+def test_parquet_that_is_still_does_not_move(moved_by):
+    assert steps_of(moved_by("creak", KNOCK)[:, 56:])[13:].max() < 0.1
+
+
+@pytest.mark.parametrize("said", ["birdsong", "wind", "cricket"])
+def test_what_flies_shows_the_source_but_stays_in_a_region(on_lawn, prepare, monkeypatch, said):
+    def edit(mask):
+        return change_of(prepare([cv2.resize(view(), None, fx=3, fy=3)] * 3, said, mask))
+
+    flying, boxed = edit({}), edit({"box": "200,120,150,80"})
+    let_nothing_fly(monkeypatch)
+    added = np.abs(flying - edit({})).max(3)
+    assert 0.0005 < (added > 30).mean() < 0.1
+    assert np.median(added) < 5, "the effect's light and dust are not drawn"
+    assert not boxed[:, :100].any()
+
+
+@pytest.mark.parametrize("said", ["sea", "fire", "eruption"])
+def test_a_job_that_began_without_a_push_ends_without_one(
+    on_lawn, prepare, sound, tmp_path, monkeypatch, said
+):
+    noise = np.random.default_rng(0).normal(0, 0.1, 16_000) * np.repeat([0.2, 1], 8000)
+    make.write_sound(sound, np.float32(noise[None]), 16_000)
+    prepared = partial(prepare, [view()] * 8, said, {}, sound__envelope="loudness")
+    pushed = change_of(prepared())
+    with monkeypatch.context() as earlier:
+        earlier.setattr("soundini.sampling.pipeline.plan.Push.of", lambda *_: None)
+        with prepared() as edit, Job.create(edit, tmp_path / "job") as job:
+            whole = frames_in(edit.run(sources(edit)))
+            assert (whole - sources(edit) != pushed).any()
+            with closing(job.run(edit, 0)) as events:
+                next(x for x in events if isinstance(x, FrameDone))
+            earlier.undo()
+            rest = frames_in(job.run(finish(job.preparing(pack=edit.pack))))
+    np.testing.assert_array_equal(rest, whole)
+
+
+def test_billboards_bend_from_their_roots():
+    plants, plane = Billboards(make.texture(64, 64, 0) / np.float32(255)), np.diag([1, 1, 60.0])
+    columns = np.indices((120, 120), np.float32)[1, ..., None].repeat(3, 2)
+    upright, bent = (plants.bend(columns, plane, lambda at, x=x: x + 0 * at[0]) for x in (0, 0.4))
+    assert upright == pytest.approx(columns, abs=0.01)
+    shifts = (columns - bent)[20:-20, 20:-20, 0]
+    assert np.median(shifts) > 2
+    assert np.median(np.diff(shifts, axis=0)) == pytest.approx(-0.4, abs=0.05)
 
 
 def test_billboards_shrink_with_distance_and_stand_upright():

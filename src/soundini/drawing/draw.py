@@ -62,6 +62,7 @@ class Drawing:
         velocities: of the thing that the region is, if it is one, see :func:`velocities_of`.
         fades: how much of the drawing is shown, by the number of each frame in which that is less than all.
         placements: without them, each frame alone decides which figures stand in front of a region.
+        instead: what is drawn in place of some effects, by their names.
     """
 
     recipe: Recipe
@@ -71,6 +72,7 @@ class Drawing:
     velocities: Mapping[int, tuple[float, float]] = field(default_factory=dict)
     fades: Mapping[int, float] = field(default_factory=dict)
     placements: Placements | None = None
+    instead: Mapping[str, Effect] = field(default_factory=dict)
 
     @property
     def size(self) -> tuple[int, int]:
@@ -162,10 +164,10 @@ class Drawing:
         strength = float(cue.strength[0])
         takes = [
             Take(
-                self._in_its_look(effect),
+                drawn := self.instead.get(effect.name) or self._in_its_look(effect),
                 self.settings[effect.name],
                 amount,
-                self._moments(cue, column, effect.strikes),
+                self._moments(cue, column, drawn.strikes),
             )
             for column, effect in cue.effects.items()
             if (amount := strength * float(cue.shares[0, column])) >= SMALLEST_AMOUNT

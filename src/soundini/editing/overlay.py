@@ -12,14 +12,18 @@ from soundini.cues.sheet import Cues, shown_classes, write_cues
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Stream
+from soundini.effects.birds import BirdSettings, birds, draw_flying_birds
+from soundini.effects.gust import GustSettings, draw_flying_leaves, gust
+from soundini.effects.night import draw_fireflies, night
 from soundini.effects.rain import RainSettings, rain
 from soundini.effects.underwater import UnderwaterSettings, underwater
 from soundini.errors import Message
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.looks import treatments_of
 from soundini.placement.placement import Placements
 from soundini.sampling.windows.plan import Kind
 from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.dynamics import last_heard
+from soundini.soundtrack.dynamics import LASTING, Dynamics, last_heard
 from soundini.soundtrack.hearing import Classes, SoundTrack, is_drawn
 from soundini.soundtrack.names import DRAWN_WORDS, mentions
 
@@ -32,6 +36,18 @@ _PARTLY_DRAWN = {
     ),
 }
 _OVER_SAMPLED = {rain.name: RainSettings(wetness=0), underwater.name: UnderwaterSettings(murk=0.3)}
+_FLYING = {
+    birds.name: replace(birds, draw=draw_flying_birds),
+    gust.name: replace(gust, draw=draw_flying_leaves),
+    night.name: replace(night, draw=draw_fireflies, strikes=True),
+}
+"""What flies over the sampled picture of a row with one of these effects, and shows where its sound comes from."""
+_SUBDUED = {
+    birds.name: BirdSettings(density=0.55),
+    gust.name: GustSettings(leaves=0.7, color="#b08c46"),
+}
+_LULL, _GUST_PACE = 0.15, 0.6
+"""Share of the leaves that fly in a lull, and their usual speed relative to that in the effect."""
 
 
 def find_drawn(track: SoundTrack, recipe: Recipe) -> Classes:
@@ -66,6 +82,15 @@ def with_bubbles(drawn: Classes, kinds: Sequence[Kind]) -> Classes:
     )
 
 
+def with_flying(drawn: Classes, dynamics: Dynamics, kinds: Sequence[Kind]) -> Classes:
+    """Add the effects of which only what flies is drawn. A thing that takes a texture gets none."""
+    is_scene = np.isin(treatments_of(dynamics.look), LASTING) & (np.array(kinds) != "coat")
+    effects = np.where(is_scene, [getattr(look, "effect", "") for look in dynamics.look], "")
+    names = [x for x in _FLYING if dynamics.push and x in effects and x not in drawn.names]
+    shares = np.column_stack([drawn.shares, *(effects == name for name in names)])
+    return Classes((*drawn.names, *names), shares)
+
+
 def as_only_drawn(track: SoundTrack, recipe: Recipe) -> SoundTrack | None:
     """Return the track whose effects replace a sampled edit, or None if anything is left to sample."""
     drawn = find_drawn(track, recipe)
@@ -89,14 +114,37 @@ def cue_overlay(
 ) -> Cues:
     """Write the cue sheet of what is drawn, for the frames in which the sampled edit has any strength."""
     everywhere = replace(drawn, shares=np.ones_like(drawn.shares))
-    cues = write_cues(placements, everywhere, driver, placements.first.recipe)
+    striking = [_FLYING[name] for name in drawn.names if name in _FLYING]
+    cues = write_cues(placements, everywhere, driver, placements.first.recipe, striking)
     is_shown = drawn.shares.any(1) & (strength > 0)
     return replace(cues, shares=drawn.shares, strength=cues.strength * is_shown)
 
 
-def draw_overlay(stream: Stream, cues: Cues, placements: Placements) -> Stream:
-    """Draw over the sampled frames. Rain leaves the ground as it is, since its puddles are sampled."""
-    recipe, size = placements.first.recipe, placements.region.frame_size
+def cue_flying(cues: Cues, names: Sequence[str], dynamics: Dynamics) -> Cues:
+    """Let what flies last as long as its picture. More leaves fly, and faster, the harder the wind pushes."""
+    strength, positions = cues.strength.copy(), cues.positions.copy()
+    for column in map(cues.names.index, names):
+        amount = dynamics.held
+        if cues.names[column] == gust.name:
+            amount = amount * np.interp(dynamics.force, (-1, 1), (_LULL, 1))
+            positions[:, column] = _GUST_PACE * np.outer(dynamics.clock, cues.velocities[column])
+        strength = np.where(cues.shares[:, column] > 0, amount, strength)
+    return replace(cues, strength=strength.astype(np.float32), positions=positions)
+
+
+def draw_overlay(
+    stream: Stream, cues: Cues, placements: Placements, whole: Sequence[str]
+) -> Stream:
+    """Draw over the sampled frames. Rain leaves the ground as it is, since its puddles are sampled.
+
+    Args:
+        whole: the effects that are drawn in full. Of the others, only what flies is drawn, and it stays in the user's region.
+    """
+    first, size = placements.first, placements.region.frame_size
+    flying = {name: _FLYING[name] for name in cues.names if name not in whole}
     settings = effect_settings(cues.effects.values(), {}) | _OVER_SAMPLED
-    everywhere = placements.first.spills and not recipe.region.invert
-    return Drawing(recipe, settings, size, size).run_over(stream, cues, everywhere=everywhere)
+    settings |= {name: _SUBDUED[name] for name in _SUBDUED.keys() & flying}
+    everywhere = first.spills and not first.recipe.region.invert
+    everywhere = everywhere and bool(whole or not first.is_given)
+    drawing = Drawing(first.recipe, settings, size, size, instead=flying)
+    return drawing.run_over(stream, cues, everywhere=everywhere)

@@ -22,10 +22,12 @@ from soundini.drawing.stream import Frame, Stream
 from soundini.editing.method import PassMethod, choose_method
 from soundini.editing.overlay import (
     as_only_drawn,
+    cue_flying,
     cue_overlay,
     draw_overlay,
     find_drawn,
     with_bubbles,
+    with_flying,
 )
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
@@ -281,7 +283,7 @@ class Pass:
 
     def run_overlay(self, stream: Stream) -> Stream:
         assert self.overlay
-        return draw_overlay(self.frames(stream), self.overlay, self.placements)
+        return draw_overlay(self.frames(stream), self.overlay, self.placements, self.unsampled)
 
     def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
         """Look at the source of its frames, and find the mattes of those that are wanted."""
@@ -419,15 +421,18 @@ def _with_overlay(one: Pass) -> Pass:
     )
     if not (is_needed and one.recipe.effect.has("drawn_rain")):
         return one
-    drawn = find_drawn(one.track, one.recipe)
-    if one.scene_sampler:
-        drawn = with_bubbles(drawn, one.scene_sampler.entry_kinds)
+    drawn = whole = find_drawn(one.track, one.recipe)
+    if sampler := one.scene_sampler:
+        whole = with_bubbles(drawn, sampler.entry_kinds)
+        drawn = with_flying(whole, sampler.dynamics, sampler.entry_kinds)
     if not (one.cues.strength @ drawn.shares).any() or (
         one.region.is_object and drawn.names == ("rain",)
     ):
         return one
     overlay = cue_overlay(drawn, one.placements, one.driver, one.cues.strength)
-    return replace(one, overlay=overlay, unsampled=drawn.names)
+    if sampler:
+        overlay = cue_flying(overlay, drawn.names[len(whole.names) :], sampler.dynamics)
+    return replace(one, overlay=overlay, unsampled=whole.names)
 
 
 def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:

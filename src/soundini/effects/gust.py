@@ -5,7 +5,7 @@ from typing import Literal
 import numpy as np
 
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, effect, recolor, smoothstep
-from soundini.kit.fragments import Sheet, ambient, leaves, thing_unit, wrapped
+from soundini.kit.fragments import Sheet, ambient, background_defocus, leaves, thing_unit, wrapped
 from soundini.kit.ground import nearness
 from soundini.kit.volumes import steady
 
@@ -22,6 +22,7 @@ BEND = 34.0  # of tree tops, units
 LAYERS = ((130, 5.5, 0.5, 1), (36, 15.0, 0.95, 1.5), (3.5, 42.0, 1.9, 7))
 """Leaves from far to near: their number in a square picture, half their length, their speed, and their blur."""
 SHUTTER = 0.007  # seconds of their way over which leaves are blurred
+FILMED = (0.8, 0.014)  # their size and that shutter over a sampled picture
 SPEED = 1.25  # picture heights a second
 
 
@@ -61,6 +62,13 @@ def gust(scene: Scene[GustSettings], canvas: Canvas) -> None:
         _draw_leaves(canvas, scene, layer, way)
 
 
+def draw_flying_leaves(scene: Scene[GustSettings], canvas: Canvas) -> None:
+    """Draw only leaves: small ones, blurred as a camera would film them."""
+    canvas.amount = scene.amount
+    for layer in (0, 1):
+        _draw_leaves(canvas, scene, layer, 1, *FILMED)
+
+
 def _dust(scene: Scene, way: int) -> np.ndarray:
     """Return the opacity of dust that comes in clouds and thin streamers, most of it low over the ground."""
     unit = scene.unit
@@ -74,7 +82,9 @@ def _dust(scene: Scene, way: int) -> np.ndarray:
     return low * smoothstep(clouds, 0.2, 0.8) * (0.4 + 0.45 * smoothstep(wisps, 0.3, 0.85))
 
 
-def _draw_leaves(canvas: Canvas, scene: Scene, layer: int, way: int) -> None:
+def _draw_leaves(
+    canvas: Canvas, scene: Scene, layer: int, way: int, scale: float = 1.0, shutter: float = SHUTTER
+) -> None:
     """Draw a layer of leaves that loop and tumble. The farthest fly behind people."""
     number, length, speed, soft = LAYERS[layer]
     height, width = scene.size
@@ -95,10 +105,10 @@ def _draw_leaves(canvas: Canvas, scene: Scene, layer: int, way: int) -> None:
     grown = np.clip((wanted - np.arange(len(random))) / (0.2 * wanted + 0.5), 0, 1)
     flip = (5 + 9 * spin) * time + 20 * phase
     turn = way * (9 * pace - 3) * time + 30 * phase
-    halves, lit = leaves(length * unit * (0.6 + 0.7 * size) * grown, flip, turn)
+    halves, lit = leaves(scale * length * unit * (0.6 + 0.7 * size) * grown, flip, turn)
     palette = recolor(np.array(PALETTE), AUTUMN, scene.settings.color, glows=False) * ambient(scene)
     colors = lit[..., None] * palette[(kind * len(palette)).astype(int)]
     outlines = wrapped(scene, points, margin)[:, None] + halves
-    smear = soft * unit * (1 + 1j) + SHUTTER * SPEED * speed * height
-    visible = None if layer else scene.behind(0)
-    Sheet(scene, smear=smear).fill(outlines, colors).lay_over(canvas.picture, visible)
+    smear = soft * unit * (1 + 1j) + shutter * SPEED * speed * height
+    visible, defocus = (None, 0.0) if layer else (scene.behind(0), background_defocus(scene))
+    Sheet(scene, defocus, smear).fill(outlines, colors).lay_over(canvas.picture, visible)

@@ -1,5 +1,6 @@
 """Night: moonlight, stars and fireflies."""
 
+import math
 from collections.abc import Iterator
 
 import numpy as np
@@ -28,6 +29,10 @@ FAR = (55, 1.2)  # fireflies in a square of the frame's height, and their radius
 NEAR = (12, 2.3)
 WANDER = 26.0  # units
 BLINK = 2.2  # seconds from one glow of a firefly to its next
+ANSWER, ANSWER_FADES = (
+    0.8,
+    0.2,
+)  # their gain at an onset, and the seconds in which it falls to a third
 HALOS = ((3.5, 5), (5.0, 16))
 
 
@@ -64,7 +69,19 @@ def night(scene: Scene[NightSettings], canvas: Canvas) -> Iterator[Layer]:
     if scene.sites and settings.moon:
         row, column = (scene.size[0] * np.array(scene.sites) + scene.moment.camera[::-1]).tolist()
         moon(scene, canvas, row, column, settings.moon)
-    flies = (_fireflies(scene, "far", *FAR) + _fireflies(scene, "near", *NEAR)) * scene.behind(0)
+    _light_fireflies(scene, canvas, 1.0)
+
+
+def draw_fireflies(scene: Scene[NightSettings], canvas: Canvas) -> None:
+    """Draw only the fireflies. They glow brighter at each onset."""
+    canvas.amount = darkness(scene.amount)
+    _light_fireflies(scene, canvas, 1 + ANSWER * math.exp(-scene.moment.age / ANSWER_FADES))
+
+
+def _light_fireflies(scene: Scene[NightSettings], canvas: Canvas, gain: float) -> None:
+    settings = scene.settings
+    flies = _fireflies(scene, "far", *FAR) + _fireflies(scene, "near", *NEAR)
+    flies *= gain * scene.behind(0)
     around = glow(scene, flies, ((30, 34),))
     illuminate(scene, canvas, tint(around, canvas.amount * rgb(settings.color)))
     canvas.light(flies + scene.enlarged(glow(scene, flies, HALOS)), settings.color)

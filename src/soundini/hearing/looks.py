@@ -76,6 +76,11 @@ def floods(look: Look) -> bool:
     return look.treatment == "water"
 
 
+def only_ripples(look: Look) -> bool:
+    """Return whether it stays calm however loud its sound is, as a pond does."""
+    return look.motion == MOTIONS["ripple"]
+
+
 def submerges(look: Look) -> bool:
     """Return whether it is a view under water."""
     return look.treatment == "underwater" or (

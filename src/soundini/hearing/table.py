@@ -45,12 +45,14 @@ class MaterialMotion:
         ripple: amplitude in tiles and frequency in Hz of the waves that stir it.
         rises: how far it reaches above a region that lets it spread, as a fraction of the region's size.
         is_upright: whether it stands on the ground, as plants and heaps do, and does not lie flat.
+        jolt: how far an onset shifts all of it, in tiles.
     """
 
     velocity: tuple[float, float] = (0.0, 0.0)
     ripple: tuple[float, float] = (0.0, 0.0)
     rises: float = 0.0
     is_upright: bool = False
+    jolt: float = 0.0
 
 
 MOTIONS = {
@@ -70,7 +72,7 @@ MOTIONS = {
     "surge": MaterialMotion((0.02, 0.1), (0.006, 0.7)),
     "sway": MaterialMotion(ripple=(0.0015, 0.5), is_upright=True),
     "swirl": MaterialMotion((0.03, 0.0), (0.012, 0.4)),
-    "tremble": MaterialMotion(ripple=(0.001, 6.0)),
+    "tremble": MaterialMotion(jolt=0.012),
     "trickle": MaterialMotion((0.0, 0.02), (0.001, 0.6)),
     "turn": MaterialMotion((0.006, 0.0)),
     "waft": MaterialMotion((0.06, -0.01), (0.005, 0.25)),

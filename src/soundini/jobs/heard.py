@@ -15,10 +15,11 @@ from soundini.hearing.table import Look, SoundClass
 from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.dynamics import Dynamics
 from soundini.soundtrack.hearing import Classes
+from soundini.soundtrack.push import Push
 from soundini.soundtrack.stems import Stem
 
 _CLASSES = ("predicted_effects", "predicted_classes", "chosen_effects", "chosen_classes")
-_CURVES = tuple(each.name for each in fields(Dynamics) if each.name not in ("look", "flowing"))
+_CURVES = tuple(x.name for x in fields(Dynamics) if x.name not in ("look", "flowing", "push"))
 _TABLE, _LOOKS = TypeAdapter(dict[str, SoundClass]), TypeAdapter(list[SoundClass | Look])
 _FLOWING = TypeAdapter(list[Flowing])
 _DAMAGED = (FileNotFoundError, NotADirectoryError, LookupError, TypeError, ValueError)
@@ -103,6 +104,7 @@ def _of_sampler(one: Pass) -> _Stored:
     arrays |= {name: getattr(dynamics, name) for name in _CURVES}
     arrays |= {"look": np.array([*map(numbers.get, dynamics.look)]), "overlaid": sampler.overlaid}
     arrays |= vars(sampler.stem) if sampler.stem else {}
+    arrays |= vars(dynamics.push) if dynamics.push else {}
     return arrays, {
         "looks": _LOOKS.dump_python([*numbers], mode="json", by_alias=True),
         "flowing": _FLOWING.dump_python([*dynamics.flowing], mode="json"),
@@ -120,6 +122,7 @@ def _restored(one: Pass, arrays: dict[str, np.ndarray], facts: dict[str, Any]) -
         **{name: arrays[name] for name in _CURVES},
         look=np.fromiter(_LOOKS.validate_python(facts["looks"]), object)[arrays["look"]],
         flowing=np.fromiter(_FLOWING.validate_python(facts["flowing"]), object),
+        push=Push(*(arrays[each.name] for each in fields(Push))) if "force" in arrays else None,
     )
     shown = {"dynamics": dynamics, "entry_kinds": facts["kinds"], "overlaid": arrays["overlaid"]}
     return replace(one, sampler=replace(one.scene_sampler, embeds=embeds, **shown))

@@ -6,8 +6,9 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
-from soundini.base.pixels import blur
+from soundini.base.pixels import blur, grey
 from soundini.kit.scene import Scene
+from soundini.scene.stock import defocus_of
 
 SUBPIXEL_BITS = 3
 FOCUS_PIXELS = 2.0  # blur in a sheet's own pixels, from which it is drawn at a smaller size
@@ -28,6 +29,11 @@ def ambient(scene: Scene) -> np.ndarray:
     """Return the light that falls on things in the air: about white on a usual day, darker at dusk and in rooms."""
     mean = scene.picture[::8, ::8].mean((0, 1)) + 0.02
     return (1 - CAST + CAST * mean / mean.mean()) * min(1.05, 0.2 + 0.8 * scene.brightness)
+
+
+def background_defocus(scene: Scene) -> float:
+    """Return how blurred the footage is behind its figures, in units."""
+    return defocus_of(grey(scene.layers.picture), 1 - scene.layers.front) / scene.unit
 
 
 def thing_unit(scene: Scene) -> float:

@@ -178,17 +178,22 @@ def _fields(
     x, y = np.meshgrid(columns, rows)
     *projected, depth = np.tensordot(homography, [x, y, np.ones_like(x)], 1)
     fixed = projected / np.maximum(depth, NEAREST_TO_HORIZON * np.abs(depth).max())
-    ripples = [
-        _wave(fixed, flowing.ripple * amplitude, along, across, speed * flowing.phase)
-        for amplitude, along, across, speed in RIPPLES
-    ]
     uv = fixed - np.reshape(flowing.travel, (2, 1, 1))
-    uv += [ripples[0] + ripples[1], ripples[2] + ripples[3]]
+    uv += ripples_of(fixed, flowing)
     patch = sum(_wave(uv, *wave, 0) for wave in PATCHES)
     footprint = np.sqrt(np.square(np.gradient(uv, axis=(1, 2))).sum(1).max(0)) / step
     # Whole tiles make no difference, and float32 would be too coarse after a long way.
     near = uv - np.floor(uv.mean((1, 2), keepdims=True))
     return np.array([*near, patch, footprint], np.float32)
+
+
+def ripples_of(places: np.ndarray, flowing: Flowing) -> np.ndarray:
+    """Return how far the waves that stir a material move some of its places, both ``[2, ...]`` in tiles."""
+    waves = [
+        _wave(places, flowing.ripple * amplitude, along, across, speed * flowing.phase)
+        for amplitude, along, across, speed in RIPPLES
+    ]
+    return np.array([waves[0] + waves[1], waves[2] + waves[3]])
 
 
 def _wave(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from typing import NamedTuple
 
 import numpy as np
@@ -18,6 +18,7 @@ from soundini.soundtrack.dynamics import (
     limit_rise,
     may_linger,
 )
+from soundini.soundtrack.push import Push
 from soundini.soundtrack.strikes import hit_ages
 
 COVERED = 0.7
@@ -68,7 +69,14 @@ class MaterialCourse:
         if may_linger(driver):
             cover = limit_rise(cover, cues.times)
         turns = turns_of([names[int(row)] for row in before], cover, cues.times)
-        flowing = shown[before].flowing(cues.times, speed)
+        push = Push.of(driver, cues.times)
+        jolts = push.jolts * [[min(speed, 1) * x.motion.jolt] for x in shown[before].by_frame]
+        flowing = [
+            replace(each, travel=(each.travel[0] + right, each.travel[1] + down))
+            for each, (right, down) in zip(
+                shown[before].flowing(push.clock, speed), jolts.tolist(), strict=True
+            )
+        ]
         return cls(
             np.fromiter(turns, object),
             np.fromiter(flowing, object),

@@ -103,7 +103,7 @@ def envelope(
     rise = np.maximum(np.diff(strength, prepend=0.0), 0)
     strength = strength**curve if kind == "loudness" else rise
     hop_seconds = HOP / sound.sample_rate
-    strength = _attack_release(strength, hop_seconds, attack, release)
+    strength = attack_release(strength, hop_seconds, attack, release)
     if kind == "onset":  # a sudden rise lasts for a single hop, which the follower reduces
         strength = strength / max(strength.max(), 1e-9)
     strength = np.where(audible, np.maximum(strength, floor), strength)
@@ -115,7 +115,7 @@ def _decibels(levels: np.ndarray, reference: float) -> np.ndarray:
     return 20 * np.log10(np.maximum(levels, 1e-9) / reference)
 
 
-def _attack_release(values: np.ndarray, step: float, attack: float, release: float) -> np.ndarray:
+def attack_release(values: np.ndarray, step: float, attack: float, release: float) -> np.ndarray:
     """Smooth values with a one-pole filter that has one time up and another one down."""
     up = np.exp(-step / attack) if attack > 0 else 0.0
     down = np.exp(-step / release) if release > 0 else 0.0

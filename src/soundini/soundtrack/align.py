@@ -213,6 +213,11 @@ class AlignedSound:
             return self.loudness[0]
         return self._within_its_time(self._along_frames(self._ducked))
 
+    @property
+    def recording(self) -> Sound:
+        """The recording around the frames, before the gain. Speech and microphone noise over it are turned down."""
+        return self._ducked or self._context()
+
     @cached_property
     def _noises(self) -> tuple[np.ndarray | None, MicrophoneNoise]:
         """The gains that turn speech down in :meth:`_context`, and the microphone noise in it."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -15,6 +15,7 @@ from soundini.hearing.looks import ShownLooks, normalised, treatments_of
 from soundini.kit.effect import Effect
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.push import Push
 from soundini.soundtrack.strikes import (
     FAINT,
     FULL_AFTER,
@@ -65,6 +66,7 @@ class Dynamics:
         peak: the highest level since then.
         smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
         flowing: the :class:`~soundini.hearing.looks.Flowing` of a surface.
+        push: None where the sound moves nothing: in keyframes, with the paper's packs, and in jobs that began without it.
     """
 
     times: np.ndarray
@@ -78,6 +80,7 @@ class Dynamics:
     peak: np.ndarray
     smoke: np.ndarray
     flowing: np.ndarray
+    push: Push | None = None
 
     @classmethod
     def of(
@@ -90,6 +93,7 @@ class Dynamics:
         ages: np.ndarray | None,
         speed: float,
         attack: float = FULL_AFTER,
+        push: Push | None = None,
     ) -> Dynamics:
         """Follow a sound.
 
@@ -129,11 +133,12 @@ class Dynamics:
             np.where(strikes, ages, age),
             peak,
             smoke,
-            np.fromiter(shown.flowing(starts, speed), object),
+            np.fromiter(shown.flowing(push.clock if push else starts, speed), object),
+            push,
         )
 
     def __getitem__(self, rows: slice | list[int]) -> Dynamics:
-        return Dynamics(*(getattr(self, field.name)[rows] for field in fields(self)))
+        return replace(self, **{n: x[rows] for n, x in vars(self).items() if x is not None})
 
     def ease_lasting(self, driver: AlignedSound) -> Dynamics:
         """Let still and soft pictures last through pauses, and grow slowly. A curve that the user drew stays as it is."""
@@ -146,6 +151,16 @@ class Dynamics:
     def travel(self) -> np.ndarray:
         """How far the picture has moved by itself (right, down), in sizes of the region, ``[T, 2]``."""
         return np.array([each.travel for each in self.flowing])
+
+    @property
+    def force(self) -> np.ndarray:
+        """How hard the sound pushes, from -1 to 1."""
+        return self.push.force if self.push else np.zeros(len(self.times))
+
+    @property
+    def clock(self) -> np.ndarray:
+        """The seconds for which the picture has moved."""
+        return self.push.clock if self.push else self.times
 
     @property
     def intensity(self) -> np.ndarray:

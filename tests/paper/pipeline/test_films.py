@@ -17,12 +17,15 @@ from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.loop.footprint import Footprint
 from soundini.paper.pipeline import memory, timeline
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
-from soundini.paper.pipeline.motion import SPEED, add_own_motion, find_cuts
+from soundini.paper.pipeline.motion import add_own_motion, find_cuts
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.sound import hear_audio, make_timeline
+from soundini.paper.pipeline.sparks import with_sparks
 from soundini.paper.pipeline.stages import plan_stages
 from soundini.paper.pipeline.temporal import TemporalAids
+from soundini.paper.pipeline.timeline import TILE
 from soundini.sampling.packs import load_pack
 from soundini.scene.parts import PARTS
 
@@ -196,7 +199,7 @@ def test_flames_rise_and_water_travels_alike_at_any_rate(pipe, hear, kind, sign)
         motion = add_own_motion(FlowPairs.still(start.matte[1:]), start.matte, start.timeline)
         speeds.append(sign * float(motion.flow_fwd[:, 1, 34, 48].sum()))
     assert speeds[0] == pytest.approx(speeds[1], rel=0.1)
-    assert speeds[0] > 0.5 * SPEED * MOTIONS["surge"].velocity[1] * start.matte[0].sum() ** 0.5
+    assert speeds[0] > 0.5 * TILE * MOTIONS["surge"].velocity[1] * start.matte[0].sum() ** 0.5
 
 
 def test_an_explosion_waits_for_its_bang_and_expands(pipe, hear):
@@ -293,3 +296,51 @@ def test_still_and_soft_pictures_take_more_steps_unless_they_are_given(
         callback_on_step_end=lambda *x: widths.append(x[3]["latents"].shape[3]),
     )
     assert (len(widths), len(set(widths))) == (steps, 3)
+
+
+def swelling():
+    """Return a sound whose second second is 14 dB louder than its first and its third."""
+    samples = hiss().samples
+    samples[:, RATE : 2 * RATE] *= 5
+    return Sound(samples, RATE)
+
+
+def test_loud_water_starts_from_foam_and_travels_faster(pipe, monkeypatch):
+    monkeypatch.setitem(SHOWN, "water", read_table()["Waves, surf"])
+    start, _ = start_of(pipe, swelling(), 8, 16)
+    soft, loud = ((start.frames[i].amin(0) > 0.4) * start.matte[i, 0] for i in (5, 13))
+    assert soft.sum() < 1 < 0.08 * start.matte[13].sum() < loud.sum()
+    ways = np.linalg.norm(np.diff(start.timeline.sound.travel, axis=0), axis=1)
+    assert ways[13] > 3 * ways[5]
+
+
+def test_a_fire_flares_and_throws_sparks_at_its_onset(pipe, hear):
+    hear("fire")
+    pipe.config = pipe.config.replace(padding_mask_crop=None)
+    start, _ = start_of(pipe, swelling(), 8, 16)
+    calm = replace(start.timeline, sound=replace(start.timeline.sound, push=None))
+    unpushed = heat_of(torch.from_numpy(BOX).float().expand(16, 1, -1, -1), calm, 0, moves=True)
+    areas, usual = ((x > 0.3).sum((1, 2, 3)) for x in (start.heat, unpushed))
+    assert areas[13] / areas[5] > 1.5 * usual[13] / usual[5]
+    dark = -torch.ones_like(start.frames)
+    sparks = (with_sparks(dark, start.heat, start.timeline) > 0).sum((1, 2, 3))
+    assert sparks[:8].sum() == 0 < sparks[8:10].min()
+
+
+def test_a_drip_makes_a_ring_that_spreads(pipe, monkeypatch):
+    monkeypatch.setitem(SHOWN, "water", read_table()["Drip"])
+    start, _ = start_of(pipe, swelling(), 8, 16)
+    rings = start.grade(0 * start.frames) - start.grade(0 * start.frames)[0]
+    widths = (rings.abs().amax((1, 2)) > 0.02).sum(1)
+    assert widths[:8].sum() == 0 < widths[8] < widths[10] < widths[12]
+
+
+def test_without_natural_motion_the_sound_moves_nothing(pipe):
+    pipe.config = pipe.config.replace(natural_motion=False)
+    assert timeline_of(pipe, swelling(), 8, 16).sound.push is None
+
+
+def test_a_caller_may_wrap_the_pipeline_in_autocast(pipe, monkeypatch):
+    monkeypatch.setitem(SHOWN, "water", replace(SHOWN["water"], colour=()))
+    with torch.autocast("cpu"):
+        assert (film(pipe) != STILL).any()

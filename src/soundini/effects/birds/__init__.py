@@ -16,7 +16,7 @@ from soundini.kit import (
     smoothstep,
 )
 from soundini.kit.action import recent_strikes
-from soundini.kit.fragments import Sheet
+from soundini.kit.fragments import Sheet, ambient, background_defocus
 from soundini.kit.light import SMALL_SKY, far_backdrop, open_place, open_rows, sunrise
 from soundini.kit.volumes import steady
 
@@ -27,6 +27,7 @@ BRIGHT = 0.55  # light of a background on which white birds would be lost
 FLOCK = 20  # birds in a square of the frame's height
 WINGS = (8.0, 21.0)  # length at the farthest and at the nearest bird of the flock, units
 SPEED = 7.0  # wing lengths per second
+SMEAR = 2.5 + 2.5j  # units by which their flight and their wings blur them
 BEATS = 3.4  # per second
 STARTLED = 5  # birds at each call
 STARTLED_WINGS = (22.0, 44.0)
@@ -61,15 +62,22 @@ def _plumage(shot: Shot) -> list[tuple[float, float, float]]:
 def birds(scene: Scene[BirdSettings], canvas: Canvas) -> None:
     """Send a flock through the morning light, and startle birds at every loud call."""
     sunlight = scene.settings.sunlight
-    amount = canvas.amount = steady(scene.amount)
+    canvas.amount = steady(scene.amount)
     canvas.grade(gain=1 + sunlight * rgb((0.0, -0.1, -0.22)), contrast=1.1)
-    color = rgb(scene.sites)
-    sheet = Sheet(scene, defocus=0.4 + scene.close_up)
+    draw_flying_birds(scene, canvas)
+    canvas.light(sunlight * min(1.0, 0.4 + 0.6 * scene.brightness) * sunrise(scene), SUNLIGHT)
+
+
+def draw_flying_birds(scene: Scene[BirdSettings], canvas: Canvas) -> None:
+    """Draw only the birds, in the light and the focus of the scene."""
+    amount = canvas.amount = steady(scene.amount)
+    color = rgb(scene.sites) * ambient(scene).clip(max=1)
+    defocus = max(0.5 + scene.close_up, background_defocus(scene))
+    sheet = Sheet(scene, defocus, smear=SMEAR * scene.unit)
     _flock(scene, sheet, color, amount)
     for call in recent_strikes(scene, STARTLED_SECONDS):
         _startled(scene, sheet, call, color)
     sheet.lay_over(canvas.picture, min(1.0, 3 * amount) * far_backdrop(scene, canvas.sky))
-    canvas.light(sunlight * min(1.0, 0.4 + 0.6 * scene.brightness) * sunrise(scene), SUNLIGHT)
 
 
 def _flock(scene: Scene[BirdSettings], sheet: Sheet, color: np.ndarray, amount: float) -> None:

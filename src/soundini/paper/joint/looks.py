@@ -35,6 +35,7 @@ SHARPNESS = 25.0
 """Inverse temperature of the softmax over the phrases."""
 DISTINCT = 0.75
 """Length of what is distinct in a phrase of the table, relative to what is common."""
+HUES = ("grey", "red", "orange", "yellow", "green", "turquoise", "blue", "purple", "brown")
 KEPT_TEXTS = 64
 BOLT = "forked lightning, a long thin jagged bolt"
 
@@ -68,6 +69,12 @@ class Looks:
     def direction(self, towards: Iterable[str], away: Iterable[str]) -> Tensor:
         """Return the unit vector that leads from some captions to others, ``[D]``."""
         return self.distinct(self._embedded(*towards).mean(0) - self._embedded(*away).mean(0))
+
+    def colourless(self, direction: Tensor) -> Tensor:
+        """Remove from a direction what tells one colour from another."""
+        hues = self.embed_captions(f"something {name}" for name in HUES)
+        span = torch.linalg.qr((hues[1:] - hues[0]).T).Q
+        return F.normalize(direction - direction @ span @ span.T, dim=-1)
 
     def likeness(self, embeds: Tensor, phrases: Iterable[str]) -> Tensor:
         """Return the cosines of embeddings ``[T, D]`` with phrases, apart from what all have in common, ``[T, phrases]``."""

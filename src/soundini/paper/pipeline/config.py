@@ -80,7 +80,7 @@ class PipelineConfig(Section):
     second_stage: bool = False
     """Spend the last steps on adding detail at a larger size."""
     natural_motion: bool = False
-    """Let water travel, flames rise, explosions expand, and lightning strike only at a clap. It needs CLIP."""
+    """Let water and flames move with their sound, explosions expand, and lightning strike only at a clap. It needs CLIP."""
     key_flames: bool = False
     """Sample a fire on a darkened region, and keep only its flames. It needs CLIP."""
 

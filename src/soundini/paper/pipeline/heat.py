@@ -30,7 +30,7 @@ _GOLDEN_ANGLE = math.pi * (3 - 5**0.5)
 def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> Tensor:
     """Fill regions with flames or an explosion, for binary ``[N, 1, h, w]`` on the CPU."""
     heat = np.zeros(regions.shape, np.float32)
-    noise = _noise_of(seed)
+    noise, sizes, burnt = noise_of(seed), timeline.levels * timeline.flare, timeline.burnt
     explode = _burst if timeline.bursts else _swell
     for i in np.flatnonzero(timeline.burns * timeline.levels).tolist():
         count, labels = cv2.connectedComponents(close_gaps(regions[i, 0].byte().numpy()))
@@ -38,8 +38,8 @@ def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> T
         for label in range(1, count):
             part = labels == label
             across, up, aspect = _coordinates(part)
-            seconds = moves * timeline.sound.times[i]
-            flames = _flames(noise, across, up, aspect, timeline.levels[i], seconds)
+            seconds = moves * burnt[i]
+            flames = _flames(noise, across, up, aspect, sizes[i], seconds)
             size, age = timeline.sound.peak[i] ** 0.5, timeline.sound.age[i] if moves else None
             cloud = explode(noise, across, up, size, age) if explodes else flames
             distance = cv2.distanceTransform(part.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5)
@@ -57,10 +57,10 @@ def heat_of_plumes(
         plumes: 1 on what burns and 0 at the tips of its flames, ``[N, 1, h, w]`` on the CPU.
         leans: how far its flames trail to the right, for each unit that they rise.
     """
-    noise, size, heat = _noise_of(seed), plumes.shape[2:], []
+    noise, size, heat = noise_of(seed), plumes.shape[2:], []
     down, across = np.indices(size) / math.prod(size) ** 0.5 - 0.5
     rim = cv2.distanceTransform(np.pad(np.ones(size, np.uint8), 1), cv2.DIST_L2, 3)[1:-1, 1:-1] - 1
-    for plume, lean, seconds in zip(plumes[:, 0].numpy(), leans, timeline.sound.times, strict=True):
+    for plume, lean, seconds in zip(plumes[:, 0].numpy(), leans, timeline.burnt, strict=True):
         x, y = across + lean * down, down + RISE * moves * seconds
         body = 1.4 * plume + _TONGUES * np.minimum(8 * plume, 1.5) * noise(11 * x, 3 * y)
         gaps = 0.97 + 0.2 * noise(13 * x + 32, 4 * y)
@@ -68,7 +68,7 @@ def heat_of_plumes(
     return torch.from_numpy(np.stack(heat)).float().clamp(0, 1)[:, None]
 
 
-def _noise_of(seed: int) -> Noise:
+def noise_of(seed: int) -> Noise:
     return partial(read_lattice, gaussian(seed, 0, 0, (64, 64)).numpy().T)
 
 

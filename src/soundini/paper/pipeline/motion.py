@@ -4,6 +4,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.hearing.table import MOTIONS
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.geometry import binary
@@ -12,11 +13,11 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.heat import RISE
 from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.timeline import Timeline, per_frame
+from soundini.paper.pipeline.timeline import TILE, Timeline, per_frame
 from soundini.scene.camera import CameraPath
 
-SPEED = 1.5
-"""Side of a look's tile, in which its velocity is given, as a multiple of the region's side."""
+_SWIRL = 0.5
+"""Radians a second by which a whirl turns."""
 _PERSPECTIVE = 0.35
 """Change in the speed of water for each standard deviation of its rows. Near water moves faster."""
 
@@ -45,8 +46,8 @@ def find_cuts(frames: np.ndarray) -> Tensor:
 
 def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowPairs:
     """Let a surface travel over the scene. What burns follows its matte instead, so it expands with an explosion."""
-    travel = SPEED * torch.from_numpy(timeline.sound.travel).diff(dim=0).float()
-    seconds = per_frame(timeline.sound.durations[:-1], matte)
+    travel = TILE * torch.from_numpy(timeline.sound.travel).diff(dim=0).float()
+    seconds = per_frame(timeline.sound.durations[:-1] * timeline.pace[1:], matte)
     rows, columns = (torch.arange(length).to(matte) for length in matte.shape[-2:])
     grid = torch.stack(torch.meshgrid(columns, rows, indexing="xy"))
     area = matte.sum((2, 3), keepdim=True).clamp_min(1)
@@ -64,6 +65,10 @@ def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowP
         * area[1:].sqrt()
         * travel.to(matte)[..., None, None]
     )
+    if timeline.sound.push:
+        swirls = np.array([look.motion == MOTIONS["swirl"] for look in timeline.sound.look[1:]])
+        around = (offset / spread).flip(1) * spread * matte.new_tensor([-1, 1]).view(1, 2, 1, 1)
+        drift += _SWIRL * per_frame(swirls, matte) * (1 - still) * seconds * around[1:]
     # Flames speed up as they rise, and their foot stays on the ground.
     height = (12**0.5 * spread - 0.8 * offset)[1:, 1:].clamp_min(0)
     drift[:, 1:] -= (fire + 0.2 * explosion) * RISE * seconds * height

@@ -24,6 +24,7 @@ from soundini.soundtrack.dynamics import (
     wait_for_bangs,
 )
 from soundini.soundtrack.hearing import SoundTrack, listen
+from soundini.soundtrack.push import Push
 from soundini.soundtrack.stems import with_own_ranges
 from soundini.soundtrack.strikes import NOT_YET, strikes_along, without_attack
 
@@ -68,7 +69,7 @@ def make_timeline(
     if z is None:
         z = as_targets(pack, embed_classes(track, pack.text_space), shown.by_frame)
     edges = 2 * track.aligned.times[0] * np.arange(len(rows) + 1)
-    heard, strength, ages = rows, track.strength, None
+    heard, strength, ages, push = rows, track.strength, None, None
     if config.natural_motion:
         heard, times = last_heard(strength), edges[:-1]
         effects = striking_effects(shown[heard])
@@ -76,9 +77,9 @@ def make_timeline(
         driver = replace(track.aligned, after_silence=False) if is_quiet else track.aligned
         strength, onsets, struck = strikes_along(driver, times, effects, _PRESET, 0 * times)
         ages = times - struck + NOT_YET * (is_quiet and onsets.any()) * (onsets == 0)
-        heard = wait_for_bangs(shown, heard, ages)
+        heard, push = wait_for_bangs(shown, heard, ages), Push.of(track.aligned, times)
     sound = Dynamics.of(
-        shown, heard, track.aligned, edges, strength, ages, 1, BRIEF_ATTACK
+        shown, heard, track.aligned, edges, strength, ages, 1, BRIEF_ATTACK, push
     ).ease_lasting(track.aligned)
     timeline = Timeline.of(sound, rows, z[heard.tolist()], pack, config).cross_fade()
     return timeline.with_lightning(pack) if config.natural_motion else timeline

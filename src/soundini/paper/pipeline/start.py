@@ -17,6 +17,8 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.flames import key_fire, kindle
 from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.mattes import bleed, uncover
+from soundini.paper.pipeline.sparks import with_sparks
+from soundini.paper.pipeline.surf import with_foam, with_rings
 from soundini.paper.pipeline.timeline import Timeline, per_frame
 
 _CONTRAST = 0.3
@@ -46,6 +48,7 @@ class Start:
         is_overlay: whether the edit is a layer over a whole frame, which shows through it.
         heat: like ``matte``, the field by which flames are keyed, or None if there are none.
         streaks: like ``matte``, the white from which each stage samples lightning.
+        moved: how far the scene has moved (right, down) in sides of the crop, ``[N, 2]``, if there is water in it.
     """
 
     source: Tensor
@@ -55,6 +58,7 @@ class Start:
     is_overlay: bool = False
     heat: Tensor | None = None
     streaks: Tensor | float = 0.0
+    moved: Tensor | None = None
 
     @classmethod
     def plain(cls, timeline: Timeline, size: tuple[int, int]) -> Start:
@@ -116,13 +120,15 @@ class Start:
         if self.heat is not None:
             burns = per_frame(timeline.burns, source)
             burning, alpha = key_fire(sampled, source, self.heat, timeline)
-            edited = torch.lerp(edited, burning, burns)
+            edited = torch.lerp(edited, with_sparks(burning, self.heat, timeline), burns)
             detail = torch.lerp(detail, 1 - alpha, burns)
         return edited, detail
 
     def grade(self, sampled: Tensor) -> Tensor:
-        """Desaturate water and clouds, and lift the black ridges that guidance leaves in them."""
+        """Desaturate water and clouds, and lift the black ridges that guidance leaves in them. Ponds get rings."""
         timeline = self.timeline
+        if self.moved is not None:
+            sampled = with_rings(sampled, timeline, self.moved)
         lifted = _BLACK + F.softplus(sampled - _BLACK, beta=8)
         sampled = sampled.lerp(
             lifted, per_frame(timeline.shares["water"] + timeline.shares["thunderstorm"], lifted)
@@ -143,6 +149,7 @@ def prepare_start(
     edges: tuple[int, int, int, int] = (0, 0, 0, 0),
     is_overlay: bool | None = None,
     bolts: dict[int, float] | None = None,
+    moved: Tensor | None = None,
 ) -> Start:
     """Apply the aids that ``config`` asks for.
 
@@ -150,6 +157,7 @@ def prepare_start(
         edges: the crop's inner edges. Unlike those of the frame, they are edges of the region.
         is_overlay: whether the shapes of the source stay. By default they do in a whole frame.
         bolts: where lightning strikes in some frames, as a share of the crop's width. By default that is random.
+        moved: see :class:`Start`. By default the scene stands still.
     """
     left, _, top, _ = edges
     regions = F.pad(binary(mask).cpu(), edges)
@@ -166,6 +174,10 @@ def prepare_start(
         is_overlay = bool(regions.all()) if is_overlay is None else is_overlay
         start = replace(start, matte=wider, is_overlay=is_overlay)
         start = _tint(start)
+        if timeline.shares["water"].any():
+            moved = torch.zeros(len(source), 2) if moved is None else moved
+            frames = with_foam(start.frames, start.matte, timeline, seed, moved)
+            start = replace(start, frames=frames, moved=moved)
     if config.key_flames and timeline.burns.any():
         heat = heat_of(regions, timeline, seed, moves=config.natural_motion)[crop].to(source)
         start = start.ignited(heat)

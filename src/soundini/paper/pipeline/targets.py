@@ -10,7 +10,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import LOOKS, ShownLooks, blazes, is_sky, is_water
+from soundini.hearing.looks import LOOKS, ShownLooks, blazes, is_sky, is_water, only_ripples
 from soundini.hearing.table import SAMPLED, Look, SoundClass, read_table
 from soundini.hearing.tagger import Tagger
 from soundini.paper.joint.head import HeadSpace
@@ -50,6 +50,20 @@ LAND = (
 OPEN_SKY = ("the sky", "clouds seen from below")
 NO_LAND = 0.3
 """Distance by which the target of a sky moves from the first of these to the second."""
+
+STATES = {
+    "water": (
+        ("a huge wave breaking, with foam and spray", "churning water, sea foam"),
+        ("a calm sea with gentle ripples", "smooth still water"),
+    ),
+    "fire": (
+        ("a roaring inferno with huge flames", "a burst of flames"),
+        ("small gentle flames", "a quiet little fire"),
+    ),
+}
+"""Phrases for the violent and for the calm state of the pictures whose targets follow the push of their sound."""
+STATE_SWING = (-0.15, 0, 0.25)
+"""Distance by which they move in the softest, the usual and the loudest moments."""
 
 CLOUDS = "dark storm clouds"
 FIREBALL = "billowing orange flames and black smoke of a huge explosion"
@@ -184,6 +198,16 @@ def by_intensity(looks: Looks, targets: Tensor, intensity: np.ndarray) -> Tensor
     """Move targets ``[T, D]`` towards a faint picture or a violent one, by an intensity in [-1, 1] for each."""
     louder = looks.direction(LOUD, QUIET)
     return F.normalize(targets + SWING * torch.tensor(intensity).float()[:, None] * louder)
+
+
+def by_force(looks: Looks, targets: Tensor, tunings: np.ndarray, sound: Dynamics) -> Tensor:
+    """Move the targets ``[T, D]`` of water and fire between a calm state and a violent one. L_DSG follows these moves."""
+    force = sound.force * [not only_ripples(look) for look in sound.look]
+    for name, phrases in STATES.items():
+        if (swing := np.interp(force, (-1, 0, 1), STATE_SWING) * (tunings == name)).any():
+            way = looks.colourless(looks.direction(*phrases))
+            targets = F.normalize(targets + torch.from_numpy(swing).float()[:, None] * way)
+    return targets
 
 
 def without_land(looks: Looks, targets: Tensor, shown: Iterable[Look]) -> Tensor:

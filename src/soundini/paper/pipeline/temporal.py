@@ -77,7 +77,8 @@ class TemporalAids:
         fresh = self._noise(stream)
         if not (self._motion and self._config.warped_noise):
             return fresh
-        correlations = np.exp(-self._durations[:-1] / self.timeline.mix("lifetime")[1:])
+        lifetimes = self.timeline.mix("lifetime") / self.timeline.pace
+        correlations = np.exp(-self._durations[:-1] / lifetimes[1:])
         first = self.seam.replay(name := f"noise {stream}", fresh)
         return self.seam.record(
             name, carry_noise(first, fresh, self._motion, correlations.tolist())

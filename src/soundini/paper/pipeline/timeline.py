@@ -14,10 +14,17 @@ from soundini.paper.joint.looks import BOLT
 from soundini.paper.joint.palette import Palette
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.targets import cool_targets
+from soundini.paper.pipeline.targets import by_force, cool_targets
 from soundini.paper.pipeline.tunings import TUNINGS, Tuning, tunings_of
 from soundini.soundtrack.dynamics import STRIKING, Dynamics
+from soundini.soundtrack.push import PACE
 
+TILE = 1.5
+"""Side of a look's tile, in which its velocity is given, as a multiple of the region's side."""
+_FLARE = (0.6, 1, 1.3)
+"""Factor on the size of flames in the softest, the usual and the loudest moments of their sound."""
+_FIRE_PACE = 0.55
+"""Share of the change in speed that flames take. That of a filmed campfire varies by less than a factor of 2."""
 _STORM, _CLOUDS = "dark storm clouds with lightning", "heavy dark grey rain clouds"
 _NO_BOLT = 0.25
 """How far the target of clouds moves away from that of a bolt. CLIP would add lasting bolts to any dark sky."""
@@ -37,6 +44,7 @@ class Timeline:
         shares: of each of :data:`TUNINGS`, which add up to 1.
         is_onset: whether a frame is the first after a bang or a clap.
         flashes: the brightness of lightning, from 0 to 1.
+        pace: the factor on the speed at which a picture renews itself.
         bursts: False in older jobs, whose explosions swell.
     """
 
@@ -48,6 +56,7 @@ class Timeline:
     shares: dict[str, np.ndarray]
     is_onset: np.ndarray
     flashes: np.ndarray
+    pace: np.ndarray
     bursts: bool = True
 
     @classmethod
@@ -60,7 +69,7 @@ class Timeline:
             targets[bursts] = cool_targets(pack, targets[bursts], sound[bursts])
         colours = np.zeros((len(z), 3))
         if pack.has_looks and not all(look.colour for look in sound.look):
-            colours = Palette.of(pack.looks, targets).colours.numpy().astype(float)
+            colours = Palette.of(pack.looks, targets).colours.double().numpy()
         for row, look in enumerate(sound.look):
             if look.colour:
                 colours[row] = 2 * np.array(look.colour) - 1
@@ -70,6 +79,9 @@ class Timeline:
         if pack.has_looks and (rows := np.flatnonzero(emphasis).tolist()):
             shifts = torch.from_numpy(emphasis[rows, None]) * pack.looks.distinct(targets[rows])
             targets[rows] = F.normalize(targets[rows] + shifts)
+        if pack.has_looks:
+            targets = by_force(pack.looks, targets, tunings, sound)
+        follows = np.where(tunings == "fire", _FIRE_PACE, ~np.isin(tunings, ("still", "explosion")))
         return cls(
             sound=sound,
             frames=frames,
@@ -79,6 +91,7 @@ class Timeline:
             shares={name: 1.0 * (tunings == name) for name in TUNINGS},
             is_onset=is_hit & np.isin(tunings, STRIKING),
             flashes=np.zeros(len(z)),
+            pace=1 + follows * (PACE**sound.force - 1),
         )
 
     def mix(self, setting: str) -> np.ndarray:
@@ -96,6 +109,16 @@ class Timeline:
     def burns(self) -> np.ndarray:
         return self.shares["fire"] + self.shares["explosion"]
 
+    @property
+    def flare(self) -> np.ndarray:
+        """The factor on the size of flames."""
+        return np.interp(self.sound.force, (-1, 0, 1), _FLARE)
+
+    @property
+    def burnt(self) -> np.ndarray:
+        """The seconds for which flames have risen."""
+        return self.sound.times + _FIRE_PACE * (self.sound.clock - self.sound.times)
+
     def select(self, rows: list[int]) -> Timeline:
         """Return the timeline of some rows, each of which lasts until the next. They must include every onset between them."""
         each = {n: x[rows] for n, x in vars(self).items() if isinstance(x, np.ndarray | Tensor)}
@@ -109,8 +132,9 @@ class Timeline:
     def bare(self) -> Timeline:
         """Blank what only the start, a user's terms and compositing read, such as the loudness. The loop needs none of it."""
         blank = np.zeros(len(self.frames))
-        sound = Dynamics(*[blank] * len(fields(Dynamics)))
-        return replace(self, sound=replace(sound, durations=self.sound.durations), levels=blank)
+        blanks = {each.name: blank for each in fields(Dynamics)}
+        sound = replace(self.sound, **blanks | {"durations": self.sound.durations, "push": None})
+        return replace(self, sound=sound, levels=blank)
 
     def cross_fade(self) -> Timeline:
         """Let the tuning and the colour of a picture turn gradually into the next, unless an onset lies between them."""

@@ -16,6 +16,7 @@ from soundini.drawing.backdrop import Backdrop
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.layout import Spot
 from soundini.kit.scene import Scene
+from soundini.soundtrack.push import Push
 
 SHINE = 9.0
 BLOOM = 0.5
@@ -39,7 +40,7 @@ class CuedFrame(Backdrop):
 
     Args:
         seconds: for which what is shown has been moving.
-        level, held, peak, age: see :class:`~soundini.soundtrack.dynamics.Dynamics`.
+        level, held, peak, age, push: see :class:`~soundini.soundtrack.dynamics.Dynamics`.
     """
 
     seconds: float
@@ -47,6 +48,7 @@ class CuedFrame(Backdrop):
     held: float
     peak: float
     age: float
+    push: Push | None = None
 
 
 def lay_over(

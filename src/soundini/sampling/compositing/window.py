@@ -72,8 +72,9 @@ def cue_frame(sampler: SceneSampler, frame: Frame, row: int) -> CuedFrame:
     """Return a frame with its placement and the state of its sound, for a compositor."""
     now, cue = sampler.dynamics[[row]], sampler.cues[[row]]
     seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
-    sound = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
-    return CuedFrame(frame, cue, sampler.placement_of(row), seconds, *sound)
+    level, held, peak, age = (float(x[0]) for x in (now.level, now.held, now.peak, now.age))
+    placement = sampler.placement_of(row)
+    return CuedFrame(frame, cue, placement, seconds, level, held, peak, age, now.push)
 
 
 def cover_of(at: CuedFrame, look: Look) -> float:

@@ -1,5 +1,6 @@
 """Scatter pieces of a picture over a plane. They face the camera, so a flower shrinks with distance and is never sheared."""
 
+from collections.abc import Callable
 from functools import lru_cache
 from itertools import product
 
@@ -13,6 +14,8 @@ _SPACING, _SIDE = (0.36, 0.25), 0.8
 """Distance between billboards (across, in depth), and their side, in sides of the picture."""
 _VARIETY = (0.2, 0.25, 0.16)
 """Largest change of a billboard's size, tilt in radians and brightness. Exact copies would show as a pattern."""
+_ROOT = 0.05
+"""Distance below its middle from which a billboard bends, in its sides. Nearer ones hide the rest."""
 _FARTHEST = 0.15
 """Scale, relative to the nearest, below which only the mean colour is shown."""
 _MODULI = 97, 89, 83, 79, 73, 18
@@ -50,6 +53,35 @@ class Billboards:
             plane: the homography from pixels to sides of the picture.
         """
         canvas = np.tile(self._colour, (*size, 1))
+        _, numbers, centres, across, gains = self._place(plane, size)
+        for number, centre, way, gain in zip(numbers, centres, across, gains.tolist(), strict=True):
+            if found := _warp(canvas, self._pieces[number], centre.item(), way.item()):
+                below, shown, _ = found
+                _lay(below, np.minimum(gain * cv2.cvtColor(shown, cv2.COLOR_RGBA2RGB), 1), shown)
+        return canvas
+
+    def bend(
+        self, picture: np.ndarray, plane: np.ndarray, lean_at: Callable[[np.ndarray], np.ndarray]
+    ) -> np.ndarray:
+        """Cut each out of a picture that was made from them, and lay it back leaning from its roots.
+
+        One warp of the whole picture would smear it wherever a plant passes in front of another.
+
+        Args:
+            lean_at: gives the shear to the right at places on the plane, ``[2, 1, N]`` -> ``[1, N]``.
+        """
+        canvas = picture.copy()
+        places, numbers, centres, across, _ = self._place(plane, (len(picture), picture.shape[1]))
+        leans = lean_at(places[:, None])[0].tolist() if len(numbers) else []
+        for number, centre, way, lean in zip(numbers, centres, across, leans, strict=True):
+            if found := _warp(canvas, self._pieces[number], centre.item(), way.item(), lean):
+                below, shown, shear = found
+                size, border = below.shape[1::-1], cv2.BORDER_REFLECT
+                _lay(below, cv2.warpAffine(picture, shear, size, borderMode=border), shown)
+        return canvas
+
+    def _place(self, plane: np.ndarray, size: tuple[int, int]) -> tuple[np.ndarray, ...]:
+        """Return those in view from far to near: their places on the plane, pieces, centres, ways across, and gains."""
         seen = (
             np.array([*product(np.linspace(0, size[1], 9), np.linspace(0, size[0], 33), [1])])
             @ plane.T
@@ -77,9 +109,7 @@ class Billboards:
         centres += 0.3j * across.real
         growth, tilt, gain = (self._variety * (draws[:, 2:5] / 39 - 1)).T
         across *= 1 + growth + 1j * tilt
-        for number, *placed in zip(draws[:, 5], centres, across, 1 + gain, strict=True):
-            _paste(canvas, self._pieces[number], *(each.item() for each in placed))
-        return canvas
+        return (steps[:, None] * places)[:, is_seen], draws[:, 5], centres, across, 1 + gain
 
 
 @lru_cache(4 * _MOST**2)
@@ -95,20 +125,28 @@ def _halvings(piece: np.ndarray) -> list[np.ndarray]:
     return [piece, *_halvings(half)]
 
 
-def _paste(
-    canvas: np.ndarray, sizes: list[np.ndarray], centre: complex, across: complex, gain: float
-) -> None:
-    """Lay a round piece over a canvas, given it in several sizes, and the way in pixels from its left edge to its right."""
+def _warp(
+    canvas: np.ndarray, sizes: list[np.ndarray], centre: complex, across: complex, lean: float = 0.0
+) -> tuple[np.ndarray, np.ndarray, np.ndarray] | None:
+    """Fit a round piece to a canvas, given it in several sizes, and the way in pixels from its left edge to its right.
+
+    Returns:
+        The part of the canvas below it, the piece there, and the shear from the canvas to that part. None if it lies outside.
+    """
     reach = abs(across) / 2
-    left, top = (max(0, int(x - reach)) for x in (centre.real, centre.imag))
-    right, bottom = (max(0, int(x + reach)) for x in (centre.real, centre.imag))
+    wide = reach * (1 + abs(lean) / 2)
+    left, right = (max(0, int(centre.real + x)) for x in (-wide, wide))
+    top, bottom = (max(0, int(centre.imag + y)) for y in (-reach, reach))
     if not (below := canvas[top:bottom, left:right]).size:
-        return
+        return None
     piece = next((each for each in sizes if len(each) <= 4 * reach), sizes[-1])
     axis = across / len(piece)
-    corner = centre - complex(left, top) - axis * (1 + 1j) * (len(piece) - 1) / 2
-    affine = np.array([(axis.real, -axis.imag, corner.real), (axis.imag, axis.real, corner.imag)])
-    shown = cv2.warpAffine(piece, affine, below.shape[1::-1])
-    alpha = cv2.extractChannel(shown, 3)
-    colours = np.minimum(gain * cv2.cvtColor(shown, cv2.COLOR_RGBA2RGB), 1)
+    corner = centre - axis * (1 + 1j) * (len(piece) - 1) / 2
+    affine = (axis.real, -axis.imag, corner.real), (axis.imag, axis.real, corner.imag), (0, 0, 1)
+    shear = np.array([(1, -lean, lean * (centre.imag + _ROOT * abs(across)) - left), (0, 1, -top)])
+    return below, cv2.warpAffine(piece, shear @ affine, below.shape[1::-1]), shear
+
+
+def _lay(below: np.ndarray, colours: np.ndarray, piece: np.ndarray) -> None:
+    alpha = cv2.extractChannel(piece, 3)
     below[:] = cv2.blendLinear(colours, below, alpha, 1 - alpha)

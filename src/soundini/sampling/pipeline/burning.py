@@ -18,7 +18,7 @@ from soundini.placement.sites import SMALLEST_PIECE, Site
 from soundini.sampling.compositing.layers import CuedFrame, lay_over
 from soundini.sampling.compositing.sprites import Element, Sprite, Sprites
 from soundini.sampling.compositing.window import FULL_FROM
-from soundini.sampling.pipeline.elements import flame_size
+from soundini.sampling.pipeline.elements import add_sparks, flame_size
 from soundini.sampling.pipeline.fires import Crop, FireWindow
 from soundini.scene.figures import lowest_row, pieces
 
@@ -76,11 +76,11 @@ class _Burning:
         width = spot.width + rise * (0.6 + abs(lean))
         return Spot(spot.row + 0.1 * rise, spot.column + lean * rise / 2, spot.height + rise, width)
 
-    def plume(self, crop: Crop) -> np.ndarray:
+    def plume(self, crop: Crop, flare: float) -> np.ndarray:
         """Return a field in a crop that is 1 on the thing, and falls to 0 at the tips of its flames."""
         at, (height, width) = crop.at, crop.picture.shape[2:]
         extent, lean = self.extent(at, crop.sprite), self.lean(at)
-        rise = _rise(at, crop.sprite) * (0.3 + 0.35 * (at.level + at.held))
+        rise = _rise(at, crop.sprite) * min(flare * (0.3 + 0.35 * (at.level + at.held)), 1.05)
         matte = at.stage.inside(self.lost.get(at.number, at).frame.mask)
         matte = np.maximum(matte, _around_strays(matte, 0.08 * rise))
         fuel = smoothstep(blur(matte / max(matte.max(), 1e-6), 0.1 * rise * len(matte)), 0, 0.65)
@@ -100,6 +100,7 @@ class _Burning:
         frame, matte = at.frame, at.scene.matte
         layer = np.zeros((*matte.shape, 4), np.float32)
         lay_over(layer, _faded_out(picture), self.extent(at, sprite))
+        add_sparks(layer, at, self.extent(at, sprite))
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
         if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
             return layer * (opacity * smoothstep(light, *_EMBERS))[..., None]
@@ -177,7 +178,9 @@ class BurningWindow(FireWindow):
     def find_heat(self, crops: list[Crop]) -> Tensor:
         burning = self.fire.element
         assert isinstance(burning, _Burning)
-        plumes = torch.from_numpy(np.stack([*map(burning.plume, crops)]))[:, None]
+        plumes = torch.from_numpy(np.stack([*map(burning.plume, crops, self.timeline.flare)]))[
+            :, None
+        ]
         leans, seed = [burning.lean(crop.at) for crop in crops], self.sampler.recipe.seed
         burning.lost = {n: at for n, at in burning.lost.items() if n >= crops[0].at.number}
         return heat_of_plumes(plumes, leans, self.timeline, seed, moves=self.config.natural_motion)

@@ -19,6 +19,7 @@ from soundini.paper.pipeline.start import Start
 from soundini.sampling.compositing.layers import CuedFrame
 from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.compositing.window import to_array
+from soundini.sampling.pipeline.stirring import stir
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 from soundini.scene.stock import exposure_of
 
@@ -82,7 +83,11 @@ class CoatWindow(PipelineWindow):
 
     def pictures(self, sampled: Tensor) -> Tensor:
         start = self.start
-        return start.grade(start.frames + self.interpolate(sampled - start.frames[self.rows]))
+        frames = start.grade(start.frames + self.interpolate(sampled - start.frames[self.rows]))
+        for i in np.flatnonzero(self.timeline.shares["still"]).tolist():
+            plane = np.diag([1, 1, _SWATCH * frames.shape[3] / 2])
+            stir(frames[i], plane, self.timeline.sound[[i]])
+        return frames
 
     @property
     def _size(self) -> tuple[int, int]:

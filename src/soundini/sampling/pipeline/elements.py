@@ -14,6 +14,7 @@ from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
 from soundini.kit.layout import Spot
 from soundini.kit.scene import Moment
+from soundini.paper.pipeline.sparks import draw_sparks
 from soundini.placement.sites import Site
 from soundini.sampling.compositing.layers import Bend, CuedFrame, lay_over
 from soundini.sampling.compositing.sites import (
@@ -95,6 +96,8 @@ class Flames:
         picture = picture[:, :: -1 if sprite.number % 2 else 1].copy()
         bend = _turbulence(at, at.age, explodes) if explodes else _reshaping(at, sprite)
         lay_over(layer, picture, extent, bend)
+        if not explodes:
+            add_sparks(layer, at, extent, sprite.number)
         _add_flash(layer, at, extent, at.age if self.explodes.get(at.number) else math.inf)
         return sprite.opacity * float(lerp(1, cloud_opacity(at), explodes)) * _defocused(layer, at)
 
@@ -211,6 +214,17 @@ def _further_fires(at: CuedFrame) -> list[Site]:
     return [
         Site.from_stage(shot, frame, x, x.row) for x in spots if -1 < x.column < shot.aspect + 1
     ]
+
+
+def add_sparks(layer: np.ndarray, at: CuedFrame, extent: Spot, number: int = 0) -> None:
+    """Draw the sparks of a fire into a layer. Each further fire has a number, and throws others."""
+    if at.push is None:
+        return
+    rows, onsets = len(layer), at.push.onsets[0] + (0, 0, number)
+    foot, size = rows * complex(extent.column, extent.row), at.scene.size
+    light = draw_sparks(size, foot, rows * min(extent.height, 1), rows * extent.width, onsets)
+    if light is not None:
+        layer += (np.dstack([light, light[..., 0]]) - layer * light[..., :1]) * min(1, 3 * at.held)
 
 
 def _add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> None:

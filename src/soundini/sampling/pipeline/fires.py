@@ -84,7 +84,8 @@ class FireWindow(PipelineWindow):
         if self.batch.entry.kind != "fire" or not has_no_footing(crops[0].at):
             return heat
         up = torch.linspace(1, 0, heat.shape[2])[:, None].expand_as(heat)
-        plumes = (1.3 * (per_frame(self.timeline.levels**0.4, heat) - up)).clamp(0, 1)
+        tops = (self.timeline.levels * self.timeline.flare**1.5) ** 0.4
+        plumes = (1.3 * (per_frame(tops, heat) - up)).clamp(0, 1)
         wall = heat_of_plumes(plumes, [0.0] * len(heat), timeline, seed, moves=moves)
         return heat.lerp(wall, per_frame(timeline.shares["fire"], heat))
 

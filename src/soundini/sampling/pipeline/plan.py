@@ -42,6 +42,7 @@ from soundini.soundtrack.dynamics import (
     wait_for_bangs,
 )
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.push import Push
 from soundini.soundtrack.stems import Stem
 from soundini.soundtrack.strikes import FULL_AFTER
 from soundini.soundtrack.timeline import presence
@@ -81,11 +82,13 @@ def plan_pipeline(
         heard = wait_for_bangs(shown, heard, cues.ages)
     speed = recipe.sampling.drift.speed
     attack = FULL_AFTER if pack.is_for_older_job else BRIEF_ATTACK
-    dynamics = Dynamics.of(
-        shown, heard, driver, cues.edges, cues.strength, cues.ages, speed, attack
-    ).ease_lasting(driver)
     if is_unaided := pack.name in UNETS and recipe.effect.has("unaided_packs"):
         config = config.as_published()
+    is_pushed = config.natural_motion and not (is_unaided or pack.is_for_older_job)
+    push = Push.of(driver, cues.times) if is_pushed else None
+    dynamics = Dynamics.of(
+        shown, heard, driver, cues.edges, cues.strength, cues.ages, speed, attack, push
+    ).ease_lasting(driver)
     if is_unaided and not (words or isinstance(pack.joint, PhraseSpace)):
         z = embed_track(track, pack.joint)
     else:

@@ -38,6 +38,10 @@ _DISTANT, _CRISP = 0.35, 1.18
 """Further factors on large waves at the far edge of water, where they would look like hills, and on all ripples."""
 _SATURATION, _HUE_RETURN = 0.8, 0.6
 """Share of its colour that water keeps, and the share by which it returns to the colour of its start."""
+_FOAM_RETURN, _PATCH = 0.75, 0.03
+"""That share for each patch of foaming water, and the size of a patch as a share of the crop's longer side."""
+_TROUGH, _FILL = 0.12, 0.55
+"""Depth below its surroundings from which a trough in foaming water is lightened, and by what share."""
 _UNDIMMED = 0.8
 """Level at which a sky is as bright as it was sampled."""
 _FLASH = 0.6
@@ -183,20 +187,28 @@ class SurfaceWindow(RegionWindow):
             bare, cover = torch.zeros_like(source), torch.ones_like(cover)
         loud = replace(self.timeline, levels=np.ones(len(mask)))
         aids = loud, sampler.pack, self.config.replace(round_boxes=False), sampler.recipe.seed
-        return prepare_start(bare, cover, *aids, is_overlay=False, bolts=self._aim_bolts())
+        window, box = self.batch.window, shown_box(placement, look, self.box)
+        camera = sampler.cues.camera[window.start : window.stop] * sampler.frame_size[0]
+        moved, bolts = torch.from_numpy(camera / (box.width, box.height)), self._aim_bolts()
+        return prepare_start(bare, cover, *aids, is_overlay=False, bolts=bolts, moved=moved)
 
     def pictures(self, sampled: Tensor) -> Tensor:
         start = self.start
         frames = start.grade(self.interpolate(extrapolate(sampled, binary(start.matte[self.rows]))))
         if not self.timeline.shares["water"][0]:
             return frames
-        # Its hue would wander between blue and green.
-        weights = start.matte / start.matte.sum((2, 3), keepdim=True).clamp_min(1)
-        drift = (weights * (frames - start.frames)).sum((2, 3), keepdim=True)
-        frames = frames - _HUE_RETURN * (drift - drift.mean(1, keepdim=True))
+        # Its hue would wander between blue and green, and foam would turn brown in patches.
+        weights, foam = start.matte + 1e-3, per_frame(self.timeline.sound.force.clip(0), frames)
+        change = weights * (frames - start.frames)
+        drift = change.mean((2, 3), keepdim=True) / weights.mean((2, 3), keepdim=True)
+        patches = soften(change, _PATCH) / soften(weights, _PATCH)
+        drift = torch.lerp(_HUE_RETURN * drift, _FOAM_RETURN * patches, foam.sqrt())
+        frames = frames - (drift - drift.mean(1, keepdim=True))
         frames = frames.mean(1, keepdim=True).lerp(frames, _SATURATION)
         light = frames.mean(1, keepdim=True)
         deep, waves = soften(light, 0.08), soften(light, 0.01)
+        # Beside white foam, guidance leaves black troughs that look like rocks.
+        frames = frames + _FILL * foam.sqrt() * (deep - light - _TROUGH).clamp_min(0)
         rough = ramp(per_frame(self.timeline.levels, frames), *CALM)
         near = torch.linspace(_DISTANT, 1, light.shape[2]).to(light)[:, None]
         for band, gain, (calm, loud) in (

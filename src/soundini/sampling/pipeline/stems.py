@@ -36,7 +36,9 @@ def follow_stem(
     strength = strength[stem.nearest] * (presence(driver.during, driver.times, 0) > 0)
     ages = _own_ages(cues, is_own & np.isin(treatments, STRIKING), driver)
     speed = whole.recipe.sampling.drift.speed
-    dynamics = Dynamics.of(shown, heard, driver, cues.edges, strength, ages, speed, BRIEF_ATTACK)
+    dynamics = Dynamics.of(
+        shown, heard, driver, cues.edges, strength, ages, speed, BRIEF_ATTACK, whole.dynamics.push
+    )
     return replace(dynamics.ease_lasting(driver), is_hit=dynamics.is_hit & is_own)
 
 

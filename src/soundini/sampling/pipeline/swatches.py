@@ -5,7 +5,7 @@ The small prior knows no perspective, and guidance over a whole lawn is too thin
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import pairwise
 
 import cv2
@@ -31,6 +31,7 @@ from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.compositing.window import to_array
 from soundini.sampling.pipeline.billboards import Billboards
 from soundini.sampling.pipeline.regions import SurfaceWindow, shown_box
+from soundini.sampling.pipeline.stirring import stir
 from soundini.sampling.pipeline.window import PipelineInputs, Swatch, render_alone
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
@@ -83,12 +84,10 @@ class StillWindow(SurfaceWindow):
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         size, device = self.batch.window.size, self.sampler.pack.device
-        planes = [self._find_plane(frame) for frame in self.timeline.frames.tolist()]
-        swatch, look = self.layer.swatch, self._look
+        planes, swatch = self._planes, self.layer.swatch
         assert swatch is not None
-        facing, _ = self._surface
-        if facing is CEILING or (facing is FLOOR and look.motion.is_upright):
-            lay = Billboards(swatch, varies=self.sampler.recipe.effect.has("varied_things")).render
+        if self._billboards:
+            lay = self._billboards.render
         else:
             lay = partial(_lay_flat, Tile.of(remove_seam(swatch).clip(0, 1).transpose(2, 0, 1)))
         frames = torch.empty(len(planes), 3, *size, device=device)
@@ -106,12 +105,33 @@ class StillWindow(SurfaceWindow):
     def pictures(self, sampled: Tensor) -> Tensor:
         start = self.start
         frames = self.interpolate(sampled - start.frames[self.rows]).add_(start.frames)
-        for frame in frames:  # in place, because they are large
+        plants = self._billboards if self._look.motion.is_upright else None
+        for i, frame in enumerate(frames):  # in place, because they are large
             frame.lerp_(frame.mean((1, 2), keepdim=True), _FLATTER)
             light = frame.mean(0, keepdim=True)
             frame.lerp_(light, self.timeline.tuning.greyer)
             frame += _SHARPER * (light - blurred(light[None], 1)[0])
+            stir(frame, self._planes[i], self.timeline.sound[[i]], plants)
         return frames
+
+    @cached_property
+    def _billboards(self) -> Billboards | None:
+        """The pieces of the swatch, unless it lies flat."""
+        (facing, _), swatch = self._surface, self.layer.swatch
+        if not (facing is CEILING or (facing is FLOOR and self._look.motion.is_upright)):
+            return None
+        assert swatch is not None
+        return Billboards(swatch, varies=self.sampler.recipe.effect.has("varied_things"))
+
+    @cached_property
+    def _planes(self) -> list[np.ndarray]:
+        """The plane of each frame. What is rooted or rigid does not travel over it."""
+        sound = self.timeline.sound
+        travel = sound.travel * (sound.push is not None and not self._look.motion.is_upright)
+        return [
+            np.array([(1, 0, -right), (0, 1, -down), (0, 0, 1)]) @ self._find_plane(frame)
+            for frame, (right, down) in zip(self.timeline.frames.tolist(), travel, strict=True)
+        ]
 
     @property
     def _surface(self) -> tuple[Facing, StandIn | None]:

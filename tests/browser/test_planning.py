@@ -89,6 +89,7 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     with page.expect_request("**/plays?*") as sketch:
         visitor.drag(".border", page.locator(".lane").bounding_box()["width"] / 4)
     assert sketch.value.post_data_json["heard_as"].startswith("0s:none,"), "no birds are drawn"
+    visitor.until(f"document.querySelector('.border')?.ariaValueNow > {heard}")  # the new plan
     assert border(visitor) == pytest.approx(heard + 1, abs=0.3)
     assert pictures(visitor) == [MEADOW, waves]
     assert page.evaluate(BEYOND) == visitor.faults(axe) == []

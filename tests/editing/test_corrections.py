@@ -169,7 +169,7 @@ def test_a_batch_edits_a_clip_with_nothing_to_keep(capsys):
     Path("rows.yaml").write_text("{video: [in.mp4, nobody.mp4], effect: rain, keep: person}")
     assert main(["batch", "rows.yaml"]) == 0
     assert Path("nobody-rain.mp4").exists()
-    assert "".join(capsys.readouterr()).count("--keep person changes nothing") == 1
+    assert "".join(capsys.readouterr()).count("keep person changes nothing") == 1
 
 
 @pytest.fixture

@@ -39,8 +39,8 @@ AudioMode = Literal["none", "guide", "source", "mix", "fill"]
 
 _AAC_RATES = (8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000, 64000, 88200, 96000)
 _MP4_AUDIO = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac", "alac"}
-AAC_OPTIONS = {"flags": "+bitexact", "aac_coder": "twoloop"}
-"""The default coder of FFmpeg 9, which PyAV 19 brings, can loop forever at a loud click after silence."""
+AAC_OPTIONS = {"flags": "+bitexact", "aac_coder": "fast"}
+"""The other coders of FFmpeg 9, which PyAV 19 brings, can loop forever at a click or a tone after silence."""
 _BIT_RATE = 192_000
 _BLOCK = 1024
 _CEILING = 0.85

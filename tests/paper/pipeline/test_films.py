@@ -211,7 +211,7 @@ def test_an_explosion_waits_for_its_bang_and_expands(pipe, hear):
     assert areas[-1] > 2 * areas[3]
     motion = add_own_motion(FlowPairs.still(start.matte[1:]), start.matte, start.timeline)
     assert motion.flow_fwd[3, 0, 45, 38] < -1 < 1 < motion.flow_fwd[3, 0, 45, 58]
-    hear(["water"] + ["explosion"] * 7)
+    hear(["other"] + ["explosion"] * 7)
     assert torch.equal(start_of(pipe, hiss(0.245), 12, 8)[0].timeline.targets[:3], Z[[0, 0, 0]])
 
 

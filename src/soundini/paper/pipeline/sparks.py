@@ -43,8 +43,8 @@ def draw_sparks(
         lights = (1 - (age / (_LIFE * (0.35 + 0.65 * lasts))) ** 2).clip(0) * (0.55 + 0.45 * pace)
         for (tail, head), light in zip(ends.tolist(), lights.ravel().tolist(), strict=True):
             if light:
-                points = ((round(x.real), round(x.imag)) for x in (tail, head))
-                cv2.line(field, *points, 255 * light, round(unit), cv2.LINE_AA, _SUBPIXELS)
+                begin, end = ((round(x.real), round(x.imag)) for x in (tail, head))
+                cv2.line(field, begin, end, 255 * light, round(unit), cv2.LINE_AA, _SUBPIXELS)
     glow = field.astype(np.float32) / 255
     return tint(0.6 * glow + 0.9 * blur(glow, unit), _COLOUR).clip(0, 1)
 

@@ -86,7 +86,7 @@ class CoatWindow(PipelineWindow):
         frames = start.grade(start.frames + self.interpolate(sampled - start.frames[self.rows]))
         for i in np.flatnonzero(self.timeline.shares["still"]).tolist():
             plane = np.diag([1, 1, _SWATCH * frames.shape[3] / 2])
-            stir(frames[i], plane, self.timeline.sound[[i]])
+            stir(frames[i], plane, self.timeline.sound[[i]], self.speed)
         return frames
 
     @property

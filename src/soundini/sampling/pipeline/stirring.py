@@ -8,6 +8,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import blur, grey, scale, smoothstep
+from soundini.hearing.looks import Flowing
 from soundini.hearing.table import MOTIONS
 from soundini.materials.canvas import NEAREST_TO_HORIZON, ripples_of
 from soundini.paper.pipeline.heat import noise_of
@@ -30,11 +31,14 @@ _STEP = 3
 _NOISE = noise_of(0)
 
 
-def stir(frame: Tensor, plane: np.ndarray, now: Dynamics, plants: Billboards | None = None) -> None:
+def stir(
+    frame: Tensor, plane: np.ndarray, now: Dynamics, speed: float, plants: Billboards | None = None
+) -> None:
     """Move a picture ``[3, h, w]`` in place to where it is in one frame.
 
     Args:
         plane: the homography from its pixels to sides of the swatch.
+        speed: the user's factor on all motion.
         plants: those of which it was made, if they stand upright.
     """
     motion, push = now.look[0].motion, now.push
@@ -50,9 +54,9 @@ def stir(frame: Tensor, plane: np.ndarray, now: Dynamics, plants: Billboards | N
     light = blur(grey(cv2.resize(picture, grid[::-1], interpolation=cv2.INTER_AREA)), 1)
     relief = np.tanh((light - blur(light, 8)) / (light.std() + 1e-3))
     (ages, forces, _), gain = push.onsets[0].T, np.ones(grid)
+    clock = speed * float(push.clock[0])
     if motion in _WINDS:
         wind = np.interp(push.force[0], (-1, 1), _WINDS[motion])
-        clock = now.flowing[0].phase / motion.ripple[1]  # the push's, at the user's speed
         gusts = _gusts(places, clock)
         right = wind * side * _NOD * (0.3 + gusts) * (1 + 0.4 * relief) * _swing(7 * places, clock)
         if plants:
@@ -68,8 +72,11 @@ def stir(frame: Tensor, plane: np.ndarray, now: Dynamics, plants: Billboards | N
         right = down = np.zeros(grid)
         gain = 1 + _PULSE * (forces @ np.exp(-ages / _FADING)) * smoothstep(relief, -0.4, 0.8)
     else:
-        right, down = side * ripples_of(places, now.flowing[0])
-    right, down, gain = (cv2.resize(np.float32(x), (width, height)) for x in (right, down, gain))
+        amplitude, frequency = motion.ripple
+        right, down = side * ripples_of(places, Flowing(ripple=amplitude, phase=frequency * clock))
+    right, down, gain = (
+        cv2.resize(np.asarray(x, np.float32), (width, height)) for x in (right, down, gain)
+    )
     rows, columns = np.indices((height, width), np.float32)
     moved = cv2.remap(
         picture, columns - right, rows - down, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT

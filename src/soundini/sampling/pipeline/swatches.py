@@ -111,7 +111,7 @@ class StillWindow(SurfaceWindow):
             light = frame.mean(0, keepdim=True)
             frame.lerp_(light, self.timeline.tuning.greyer)
             frame += _SHARPER * (light - blurred(light[None], 1)[0])
-            stir(frame, self._planes[i], self.timeline.sound[[i]], plants)
+            stir(frame, self._planes[i], self.timeline.sound[[i]], self.speed, plants)
         return frames
 
     @cached_property
@@ -126,8 +126,9 @@ class StillWindow(SurfaceWindow):
     @cached_property
     def _planes(self) -> list[np.ndarray]:
         """The plane of each frame. What is rooted or rigid does not travel over it."""
-        sound = self.timeline.sound
-        travel = sound.travel * (sound.push is not None and not self._look.motion.is_upright)
+        sound, motion = self.timeline.sound, self._look.motion
+        travels = sound.push is not None and not motion.is_upright
+        travel = np.outer(travels * self.speed * sound.clock, motion.velocity)
         return [
             np.array([(1, 0, -right), (0, 1, -down), (0, 0, 1)]) @ self._find_plane(frame)
             for frame, (right, down) in zip(self.timeline.frames.tolist(), travel, strict=True)

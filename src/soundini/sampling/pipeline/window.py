@@ -107,6 +107,10 @@ class PipelineWindow(Renderer):
         """Turn the sampled frames into what the layer shows in every frame."""
 
     @property
+    def speed(self) -> float:
+        return self.sampler.recipe.sampling.drift.speed
+
+    @property
     def seam(self) -> Mapping[str, np.ndarray]:
         return self._recorded
 

@@ -1,18 +1,27 @@
 """The same batch gives the same losses with any number of processes."""
 
 import json
+import shutil
 from pathlib import Path
 
+import numpy as np
 import pytest
 import torch
 from safetensors.torch import load_file
 from torch.distributed.run import parse_args
 
+import media_factory as make
 import training_runs
+from soundini.media.sound import load_sound
 from two_processes import printed_by_forks
 
 
 def test_two_processes_train_as_one(sounds, tmp_path):
+    # Pure tones give flat patches, with which the rounding of some processors outgrows the bound.
+    sounds, rng = Path(shutil.copytree(sounds, tmp_path / "data")), np.random.default_rng(0)
+    for path in sorted(sounds.glob("*.wav")):
+        tone = load_sound(path).samples
+        make.write_sound(path, tone + rng.normal(0, 0.05, tone.shape).astype(np.float32))
     runs = training_runs.RUNS
     alone = {name: run(sounds, tmp_path / "alone" / name) for name, run in runs.items()}
     shared = json.loads(printed_by_forks(Path(training_runs.__file__), sounds, tmp_path / "shared"))

@@ -409,7 +409,7 @@ def print_warning(message: Message | str, width: int = 12) -> None:
 
 
 def _typed(option: Option) -> str:
-    """Write an option as the running command takes it, or else after the name of a command that does."""
+    """Spell an option for the running command. If that lacks it, name one that has it: ``soundini edit --heard-as rain``."""
     command = running()
     name, value = FLAG_OF.get(option.name, option.name), option.value
     flag = "--and" if name == "also" else f"--{name.replace('_', '-')}"

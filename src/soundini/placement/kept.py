@@ -48,7 +48,7 @@ class Kept:
 
 @dataclass(frozen=True, eq=False)
 class KeptInShot:
-    """Judges each matte by itself, so that a caption does not become part of a figure that it touches."""
+    """The kept mattes of a shot. Each is classified by itself, so that a caption does not join a figure that it touches."""
 
     footage: Footage
     shot: ShotFootage

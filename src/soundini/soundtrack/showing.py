@@ -15,7 +15,7 @@ from soundini.soundtrack.timeline import Span
 
 
 def without_lingering(driver: AlignedSound, track: SoundTrack) -> AlignedSound:
-    """Return a driver with which a picture leaves as a passage begins that changes nothing."""
+    """Mark the passages of talk and silence in a driver, so that no picture lingers into them."""
     found = _with_smoke(passages(track))
     return replace(driver, unchanged=tuple(x for each, x in found if each.effect == NO_EFFECT))
 

@@ -89,6 +89,6 @@ def with_rings(frames: Tensor, timeline: Timeline, moved: Tensor) -> Tensor:
 
 
 def _places(size: tuple[int, int], moved: Tensor) -> tuple[np.ndarray, np.ndarray]:
-    """Return where the columns ``[w]`` and the rows ``[h, 1]`` of a crop lie in the scene, in its sides from its middle."""
+    """Return x ``[w]`` and y ``[h, 1]`` of a crop, from -0.5 to 0.5, shifted so that they stay with the scene in a pan."""
     right, down = moved.tolist()
     return np.linspace(-0.5, 0.5, size[1]) - right, np.linspace(-0.5, 0.5, size[0])[:, None] - down

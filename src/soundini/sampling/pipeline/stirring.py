@@ -34,7 +34,7 @@ _NOISE = noise_of(0)
 def stir(
     frame: Tensor, plane: np.ndarray, now: Dynamics, speed: float, plants: Billboards | None = None
 ) -> None:
-    """Move a picture ``[3, h, w]`` in place to where it is in one frame.
+    """Bend, jolt or ripple the picture ``[3, h, w]`` of one frame in place, as its sound pushes it.
 
     Args:
         plane: the homography from its pixels to sides of the swatch.

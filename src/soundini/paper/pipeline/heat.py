@@ -87,7 +87,7 @@ def _flames(
     noise: Noise, across: np.ndarray, up: np.ndarray, aspect: float, level: float, seconds: float
 ) -> np.ndarray:
     across, up = across / level**0.35, up / level**0.65
-    tongues = noise(3.5 * aspect * across, 1.6 * (up - RISE * seconds))
+    tongues = noise(6 * aspect * across, 2.6 * (up - RISE * seconds))
     body = (
         1.45
         - 1.2 * up
@@ -95,7 +95,7 @@ def _flames(
         + _TONGUES * (0.6 + 1.5 * up.clip(0, 1)) * tongues
     )
     foot = 7 * up - 0.7 * across**2 + 0.15 * noise(5 * aspect * across, 0 * up)
-    gaps = 1.15 - 0.5 * up + 0.2 * noise(5 * aspect * across + 32, 2.2 * (up - RISE * seconds))
+    gaps = 1.15 - 0.5 * up + 0.2 * noise(8 * aspect * across + 32, 3.2 * (up - RISE * seconds))
     return np.minimum.reduce([body, foot + 0.3, gaps.clip(0.45)])
 
 

@@ -13,13 +13,12 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.heat import RISE
 from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.start import Start
+from soundini.paper.pipeline.surf import PERSPECTIVE
 from soundini.paper.pipeline.timeline import TILE, Timeline, per_frame
 from soundini.scene.camera import CameraPath
 
 _SWIRL = 0.5
 """Radians a second by which a whirl turns."""
-_PERSPECTIVE = 0.35
-"""Change in the speed of water for each standard deviation of its rows. Near water moves faster."""
 
 
 def find_motion(
@@ -58,7 +57,7 @@ def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowP
         per_frame(timeline.shares[name][1:], matte)
         for name in ("water", "fire", "explosion", "still")
     )
-    nearness = (1 + _PERSPECTIVE * water * (offset / spread)[1:, 1:]).clamp_min(0.2)
+    nearness = (1 + PERSPECTIVE * water * (offset / spread)[1:, 1:] / 3**0.5).clamp_min(0.2)
     drift = (
         (1 - fire - explosion - still)
         * nearness

@@ -13,8 +13,9 @@ from soundini.paper.pipeline.timeline import TILE, Timeline
 
 _FOAM = (0.72, 0.84, 0.88)
 """Colour of foam, in [-1, 1]. The prior takes a neutral white for sand."""
-_NEAR, _FAR = 1.6, 0.4
-"""Size of things at the lower and at the upper edge of a crop, relative to those in its middle."""
+PERSPECTIVE = 0.6
+"""Share by which water is larger and faster at the lower edge of its region than in the middle, and smaller at the upper."""
+_NEAR, _FAR = 1 + PERSPECTIVE, 1 - PERSPECTIVE
 _FRONTS = 0.31
 """Distance between breaking waves, in sides of the region."""
 _RING_SPEED, _RING_WAVE, _RING_LIFE = 0.36, 0.06, 0.8
@@ -70,9 +71,10 @@ def with_rings(frames: Tensor, timeline: Timeline, moved: Tensor) -> Tensor:
         return frames
     ripples = np.array([*map(only_ripples, timeline.sound.look)])
     is_young = push.onsets[:, 0, 0] < 4 * _RING_LIFE
-    frames, (height, width) = frames.clone(), frames.shape[2:]
+    rows = np.flatnonzero(ripples * is_young * timeline.shares["water"]).tolist()
+    frames, (height, width) = frames.clone() if rows else frames, frames.shape[2:]
     side = (height * width) ** 0.5
-    for i in np.flatnonzero(ripples * is_young * timeline.shares["water"]).tolist():
+    for i in rows:
         (x, y), slope = _places((height, width), moved[i]), np.zeros((height, width))
         for age, force, number in push.onsets[i].tolist():
             column, row = np.random.default_rng(int(number)).uniform((-0.22, 0.05), (0.22, 0.3))

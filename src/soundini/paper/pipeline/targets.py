@@ -36,10 +36,6 @@ MOMENT_SECONDS = 0.5
 """Time between the guesses from which the phrases of a frame are mixed."""
 SHARE_STEPS = 16
 """Steps to which the shares of classes are rounded, so that a steady sound has a steady target."""
-LOUD = ("intense, dramatic and powerful", "a huge bright burst", "a dazzling flash")
-QUIET = ("faint, calm and gentle", "a tiny dim trace", "quiet and subdued")
-SWING = 0.3
-"""Distance by which a target moves towards the first of these at a hit, and towards the second as its sound dies away."""
 LAND = (
     "trees",
     "houses in a village",
@@ -192,12 +188,6 @@ def _family_of(row: SoundClass) -> str:
     if is_water(row) and row.effect != SAMPLED:
         return "water"
     return "fire" if blazes(row) else row.kind
-
-
-def by_intensity(looks: Looks, targets: Tensor, intensity: np.ndarray) -> Tensor:
-    """Move targets ``[T, D]`` towards a faint picture or a violent one, by an intensity in [-1, 1] for each."""
-    louder = looks.direction(LOUD, QUIET)
-    return F.normalize(targets + SWING * torch.tensor(intensity).float()[:, None] * louder)
 
 
 def by_force(looks: Looks, targets: Tensor, tunings: np.ndarray, sound: Dynamics) -> Tensor:

@@ -4,15 +4,18 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
 
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.kit.effect import Effect
+from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.palette import Palette
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.targets import (
     as_targets,
-    by_intensity,
     choose_looks,
     embed_moments,
     embed_passages,
@@ -42,6 +45,11 @@ RENDERERS = {
     "explosion": ExplosionRenderer,
 }
 PLANNER = Planner(choose_needs, split_windows, plan_keyframes, frame_settings, RENDERERS)
+
+_LOUD = ("intense, dramatic and powerful", "a huge bright burst", "a dazzling flash")
+_QUIET = ("faint, calm and gentle", "a tiny dim trace", "quiet and subdued")
+_SWING = 0.3
+"""Distance by which a target moves towards the first of these at a hit, and towards the second as its sound dies away."""
 
 
 def plan_chain(
@@ -82,7 +90,7 @@ def plan_chain(
         pack=pack,
         recipe=recipe,
         cues=cues,
-        embeds=by_intensity(pack.looks, steady, dynamics.intensity) if pack.has_looks else steady,
+        embeds=_by_intensity(pack.looks, steady, dynamics.intensity) if pack.has_looks else steady,
         steady=steady,
         dynamics=dynamics,
         label="" if words else shown[heard].main_look(cues.strength),
@@ -113,3 +121,9 @@ def _choose_planner(recipe: Recipe, *, has_terms: bool) -> Planner:
 
         planner = earlier_planner(planner, recipe.effect)
     return planner
+
+
+def _by_intensity(looks: Looks, targets: Tensor, intensity: np.ndarray) -> Tensor:
+    """Move targets ``[T, D]`` towards a faint picture or a violent one, by an intensity in [-1, 1] for each."""
+    louder = looks.direction(_LOUD, _QUIET)
+    return F.normalize(targets + _SWING * torch.tensor(intensity).float()[:, None] * louder)

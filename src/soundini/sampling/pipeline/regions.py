@@ -201,8 +201,10 @@ class SurfaceWindow(RegionWindow):
         weights, foam = start.matte + 1e-3, per_frame(self.timeline.sound.force.clip(0), frames)
         change = weights * (frames - start.frames)
         drift = change.mean((2, 3), keepdim=True) / weights.mean((2, 3), keepdim=True)
-        patches = soften(change, _PATCH) / soften(weights, _PATCH)
-        drift = torch.lerp(_HUE_RETURN * drift, _FOAM_RETURN * patches, foam.sqrt())
+        drift = _HUE_RETURN * drift
+        if foam.any():
+            patches = soften(change, _PATCH) / soften(weights, _PATCH)
+            drift = torch.lerp(drift, _FOAM_RETURN * patches, foam.sqrt())
         frames = frames - (drift - drift.mean(1, keepdim=True))
         frames = frames.mean(1, keepdim=True).lerp(frames, _SATURATION)
         light = frames.mean(1, keepdim=True)

@@ -51,26 +51,20 @@ def stir(
     *places, depth = np.tensordot(cells, [*np.indices(grid)[::-1], np.ones(grid)], 1)
     depth = np.maximum(depth, NEAREST_TO_HORIZON * np.abs(depth).max())
     places, side = places / depth, depth / np.hypot(*plane[:2, 0])
-    light = blur(grey(cv2.resize(picture, grid[::-1], interpolation=cv2.INTER_AREA)), 1)
-    relief = np.tanh((light - blur(light, 8)) / (light.std() + 1e-3))
-    (ages, forces, _), gain = push.onsets[0].T, np.ones(grid)
-    clock = speed * float(push.clock[0])
+    clock, gain = speed * float(push.clock[0]), np.ones(grid)
     if motion in _WINDS:
-        wind = np.interp(push.force[0], (-1, 1), _WINDS[motion])
-        gusts = _gusts(places, clock)
-        right = wind * side * _NOD * (0.3 + gusts) * (1 + 0.4 * relief) * _swing(7 * places, clock)
+        wind, relief = np.interp(push.force[0], (-1, 1), _WINDS[motion]), _relief(picture, grid)
+        bow, gain = _blown(places, relief, wind, clock, bows=not plants)
+        right, down = side * bow, 0.25 * side * np.abs(bow)
         if plants:
             picture = plants.bend(
                 picture, plane, lambda at: wind * _LEAN * _lean(at, clock, 4 * at)
             )
-        else:
-            right += wind * side * _BOW * _lean(places, clock, 2 * places) * (1 + 0.15 * relief)
-        down, gain = 0.25 * np.abs(right), 1 + _SHEEN * wind * (2 * gusts - 1)
     elif motion.jolt:  # all of it shifts alike, since stone and wood must not wobble
         right, down = np.multiply.outer(push.jolts[0], np.full(grid, motion.jolt * side.max()))
     elif motion == MOTIONS["pulse"]:
         right = down = np.zeros(grid)
-        gain = 1 + _PULSE * (forces @ np.exp(-ages / _FADING)) * smoothstep(relief, -0.4, 0.8)
+        gain = _pulse(_relief(picture, grid), push.onsets[0])
     else:
         amplitude, frequency = motion.ripple
         right, down = side * ripples_of(places, Flowing(ripple=amplitude, phase=frequency * clock))
@@ -82,6 +76,33 @@ def stir(
         picture, columns - right, rows - down, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT
     )
     frame.copy_(torch.from_numpy(2 * scale(moved, gain) - 1).movedim(2, 0))
+
+
+def _relief(picture: np.ndarray, grid: tuple[int, int]) -> np.ndarray:
+    """Return how far each cell is lighter than its surroundings, from -1 to 1."""
+    light = blur(grey(cv2.resize(picture, grid[::-1], interpolation=cv2.INTER_AREA)), 1)
+    return np.tanh((light - blur(light, 8)) / (light.std() + 1e-3))
+
+
+def _blown(
+    places: np.ndarray, relief: np.ndarray, wind: float, clock: float, *, bows: bool
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return how far the wind moves leaves to the right, in sides of the swatch, and the factor on their brightness.
+
+    Args:
+        bows: whether all of them bow in the gusts. Upright plants are bent one by one instead.
+    """
+    gusts = _gusts(places, clock)
+    right = _NOD * (0.3 + gusts) * (1 + 0.4 * relief) * _swing(7 * places, clock)
+    if bows:
+        right += _BOW * _lean(places, clock, 2 * places) * (1 + 0.15 * relief)
+    return wind * right, 1 + _SHEEN * wind * (2 * gusts - 1)
+
+
+def _pulse(relief: np.ndarray, onsets: np.ndarray) -> np.ndarray:
+    """Return the factor by which the recent onsets lighten the highlights."""
+    ages, forces, _ = onsets.T
+    return 1 + _PULSE * (forces @ np.exp(-ages / _FADING)) * smoothstep(relief, -0.4, 0.8)
 
 
 def _gusts(places: np.ndarray, clock: float) -> np.ndarray:

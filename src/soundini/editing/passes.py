@@ -29,6 +29,7 @@ from soundini.editing.overlay import (
     with_bubbles,
     with_flying,
 )
+from soundini.editing.regions import choose_stager
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
@@ -42,6 +43,7 @@ from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
 from soundini.placement.placement import Placements
 from soundini.placement.region import Region
+from soundini.placement.staging import Staging
 from soundini.placement.wading import bare_feet, find_waders
 from soundini.sampling.windows.plan import within_shots
 from soundini.sampling.windows.store import Progress
@@ -180,7 +182,10 @@ class Pass:
     def takes_added(self) -> bool:
         """Whether what is added can change more. An edit of the whole frame has no more to take, unless it chooses its place."""
         chooses = self.drawing and any(each.spot or covered_part(each) for each in self.effects)
-        return bool(chooses or self.missing_parts) or self.placements.has_edge
+        return (
+            bool(chooses or any(x.mode != "surface" for x in self.stagings))
+            or self.placements.has_edge
+        )
 
     @cached_property
     def shows_water(self) -> bool:
@@ -190,18 +195,22 @@ class Pass:
         return bool(is_drawn or (self.scene_sampler and self.scene_sampler.shows_water))
 
     @cached_property
-    def missing_parts(self) -> set[str]:
-        """The ground and the sky, if a surface needs them in a shot that has none."""
+    def stagings(self) -> set[Staging]:
+        """Those of the surfaces that it shows."""
         if self.painting:
             looks = [None if self.painting.is_shaded else self.painting.look] * len(self.cues)
         else:
             looks = self.scene_sampler.surfaces if self.scene_sampler else ()
-        found = (
-            self.placements.of_frame(int(self.cues.frames[row])).find_stand_in(look.parts)
+        return {
+            self.placements.of_frame(int(self.cues.frames[row])).staging(look)
             for row, look in enumerate(looks)
             if look and self.cues.strength[row]
-        )
-        return {each.part for each in found if each and each.is_missing}
+        }
+
+    @property
+    def missing_parts(self) -> set[str]:
+        """The ground and the sky, if a surface needs them in a shot that has too little."""
+        return {x.part for x in self.stagings if x.part and x.mode not in ("surface", "place")}
 
     @property
     def follows_times(self) -> bool:
@@ -354,7 +363,7 @@ def plan_pass(
     Raises:
         SoundiniError: the driver is silent, or the models cannot do what the recipe asks for.
     """
-    placements = Placements(footage, recipe, region)
+    placements = Placements(footage, recipe, region, choose_stager(pack, recipe))
     _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
     if not track.is_final:
         # The pipeline has told its plan, in which the sound chose the region.

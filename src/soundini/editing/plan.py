@@ -1,5 +1,6 @@
 """Say what the paper's method will paint for each passage of a sound, and where. The command and the web app both show this."""
 
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 
@@ -15,7 +16,9 @@ from soundini.hearing.looks import ShownLooks, blazes, is_sky, lies
 from soundini.hearing.pictures import phrase_of
 from soundini.hearing.said import short_name
 from soundini.hearing.table import Look, SoundClass
+from soundini.placement.staging import Staging, stage
 from soundini.scene.footage import FootageReader
+from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack, is_drawn
 from soundini.soundtrack.passages import Passage
@@ -34,6 +37,12 @@ PLACES = {
     "background": "behind the figures",
     "frame": "in the whole frame",
     "spot": "at one spot",
+    "table": "on the table",
+    "wall": "as a wall of flames behind the figures",
+    "rising": "rising from the bottom of the frame",
+    "overhead": "hanging at the top of the frame",
+    "backdrop": "in place of the background",
+    "place": "in place of the background, out of focus",
     "given": "in your region",
     "drawn": "drawn, not sampled",
 }
@@ -97,24 +106,25 @@ class PlannedPassage:
         return f"{name or 'your words'} → {picture}, {PLACES[self.place]}"
 
 
-RegionOf = Callable[[SoundTrack, Look], str | None]
-"""Names the parts of the scene that a passage gets, or returns None if the user has given its region."""
+StagingsOf = Callable[[SoundTrack, Look], list[Staging] | None]
+"""Returns the staging of a passage in each of its frames that is edited, or None if the user has given its region."""
 
 
 def plan_of(one: Pass) -> list[PlannedPassage]:
     """Return the plan of a pass that is ready to run."""
 
-    def region_of(track: SoundTrack, _: Look) -> str | None:
+    def stagings_of(track: SoundTrack, look: Look) -> list[Staging] | None:
         if one.has_region and not one.region.chosen:
             return None
         rows = np.isin(one.track.aligned.times, track.aligned.times)
         stem = max(one.stems, key=lambda each: _presence(each)[rows].sum())
-        return stem.region.chosen.split(" or ")[0]
+        shots = map(stem.placements.of_frame, one.cues.frames[rows].tolist())
+        return [x.staging(look) for x in shots if x.is_edited]
 
     look = None
     if one.recipe.guidance.words and one.scene_sampler:
         look = one.scene_sampler.dynamics.look[one.cues.strength.argmax()]
-    return _planned(one.track, one.driver, one.recipe, look, region_of)
+    return _planned(one.track, one.driver, one.recipe, look, stagings_of)
 
 
 def _presence(stem: Pass) -> np.ndarray:
@@ -138,18 +148,26 @@ def foresee(
         described: the looks of the recipe's words, if it has any.
     """
 
-    def region_of(own: SoundTrack, look: Look) -> str | None:
+    def stagings_of(own: SoundTrack, look: Look) -> list[Staging] | None:
         if has_region:
             return None
         if reader is None:  # few videos have the water that a sea would prefer
-            return "ground,water" if lies(look) else next(iter(look.parts), "")
+            region = "ground,water" if lies(look) else next(iter(look.parts), "")
+            return [Staging("site" if blazes(look) else "surface", region)]
         shown = ShownLooks({"": look}, np.ones((len(own.strength), 1)))
-        return next(iter(regions_for(shown, own, recipe, reader).names), "")
+        regions, footage = regions_for(shown, own, recipe, reader).by_frame, reader.read(FLOW_SIDE)
+        rows = np.flatnonzero(np.isin(track.aligned.times, own.aligned.times)).tolist()
+        framings = (
+            (reader.mattes.framing(footage.shot_of(n)), regions[n])
+            for n in rows
+            if regions and regions[n]
+        )
+        return [stage(framing, look, recipe, region) for framing, region in framings]
 
     if reader and reader.footage:
         track = with_wind(track, reader.footage, recipe)
     look = described.looks[described.main_look(track.strength)] if described else None
-    return _planned(track, driver, recipe, look, region_of)
+    return _planned(track, driver, recipe, look, stagings_of)
 
 
 def _planned(
@@ -157,12 +175,12 @@ def _planned(
     driver: AlignedSound,
     recipe: Recipe,
     described: Look | None,
-    region_of: RegionOf,
+    stagings_of: StagingsOf,
 ) -> list[PlannedPassage]:
     if words := recipe.guidance.words:
         where = _DRAWN
         if described and not as_only_drawn(track, recipe):
-            where = _placed(described, region_of(track, described))
+            where = _placed(described, stagings_of(track, described))
         said, began = Guess("", words, words, 1), driver.began
         return [
             PlannedPassage(began + begin, began + end, said, (), True, *where, "", False)
@@ -172,7 +190,7 @@ def _planned(
     for each, (begin, end) in as_shown(track, driver) if track.table else ():
         row = each.track.main_class
         assert row is not None
-        region, place = _placed(row, region_of(each.track, row)) if phrase_of(row) else ("", "")
+        region, place = _placed(row, stagings_of(each.track, row)) if phrase_of(row) else ("", "")
         guesses = _guesses(each, row)
         is_alike = is_drawn(row.effect) and row.treatment not in _UNLIKE_EFFECT
         plan.append(
@@ -185,22 +203,27 @@ def _planned(
                 region=region,
                 place=place,
                 sketch=row.effect if is_alike else "",
-                is_surface=(lies(row) or is_sky(row)) and place not in ("given", "spot"),
+                is_surface=(lies(row) or is_sky(row)) and place not in ("given", "spot", "wall"),
             )
         )
     return plan
 
 
-def _placed(look: Look, region: str | None) -> tuple[str, str]:
-    """Return the region and the place of a picture."""
+def _placed(look: Look, stagings: list[Staging] | None) -> tuple[str, str]:
+    """Return the region and the place of a picture: its usual one, unless it replaces the background in any shot."""
     if look.treatment == "drawn":
         return _DRAWN
-    if region is None:
+    if stagings is None:
         return "", "given"
+    replacing = [each for each in stagings if each.mode in ("place", "backdrop")]
+    ((staging, _),) = Counter(replacing or stagings or [Staging()]).most_common(1)
     if blazes(look):
-        return "", "spot"
-    first = region.split(",")[0]
-    return region, first if first in PLACES else "frame"
+        return "", "wall" if staging.mode == "wall" else "spot"
+    if staging.mode != "surface":
+        return staging.region, staging.mode
+    first = staging.part or staging.region.split(",")[0]
+    first = "table" if first == "ground" and staging.is_tabletop else first
+    return staging.region, first if first in PLACES else "frame"
 
 
 def _guesses(passage: Passage, chosen: SoundClass) -> tuple[Guess, ...]:

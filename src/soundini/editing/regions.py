@@ -2,8 +2,7 @@
 
 from collections import Counter
 from collections.abc import Callable, Generator, Sequence
-from dataclasses import dataclass
-from itertools import takewhile
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -13,8 +12,9 @@ from soundini.editing.overlay import as_only_drawn
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import ShownLooks, blazes, is_sky, treatments_of
+from soundini.hearing.looks import ShownLooks, blazes, treatments_of
 from soundini.hearing.table import SAMPLED, Look
+from soundini.legacy.staging import stage_as_before
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
 from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
@@ -22,25 +22,20 @@ from soundini.masks.spool import MaskSpool
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
-from soundini.placement.stand_in import needed_part, takes_stand_ins
+from soundini.placement.staging import ROOM, SCRAP, Stager, stage
 from soundini.request.edit import EditRequest, MaskRequest
-from soundini.scene.figures import shows_close_up
 from soundini.scene.footage import FootageReader
+from soundini.scene.framing import GLIMPSES, Framing
+from soundini.scene.ground import GROUND
 from soundini.scene.objects.followed import subjects_of
-from soundini.scene.parts import FOREGROUND, PARTS
+from soundini.scene.parts import FOREGROUND
 from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.hearing import SoundTrack
 
-GLIMPSES = 6
-"""A region is chosen by so many frames of its shot."""
-LEAST_CHOSEN = 0.035
-"""Smallest share of the video that a part must fill to be chosen for an edit."""
 LEAST_FIGURE = 0.01
-"""The same for the figures that a ready material takes."""
-LITTLE_GROUND = 0.2
-"""Share of ground and water below which a subject is chosen instead."""
+"""Smallest share of the video that figures must fill for a ready material to take them."""
 PLAIN_BORDER = 0.8
 """Share of the border of a picture from which a plain backdrop surrounds its subject."""
 
@@ -120,7 +115,13 @@ def suited_regions(
         return SuitedRegions()
     track = hear()
     shown = looks_of(track, pack, recipe.guidance.words) if pack.has_prior else None
-    return regions_for(shown, track, recipe, reader, kept)
+    return regions_for(shown, track, recipe, reader, kept, choose_stager(pack, recipe))
+
+
+def choose_stager(pack: Pack, recipe: Recipe) -> Stager:
+    """Return the rules by which pictures are staged. Keyframes are frozen, and an older job has samples that fit them."""
+    is_frozen = pack.has_prior and not (recipe.window.is_pipeline or pack.samples_materials)
+    return stage_as_before if is_frozen or pack.is_for_older_job else stage
 
 
 def regions_for(
@@ -129,16 +130,16 @@ def regions_for(
     recipe: Recipe,
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
+    stager: Stager = stage,
 ) -> SuitedRegions:
     """Name the parts of each shot that suit some looks, or without any a ready material.
 
-    The background is the last resort: a shot gets it only if nothing suits any other, or if the placement can stand in for
-    its ground or sky. A title gets nothing but its figures. A ready material takes a thing in front of a plain backdrop. What is
-    kept does not count.
+    A shot in which a picture would only veil the background is spared, if something suits another. A title gets nothing but
+    its figures. A ready material takes a thing in front of a plain backdrop. What is kept does not count.
     """
     if as_only_drawn(track, recipe):
         return SuitedRegions()
-    shots, ranks, regions, look = reader.read(FLOW_SIDE).camera.shots, [], [], None
+    shots, ranks, look = reader.read(FLOW_SIDE).camera.shots, [], None
     if shown:
         is_sampled = (
             treatments_of(shown.by_frame) != "drawn" if recipe.effect.has("any_sound") else True
@@ -148,13 +149,13 @@ def regions_for(
         may_surround = recipe.window.is_pipeline and recipe.effect.has("close_ups")
         if may_surround and treatments == {"underwater"} and not any(x.is_card for x in shots):
             return SuitedRegions()  # water lies in front of the figures too
-    has_stand_in = look and needed_part(look.parts) and takes_stand_ins(recipe)
-    for shot in shots:
-        shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
-        named: dict[str, float] = dict(zip(PARTS, shares, strict=True))
-        regions.append(_suited(track, recipe, look, named, _is_close_up(shot, reader)))
-    for shot, region in zip(shots, regions, strict=True):
-        is_suited = region != BACKGROUND or (has_stand_in and SUBJECT not in regions)
+    framings = [_without_kept(reader, shot, kept) for shot in shots]
+    regions = [_suited(track, recipe, look, each, stager) for each in framings]
+    for shot, framing, region in zip(shots, framings, regions, strict=True):
+        staging = look and SUBJECT not in regions and stager(framing, look, recipe, region)
+        is_suited = region != BACKGROUND or (
+            staging and (staging.part or staging.mode != "surface")
+        )
         ranks.append(0 if shot.is_card and not _has_figure(region) else 2 if is_suited else 1)
     is_unsuited = look is None and not kept and not any(map(_has_figure, regions))
     if is_unsuited and all(_shows_lone_thing(shot, reader) for shot in shots):
@@ -202,52 +203,31 @@ def _shows_lone_thing(shot: ShotFootage, reader: FootageReader) -> bool:
     return border.mean() > PLAIN_BORDER and bool(subjects_of(shot, reader.mattes))
 
 
-def _is_close_up(shot: ShotFootage, reader: FootageReader) -> bool:
-    seen = [shows_close_up(reader.mattes.parts(shot.picture(n))) for n in shot.glimpses(GLIMPSES)]
-    return 2 * sum(seen) >= len(seen)
-
-
-def _free_shares(
-    reader: FootageReader, shot: ShotFootage, frame: int, kept: Sequence[MaskSpool]
-) -> np.ndarray:
-    """Return the share of a frame that each part fills, beside what is kept."""
-    parts = reader.mattes.parts(shot.picture(frame)) > 0.5
-    for matte in kept:
-        inside = shot.stage(frame).inside(matte[shot.first + frame])
-        parts &= shrink(inside, (parts.shape[2], parts.shape[1])) < 0.5
-    return parts.mean((1, 2))
+def _without_kept(reader: FootageReader, shot: ShotFootage, kept: Sequence[MaskSpool]) -> Framing:
+    """Return the framing of a shot, with the share that each part fills beside what is kept."""
+    framing, glimpses = reader.mattes.framing(shot), []
+    for frame in shot.glimpses(GLIMPSES) if kept else ():
+        parts = reader.mattes.parts(shot.picture(frame))
+        for matte in kept:
+            inside = shot.stage(frame).inside(matte[shot.first + frame])
+            parts = parts * (shrink(inside, (parts.shape[2], parts.shape[1])) < 0.5)
+        glimpses.append(parts)
+    return replace(framing, shares=Framing.of(glimpses).shares) if kept else framing
 
 
 def _suited(
-    track: SoundTrack,
-    recipe: Recipe,
-    look: Look | None,
-    shares: dict[str, float],
-    is_close_up: bool,
+    track: SoundTrack, recipe: Recipe, look: Look | None, framing: Framing, stager: Stager
 ) -> str:
-    """Name those of a shot's parts that suit an edit's text, or else its sound, given the share of each.
+    """Name those of a shot's parts that suit an edit's text, or else its sound.
 
-    A sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground. The pipeline would hide
-    a face, so it puts still things behind a close-up instead.
+    Outside the pipeline, a sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.
     """
-
-    def first_seen(regions: Sequence[str], least: float = LEAST_CHOSEN) -> str | None:
-        seen = (each for each in regions if sum(shares[part] for part in each.split(",")) >= least)
-        return next(seen, None)
-
     if look is None:  # a ready material
-        figures = first_seen(["person,animal", "vehicle"], LEAST_FIGURE)
-        return figures or first_seen(["ground,water"]) or BACKGROUND
+        leasts = {"person,animal": LEAST_FIGURE, "vehicle": LEAST_FIGURE, "ground,water": SCRAP}
+        return next((x for x in leasts if framing.share(*x.split(",")) >= leasts[x]), BACKGROUND)
     heard = None if recipe.guidance.words else track.main_class
     spares_subject = recipe.window.is_pipeline and recipe.effect.has("any_sound")
-    is_pattern = spares_subject and look.treatment == "still" and not is_sky(look)
-    if not first_seen(["ground,water"], LITTLE_GROUND):
-        if is_pattern and is_close_up:
-            return BACKGROUND
-        if not spares_subject and heard and heard.effect == SAMPLED and first_seen(FOREGROUND):
-            return SUBJECT
-    suited = takewhile(BACKGROUND.__ne__, look.parts)
-    regions = ["ground,water" if part == "ground" else part for part in suited]
-    # A pattern needs room to be recognised, and so do waves: a far strip of water would hardly show them.
-    needs_room = is_pattern or (spares_subject and look.treatment == "water")
-    return (needs_room and first_seen(regions, LITTLE_GROUND)) or first_seen(regions) or BACKGROUND
+    has_subject = framing.share(*GROUND) < ROOM and max(map(framing.share, FOREGROUND)) >= SCRAP
+    if has_subject and not spares_subject and heard and heard.effect == SAMPLED:
+        return SUBJECT
+    return stager(framing, look, recipe, "").region

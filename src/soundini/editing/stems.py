@@ -59,7 +59,9 @@ def dividing(
     for stem, suited in stems:
         if suited not in places:
             region = yield from regions.reading(suited)
-            places[suited] = Placements(one.footage, one.recipe, region)
+            places[suited] = Placements(
+                one.footage, one.recipe, region, one.placements.first.stager
+            )
         placements = places[suited]
         _ = placements.has_edge  # kept for the warnings, as in plan_pass
         sampler = plan_stem(one.sampler, stem, one.track, one.driver, placements)

@@ -10,8 +10,10 @@ from pydantic import TypeAdapter
 
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.editing.passes import Pass
-from soundini.hearing.looks import Flowing
+from soundini.hearing.looks import LOOKS, Flowing
 from soundini.hearing.table import Look, SoundClass
+from soundini.legacy.staging import stage_as_before
+from soundini.placement.staging import Staging
 from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.dynamics import Dynamics
 from soundini.soundtrack.hearing import Classes
@@ -21,6 +23,7 @@ from soundini.soundtrack.stems import Stem
 _CLASSES = ("predicted_effects", "predicted_classes", "chosen_effects", "chosen_classes")
 _CURVES = tuple(x.name for x in fields(Dynamics) if x.name not in ("look", "flowing", "push"))
 _TABLE, _LOOKS = TypeAdapter(dict[str, SoundClass]), TypeAdapter(list[SoundClass | Look])
+_STAGINGS = TypeAdapter(list[list[Staging]])
 _FLOWING = TypeAdapter(list[Flowing])
 _DAMAGED = (FileNotFoundError, NotADirectoryError, LookupError, TypeError, ValueError)
 
@@ -105,10 +108,12 @@ def _of_sampler(one: Pass) -> _Stored:
     arrays |= {"look": np.array([*map(numbers.get, dynamics.look)]), "overlaid": sampler.overlaid}
     arrays |= vars(sampler.stem) if sampler.stem else {}
     arrays |= vars(dynamics.push) if dynamics.push else {}
+    stagings = [[*map(shot.staging, _staged([*numbers]))] for shot in one.placements.shots]
     return arrays, {
         "looks": _LOOKS.dump_python([*numbers], mode="json", by_alias=True),
         "flowing": _FLOWING.dump_python([*dynamics.flowing], mode="json"),
         "kinds": [*sampler.entry_kinds],
+        "stagings": _STAGINGS.dump_python(stagings, mode="json"),
     }
 
 
@@ -118,11 +123,27 @@ def _restored(one: Pass, arrays: dict[str, np.ndarray], facts: dict[str, Any]) -
     embeds = one.sampler.embeds.new_tensor(arrays["embeds"])
     if one.scene_sampler is None:
         return replace(one, sampler=replace(one.sampler, embeds=embeds))
+    looks = _LOOKS.validate_python(facts["looks"])
+    _restore_stagings(one, _staged(looks), _STAGINGS.validate_python(facts.get("stagings", [])))
     dynamics = Dynamics(
         **{name: arrays[name] for name in _CURVES},
-        look=np.fromiter(_LOOKS.validate_python(facts["looks"]), object)[arrays["look"]],
+        look=np.fromiter(looks, object)[arrays["look"]],
         flowing=np.fromiter(_FLOWING.validate_python(facts["flowing"]), object),
         push=Push(*(arrays[each.name] for each in fields(Push))) if "force" in arrays else None,
     )
     shown = {"dynamics": dynamics, "entry_kinds": facts["kinds"], "overlaid": arrays["overlaid"]}
     return replace(one, sampler=replace(one.scene_sampler, embeds=embeds, **shown))
+
+
+def _staged(looks: list[Look]) -> list[Look]:
+    """Add the look that stands for all flames of a take."""
+    return [*looks, LOOKS["flames"]]
+
+
+def _restore_stagings(one: Pass, looks: list[Look], stored: list[list[Staging]]) -> None:
+    """Give each shot the stagings that its samples fit. A job without any began before they were stored."""
+    shots = one.placements.shots
+    stored = stored or [[x.restage(look, stage_as_before) for look in looks] for x in shots]
+    if len(stored) == len(shots):  # another release may find other cuts
+        for shot, own in zip(shots, stored, strict=True):
+            shot.stagings.update(zip(looks, own, strict=True))

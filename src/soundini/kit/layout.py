@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
+from soundini.scene.framing import Framing
 from soundini.scene.parts import FOREGROUND, total_share
 
 GRID_ROWS = 54
@@ -138,7 +139,7 @@ class ShotLayout:
         travel: how far it comes over the ground in the whole shot, if that is a long way.
         sites: what each effect's ``place`` chose for this frame, by the effect's name.
         pointed: this frame's item of :attr:`Shot.pointed`, if there is one.
-        close_up: see :func:`close_up_of`. This and the next three are None in the jobs of earlier releases.
+        close_up: see :attr:`Framing.close_up`. This and the next three are None in the jobs of earlier releases.
         sure_sky: see :func:`certainty`.
         walls: how surely a wall is at each point, also behind figures.
         waters: how much open water is seen at each point.
@@ -191,15 +192,21 @@ class Shot:
         length: number of frames, which ``len`` gives too.
         pointed: row, column and scale in each frame of the point that the user chose, as :meth:`track` returns them. It is
             empty if there is none, and for an effect that declares no ``spot``.
+        framed: its :attr:`framing`, if that was decided by more than the views.
     """
 
     views: Sequence[View]
     length: int = 1
     ground_motion: GroundMotion = lambda frame, row, column: (0.0, 0.0, 0.0)
     pointed: Sequence[tuple[float, float, float]] = ()
+    framed: Framing | None = None
 
     def __len__(self) -> int:
         return self.length
+
+    @cached_property
+    def framing(self) -> Framing:
+        return self.framed or Framing.of([view.shares for view in self.views])
 
     @property
     def shifts(self) -> np.ndarray:
@@ -253,16 +260,11 @@ class Shot:
             ground=float(np.median(near_ground)),
             open=SceneMap.mean([each[:half].mean(0)[None] for each in above], self.shifts * (0, 1)),
             low=SceneMap.mean(grounds, self.shifts),
-            close_up=close_up_of(self.coverage("ground", "water")),
+            close_up=self.framing.close_up,
             sure_sky=certainty(np.array([view.parts("sky") for view in views])),
             walls=SceneMap(walls.values / (1.02 - figures.values), walls.first),
             waters=SceneMap.mean(water, self.shifts),
         )
-
-
-def close_up_of(ground: float) -> float:
-    """Rate a picture as a close-up, from 0 to 1, by the fraction of it that is ground."""
-    return 1 - min(max(12 * ground - 0.8, 0.0), 1.0)
 
 
 def certainty(share: np.ndarray) -> float:

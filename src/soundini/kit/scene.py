@@ -13,9 +13,10 @@ import numpy as np
 from soundini.base.pixels import box_above, distance_inside, grey, read_lattice, smoothstep
 from soundini.base.resize import Pyramid, shrink
 from soundini.base.seeds import Draws
-from soundini.kit.layout import Shot, ShotLayout, View, close_up_of
+from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.music import Music
 from soundini.kit.thing import Thing
+from soundini.scene.framing import Framing
 from soundini.scene.layers import BESIDE, Layers, bystanders, guided
 from soundini.scene.parts import PARTS
 
@@ -275,7 +276,7 @@ class Scene(Generic[SettingsT]):
         """
         is_put = self.has_region or bool(self.shot_layout and self.shot_layout.pointed)
         depth = min(row, self.size[0]) - CLEARLY * self.size[0]
-        return depth if is_put and row < self.size[0] else depth * (1 - self.close_up)
+        return depth if is_put and row < self.size[0] else max(1, depth * (1 - self.close_up))
 
     @property
     def subject(self) -> np.ndarray:
@@ -296,11 +297,11 @@ class Scene(Generic[SettingsT]):
 
     @cached_property
     def close_up(self) -> float:
-        """1 if the shot shows no ground, like a portrait, 0 if it shows enough, or a value between."""
+        """1 if the shot is a portrait or shows no ground, 0 if it shows enough, or a value between."""
         layout = self.shot_layout
         if layout and layout.close_up is not None:
             return layout.close_up
-        return close_up_of(float(self.coarse_parts("ground", "water").mean()))
+        return Framing.of([self.layers.shares]).close_up
 
     @property
     def horizon(self) -> float:

@@ -8,9 +8,9 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import LUMA, add_scaled, blur, grey, patches, scale, smoothstep
-from soundini.kit.layout import GRID_ROWS, Shot
+from soundini.kit.layout import Shot
 from soundini.kit.scene import Scene
-from soundini.scene.parts import FOREGROUND, LIVING
+from soundini.scene.parts import FOREGROUND
 
 SMALLEST = 0.002  # fraction of the picture below which figures are no subject
 LARGE = 0.25  # fraction of figures around a place from which they are a subject
@@ -23,17 +23,10 @@ GAPS = 0.4  # width of the holes in a figure that the pool fills, picture height
 POOL = (0.13, 0.5)  # its deviation in picture heights, and its fraction of the light
 INSIDE = 0.022  # deviation of the fade inside the outline, picture heights
 KEY = (0.88, 0.14)  # fraction of its own light that the subject keeps, and more on the lit side
-PORTRAIT = (0.15, 0.3)  # between which it is one: figures in the picture's foot, or a pet in all
-
-
-def portrait_share(shot: Shot) -> float:
-    """Judge how surely a shot is a portrait, in which an effect can fill the background and hide nothing that matters."""
-    people = np.median([view.parts(*LIVING)[-GRID_ROWS // 5 :].mean() for view in shot.views])
-    return float(smoothstep(max(float(people), shot.coverage("animal")), *PORTRAIT))
 
 
 def portrait_sites(shot: Shot) -> list[float]:
-    return [portrait_share(shot)] * len(shot)
+    return [float(shot.framing.is_portrait)] * len(shot)
 
 
 def has_subject(scene: Scene) -> bool:

@@ -13,6 +13,8 @@ from soundini.kit.water import submerged
 
 _LAPPING = 0.008
 """How far a surface climbs a wall, in picture heights. It has no breakers, so any step in its edge would show."""
+_ON_TABLE = 0.04
+"""The same on a tabletop, where cups are as wide as a wall is elsewhere."""
 
 
 @dataclass(frozen=True)
@@ -27,10 +29,15 @@ class Feet:
     scene: Scene
     contact: np.ndarray
     reach: np.ndarray
+    lapping: float = _LAPPING
 
     @classmethod
-    def of(cls, at: Backdrop, deepest: np.ndarray) -> Feet:
-        """Find the feet, given the largest depth at each row in picture heights. What must not spill keeps to its mask."""
+    def of(cls, at: Backdrop, deepest: np.ndarray, *, laps: bool) -> Feet:
+        """Find the feet, given the largest depth at each row in picture heights. What must not spill keeps to its mask.
+
+        Args:
+            laps: whether the matte ends at walls and things, so that they sink too.
+        """
         scene = at.scene
         height, matte = scene.size[0], scene.matte
         contact = scene.contact_with(matte)
@@ -46,14 +53,17 @@ class Feet:
         beside = cv2.dilate(lowest, np.ones((1, lowest.size // 8 | 1), np.uint8)) > 0.75
         solid = np.where(contact < height, solid, beside)
         low = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
-        low = cv2.resize(low, scene.size[::-1])
-        return cls(scene, contact, np.maximum(matte, low))
+        low = cv2.resize(low, scene.size[::-1]) * (laps or (3 * scene.layers.front).clip(0, 1))
+        lapping = _ON_TABLE if at.placement.framing.kind == "tabletop" else _LAPPING
+        return cls(scene, contact, np.maximum(matte, low), lapping)
 
     def covered(self, depth: np.ndarray, front: np.ndarray) -> np.ndarray:
         """Return the alpha of the surface in the lowest rows, given its depth there and the alpha of its occluders."""
         rows = np.s_[-len(depth) :]
         free = cv2.min(self.scene.matte[rows], 1 - front)
-        sunk = submerged(self.scene, self.contact, seen_rows(self.scene, depth), lapping=_LAPPING)
+        sunk = submerged(
+            self.scene, self.contact, seen_rows(self.scene, depth), lapping=self.lapping
+        )
         return cv2.max(free, self.reach[rows] * sunk)
 
 

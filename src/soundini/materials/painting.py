@@ -71,7 +71,7 @@ class Painting:
 
         @cache
         def in_all(each: Placement) -> bool:
-            is_placed = is_fluid or each.find_stand_in(self.look.parts)
+            is_placed = is_fluid or each.staging(self.look).part
             return bool(_find_occluders(each) or (is_placed and not self._shades(each)))
 
         few = is_read & [in_all(self.placements.of_frame(frame)) for frame in cues.frames.tolist()]
@@ -115,7 +115,7 @@ class Painting:
     ) -> Callable[[], Frame]:
         if not (strength := float(self.course.strength[row])):
             return lambda: at.frame
-        grain = at.placement.choose_facing(self.look.parts).grain
+        grain = at.placement.choose_facing(self.look).grain
         old, new, turned = self.course.turns[row]
         tile = (
             tiles(old, grain).towards(tiles(new, grain), turned)

@@ -34,10 +34,13 @@ from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
 from soundini.materials.feet import Feet, seen_rows
 from soundini.materials.foam import add_foam
-from soundini.materials.horizon import above_horizon, has_horizons, shows_backdrop, through_mist
+from soundini.materials.horizon import above_horizon, through_mist
+from soundini.placement.bands import matte_of
 from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, Facing, region_size
+from soundini.placement.staging import Mode
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.stock import exposure_of
+from soundini.scene.subject import table_alpha
 from soundini.soundtrack.dynamics import LASTING
 
 SPILL = 0.22
@@ -75,21 +78,18 @@ CLOSED = 0.8
 """Cover from which a meadow has no bare patch. A single small patch would look like a hole in the matte."""
 BLADE = 0.06
 """Length of the blades of grass that hide a foot, in picture heights."""
-DEFOCUS, SUBDUED = 0.0025, 0.3
-"""Blur of the things behind a portrait in picture heights, and how much their highlights are compressed."""
 SATURATION = (0.7, 1.0)
 """Share of their colour that sampled things keep in a grey scene, and in a colourful one."""
 HAZE = 0.3
 """Opacity of the air at the far edge of the ground."""
-SHADING = 0.5
-"""Exponent of the old surface's brightness in that of the new."""
+SHADING, CAST = 0.5, 0.8
+"""Exponent of the old surface's brightness in that of the new, and the share by which it is larger in a shadow."""
 DIMMEST = 0.25
 """Added to the brightness of a scene, so that a surface can be seen at night."""
-SKYLIGHT, PORTRAIT_LIGHT = 0.15, 0.3
-"""Exponent of a soft sky's hue in the light on the land, and that of this light on a portrait."""
-ALIKE = 0.15
-FADE = 9.0
-"""Difference up to which a colour is taken for the old sky's, and the gain on their share around a pixel."""
+SKYLIGHT = 0.15
+"""Exponent of a soft sky's hue in the light on the land."""
+ALIKE, REMAINS = 0.3, 0.03
+"""Difference up to which a colour holds some of the old sky's, and how far from its matte, in longer sides of the picture."""
 
 
 @dataclass(frozen=True)
@@ -131,33 +131,31 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     if not (tiling.cover and at.frame.mask.any()):
         return lambda: at.frame
     placement, look = at.placement, tiling.look
-    facing, stand_in = placement.choose_facing(look.parts), placement.find_stand_in(look.parts)
-    is_missing = bool(stand_in and stand_in.is_missing)
+    facing, staging = placement.choose_facing(look), placement.staging(look)
+    rises = staging.mode == "rising"
     render = partial(_render_solid, facing)
     rains = is_rain(look) and placement.recipe.effect.has("drawn_rain")
-    is_overhead = facing is CEILING and is_sky(look)
-    if look.treatment == "still" and tiling.is_lasting and not is_overhead:
-        render = partial(
-            _render_things, facing, in_front=is_missing, is_subdued=placement.is_portrait
-        )
-    elif tiling.is_lasting and shows_backdrop(placement, look):
-        render, stand_in = partial(_render_backdrop, is_portrait=placement.is_portrait), None
-    elif facing is FLOOR and rains and not is_missing:
+    if staging.mode == "backdrop" or (facing is CEILING and is_sky(look)):
+        render = partial(_render_sky, mode=staging.mode)
+    elif look.treatment == "still" and tiling.is_lasting:
+        render = partial(_render_things, facing, in_front=rises)
+    elif facing is FLOOR and rains and not rises:
         render = _render_puddles
     elif facing is FLOOR and is_water(look):
-        render = partial(_render_water, in_front=is_missing)
-    elif is_overhead:
-        render = partial(_render_sky, is_missing=is_missing)
-    plane = placement.find_plane(facing, at.number, stand_in)
-    if stand_in is None:
+        render = partial(_render_water, in_front=rises)
+    plane = placement.find_plane(look, at.number)
+    on_table = staging.is_tabletop and facing is FLOOR and not rises
+    if staging.mode != "backdrop" and not (staging.part or on_table):
         return partial(render, at, tiling, plane, placement.occluders)
 
     def render_elsewhere() -> Frame:
-        matte, added = stand_in.matte(at.scene, tiling.cover), at.frame.added
-        if (
-            is_missing and tiling.is_lasting
-        ):  # even over the ground, since its light alone would show nothing
-            matte = stand_in.band(at.scene.size, tiling.cover)
+        scene, added = at.scene, at.frame.added
+        if staging.mode == "backdrop":
+            matte = above_horizon(scene)
+        elif on_table:
+            matte = table_alpha(scene.layers)
+        else:
+            matte = matte_of(staging, scene, tiling.cover, swells=is_water(look))
         mask = at.frame.seen.in_frame(matte if added is None else np.maximum(matte, added))
         if not mask.any():
             return at.frame
@@ -202,14 +200,13 @@ def _render_things(
     occluders: tuple[str, ...],
     *,
     in_front: bool,
-    is_subdued: bool,
 ) -> Frame:
     """Composite things that were sampled in place. They take the scene's light, give it none, and hide the feet among them."""
     scene, lies = at.scene, facing is FLOOR
-    front, wades = scene.layers.hiding(0, occluders), lies and not in_front
+    front = scene.layers.hiding(0, occluders)
     near = _nearness(plane, at)
     deepest = near * SUNK[tiling.look.motion.is_upright]
-    feet = Feet.of(at, deepest * wades)
+    feet = Feet.of(at, deepest * lies, laps=not in_front)
     things, order = _lay(at, tiling.tile, plane, tiling.flowing, feet.reach)
     # Round tufts would cut holes into a shoe.
     blades = cv2.blur(order, (1, round(BLADE * len(order)) | 1))
@@ -222,7 +219,7 @@ def _render_things(
             smoothstep(reach + 0.6 * (order - 0.5), 0.3, 0.7), np.maximum(reach, 1 - front)
         )
     alpha = smoothstep(rank + tiling.cover / CLOSED, 0.95, 1.05) * reach
-    if wades or is_subdued:
+    if lies:
         standing = np.maximum(front, 0.5 * (1 - scene.matte))
         things = scale(things, 1 - CONTACT * _contact_shadow(scene, standing))
     if (
@@ -233,21 +230,14 @@ def _render_things(
             things,
             (light / scene.enlarged(blur(scene.coarse(light), 2))).clip(0, 1.3) ** facing.shading,
         )
-    has_shapes = not (in_front or at.placement.is_behind_close_up)
     chroma = float(np.quantile(np.ptp(scene.coarse(scene.picture), axis=2), 0.9))
     things = lerp(grey(things)[..., None], things, lerp(*SATURATION, min(3 * chroma, 1)))
-    things = _relight(scene, things, near, sunlight(daylight(scene)), facing.shading * has_shapes)
-    if is_subdued:  # snow on the ground would turn grey
-        things = _subdued(things, 0 if wades else SUBDUED)
+    things = _relight(
+        scene, things, near, sunlight(daylight(scene)), facing.shading * (not in_front)
+    )
     picture = scene.picture.copy()
     decontaminate(picture, front, alpha)
     return at.with_scene(blend(picture, things, alpha), feet.reach)
-
-
-def _subdued(things: np.ndarray, darker: float = SUBDUED) -> np.ndarray:
-    """Soften and darken a pattern behind a portrait, as a lens and a key light would. It would outshine the face."""
-    soft = blur(things, DEFOCUS * len(things))
-    return soft / (1 + darker * grey(soft)[..., None])
 
 
 def _contact_shadow(scene: Scene, figures: np.ndarray) -> np.ndarray:
@@ -263,12 +253,11 @@ def _render_sky(
     plane: np.ndarray,
     occluders: tuple[str, ...],
     *,
-    is_missing: bool,
-    has_horizon: bool = False,
-    is_subdued: bool = False,
+    mode: Mode,
 ) -> Frame:
     """Composite a sky, or low clouds in a scene without one. If light may spill, all but the subject gets as dark as it."""
     scene, spills = at.scene, at.placement.spills
+    is_missing, has_horizon = mode != "surface", mode == "backdrop"
     sky, order = _lay(at, tiling.tile, plane, tiling.flowing, scene.matte)
     exposure = min(DIMMEST + scene.brightness, 1)
     sky = sky * np.float32(exposure * lerp(*GLOOM, tiling.level))
@@ -280,10 +269,9 @@ def _render_sky(
         if is_missing:
             old = exposure
         gain = lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * tiling.cover)
-        gain = lerp(gain, gain.mean(), PALE * tiling.is_lasting)
-        if tiling.is_lasting and has_horizons(at.placement):
+        gain = lerp(gain, gain.mean(), PALE)
+        if tiling.is_lasting:
             gain = gain * ((new + 0.01) / (new.mean() + 0.01)) ** (SKYLIGHT * tiling.cover)
-        gain = gain**PORTRAIT_LIGHT if is_subdued else gain
         gain = lerp(gain, FLASH_LIGHT, tiling.flash * is_missing)
         picture *= gain
         if has_subject(scene):
@@ -293,35 +281,15 @@ def _render_sky(
     alpha = tiling.cover * scene.matte
     if not is_missing:
         # A soft sky stays half shown for long, and its bright parts alone would look solarised.
-        alpha = (alpha if tiling.is_lasting else reveal(order, alpha)) * (1 - _remains(scene))
+        alpha = alpha if tiling.is_lasting else reveal(order, alpha)
+        picture = _with_remains(scene, picture, sky, tiling.cover * spills)
     if has_horizon:
         behind = (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
         land = _spread(scene.coarse(picture), behind)
-        sky, alpha = through_mist(scene, land, _subdued(sky) if is_subdued else sky, alpha)
+        sky, alpha = through_mist(scene, land, sky, alpha)
     alpha *= scene.layers.background if has_horizon else 1 - scene.layers.hiding(0, occluders)
     decontaminate(picture, scene.layers.front if is_missing else 1 - scene.matte, alpha)
     return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte)
-
-
-def _render_backdrop(
-    at: Backdrop,
-    tiling: Tiling,
-    plane: np.ndarray,
-    occluders: tuple[str, ...],
-    *,
-    is_portrait: bool,
-) -> Frame:
-    mask, has_horizon = above_horizon(at, is_portrait=is_portrait), has_horizons(at.placement)
-    edited = _render_sky(
-        replace(at, frame=replace(at.frame, mask=mask)),
-        tiling,
-        plane,
-        occluders,
-        is_missing=True,
-        has_horizon=has_horizon,
-        is_subdued=is_portrait and has_horizon,
-    )
-    return replace(edited, mask=at.frame.mask)
 
 
 def _render_puddles(
@@ -344,8 +312,8 @@ def _render_water(
     """Composite water on the ground, or in front of the scene. All its fields begin at the first row that it reaches."""
     scene = at.scene
     near, rough = _nearness(plane, at), float(smoothstep(tiling.level, *CALM))
-    usual = (near**0.6 if tiling.foams else near) * lerp(*WADING, rough)
-    feet = Feet.of(at, 1.4 * usual * (not in_front))
+    usual = (near**0.6 if tiling.foams else near) * lerp(*WADING, rough) * (1 + in_front)
+    feet = Feet.of(at, 1.4 * usual, laps=not in_front)
     first = min(int((feet.reach.max(1) > 0).argmax()), max(0, len(near) - 2))
     reach = feet.reach[first:]
     if tiling.calm is None:
@@ -357,10 +325,10 @@ def _render_water(
     basin = Basin(first, near[first:, 0], in_front=in_front, level=CHEST * scene.size[0])
     front = scene.layers.hiding(0, occluders)[first:]
     depth = usual[first:] * (0.6 + 0.8 * order)
-    if in_front:
-        alpha = reveal(order, tiling.cover * reach)
-        people = covered(scene, basin, seen_rows(scene, depth), alpha[:, :: scene.layers.step])
-        alpha = cv2.min(lerp(alpha, people, (1.5 * front).clip(0, 1)), alpha)
+    if in_front:  # it also rises up those whom the frame cuts off
+        wet = np.full_like(depth[:, :: scene.layers.step], smoothstep(tiling.cover, 0.3, 0.6))
+        chest = front * covered(scene, basin, seen_rows(scene, depth), wet)
+        alpha = cv2.max(reveal(order, tiling.cover * feet.covered(depth, front)), chest)
     elif at.placement.is_outlined:
         alpha = reveal(order, tiling.cover) * feet.covered(depth, front)
     else:
@@ -375,8 +343,12 @@ def _render_water(
         rough,
     )
     if tiling.foams:
+        if at.placement.staging(tiling.look).is_tabletop:
+            front = cv2.max(front, scene.layers.of("other")[first:] * (1 - scene.matte[first:]))
         water, alpha = add_foam(water, alpha, front, scene.size[0], rough)
     picture = scene.picture[first:].copy()
+    if in_front:  # the walls are wet above it
+        picture = scale(picture, 1 - (1 - WET) * smoothstep(scene.matte[first:], 0, 0.5))
     pour(scene, picture, water, alpha)
     return at.with_scene(picture, reach)
 
@@ -491,10 +463,13 @@ def _relight(
 ) -> np.ndarray:
     """Give a new surface the light and the shadows of the old one, and haze in the distance."""
     brightness = min(DIMMEST + scene.brightness, 1)
-    own = scene.coarse(scene.matte) ** 4 * (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
-    levels = np.log(grey(scene.coarse(scene.picture)) + 0.06)
+    size = scene.grid_size(SPACING)
+    own = shrink(scene.matte * (1 - scene.layers.front), size) ** 8
+    levels = np.log(grey(scene.shrunk(size)) + 0.06)
     shadows = _spread(levels, own) - np.average(levels, weights=own + 1e-9)
-    shade = brightness * np.exp(shading * blur(shadows, 0.8)).clip(0, 1.1)
+    # The grain and the stains of the old surface are faint. A shadow that the sun casts is deep.
+    shadows *= 1 + CAST * smoothstep(shadows, -0.25, -0.6)
+    shade = brightness * np.exp(shading * blur(shadows, 0.8)).clip(0.35, 1.1)
     haze = cv2.resize(HAZE * smoothstep(near, 0.8, 0.1) ** 2, shade.shape[::-1])
     kept = tint(shade * (1 - haze), light / (light.max() + 1e-6))
     kept, added = (
@@ -511,12 +486,20 @@ def _spread(values: np.ndarray, weight: np.ndarray) -> np.ndarray:
     return lerp(around, values, weight)
 
 
-def _remains(scene: Scene) -> np.ndarray:
-    """Return how near each pixel is to remains of the old sky outside the matte, such as those between twigs.
+def _with_remains(scene: Scene, picture: np.ndarray, sky: np.ndarray, amount: float) -> np.ndarray:
+    """Give the colour of a new sky to what the matte has missed of the old one, such as the gaps between twigs.
 
-    A new sky fades out towards them like haze. Otherwise they would outline the skyline.
+    Args:
+        picture: the scene in its new light.
     """
-    small, matte = scene.coarse(scene.picture), scene.coarse(scene.matte)
-    unlike = np.abs(small - _spread(small, matte**4)).max(2)
-    remains = (1 - matte) * (1 - unlike / ALIKE).clip(0, 1)
-    return scene.enlarged(1 - np.exp(-FADE * blur(remains, 0.05 * max(matte.shape))))
+    matte = scene.coarse(scene.matte)
+    old, lit, new = (
+        scene.enlarged(_spread(scene.coarse(x), matte**4)) for x in (scene.picture, picture, sky)
+    )
+    unlike = np.sqrt(grey(np.square(scene.picture - old)))
+    solid = scene.coarse_parts("ground", "water", *FOREGROUND)
+    near = smoothstep(blur(matte, REMAINS * max(matte.shape)), 0.03, 0.25) * smoothstep(
+        solid, 0.8, 0.4
+    )
+    share = amount * scene.enlarged(near) * (1 - unlike / ALIKE).clip(0, 1)
+    return add_scaled(picture, new - lit, share).clip(0, 1)

@@ -13,15 +13,16 @@ from soundini.base.resize import shrink, size_within
 from soundini.config.pointing import Point, parse_place
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
+from soundini.hearing.looks import blazes
+from soundini.hearing.table import Look
 from soundini.kit.compose import Composition, Take
 from soundini.kit.effect import Effect
 from soundini.kit.ground import vanishing_row
 from soundini.kit.layout import ShotLayout
-from soundini.kit.light import SMALL_SKY
 from soundini.kit.scene import Moment, Scene
-from soundini.kit.subject import portrait_share
 from soundini.kit.water import HAS_GROUND
 from soundini.masks.parts import BACKGROUND, has_alpha, names_in
+from soundini.placement.bands import band_of
 from soundini.placement.kept import KeptInShot
 from soundini.placement.plane import (
     CEILING,
@@ -42,10 +43,10 @@ from soundini.placement.sites import (
     point_in_frame,
     point_on_stage,
 )
-from soundini.placement.stand_in import StandIn, needed_part, takes_stand_ins
+from soundini.placement.staging import Stager, Staging, stage
 from soundini.placement.survey import Survey, Track, pick_views, survey_shot
-from soundini.scene.figures import CLOSE_UP, shows_close_up
 from soundini.scene.footage import Footage, Seen
+from soundini.scene.framing import Framing
 from soundini.scene.layers import bystanders
 from soundini.scene.mattes import Mattes
 from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
@@ -85,6 +86,7 @@ class Placement:
         shot: with the camera's way.
         region: in all frames of the footage.
         point: the frame of the shot in which the user pointed, and where.
+        stagings: of the pictures that were asked about, or that a job has stored.
     """
 
     footage: Footage
@@ -92,17 +94,28 @@ class Placement:
     region: Region
     recipe: Recipe
     point: tuple[int, Point] | None = None
+    stager: Stager = stage
+    stagings: dict[Look, Staging] = field(default_factory=dict, init=False)
     _layouts: dict[tuple[Effect, ...], list[ShotLayout]] = field(default_factory=dict, init=False)
     _unsaved: dict[tuple[Effect, ...], _Save] = field(default_factory=dict, init=False)
     _verdicts: dict[RegionTest | tuple[Effect, ...], bool] = field(default_factory=dict, init=False)
     _sites: dict[tuple[Effect, int], list[Site]] = field(default_factory=dict, init=False)
-    _planes: dict[tuple[Facing, StandIn | None], tuple[list[TiledPlane], Iterator[TiledPlane]]] = (
-        field(default_factory=dict, init=False)
+    _planes: dict[tuple[Facing, str], tuple[list[TiledPlane], Iterator[TiledPlane]]] = field(
+        default_factory=dict, init=False
     )
 
     @property
     def frames(self) -> range:
         return self.footage.frames[self.shot.first : self.shot.first + len(self.shot)]
+
+    @property
+    def framing(self) -> Framing:
+        return self.footage.mattes.framing(self.shot)
+
+    @property
+    def is_edited(self) -> bool:
+        """Whether the shot was not spared when regions were chosen."""
+        return bool(self._suited) or not self.region.suited
 
     @property
     def spills(self) -> bool:
@@ -130,20 +143,6 @@ class Placement:
     def is_background(self) -> bool:
         """Whether the background was chosen as the region, because no part suits the sound better."""
         return self._suited == [BACKGROUND]
-
-    @property
-    def is_behind_close_up(self) -> bool:
-        """Whether the background of large figures was chosen as the region."""
-        if not self.is_background:
-            return False
-        if self.recipe.effect.has("backdrops"):
-            return self.is_a(_shows_close_up)
-        return self._first_mask[1] < 1 - CLOSE_UP
-
-    @cached_property
-    def is_portrait(self) -> bool:
-        """Whether a person or a pet is near the camera in most of the shot. A crowd is as large, but is no portrait."""
-        return portrait_share(self._survey.shot) > 0.5
 
     @cached_property
     def _first_mask(self) -> tuple[float, float]:
@@ -215,50 +214,58 @@ class Placement:
     def kept(self) -> KeptInShot:
         return KeptInShot(self.footage, self.shot, self.region.each_kept)
 
-    def find_stand_in(self, parts: tuple[str, ...]) -> StandIn | None:
-        """Place a surface that belongs on some parts, if none of them was chosen for the shot. A user's region always counts."""
-        chosen, part = {*self._suited}, needed_part(parts)
-        if not (part and chosen) or self.region.is_object or chosen & {*parts, *FOREGROUND}:
-            return None
-        return StandIn(part, self._lacks[part]) if takes_stand_ins(self.recipe) else None
+    def staging(self, look: Look) -> Staging:
+        if look not in self.stagings:
+            self.stagings[look] = self.restage(look, self.stager)
+        return self.stagings[look]
 
-    @cached_property
-    def _lacks(self) -> dict[str, bool]:
-        layout = self._survey.shot.layout
-        return {"sky": layout.sky < SMALL_SKY, "ground": layout.ground <= HAS_GROUND}
+    def restage(self, look: Look, stager: Stager) -> Staging:
+        """Stage a picture by some rules, unless the user has said where it goes."""
+        region = ",".join(self._suited)
+        is_put = self.point or self.region.added is not None
+        if self.is_given or (is_put if blazes(look) else not region):
+            return Staging("site" if blazes(look) else "surface", region)
+        return stager(self.framing, look, self.recipe, region)
 
     @property
     def _suited(self) -> list[str]:
         return names_in(self.region.suited[self.shot.first]) if self.region.suited else []
 
-    def choose_facing(self, parts: tuple[str, ...]) -> Facing:
-        """Tell how the region faces the camera, for something that belongs on some parts of a scene."""
-        if stand_in := self.find_stand_in(parts):
-            return CEILING if stand_in.part == "sky" else FLOOR
+    def choose_facing(self, look: Look) -> Facing:
+        """Tell how the surface of a picture faces the camera."""
+        staging = self.staging(look)
+        if staging.part == "ground":
+            return FLOOR
+        if staging.mode in ("backdrop", "place"):
+            return UPRIGHT
+        if staging.part:
+            return CEILING
+        parts = look.parts
         seen, is_open = self._facing
         if parts[:1] == ("sky",):  # clouds do not lie on the ground
             return VEIL if seen is FLOOR else CEILING if is_open else seen
         return FLOOR if "water" in parts and is_open and seen is not CEILING else seen
 
-    def find_plane(self, facing: Facing, frame: int, stand_in: StandIn | None = None) -> np.ndarray:
-        """Return the homography from (x, y, 1), in fractions of a frame that has a mask, to the tiles of the region's plane."""
+    def find_plane(self, look: Look, frame: int) -> np.ndarray:
+        """Return the homography from (x, y, 1), in fractions of a frame that has a mask, to the tiles of a picture's plane."""
+        facing, part = self.choose_facing(look), self.staging(look).part
         shot = self.shot
-        if (facing, stand_in) not in self._planes:
+        if (facing, part) not in self._planes:
             size = max(2, round(PLANE_ROWS * shot.frame_aspect)), PLANE_ROWS
             region, rows = self.region, range(shot.first, shot.first + len(shot))
             masks = (shrink(region.masks[row], size) for row in rows)
-            if stand_in:
-                band, spares = stand_in.band(size[::-1]), BACKGROUND in self._suited
+            if part:
+                band, spares = band_of(part, size[::-1]), BACKGROUND in self._suited
                 masks = (
                     band * mask if spares and (band * mask).max() > 0.5 else band for mask in masks
                 )
             vanishing = _find_vanishing_rows(self._survey, shot) if facing is FLOOR else None
             advances = self._survey.advances if facing is FLOOR else ()
-            self._planes[facing, stand_in] = (
+            self._planes[facing, part] = (
                 [],
                 track_plane(masks, shot.matches, facing, vanishing, advances),
             )
-        planes, later = self._planes[facing, stand_in]
+        planes, later = self._planes[facing, part]
         planes += islice(later, max(0, self.frames.index(frame) + 1 - len(planes)))
         return planes[self.frames.index(frame)].homography @ np.diag([shot.frame_aspect, 1, 1])
 
@@ -488,10 +495,6 @@ class Placement:
         ).scene
 
 
-def _shows_close_up(parts: np.ndarray, _mask: np.ndarray) -> bool:
-    return shows_close_up(parts)
-
-
 def _find_vanishing_rows(survey: Survey, shot: ShotFootage) -> list[float] | None:
     """Return the row of each frame at which the ground would vanish, or None if the shot shows none."""
     layout, level = survey.shot.layout, shot.level
@@ -508,7 +511,9 @@ class Placements:
     outside the footage is taken for the nearest frame.
     """
 
-    def __init__(self, footage: Footage, recipe: Recipe, region: Region | None = None) -> None:
+    def __init__(
+        self, footage: Footage, recipe: Recipe, region: Region | None = None, stager: Stager = stage
+    ) -> None:
         count = len(footage.frames)
         self.footage = footage
         self.region = region = region or Region.of_whole_frames(count)
@@ -523,7 +528,7 @@ class Placements:
             own = [(0, point) for point in points if point.moment is None]
             own += [(min(max(row, 0), count - 1) - shot.first, point) for row, point in timed]
             last = next((each for each in own[::-1] if 0 <= each[0] < len(shot)), None)
-            self.shots.append(Placement(footage, shot, region, recipe, last))
+            self.shots.append(Placement(footage, shot, region, recipe, last, stager))
         self._of_row = [each for each in self.shots for _ in range(len(each.shot))]
 
     def of_frame(self, frame: int) -> Placement:

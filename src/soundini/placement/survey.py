@@ -66,7 +66,7 @@ def survey_shot(footage: Footage, shot: ShotFootage) -> Survey:
     surveys = _SURVEYS.setdefault(footage, {})
     for other in surveys.copy().keys() - {shot}:
         surveys[other].release()
-    return surveys.setdefault(shot, Survey(shot.level, footage.mattes))
+    return surveys.setdefault(shot, Survey(shot, footage.mattes))
 
 
 def pick_views(shot: ShotFootage) -> list[int]:
@@ -79,7 +79,7 @@ class Survey:
     """What is found in a shot, on the level stage."""
 
     def __init__(self, footage: ShotFootage, mattes: MatteSource) -> None:
-        self._footage = footage
+        self._filmed, self._footage = footage, footage.level
         self._mattes = mattes
         self._own_sites: dict[Effect, list[Any]] = {}
         self._lock = Lock()
@@ -87,8 +87,8 @@ class Survey:
     @cached_property
     def shot(self) -> Shot:
         """The shot as effects see it."""
-        ground = self._ground
-        return Shot([*ground.views.values()], len(self._footage), ground.motion)
+        ground, framing = self._ground, self._mattes.framing(self._filmed)
+        return Shot([*ground.views.values()], len(self._footage), ground.motion, framed=framing)
 
     @property
     def advances(self) -> list[Advance | None]:

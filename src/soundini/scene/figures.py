@@ -7,8 +7,6 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.scene.parts import LIVING, total_share
-
 FIGURE_SHARE = 0.15
 """Share of people, animals and vehicles in a pixel from which it belongs to a figure."""
 SMALLEST = 4
@@ -19,12 +17,6 @@ LEAST_OVERLAP = 0.05
 """Fraction of a figure that must lie where a known one was, to be that one."""
 FOOT_STEP = 0.4
 """Fraction of the way to its lowest row that a figure's depth goes in one frame. Steps and misread legs average out."""
-CLOSE_UP = 0.12
-"""Fraction of the frame that people and animals fill in a close-up."""
-STOUT = 0.11
-"""Radius of a disc that fits into one of them near its middle, as a fraction of the frame's shorter side."""
-PROMINENT = 0.25
-"""Frame heights by which a head in a close-up rises above what is beside it."""
 THING = "other"
 """The exact part of something that stands on the ground, and is no person, animal or vehicle."""
 
@@ -62,23 +54,6 @@ def pieces(mask: np.ndarray, least: float = 0.0, *, pixels: int = 0) -> list[np.
 def depths_in(mask: np.ndarray) -> np.ndarray:
     """Return the distance of each pixel from the rim of a mask, of which the picture's border is a part."""
     return cv2.distanceTransform(np.pad(mask, 1).astype(np.uint8), cv2.DIST_L2, 3)[1:-1, 1:-1]
-
-
-def shows_close_up(shares: np.ndarray) -> bool:
-    """Return whether a person or a pet is near the camera.
-
-    A crowd is as large, but its figures are thin, or level at the top, or have the floor in front of their feet.
-    """
-    living, floor = (total_share(shares, *names) > 0.5 for names in (LIVING, ("ground", "water")))
-    aside = round(0.3 * living.shape[1])
-    radius = depths_in(living)[:, aside : -aside or None].max() / min(living.shape)
-    # The more floor there is, the nearer a figure has to be.
-    if living.mean() <= CLOSE_UP or radius < STOUT + floor.mean():
-        return False
-    heights = np.maximum.accumulate(living, 0).mean(0)
-    stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > PROMINENT
-    is_pet = total_share(shares, "animal").mean() > CLOSE_UP
-    return bool(is_pet or (stands_out and floor[-1].mean() < 0.9))
 
 
 class FigureTracker:

@@ -11,6 +11,7 @@ from soundini.base.resize import shrink
 from soundini.scene.crops import AdaptedParser, crop_figures, paste_logits, surround
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage
+from soundini.scene.framing import Framing
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.legs import open_gaps
 from soundini.scene.mattes import KEYFRAME_STEP, Correct, Mattes, ParsedMattes, SizedFrame
@@ -40,9 +41,18 @@ class FineMattes:
         self._footage = footage
         self._video = video
         self._source = lru_cache(2)(self._new_source)
+        self._framings: dict[ShotFootage, Framing] = {}
 
     def parts(self, picture: np.ndarray) -> np.ndarray:
         return self._source(None, is_rough=True).parts(picture)
+
+    def framing(self, shot: ShotFootage) -> Framing:
+        if shot not in self._framings:
+            own = self._new_source(shot)
+            is_tabletop = bool(own.once([], lambda: np.array([own.parser.sees_tabletop()]))[0])
+            rough = self._source(None, is_rough=True)
+            self._framings[shot] = rough.framing(shot, is_tabletop=is_tabletop)
+        return self._framings[shot]
 
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
@@ -51,7 +61,7 @@ class FineMattes:
         is_one_picture = self._footage.is_still or len(shot) <= KEYFRAME_STEP
         return self._source(None if is_one_picture else shot).follow(pictures, first, tracker)
 
-    def _new_source(self, shot: ShotFootage | None, *, is_rough: bool = False) -> ParsedMattes:
+    def _new_source(self, shot: ShotFootage | None, *, is_rough: bool = False) -> "CroppingMattes":
         glimpses = (
             [brighten(shot.picture(frame)) for frame in shot.glimpses(GLIMPSES)] if shot else []
         )

@@ -28,11 +28,13 @@ from soundini.scene.large_network import (
 from soundini.scene.parser import Parser, input_size
 from soundini.scene.parts import FOREGROUND, PARTS, total_share
 
-GROUND, PERSON, OTHER, TABLE, PORTABLE = map(
-    CLASSES.index, ("ground", "person", "other", "table", "portable")
+GROUND, BUILDING, PERSON, OTHER, TABLE, PORTABLE = map(
+    CLASSES.index, ("ground", "building", "person", "other", "table", "portable")
 )
 HEAD_FILE = embedded_folder().with_name("large_parser.safetensors")
 
+_RULES = 2
+"""Counts the changes of :func:`as_parts`. Mattes that were stored before one are not used."""
 INPUT_PIXELS = 512 * 288
 FEW_PATCHES = 256
 """Patches of a crop, and of a picture that only has to say what a shot shows. They take a third of the time."""
@@ -46,7 +48,7 @@ GROUND_YIELDS = 1.3
 SCRAPS = (0.015, 0.03)
 """Fractions of the shot or the frame between which ground begins to count. Less is mostly a bed under somebody's feet."""
 CLOSE_TABLE = 0.1
-"""Fraction of a shot from which a table is its ground, where no floor shows."""
+"""Fraction of a shot from which a table is its ground, if it is larger than the floor in the lower half."""
 TABLE_ODDS = (0.05, 0.2)
 """Odds of a table against other furniture, between which a place comes to count as a table. The head knows few from near."""
 HELD = (0.15, 0.3)
@@ -73,6 +75,7 @@ class LargeParser(Parser):
             file_hash(HEAD_FILE),
             self._weights.stat().st_size,
             self._patches,
+            _RULES,
         )
         digest = hashlib.blake2b(repr(made_of).encode(), digest_size=12)
         for picture in glimpses:
@@ -91,9 +94,12 @@ class LargeParser(Parser):
         outlines = logit(front, DOUBT)
         logits[IS_FIGURE] += OUTLINE_WEIGHT * outlines
         logits[GROUND] += GROUND_BIAS - GROUND_YIELDS * np.maximum(outlines, 0)
-        seen = [_with_tables(np.exp(each.logits)).argmax(0) for each in self._shot or [own]]
-        areas = np.bincount(np.concatenate(seen, None), minlength=len(CLASSES))
-        return as_parts(_with_tables(softmax(logits, 0)), areas / areas.sum())
+        seen = _classes_in(self._shot or [own])
+        classes = _with_tables(softmax(logits, 0))
+        return as_parts(classes, float((seen == GROUND).mean()), on_table=is_tabletop(seen))
+
+    def sees_tabletop(self) -> bool:
+        return is_tabletop(_classes_in(self._shot))
 
     def figure_logits(self, crop: np.ndarray) -> np.ndarray:
         """Return the logit of all figures together in a crop, by DINOv2 alone."""
@@ -108,6 +114,16 @@ class LargeParser(Parser):
         return [_network(self._weights).encode(picture, FEW_PATCHES) for picture in pictures]
 
 
+def _classes_in(pictures: Sequence[Patches]) -> np.ndarray:
+    return np.array([_with_tables(np.exp(each.logits)).argmax(0) for each in pictures])
+
+
+def is_tabletop(seen: np.ndarray) -> bool:
+    """Judge a shot by the likeliest of :data:`CLASSES` at each place of some frames, ``[T, h, w]``."""
+    near = seen[:, seen.shape[1] // 2 :]
+    return bool((near == TABLE).sum() > max(CLOSE_TABLE * seen.size, (near == GROUND).sum()))
+
+
 def _with_tables(classes: np.ndarray) -> np.ndarray:
     """Move probability from other furniture to the table wherever a table is plausible, in place."""
     moved = classes[OTHER] * smoothstep(classes[TABLE] / (classes[OTHER] + 1e-6), *TABLE_ODDS)
@@ -116,19 +132,22 @@ def _with_tables(classes: np.ndarray) -> np.ndarray:
     return classes
 
 
-def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
+def as_parts(classes: np.ndarray, floor: float, *, on_table: bool) -> np.ndarray:
     """Turn probabilities of :data:`CLASSES` into those of the parts. What somebody holds counts as the person.
 
     Args:
-        areas: fraction of the shot that each class covers.
+        floor: fraction of the shot that the ground covers.
+        on_table: whether the shot is a tabletop. The furniture behind it then counts as building, and only its things as other.
     """
     parts = classes[: len(PARTS)].copy()
-    is_there = smoothstep(max(areas[GROUND], (classes[GROUND] > 0.5).mean()), *SCRAPS)
-    parts[OTHER] += (1 - is_there) * parts[GROUND]
-    parts[GROUND] *= is_there
-    as_ground = (1 - is_there) * (areas[TABLE] > CLOSE_TABLE)
-    parts[GROUND] += as_ground * classes[TABLE]
-    parts[OTHER] += (1 - as_ground) * classes[TABLE]
+    if on_table:
+        parts[GROUND] += classes[TABLE]
+        parts[BUILDING] += classes[OTHER]
+        parts[OTHER] = 0
+    else:
+        is_there = smoothstep(max(floor, (classes[GROUND] > 0.5).mean()), *SCRAPS)
+        parts[OTHER] += (1 - is_there) * parts[GROUND] + classes[TABLE]
+        parts[GROUND] *= is_there
     held = np.zeros_like(classes[PORTABLE])
     for thing in pieces(classes[PORTABLE] > 0.5, pixels=SMALLEST):
         near = cv2.dilate(thing.view(np.uint8), np.ones((7, 7), np.uint8)).view(bool)

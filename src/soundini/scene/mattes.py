@@ -11,6 +11,7 @@ from itertools import islice, pairwise
 from pathlib import Path
 from threading import Lock
 from typing import Generic, Protocol, TypeVar
+from weakref import WeakKeyDictionary
 
 import cv2
 import numpy as np
@@ -22,6 +23,7 @@ from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
 from soundini.scene.flow import estimate_flow, inverse_flow
+from soundini.scene.framing import GLIMPSES, Framing
 from soundini.scene.ground import CERTAIN, GROUND
 from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
@@ -29,6 +31,7 @@ from soundini.scene.parser import Parser, load_parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
 from soundini.scene.picture import BLANK, brighten, measure_darkness
 from soundini.scene.propagation import Carried, Guesses, carry, mix, propagate
+from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 from soundini.scene.store import StoredClip
 
@@ -165,6 +168,8 @@ class MatteSource(Protocol):
         """Return :attr:`Mattes.parts` of one picture."""
         ...
 
+    def framing(self, shot: ShotFootage) -> Framing: ...
+
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
@@ -218,10 +223,17 @@ class ParsedMattes(Generic[ParserT]):
         self.parser = parser
         self._stored = stored
         self._known: dict[bytes, np.ndarray] = {}
+        self._framings: WeakKeyDictionary[ShotFootage, Framing] = WeakKeyDictionary()
         self._lock = Lock()
 
     def parts(self, picture: np.ndarray) -> np.ndarray:
         return self.parse(self._frame(picture))
+
+    def framing(self, shot: ShotFootage, *, is_tabletop: bool = False) -> Framing:
+        if shot not in self._framings:
+            glimpses = [self.parts(shot.picture(n)) for n in shot.glimpses(GLIMPSES)]
+            self._framings[shot] = Framing.of(glimpses, is_tabletop=is_tabletop)
+        return self._framings[shot]
 
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None

@@ -11,7 +11,6 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 from soundini.kit.layout import GRID_ROWS, SceneMap, Shot, Spot, View
-from soundini.kit.subject import portrait_share
 from soundini.scene.parts import LIVING
 
 MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
@@ -19,7 +18,7 @@ MIN_WORTH = 0.002  # of a site, below which nothing burns there
 SURE = 0.8  # probability from which a cell certainly shows a vehicle, and no gate or trough
 LARGE_VEHICLE = 0.008  # fraction of the picture from which it burns rather than anything else
 FOLLOWED = 0.8  # fraction of the views that must show it at one position
-OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds no site
+OUTDOORS = 0.1  # fraction of the picture from which land, or water, is searched for a site
 NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
 ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
 FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
@@ -72,16 +71,15 @@ class FireSite:
 
 def what_burns(shot: Shot) -> list[dict[str, Any]]:
     """Choose what burns in a shot: a vehicle, or sites on the ground. Without either, fires burn behind people."""
-    vehicle = _followed_vehicle(shot)
-    # The trees behind a portrait show nothing that a fire could stand on.
-    portrait = portrait_share(shot) > 0.5
-    bases = ("ground",) if portrait else ("ground", "plants", "mountain")
-    outdoors = shot.coverage(*bases) >= OUTDOORS
-    paths = _choose_sites(shot, portrait=portrait) if outdoors and vehicle is None else []
-    if vehicle is None and shot.coverage("water") > OUTDOORS:
-        paths = paths or _choose_sites(shot, afloat=True)
+    framing = shot.framing
+    vehicle, paths = _followed_vehicle(shot) if framing.has_footing else None, []
+    if vehicle is None and framing.has_footing:
+        is_wet = framing.share("water") > OUTDOORS
+        has_land = framing.share("ground", "plants", "mountain") >= OUTDOORS
+        paths = _choose_sites(shot) if has_land else []
+        paths = paths or _choose_sites(shot, afloat=is_wet, least=0)
         # Dark water can be taken for a bank. The wood drifts there.
-        paths = [[replace(site, bare=True) for site in path] for path in paths]
+        paths = [[replace(site, bare=site.bare or is_wet) for site in path] for path in paths]
     return [
         {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
         | ({"lean": lean} if vehicle else {})
@@ -117,7 +115,7 @@ def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
 
 
 def _choose_sites(
-    shot: Shot, *, afloat: bool = False, portrait: bool = False
+    shot: Shot, *, afloat: bool = False, least: float = MIN_WORTH
 ) -> list[list[FireSite]]:
     """Choose the sites that burn: the best one, and others for the frames in which it is out of sight.
 
@@ -125,16 +123,16 @@ def _choose_sites(
 
     Args:
         afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
-        portrait: whether only the ground burns.
+        least: the worth below which not even the best site burns.
     """
-    sites = [_Ratings.of(view, afloat=afloat, portrait=portrait) for view in shot.views]
+    sites = [_Ratings.of(view, afloat=afloat) for view in shot.views]
     shifts = shot.shifts
     open_views = list(range(len(sites)))
     chosen: list[list[FireSite]] = []
     columns: list[int] = []
     while open_views and len(chosen) < MAX_FIRES:
         total = SceneMap.total([sites[n].worth for n in open_views], shifts[open_views])
-        if float(total.values.max()) < MIN_WORTH * len(open_views):
+        if float(total.values.max()) < (MIN_WORTH if chosen else least) * len(open_views):
             break
         cell = total.first + np.unravel_index(int(total.values.argmax()), total.values.shape)
         best = max(open_views, key=lambda n: _at(sites[n].worth, cell + shifts[n]))
@@ -194,10 +192,8 @@ class _Ratings:
     covered: np.ndarray
 
     @classmethod
-    def of(cls, view: View, *, afloat: bool, portrait: bool) -> _Ratings:
+    def of(cls, view: View, *, afloat: bool) -> _Ratings:
         fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
-        if portrait:
-            fuel *= view.parts("ground")
         horizon = view.horizon
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
         columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS

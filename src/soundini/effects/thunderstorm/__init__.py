@@ -33,7 +33,6 @@ from soundini.kit.lamps import facing_right
 from soundini.kit.layout import Spot
 from soundini.kit.light import BOLT_FADE, HIGHEST_FOOT, SMALL_SKY, flash_at, strike_column
 from soundini.kit.pointing import pointed
-from soundini.kit.subject import portrait_share
 from soundini.kit.volumes import steady
 
 AIR = (0.84, 0.93, 1.10)
@@ -82,7 +81,8 @@ def _place(shot: Shot) -> list[dict[str, float]]:
     for view in shot.views:
         above = np.cumsum(view.parts("sky").mean(1))
         ends.append(np.searchsorted(above, 0.93 * above[-1]) / len(above) - view.camera[1])
-    return [{"skyline": float(np.median(ends)), "portrait": portrait_share(shot)}] * len(shot)
+    portrait = float(shot.framing.is_portrait)
+    return [{"skyline": float(np.median(ends)), "portrait": portrait}] * len(shot)
 
 
 def _spot(scene: Scene[StormSettings]) -> Spot:

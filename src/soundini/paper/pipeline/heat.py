@@ -86,7 +86,8 @@ def _coordinates(part: np.ndarray) -> tuple[np.ndarray, np.ndarray, float]:
 def _flames(
     noise: Noise, across: np.ndarray, up: np.ndarray, aspect: float, level: float, seconds: float
 ) -> np.ndarray:
-    across, up = across / level**0.35, up / level**0.65
+    # Below a third of its level it also gets narrow. A low and wide fire would be a block.
+    across, up = across / level**0.35 / min(1, 3 * level) ** 0.35, up / level**0.65
     tongues = noise(6 * aspect * across, 2.6 * (up - RISE * seconds))
     body = (
         1.45

@@ -13,6 +13,7 @@ from soundini.hearing.looks import blazes, floods, stands, treatments_of
 from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
 from soundini.placement.placement import Placement, Placements
+from soundini.placement.staging import Staging
 from soundini.sampling.windows.plan import Kind, PlanEntry
 from soundini.sampling.windows.sampler import Sampler
 from soundini.scene.parts import FOREGROUND, total_share
@@ -45,6 +46,9 @@ class SceneSampler(Sampler):
 
     def placement_of(self, row: int) -> Placement:
         return self.placements.of_frame(int(self.cues.frames[row]))
+
+    def staging_of(self, row: int) -> Staging:
+        return self.placement_of(row).staging(self.dynamics.look[row])
 
     def is_overlay(self, entry: PlanEntry) -> bool:
         """Return whether an entry keeps the shapes of its source. A box that happens to hold a figure does not."""
@@ -117,7 +121,7 @@ def choose_compositor(look: Look, placement: Placement, overlaid: bool) -> Kind:
     if (fill := placement.recipe.region.fill) != "auto":
         return "surface" if fill else "frame"
     # A background without people is a whole frame too.
-    keeps_shapes, region = overlaid and not placement.find_stand_in(look.parts), placement.region
+    keeps_shapes, region = overlaid and not placement.staging(look).part, placement.region
     if blazes(look) and (not keeps_shapes or (region.chosen and not region.is_object)):
         return "explosion" if look.treatment == "explosion" else "fire"
     return "frame" if keeps_shapes or stands(look) else "surface"

@@ -101,4 +101,6 @@ def char_ground(scene: Scene, spot: Spot, size: float) -> np.ndarray:
     below, aside = grid[0] / scene.size[0] - spot.row, grid[1] / scene.size[0] - spot.column
     away = (below / (0.1 * spot.height) + 0.3) ** 2 + (aside / (0.65 * spot.width + 0.01)) ** 2
     mottled = scene.noise("burnt", (5 * scene.unit, 16 * scene.unit), grid)
-    return scene.enlarged(CHAR * smoothstep(mottled - away / max(size, 0.01), -0.5, 0.7))
+    return scene.enlarged(
+        CHAR * min(1, 3 * size) * smoothstep(mottled - away / max(size, 0.01), -0.5, 0.7)
+    )

@@ -18,7 +18,7 @@ from soundini.effects.explosion import OUTLASTS
 from soundini.kit.layout import Spot
 from soundini.placement.sites import Site
 from soundini.sampling.compositing.layers import CuedFrame, add_layer
-from soundini.scene.figures import CLOSE_UP
+from soundini.scene.subject import things_alpha
 
 _LARGEST_HOLE = 0.015
 """Share of the picture from which a gap in a figure is taken to be real."""
@@ -153,13 +153,17 @@ class SpriteCompositor:
             (self._element.layer(at, each, self._pictures[each.number]), each.site)
             for each in (*state.fading, *state.active[::-1])
         ]
-        spills = at.placement.spills
+        spills, kind = at.placement.spills, at.placement.framing.kind
 
         def composite() -> Frame:
             picture = scene.picture
             for layer, site in layers:
                 hidden = _in_front(at, site, self._leeway)
-                picture = add_layer(scene, picture, layer, _without_holes(hidden))
+                if kind != "wide":
+                    hidden = _without_holes(hidden)
+                if kind == "tabletop" and site.occluders:
+                    hidden = np.maximum(hidden, things_alpha(scene.layers))
+                picture = add_layer(scene, picture, layer, hidden)
             if spills:
                 return at.with_scene(picture, None)
             picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)
@@ -187,8 +191,6 @@ def _with_riders(hidden: np.ndarray, figures: np.ndarray) -> np.ndarray:
 
 def _without_holes(figures: np.ndarray) -> np.ndarray:
     """Close the holes in the matte of a close-up. Flames would show through a patterned shirt."""
-    if figures.mean() < CLOSE_UP:
-        return figures
     solid = (figures > 0.3).astype(np.uint8)
     edge = np.ones((1, len(solid) // 8 | 1), np.uint8)
     solid[-1:] = cv2.morphologyEx(solid[-1:], cv2.MORPH_CLOSE, edge)

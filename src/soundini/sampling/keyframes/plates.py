@@ -18,7 +18,7 @@ from soundini.base.pixels import (
 from soundini.base.seeds import Draws
 from soundini.drawing.stream import Frame
 from soundini.effects.thunderstorm import thunderstorm
-from soundini.hearing.looks import SKY
+from soundini.hearing.looks import LOOKS
 from soundini.kit.exposure import bloom
 from soundini.kit.layout import Spot
 from soundini.kit.scene import lattice
@@ -78,8 +78,8 @@ def add_bolt(at: CuedFrame, frame: Frame, plate: np.ndarray) -> Frame:
     column = float(room.searchsorted(room[-1] * draws.rng.uniform(0.2, 0.8))) / scene.size[0]
     top, foot, seen = box[0].start / scene.size[0], box[0].stop / scene.size[0], scene.matte
     placement = at.placement
-    if stand_in := placement.find_stand_in(SKY):  # without a sky, only its light shows
-        seen = stand_in.matte(scene, 1) * (not stand_in.is_missing)
+    if (staging := placement.staging(LOOKS["clouds"])).part:  # without a sky, only its light shows
+        seen = scene.layers.sky * (staging.mode == "surface")
     if not placement.is_given:
         site, *_ = at.find_sites(thunderstorm)
         column = at.spot_of(site).column

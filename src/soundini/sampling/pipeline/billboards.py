@@ -86,7 +86,7 @@ class Billboards:
             np.array([*product(np.linspace(0, size[1], 9), np.linspace(0, size[0], 33), [1])])
             @ plane.T
         )
-        nearest, steps = np.abs(seen[:, 2]).max(), np.array(_SPACING)
+        nearest, steps = max(seen[:, 2].max(), 1e-6), np.array(_SPACING)
         cells = seen[:, :2] / np.maximum(seen[:, 2:], _FARTHEST * nearest) / steps
         middle = np.median(cells, 0)
         first, last = (

@@ -48,9 +48,11 @@ class Flames:
 
     Args:
         explodes: the share of an explosion in each frame of the current window, by its number.
+        is_wall: whether they rise behind the figures, across the whole frame.
     """
 
     explodes: Mapping[int, float]
+    is_wall: bool = False
 
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
         track_fires(at, sprites, further := _further_fires(at))
@@ -77,7 +79,7 @@ class Flames:
         # The mask would cut a larger fire off.
         if at.placement.is_given and not at.placement.spills:
             return replace(spot, height=1.35 * spot.height, width=1.15 * spot.width)
-        if has_no_footing(at):  # a wall of flames, which no head can hide
+        if self.is_wall:  # which no head can hide
             aspect = at.scene.size[1] / at.scene.size[0]
             size = flame_size(at)
             return Spot(1 + 0.1 * size, aspect / 2, 1.2 * size, 1.2 * aspect)
@@ -195,13 +197,6 @@ def _keeps_in_view(at: CuedFrame) -> bool:
 
 def _own_sites(at: CuedFrame) -> Mapping[str, Any]:
     return at.placement.lay_out([fire])[at.placement.frames.index(at.number)].sites[fire.name]
-
-
-def has_no_footing(at: CuedFrame) -> bool:
-    """Return whether a fire has found neither ground nor a vehicle, and the user has given it no place."""
-    if not _keeps_in_view(at) or at.placement.region.added is not None:
-        return False
-    return not (_own_sites(at)["ground"] or _own_sites(at)["vehicle"])
 
 
 def _further_fires(at: CuedFrame) -> list[Site]:

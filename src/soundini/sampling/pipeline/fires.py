@@ -11,6 +11,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.drawing.stream import Frame
+from soundini.hearing.looks import LOOKS
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import ramp
 from soundini.paper.pipeline.flames import key_layer, shade_billows
@@ -21,7 +22,7 @@ from soundini.sampling.compositing.layers import GAMMA, CuedFrame
 from soundini.sampling.compositing.sites import STAND_IN, crop_around
 from soundini.sampling.compositing.sprites import Element, Sprite, SpriteCompositor
 from soundini.sampling.compositing.window import cue_frame, to_array
-from soundini.sampling.pipeline.elements import FILLED, Cloud, Flames, has_no_footing
+from soundini.sampling.pipeline.elements import FILLED, Cloud, Flames
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 
 _FOOT = (0.03, 0.13)
@@ -60,10 +61,16 @@ class FireWindow(PipelineWindow):
         assert isinstance(self.layer, _Fire)
         return self.layer
 
+    @property
+    def _is_wall(self) -> bool:
+        """Whether the fire is a wall. An explosion that shares its take bursts from that."""
+        placement = self.sampler.placement_of(self.batch.window.start)
+        return placement.staging(LOOKS["flames"]).mode == "wall"
+
     def make_element(self) -> Element:
         if self.batch.entry.kind == "explosion":
             return Cloud()
-        return Flames({})
+        return Flames({}, self._is_wall)
 
     def make_layer(self) -> TakeLayer:
         element, placement = self.make_element(), self.sampler.placement_of(self.batch.window.start)
@@ -81,7 +88,7 @@ class FireWindow(PipelineWindow):
         regions = F.pad(torch.ones(len(crops), 1, *crops[0].picture.shape[2:]), (1, 1, 1, 1))
         seed, moves = self.sampler.recipe.seed, self.config.natural_motion
         heat = heat_of(regions, timeline, seed, moves=moves)[..., 1:-1, 1:-1]
-        if self.batch.entry.kind != "fire" or not has_no_footing(crops[0].at):
+        if self.batch.entry.kind != "fire" or not self._is_wall:
             return heat
         up = torch.linspace(1, 0, heat.shape[2])[:, None].expand_as(heat)
         tops = (self.timeline.levels * self.timeline.flare**1.5) ** 0.4

@@ -10,12 +10,11 @@ from soundini.base.runs import runs
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.errors import ConfigError, Option
-from soundini.hearing.looks import ShownLooks, blazes, is_sky, submerges, treatments_of
+from soundini.hearing.looks import ShownLooks, blazes, submerges, treatments_of
 from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
-from soundini.masks.parts import BACKGROUND, names_in
+from soundini.masks.parts import names_in
 from soundini.materials.body import outlines_thing
-from soundini.materials.horizon import shows_backdrop
 from soundini.models.store import SMALL_PACK, UNETS
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
@@ -35,7 +34,6 @@ from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.deciding import runs_of
 from soundini.soundtrack.dynamics import (
     BRIEF_ATTACK,
-    LASTING,
     Dynamics,
     last_heard,
     striking_effects,
@@ -94,7 +92,7 @@ def plan_pipeline(
     else:
         z = embed_moments(track, pack, words)[_unmixed(dynamics, tunings_of(dynamics, config))]
         z = as_targets(pack, z, dynamics.look)
-    dynamics, kinds, overlaid = _placed(dynamics, placements, cues)
+    kinds, overlaid = _placed(dynamics, placements, cues)
     return PipelineSampler(
         config=config,
         entry_kinds=kinds,
@@ -122,9 +120,8 @@ def plan_stem(
     shown = _as_sampled(
         choose_looks(track, whole.pack, ""), whole.recipe, has_terms=bool(whole.terms)
     )
-    dynamics, kinds, overlaid = _placed(
-        follow_stem(stem, whole, shown, driver), placements, whole.cues
-    )
+    dynamics = follow_stem(stem, whole, shown, driver)
+    kinds, overlaid = _placed(dynamics, placements, whole.cues)
     size = np.where([*map(flares, kinds, dynamics.look)], stem.presence, stem.presence > 0)
     return replace(
         whole,
@@ -140,13 +137,11 @@ def plan_stem(
 
 def _placed(
     dynamics: Dynamics, placements: Placements, cues: Cues
-) -> tuple[Dynamics, list[Kind], np.ndarray]:
-    """Fit the look of each frame to its shot. Also return its kind of entry, and whether it is overlaid."""
+) -> tuple[list[Kind], np.ndarray]:
+    """Return the kind of entry of each frame, and whether it is overlaid."""
     shots = [*map(placements.of_frame, cues.frames.tolist())]
-    looks = [*map(_place_look, dynamics.look, shots)]
     overlaid = [each.is_a(is_overlaid) for each in shots]
-    kinds: list[Kind] = [_choose_kind(*each) for each in zip(looks, shots, overlaid, strict=True)]
-    return replace(dynamics, look=np.array(looks)), kinds, np.array(overlaid)
+    return [*map(_choose_kind, dynamics.look, shots, overlaid)], np.array(overlaid)
 
 
 def _as_sampled(shown: ShownLooks, recipe: Recipe, *, has_terms: bool) -> ShownLooks:
@@ -175,7 +170,7 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
             return "explosion"
         if is_thing and not blazes(look):
             return "coat"
-    if is_open and has("backdrops") and shows_backdrop(placement, look):
+    if is_open and placement.staging(look).mode in ("backdrop", "place"):
         return "surface"
     return choose_compositor(look, placement, overlaid)
 
@@ -186,15 +181,6 @@ def _yield_to_drawn(dynamics: Dynamics) -> Dynamics:
     spans = ((edges[a], edges[b]) for a, b in runs(treatments_of(dynamics.look) != "drawn"))
     shown = presence(spans, dynamics.times)
     return replace(dynamics, level=shown * dynamics.level, held=shown * dynamics.held)
-
-
-def _place_look(look: Look, placement: Placement) -> Look:
-    """Make a still or soft picture the backdrop of a close-up. A strip of ground or sky would mostly be hidden."""
-    if look.treatment not in LASTING or not placement.is_behind_close_up:
-        return look
-    has_backdrops, is_still = placement.recipe.effect.has("backdrops"), look.treatment == "still"
-    suits = not is_sky(look) if is_still else has_backdrops and placement.is_portrait
-    return replace(look, parts=(BACKGROUND,)) if suits else look
 
 
 def _unmixed(dynamics: Dynamics, tunings: np.ndarray) -> np.ndarray:

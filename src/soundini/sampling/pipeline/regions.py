@@ -15,7 +15,6 @@ from soundini.hearing.looks import Flowing
 from soundini.hearing.table import Look
 from soundini.materials.canvas import Projection
 from soundini.materials.course import COVERED
-from soundini.materials.horizon import has_horizons, shows_backdrop
 from soundini.materials.surface import CALM, Tiling, begin_surface
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
@@ -25,7 +24,9 @@ from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.timeline import per_frame
 from soundini.placement.placement import Placement
 from soundini.placement.plane import FLOOR
+from soundini.placement.staging import Staging
 from soundini.sampling.compositing.layers import BOLT_DECAY, CuedFrame
+from soundini.sampling.compositing.place import Place, free_column
 from soundini.sampling.compositing.window import cover_of, cue_frame, figures_of, to_array
 from soundini.sampling.pipeline.window import PipelineWindow, TakeLayer
 from soundini.soundtrack.dynamics import LASTING
@@ -111,6 +112,7 @@ class RegionWindow(PipelineWindow):
 class _Surface(TakeLayer):
     box: Box
     look: Look
+    staging: Staging
     is_storm: bool
     foams: bool
 
@@ -118,23 +120,13 @@ class _Surface(TakeLayer):
         # A storm is dark between claps, and a bolt lights it.
         flash = self.is_storm * at.peak * math.exp(-at.age / BOLT_DECAY)
         level = at.held - _FLASH * flash if self.is_storm else at.level
-        box = shown_box(at.placement, self.look, self.box)
-        shown, cover = Projection.of(to_array(picture), box), cover_of(at, self.look)
+        shown, cover = Projection.of(to_array(picture), self.box), cover_of(at, self.look)
         if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
             cover, level = min(at.held / COVERED, 1), _UNDIMMED
-        return begin_surface(
-            at, Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
-        )
-
-
-def shown_box(placement: Placement, look: Look, crop: Box) -> Box:
-    """Return where the pictures of a surface are shown. That is their crop, unless they have a stand-in."""
-    if (stand_in := placement.find_stand_in(look.parts)) is None:
-        return crop
-    height, width = placement.region.frame_size
-    if shows_backdrop(placement, look):
-        return Box(0, 0, width, height)
-    return stand_in.box((height, width))
+        tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
+        if self.staging.mode == "place":
+            return Place(at, self.staging, tiling).render
+        return begin_surface(at, tiling)
 
 
 class SurfaceWindow(RegionWindow):
@@ -148,11 +140,24 @@ class SurfaceWindow(RegionWindow):
     def _placement(self) -> Placement:
         return self.sampler.placements.of_frame(int(self.timeline.frames[0]))
 
+    @property
+    def _staging(self) -> Staging:
+        return self._placement.staging(self._look)
+
+    @property
+    def shown_box(self) -> Box:
+        """Where its pictures are shown. Only in older jobs is that not their crop."""
+        return self._staging.box(self.sampler.frame_size) or self.box
+
     def make_start(self) -> tuple[Start, FlowPairs]:
-        """Take the motion of a road from the placement. Dense flow sees a smooth one stand still."""
+        """Take the motion of a road from the placement, since dense flow sees a smooth one stand still. A place has none."""
+        if self._staging.mode == "place":
+            shape = len(self.batch.frames), 3, *self.batch.window.size
+            empty = torch.zeros(shape, device=self.sampler.pack.device)
+            return self.start_from(empty, 1 + empty[:, :1]), FlowPairs.still(empty[1:, :1])
         start, motion = super().make_start()
-        placement, parts = self._placement, self._look.parts
-        if placement.choose_facing(parts) is not FLOOR or placement.find_stand_in(parts):
+        placement = self._placement
+        if placement.choose_facing(self._look) is not FLOOR or self._staging.part:
             return start, motion
         flows, drives = torch.stack([motion.flow_fwd, motion.flow_bwd]), False
         for i, frame in enumerate(self.timeline.frames[:-1].tolist()):
@@ -168,8 +173,9 @@ class SurfaceWindow(RegionWindow):
     def make_layer(self) -> TakeLayer:
         shares = self.timeline.shares
         return _Surface(
-            self.box,
+            self.shown_box,
             self._look,
+            self._staging,
             bool(shares["thunderstorm"][0]),
             bool(shares["water"][0]),
         )
@@ -180,15 +186,14 @@ class SurfaceWindow(RegionWindow):
         mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
         cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
         bare = source.lerp(extrapolate(source, mask), cover)
-        placement, look = self._placement, self._look
-        is_backdrop = shows_backdrop(placement, look) and has_horizons(placement)
-        if placement.find_stand_in(look.parts) or is_backdrop:
+        if self._staging.mode != "surface" or self._staging.part:
             # It is shown elsewhere or hides the scene, so the shapes of its crop mean nothing.
             bare, cover = torch.zeros_like(source), torch.ones_like(cover)
         loud = replace(self.timeline, levels=np.ones(len(mask)))
         aids = loud, sampler.pack, self.config.replace(round_boxes=False), sampler.recipe.seed
-        window, box = self.batch.window, shown_box(placement, look, self.box)
+        window, box = self.batch.window, self.shown_box
         camera = sampler.cues.camera[window.start : window.stop] * sampler.frame_size[0]
+        camera = camera * (self._staging.mode != "place")  # the compositor moves that
         moved, bolts = torch.from_numpy(camera / (box.width, box.height)), self._aim_bolts()
         return prepare_start(bare, cover, *aids, is_overlay=False, bolts=bolts, moved=moved)
 
@@ -225,7 +230,9 @@ class SurfaceWindow(RegionWindow):
         bolts, box = {}, self.box
         for i in np.flatnonzero(self.timeline.flashes).tolist():
             at = cue_frame(self.sampler, self.batch.frames[i], self.batch.window.start + i)
-            if not at.placement.is_given:
+            if self._staging.mode == "place":
+                bolts[i] = free_column(at)
+            elif not at.placement.is_given:
                 site, *_ = at.find_sites(thunderstorm)
                 bolts[i] = (site.x * self.sampler.frame_size[1] - box.x) / box.width
         return bolts

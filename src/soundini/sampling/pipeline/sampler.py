@@ -58,6 +58,8 @@ _ASPECT = 3.0
 """Largest ratio of the sides of a crop."""
 _GLANCE, _STRAY = 12, 0.02
 """Frames between the masks by which a surface is cropped, and the share of each that may lie above its box, or below."""
+_DEFOCUSED = (0.78, 0.55)
+"""Factor on the sides of a place, which is out of focus, and on those of one that starts from a swatch."""
 _SLOW_CHANGE, _LEAST_STEP = 1.0, 0.1
 """Seconds around a window in which a change of class counts, and the share of ``min_change`` that then remains."""
 _WINDOWS = {
@@ -115,6 +117,8 @@ class PipelineSampler(SceneSampler):
             frames = 1 + math.ceil(max(1, self.recipe.window.frames - 1) / tuning.sparser)
             config = self.recipe.window.replace(frames=frames, overlap=1)
             side = (FROM_SWATCH if self._has_swatch(take.start) else tuning).enlarged * region.size
+            if self.staging_of(take.start).mode == "place":
+                side *= _DEFOCUSED[self._has_swatch(take.start)]
             shape = box if box and self.entry_kinds[take.start] != "coat" else Box(0, 0, 1, 1)
             size = area_size(shape, round(side), stride)
             rows = spread_keyframes(take.start, take.stop, hits, self._strides)
@@ -310,7 +314,7 @@ class PipelineSampler(SceneSampler):
                 return shots[row], "fire"
             look, surface = self.dynamics.look[row], None
             if self.entry_kinds[row] == "surface":  # its compositor keeps the first look of a take
-                surface = look.treatment, self.placement_of(row).find_stand_in(look.parts)
+                surface = look.treatment, self.staging_of(row)
             swatch = self._has_swatch(row) and look.phrases[0]
             return (
                 shots[row],
@@ -341,6 +345,10 @@ class PipelineSampler(SceneSampler):
     def _crop_of(self, take: range) -> Box | None:
         if not self._is_shown(take.start):
             return None
+        if self.entry_kinds[take.start] == "surface" and (
+            box := self.staging_of(take.start).box(self.frame_size)
+        ):
+            return box
         if self._returns_by_noise(take.start):
             shot = np.flatnonzero(self.cues.shots == self.cues.shots[take.start])
             take = range(shot[0], shot[-1] + 1)

@@ -15,22 +15,21 @@ from torch import Tensor
 
 from soundini.base.pixels import lerp, smoothstep
 from soundini.drawing.stream import Frame
-from soundini.hearing.looks import Flowing
+from soundini.hearing.looks import Flowing, is_sky
 from soundini.materials.canvas import Tile, lay_tiles
-from soundini.materials.horizon import shows_backdrop
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.geometry import blurred
+from soundini.paper.geometry import blurred, soften
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL, Facing
-from soundini.placement.stand_in import StandIn
+from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL
+from soundini.sampling.compositing.place import plane_of_place
 from soundini.sampling.compositing.sampler import SceneSampler
 from soundini.sampling.compositing.tiling import remove_seam
 from soundini.sampling.compositing.window import to_array
 from soundini.sampling.pipeline.billboards import Billboards
-from soundini.sampling.pipeline.regions import SurfaceWindow, shown_box
+from soundini.sampling.pipeline.regions import SurfaceWindow
 from soundini.sampling.pipeline.stirring import stir
 from soundini.sampling.pipeline.window import PipelineInputs, Swatch, render_alone
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
@@ -40,10 +39,10 @@ _SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
 """Side of the nearest swatch, as a multiple of the size of its region."""
 _FINER = {FLOOR: 0.82, CEILING: 0.55}
 """Factors on these sides, except in older jobs. Large things show their flaws, and large stars look like stains."""
-_BACKDROP = 1.1
-"""Side of a swatch that is the backdrop of a close-up, as a multiple of the size of its region."""
 _SHARPER, _FLATTER = 0.45, 0.12
 """Gain on the finest detail, and the share of its contrast that a picture loses. Strong guidance makes it harsh."""
+_STAR, _BRIGHTEST, _DARKER = 1.3, 0.9988, 0.25
+"""Size of a star in pixels, the quantile of them that is white, and the share of its light that their sky loses."""
 _COLOURFUL, _MUTED = (0.05, 0.08), 0.45
 """Deviations from the main hue between which other colours are meant, and the share that stays of those that are not."""
 
@@ -111,13 +110,15 @@ class StillWindow(SurfaceWindow):
             light = frame.mean(0, keepdim=True)
             frame.lerp_(light, self.timeline.tuning.greyer)
             frame += _SHARPER * (light - blurred(light[None], 1)[0])
+            if is_sky(self._look):
+                frame.copy_(_thinned(frame))
             stir(frame, self._planes[i], self.timeline.sound[[i]], self.speed, plants)
         return frames
 
     @cached_property
     def _billboards(self) -> Billboards | None:
         """The pieces of the swatch, unless it lies flat."""
-        (facing, _), swatch = self._surface, self.layer.swatch
+        facing, swatch = self._placement.choose_facing(self._look), self.layer.swatch
         if not (facing is CEILING or (facing is FLOOR and self._look.motion.is_upright)):
             return None
         assert swatch is not None
@@ -134,26 +135,30 @@ class StillWindow(SurfaceWindow):
             for frame, (right, down) in zip(self.timeline.frames.tolist(), travel, strict=True)
         ]
 
-    @property
-    def _surface(self) -> tuple[Facing, StandIn | None]:
-        """How the plane faces the camera, and its stand-in. A sky behind a close-up is a wall, so that its stars show."""
-        placement, parts = self._placement, self._look.parts
-        if placement.is_behind_close_up and shows_backdrop(placement, self._look):
-            return UPRIGHT, None
-        return placement.choose_facing(parts), placement.find_stand_in(parts)
-
     def _find_plane(self, frame: int) -> np.ndarray:
         """Return the homography from pixels of the crop to swatches."""
-        placement, look, (height, width) = self._placement, self._look, self.sampler.frame_size
-        facing, stand_in = self._surface
-        box = shown_box(placement, look, self.box)
-        rows, columns = self.batch.window.size
+        placement, facing, box = (
+            self._placement,
+            self._placement.choose_facing(self._look),
+            self.shown_box,
+        )
+        (height, width), (rows, columns) = self.sampler.frame_size, self.batch.window.size
         crop = np.array([(box.width / columns, 0, box.x), (0, box.height / rows, box.y), (0, 0, 1)])
-        plane = placement.find_plane(facing, frame, stand_in) / (width, height, 1)
-        is_backdrop = placement.is_behind_close_up and placement.recipe.effect.has("backdrops")
-        side = _BACKDROP if is_backdrop and not stand_in else _SWATCH[facing]
+        if self._staging.mode == "place":
+            return plane_of_place(self._staging, (height, width)) @ crop
+        plane = placement.find_plane(self._look, frame) / (width, height, 1)
+        side = _SWATCH[facing]
         side *= _FINER.get(facing, 1) if placement.recipe.effect.has("varied_things") else 1
         return np.diag([1, 1, side / facing.tile]) @ plane @ crop
+
+
+def _thinned(sky: Tensor) -> Tensor:
+    """Keep the brightest points of a starry sky on its even colour. Guidance packs it with blotches, like a printed cloth."""
+    light = sky.mean(0, keepdim=True)
+    points = (light - blurred(light[None], _STAR)[0]).clamp_min(0)
+    points = points / points.flatten()[::3].quantile(_BRIGHTEST).clamp_min(0.05)
+    even = soften(sky[None], 0.035)[0].lerp(sky, 0.12)
+    return (even.lerp(-torch.ones_like(even), _DARKER) + 1.5 * points**3.5).clamp(max=1)
 
 
 def _mute_specks(picture: np.ndarray) -> np.ndarray:

@@ -18,6 +18,7 @@ from soundini.errors import MaskError
 from soundini.events import MaskMade
 from soundini.scene.figures import FIGURE_SHARE, THING, Figure, FigureTracker, lowest_row
 from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.framing import Framing
 from soundini.scene.ground import CERTAIN, GROUND, colour_evidence
 from soundini.scene.mattes import Mattes, MatteSource
 from soundini.scene.objects.following import (
@@ -30,7 +31,7 @@ from soundini.scene.objects.following import (
 from soundini.scene.objects.prompts import Prompt, standing_things, subjects
 from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
-from soundini.scene.shot import ShotFootage, spread_evenly
+from soundini.scene.shot import ShotFootage
 
 SURVEY_SECONDS = 1.6
 """Usual processor time in which the main figures and the ground are followed through a frame."""
@@ -48,10 +49,10 @@ GAP = np.ones((25, 25), np.uint8)
 """What an exact figure encloses is a gap in it if this does not fit in."""
 RIM = np.ones((3, 3), np.uint8)
 """What the parser sees around an exact figure is its rim if this does not fit in, in the cells of its output."""
-CLOSE_UP = (0.2, 0.3)
-"""Fractions of the picture that exact figures cover, between which it becomes a close-up."""
 SCRAP = (0.25, 0.15)
-"""Areas of a piece that touches them, relative to theirs: above the first it is kept, and below the second it is dropped."""
+"""Areas of a piece that touches the exact figures of a portrait, relative to theirs, between which it comes to be dropped."""
+HELD = (0.85, 0.7)
+"""The same for the parser's mean probability that it belongs to a person. SAM leaves out what somebody holds."""
 CONFIRMED = 0.3
 ONE_KIND = 0.7
 """Fraction of an exact matte in which the parser has to see figures, and fraction of those that have to be of one kind."""
@@ -77,13 +78,6 @@ class FollowedObjects:
         """Yield the matte of the one object in each frame, from some row on."""
         for row, picture in enumerate(pictures, first):
             yield next(iter(self.mattes(row, picture)), np.zeros(picture.shape[:2], np.float32))
-
-    def close_up(self, shot: ShotFootage) -> float:
-        """Rate a shot as a close-up of its objects, from 0 to 1, by their usual area."""
-        frames = spread_evenly(range(1 if self.footage.is_still else len(shot)), GLIMPSES)
-        area = sum((o.logits(n) > 0).mean() for o in self.shots[shot] for n in frames) / len(frames)
-        left, top, right, bottom = shot.edges
-        return float(smoothstep(area / ((right - left) * (bottom - top)), *CLOSE_UP))
 
     def lifts(self, shot: ShotFootage) -> np.ndarray:
         """Return how high each object is in the air in each frame of a shot, in picture heights: ``[T, objects]``.
@@ -204,7 +198,8 @@ def follow_figures(
         for shot in shots
     }
     objects = yield from following(reader, prompts, network, is_optional=True)
-    prompts = {x: things_of(x, footage.mattes) if with_things else [] for x in shots}
+    has_site = {x: with_things and not footage.mattes.framing(x).is_portrait for x in shots}
+    prompts = {x: things_of(x, footage.mattes) if has_site[x] else [] for x in shots}
     things = yield from following(reader, prompts, network, is_optional=True)
     reader.footage = replace(footage, mattes=FollowedMattes(footage.mattes, objects, things))
 
@@ -224,11 +219,14 @@ class FollowedMattes:
     def parts(self, picture: np.ndarray) -> np.ndarray:
         return self.others.parts(picture)
 
+    def framing(self, shot: ShotFootage) -> Framing:
+        return self.others.framing(shot)
+
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
         footage = self.objects.footage
-        close_up, lifts = cache(self.objects.close_up), cache(self.objects.lifts)
+        lifts = cache(self.objects.lifts)
         waiting: list[np.ndarray] = []
         passed = (waiting.append(picture) or picture for picture in pictures)
         rows = count(first - footage.frames.start)
@@ -242,9 +240,10 @@ class FollowedMattes:
                 for followed in (self.objects, self.things)
             )
             gaps = _find_gaps(parsed.parts, alphas, picture)
+            is_portrait = self.framing(shot).is_portrait
 
             def finish() -> Mattes:
-                mattes = _with_exact(parsed.parts, alphas, tracker, close_up(shot), gaps)
+                mattes = _with_exact(parsed.parts, alphas, tracker, is_portrait, gaps)
                 in_air = dict(enumerate(lifts(shot)[row - shot.first].tolist(), 1))
                 figures = [
                     replace(x, foot=x.foot + in_air.get(-x.id, 0)) for x in mattes.figures or ()
@@ -288,7 +287,7 @@ def _with_exact(
     parts: np.ndarray,
     alphas: Sequence[np.ndarray],
     tracker: FigureTracker | None,
-    close_up: float,
+    is_portrait: bool,
     gaps: np.ndarray | None = None,
 ) -> Mattes:
     """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is a rim, a scrap or a gap."""
@@ -298,8 +297,8 @@ def _with_exact(
         parts[PARTS.index("ground")] += opened.sum(0)
     size = parts.shape[2], parts.shape[1]
     front = parts[IS_FIGURE].sum(0)
-    if close_up:
-        alphas = [np.maximum(alpha, close_up * _fill_holes(alpha, front)) for alpha in alphas]
+    if is_portrait:
+        alphas = [np.maximum(alpha, _fill_holes(alpha, front)) for alpha in alphas]
     seen = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]
     exact = [(number, alpha, shrink(alpha, size)) for number, alpha in seen]
     exact = [each for each in exact if _is_one_figure(each[2], parts)]
@@ -307,8 +306,8 @@ def _with_exact(
     rest = np.maximum(front - covered, 0)
     is_near = cv2.dilate(covered, RIM, iterations=3) > 0.5
     rest = np.where(is_near, cv2.morphologyEx(rest, cv2.MORPH_OPEN, RIM), rest)
-    if close_up:
-        rest *= 1 - close_up * _find_fragments(rest, covered, is_near)
+    if is_portrait:
+        rest *= 1 - _find_fragments(rest, covered, is_near, total_share(parts, "person"))
     shares = with_front(parts, rest / np.maximum(1 - covered, rest + 1e-6)) * (1 - covered)
     figures = []
     for number, alpha, small in exact:
@@ -332,9 +331,13 @@ def _fill_holes(alpha: np.ndarray, front: np.ndarray) -> np.ndarray:
     return cv2.resize(cv2.erode(sure, RIM), (alpha.shape[1], alpha.shape[0]))
 
 
-def _find_fragments(rest: np.ndarray, covered: np.ndarray, is_near: np.ndarray) -> np.ndarray:
+def _find_fragments(
+    rest: np.ndarray, covered: np.ndarray, is_near: np.ndarray, person: np.ndarray
+) -> np.ndarray:
     """Return where the parser has added bits of the background to the exact figures, in [0, 1]."""
     labels = cv2.connectedComponents((rest > FIGURE_SHARE).view(np.uint8))[1].astype(np.intp)
     areas = np.bincount(labels.ravel()) / (float(covered.sum()) + 1)
     touches = np.bincount(labels.ravel(), is_near.ravel()) > 0
-    return (smoothstep(areas, *SCRAP) * touches)[labels]
+    sure = np.bincount(labels.ravel(), (rest * person).ravel())
+    sure /= np.bincount(labels.ravel(), rest.ravel()) + 1e-6
+    return (smoothstep(areas, *SCRAP) * smoothstep(sure, *HELD) * touches)[labels]

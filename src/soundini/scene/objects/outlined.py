@@ -9,6 +9,7 @@ from soundini.base.resize import fit_within
 from soundini.events import MaskMade
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import FootageReader
+from soundini.scene.framing import Framing
 from soundini.scene.ground import GROUND
 from soundini.scene.mattes import Mattes, MatteSource
 from soundini.scene.objects.followed import (
@@ -61,6 +62,9 @@ class OutlinedMattes:
 
     def parts(self, picture: np.ndarray) -> np.ndarray:
         return self.others.parts(picture)
+
+    def framing(self, shot: ShotFootage) -> Framing:
+        return self.others.framing(shot)
 
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None

@@ -1,0 +1,143 @@
+"""Decide how a picture is shown in a shot. Masks, samplers, compositors, warnings and the plan only read the result."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from itertools import takewhile
+from typing import Literal
+
+import numpy as np
+
+from soundini.base.boxes import Box
+from soundini.config.recipe import Recipe
+from soundini.hearing.looks import blazes, is_sky, stands, submerges
+from soundini.hearing.table import Look
+from soundini.kit.light import SMALL_SKY
+from soundini.masks.parts import BACKGROUND, names_in
+from soundini.scene.framing import Framing
+from soundini.scene.ground import GROUND
+from soundini.scene.parts import FOREGROUND
+
+Mode = Literal["surface", "rising", "overhead", "backdrop", "place", "site", "wall"]
+Part = Literal["ground", "sky", ""]
+
+ROOM = 0.2
+"""Share of the frame that a picture needs on the ground or a wall. A sky needs less, because it lights all the land."""
+SCRAP = 0.035
+"""Share of the frame below which a part does not count at all."""
+_ABOVE_HORIZON = {"ground": 0.42, "sky": 0.84}
+"""Share of the background of a portrait that lies above the horizon of its place."""
+_HORIZONS = {"ground": (0.2, 0.5), "sky": (0.55, 0.84)}
+"""Limits of that horizon's row, as shares of the height."""
+
+
+@dataclass(frozen=True)
+class Staging:
+    """How a picture is shown in one shot.
+
+    Args:
+        mode: a *surface* covers its region, or else ``part``. Without enough ground it is *rising* from the bottom of the
+            frame. Without a sky it hangs *overhead*, or is a *backdrop* that fades out at the floor. A *place* replaces all
+            that is behind the subject. Flames stand at a *site*, or as a *wall* behind the figures.
+        region: the parts of the scene that its masks show, with commas between them; empty if the user gave them.
+        part: what it is, if the region is something else.
+        horizon: the row at which the ground of a place ends, as a share of the height.
+        is_tabletop: whether the ground is a table.
+    """
+
+    mode: Mode = "surface"
+    region: str = ""
+    part: Part = ""
+    horizon: float = 1.0
+    is_tabletop: bool = False
+
+    def box(self, size: tuple[int, ...]) -> Box | None:
+        """Return where in a frame its pictures are shown, or None if that is around its region."""
+        height, width = size
+        if self.mode == "place" and self.part == "ground":
+            top = round(self.horizon * height)
+            return Box(0, top, width, height - top)
+        if self.mode in ("place", "backdrop"):
+            return Box(0, 0, width, height)
+        top = height // 2 * (self.part == "ground")
+        return Box(0, top, width, height - height // 2) if self.part else None
+
+
+Stager = Callable[[Framing, Look, Recipe, str], Staging]
+"""The signature of :func:`stage`. Keyframes and older jobs have another such function."""
+
+
+def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Staging:
+    """Stage a picture for which the user has given no region.
+
+    Args:
+        region: what was chosen already, perhaps for another picture of the same pass.
+    """
+    replaces = recipe.window.is_pipeline and recipe.region.fill == "auto"
+    replaces = replaces and not (recipe.region.invert or _hangs_in_front(look))
+    if not region:
+        region = BACKGROUND if replaces and framing.is_portrait else _choose_region(framing, look)
+    plain = Staging(region=region, is_tabletop=framing.kind == "tabletop")
+    if blazes(look):
+        is_wall = look.treatment == "fire" and not framing.has_footing
+        return replace(plain, mode="wall" if is_wall else "site")
+    part = needed_part(look.parts)
+    if recipe.region.invert or {*names_in(region)} & {*look.parts, *FOREGROUND} - {BACKGROUND}:
+        return plain
+    if replaces and framing.is_portrait:
+        part = _part_of_place(look)
+        return replace(plain, mode="place", part=part, horizon=_find_horizon(framing, part))
+    if part and _has_room(framing, GROUND if part == "ground" else ("sky",)):
+        return replace(plain, part=part)
+    if part == "ground":
+        return replace(plain, mode="rising", part=part)
+    if part == "sky" and replaces and plain.is_tabletop:
+        return replace(plain, mode="place", part=part)
+    if replaces and (look.treatment == "soft" or (part and look.treatment == "still")):
+        return replace(plain, mode="backdrop", part=part) if region == BACKGROUND or part else plain
+    return replace(plain, mode="overhead", part=part) if part else plain
+
+
+def needed_part(parts: Sequence[str]) -> Part:
+    """Return the part without which something has no place, given those that suit it. What suits a wall needs none."""
+    if not parts or {BACKGROUND, "building"} & {*parts}:
+        return ""
+    return "sky" if parts[0] == "sky" else "ground" if {*GROUND} & {*parts[:2]} else ""
+
+
+def _choose_region(framing: Framing, look: Look) -> str:
+    """Take the first suitable part that is large enough. The ground includes its water, but nothing grows on a lake."""
+    suited = [*takewhile(BACKGROUND.__ne__, look.parts)]
+    has_lake = "water" not in suited and framing.share("water") > SCRAP and not blazes(look)
+    grounds = [("ground",), GROUND] if has_lake else [GROUND]
+    regions = [each for part in suited for each in (grounds if part == "ground" else [(part,)])]
+    if blazes(look):
+        return ",".join(next((x for x in regions if framing.share(*x) > SCRAP), [BACKGROUND]))
+    return ",".join(next((x for x in regions if _has_room(framing, x)), [BACKGROUND]))
+
+
+def _has_room(framing: Framing, parts: Sequence[str]) -> bool:
+    is_table = framing.kind == "tabletop" and "ground" in parts
+    return is_table or framing.share(*parts) >= (SMALL_SKY if "sky" in parts else ROOM)
+
+
+def _hangs_in_front(look: Look) -> bool:
+    """Return whether a picture is no scenery, so that it cannot be a place."""
+    is_layer = stands(look) and look.treatment != "soft"
+    return is_layer or submerges(look) or look.treatment in ("drops", "other", "drawn")
+
+
+def _part_of_place(look: Look) -> Part:
+    """Return what a picture is in a place. What could cover a building is a wall there."""
+    if is_sky(look):
+        return "sky"
+    is_landscape = {*GROUND, "plants"} & {*look.parts[:2]} and "building" not in look.parts
+    return "ground" if is_landscape or look.treatment == "water" else ""
+
+
+def _find_horizon(framing: Framing, part: Part) -> float:
+    """Put the horizon where enough of the picture shows beside the subject."""
+    if not part:
+        return 1.0
+    free = (1.001 - framing.subject).mean(1).cumsum()
+    row = free.searchsorted(_ABOVE_HORIZON[part] * free[-1]) / len(free)
+    return round(float(np.clip(row, *_HORIZONS[part])), 3)

@@ -1,0 +1,86 @@
+"""Decide once what kind of shot something is. Masks, effects, materials and sampling all read this."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+import numpy as np
+
+from soundini.scene.figures import depths_in, pieces
+from soundini.scene.ground import GROUND
+from soundini.scene.parts import LIVING, PARTS, total_share
+
+GLIMPSES = 6
+"""Frames by which a shot is framed, at most."""
+_MOSTLY = 0.65
+"""Share of them that must show a portrait."""
+_LEAST_SUBJECT = 0.07
+"""Share of the frame that the subject of a portrait fills."""
+_STOUT, _CUT = 0.1, 0.2
+"""Radius of a disc that fits into it, and the width at which the frame's bottom cuts it, in shorter sides. Legs are thinner."""
+_PROMINENT = 0.25
+"""Frame heights by which its head rises above what is beside it."""
+_FOOTING, _VEHICLE = 0.1, 0.008
+"""Shares of the frame from which land or water, and from which a vehicle, can carry a fire."""
+
+
+@dataclass(frozen=True, eq=False)
+class Framing:
+    """What a shot shows.
+
+    Args:
+        kind: a portrait shows people or pets from near, cut by the frame's bottom. On a tabletop, the table is the ground.
+        shares: the usual share of the frame that each part fills.
+        subject: how often people or animals cover each place, ``[h, w]`` of any size.
+    """
+
+    kind: Literal["wide", "portrait", "tabletop"]
+    shares: Mapping[str, float]
+    subject: np.ndarray
+
+    @classmethod
+    def of(cls, glimpses: Sequence[np.ndarray], *, is_tabletop: bool = False) -> Framing:
+        """Frame a shot by the parts in some of its frames, each ``[10, h, w]``."""
+        is_portrait = np.mean([*map(_shows_portrait, glimpses)]) > _MOSTLY
+        shares = np.mean([(each > 0.5).mean((1, 2)) for each in glimpses], 0)
+        return cls(
+            "tabletop" if is_tabletop else "portrait" if is_portrait else "wide",
+            dict(zip(PARTS, shares.tolist(), strict=True)),
+            np.mean([total_share(each, *LIVING) for each in glimpses], 0),
+        )
+
+    def share(self, *parts: str) -> float:
+        return sum(self.shares[part] for part in parts)
+
+    @property
+    def is_portrait(self) -> bool:
+        return self.kind == "portrait"
+
+    @property
+    def has_footing(self) -> bool:
+        """Whether it shows something on which a fire could stand."""
+        carries = max(self.share("ground", "plants", "mountain"), self.share("water")) >= _FOOTING
+        is_wide = self.kind == "wide" and (carries or self.share("vehicle") >= _VEHICLE)
+        return is_wide or self.kind == "tabletop"
+
+    @property
+    def close_up(self) -> float:
+        """How little the rows on which things end say about their depth: 1 in a portrait, and 0 with enough ground."""
+        return 1.0 if self.is_portrait else float(np.clip(1.8 - 12 * self.share(*GROUND), 0, 1))
+
+
+def _shows_portrait(parts: np.ndarray) -> bool:
+    """Leave out a whole body, which would float before a new background, a crowd, and what is seen from above."""
+    living = total_share(parts, *LIVING) > 0.5
+    side, cut = min(living.shape), [each for each in pieces(living) if each[-2].any()]
+    if not cut or total_share(parts, *GROUND)[: len(living) // 4].mean() > 0.4:
+        return False
+    subject = cut[0]
+    is_near = subject.mean() > _LEAST_SUBJECT and depths_in(subject).max() > _STOUT * side
+    is_cut = subject[-2].sum() > _CUT * side and 2 * np.sum(cut) > living.sum()
+    heights = np.maximum.accumulate(living, 0).mean(0)
+    stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > _PROMINENT
+    is_pet = total_share(parts, "animal")[subject].mean() > 0.5
+    return bool(is_near and is_cut and (stands_out or is_pet))

@@ -1,0 +1,96 @@
+"""Cut the subject of a close-up out of its background, down to its hair."""
+
+from functools import reduce
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import blur, lerp, scale, smoothstep
+from soundini.base.resize import fit_within, shrink
+from soundini.scene.figures import FIGURE_SHARE, pieces
+from soundini.scene.layers import Layers
+from soundini.scene.parts import LIVING
+
+_SIDE = 160
+"""Longer side in pixels at which the colours around an outline are measured."""
+_BAND = 0.018
+"""Half the width of the band in which an outline may be wrong, as a share of the picture's longer side."""
+_BYSTANDER = (0.12, 0.25)
+"""Areas relative to the largest figure between which one that the frame's bottom does not cut comes to be kept."""
+_ISLAND = 0.05
+"""Share of a table below which a piece that lies above all others is none."""
+_FUSIONS = (0.07, 0.011)
+"""Sides of the two boxes of blur fusion, in longer sides of the picture."""
+
+
+def subject_alpha(layers: Layers) -> np.ndarray:
+    """Return the alpha of the people and animals near the camera. Far ones go with the background, or they would float."""
+    alpha = layers.of(*LIVING)
+    small = fit_within(alpha, _SIDE)
+    labels = cv2.connectedComponents((small > FIGURE_SHARE).view(np.uint8))[1].astype(np.intp)
+    areas = np.bincount(labels.ravel(), small.ravel())
+    areas = areas / areas[1:].max(initial=1)
+    areas[np.unique(labels[-1])] *= 5
+    kept = smoothstep(areas, *_BYSTANDER).astype(np.float32)
+    kept[0] = 0
+    kept = cv2.dilate(kept[labels], np.ones((5, 5), np.uint8))
+    return refine_edge(layers.picture, alpha * shrink(kept, alpha.shape[::-1]))
+
+
+def things_alpha(layers: Layers) -> np.ndarray:
+    """Return the alpha of the figures of a tabletop, and of the things that they hold or that stand on the table."""
+    return refine_edge(layers.picture, smoothstep(layers.front + layers.of("other"), 0.3, 0.7))
+
+
+def table_alpha(layers: Layers) -> np.ndarray:
+    """Return the ground of a tabletop. The parser outlines cups too widely, and takes a wooden wall above for more table."""
+    alpha = refine_edge(layers.picture, layers.ground)
+    if large := pieces(fit_within(alpha, _SIDE) > 0.5, _ISLAND):
+        rows = np.any(large, (0, 2))
+        alpha[: max(0, rows.argmax() - 2) * len(alpha) // len(rows)] = 0
+    return alpha
+
+
+def refine_edge(picture: np.ndarray, alpha: np.ndarray) -> np.ndarray:
+    """Solve an alpha again near its outline, as far as the subject and its background differ in colour there."""
+    small, colours = fit_within(alpha, _SIDE), fit_within(picture, _SIDE)
+    reach = max(1, round(_BAND * max(small.shape)))
+    disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * reach + 1, 2 * reach + 1))
+    inside, outside = (cv2.erode(smoothstep(x, 0.5, 0.9), disc) for x in (small, 1 - small))
+
+    def around(known: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Return the mean and the variance of the colours that are known nearby."""
+        weight = 1 / (blur(known, reach) + 1e-6)
+        mean, squares = (scale(blur(scale(x, known), reach), weight) for x in (colours, colours**2))
+        is_unknown = weight > 100
+        return mean, _summed(squares - mean**2).clip(0) + is_unknown
+
+    (front, rough), (back, busy) = around(inside), around(outside)
+    line = front - back
+    contrast = np.sqrt(_summed(line**2)) / (2 * np.sqrt(rough + busy) + 0.08)
+    trust = smoothstep(contrast, 0.7, 1.7) * (1 - inside - outside)
+    back, line, trust = (shrink(x, alpha.shape[::-1]) for x in (back, line, trust))
+    change = picture - back
+    along = _summed(change * line) / (_summed(line**2) + 1e-4)
+    aside = np.sqrt(_summed((change - scale(line, along)) ** 2))
+    solved = (1.3 * along - 0.15).clip(0, 1)
+    return lerp(alpha, solved, trust * smoothstep(aside, 0.12, 0.04))
+
+
+def own_colours(picture: np.ndarray, alpha: np.ndarray) -> np.ndarray:
+    """Take the old background out of a wide soft edge, by two rounds of blur fusion (Forte and Pitié, 2021)."""
+
+    def fuse(known: tuple[np.ndarray, np.ndarray], share: float) -> tuple[np.ndarray, np.ndarray]:
+        box = (round(share * max(alpha.shape)) | 1,) * 2
+        front, back = (
+            scale(cv2.blur(scale(colours, weight), box), 1 / (cv2.blur(weight, box) + 1e-5))
+            for colours, weight in zip(known, (alpha, 1 - alpha), strict=True)
+        )
+        error = picture - scale(front, alpha) - scale(back, 1 - alpha)
+        return (front + scale(error, alpha)).clip(0, 1), back
+
+    return reduce(fuse, _FUSIONS, (picture, picture))[0]
+
+
+def _summed(colours: np.ndarray) -> np.ndarray:
+    return cv2.transform(colours, np.ones((1, 3), np.float32))

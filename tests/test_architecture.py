@@ -260,6 +260,8 @@ def test_nothing_else_needs_legacy():
         if name.startswith("soundini.legacy") and package_of(path) != "legacy"
     }
     assert found == {
+        ("editing/regions.py", "soundini.legacy.staging"),
+        ("jobs/heard.py", "soundini.legacy.staging"),
         ("jobs/plans.py", "soundini.legacy.jobs"),
         ("jobs/job.py", "soundini.legacy.hearing.releases"),
     }

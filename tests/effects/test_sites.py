@@ -93,8 +93,7 @@ def test_no_fire_hangs_in_the_trees_behind_a_portrait():
 
 def test_no_fire_hangs_in_the_trees_behind_a_portrait_that_shows_ground():
     park = view(plants=np.s_[:80], person=np.s_[10:, 60:130])
-    (site,) = sites([park])
-    assert HEIGHT * site.row > 80
+    assert not sites([park])  # it rises behind the figure instead
 
 
 @pytest.mark.parametrize("kind", ["person", "animal"])

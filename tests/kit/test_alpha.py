@@ -32,7 +32,7 @@ def mattes():
     parts = np.zeros((len(PARTS), 108, 192), np.float32)
     parts[PARTS.index("person")] = shrink(ALPHA, (192, 108))
     parts[PARTS.index("building")] = 1 - parts.sum(0)
-    return _with_exact(parts, [ALPHA], None, close_up=1)
+    return _with_exact(parts, [ALPHA], None, is_portrait=True)
 
 
 def scene_of(mattes, colour):

@@ -160,7 +160,7 @@ def test_only_the_shot_that_is_needed_is_parsed(ground_below, monkeypatch):
     found = layouts_of(filmed([*pan(1), *pan(2), *pan(3)]), [fire])
     assert len(found) == 15
     assert found[5].low is found[9].low
-    assert len(parsed) == 1
+    assert len({picture.tobytes() for picture in parsed}) == 1
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ import json
 import pickle
 from contextlib import closing
 from dataclasses import replace
-from functools import partial
+from functools import partial, partialmethod
 from itertools import pairwise, takewhile
 from unittest.mock import Mock
 
@@ -31,17 +31,21 @@ from lawn import (
 from paper_factory import Blur, paint_instead_of_sampling
 from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
 from soundini.base.generators import finish
+from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cli import main
 from soundini.editing import files
 from soundini.editing.overview import Overview
 from soundini.editing.passes import plan_pass
+from soundini.editing.plan import plan_of
 from soundini.editing.warnings import overruled
 from soundini.events import FrameDone, StepDone
 from soundini.hearing.ear import Ear
 from soundini.hearing.table import read_table
 from soundini.jobs.job import Job
 from soundini.jobs.window_files import WindowFiles
+from soundini.kit.scene import Moment, Scene
 from soundini.legacy.hearing.releases import hear_as
+from soundini.legacy.staging import stage_as_before
 from soundini.media.sound import load_sound
 from soundini.media.synthetic import demo_clip
 from soundini.models.config import SLIM_FILE
@@ -59,7 +63,11 @@ from soundini.sampling.compositing.sprites import _with_riders
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pipeline.billboards import Billboards
 from soundini.sampling.pipeline.burning import _faded_out
+from soundini.sampling.pipeline.regions import SurfaceWindow
 from soundini.sampling.pipeline.sampler import PipelineSampler
+from soundini.scene.figures import THING, Figure
+from soundini.scene.layers import Layers
+from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import listen
@@ -317,14 +325,16 @@ def test_a_sea_after_a_burning_car_floods_the_road_unless_the_car_is_the_region(
 
 def test_a_pet_that_fills_the_frame_stays_in_front_of_its_backdrop(on_lawn, prepare):
     frame = with_thing(cloth(72, 128, (150, 150, 150), 0), np.s_[4:, 20:110], FUR)
-    change = np.abs(change_of(prepare([frame], "violin", {}))[0])
-    assert change[16:60, 32:98].mean() < 5 < change[:, :12].mean()
+    change = change_of(prepare([frame], "violin", {}))[0]
+    assert change[16:60, 32:98].std((0, 1)).max() < 5 < np.abs(change[:, :12]).mean()
+    assert np.abs(change[16:60, 32:98] / FUR).mean() < 0.15  # it takes only some light
 
 
 @pytest.mark.parametrize("said", ["violin", "sea"])
 def test_a_cup_beside_a_figure_stays_in_front_of_a_surface(on_lawn, prepare, said):
     frame = with_thing(view(), np.s_[40:50, 36:40], CUP)
-    assert np.abs(change_of(prepare([frame], said, {}))[0, 42:46, 37:39]).mean() < 10
+    change = np.abs(change_of(prepare([frame], said, {}))[0])
+    assert change[42:46, 37:39].mean() < 10 < change[42:46, 44:52].mean()
 
 
 def test_a_meadow_stays_under_a_bang_and_the_smoke_outlasts_it(on_lawn, prepare):
@@ -364,6 +374,8 @@ def test_a_fire_stands_in_a_meadow_whichever_was_named_first(on_lawn, prepare, f
         prepare([view()], "fire", {}, also=[{"sound__heard_as": "violin"}], effect__name=name)
     )
     np.testing.assert_array_equal(first, change_of(prepare([view()], "violin", {}, also=[fire])))
+    red, _, blue = np.moveaxis(view() + first[0], 2, 0)
+    assert ((red > 215) & (red - blue > 100))[34:, 44:].sum() > 60  # before the lawn
 
 
 @pytest.mark.parametrize("rain", [{"sound__heard_as": "rain"}, {"effect__name": "rain"}])
@@ -693,6 +705,148 @@ def test_a_rider_is_in_front_of_an_explosion_if_his_horse_is():
     assert (hidden[rider].min(), hidden[walker].max()) == (1, 0)
 
 
+def room(floor=66):
+    frame = cloth(72, 128, (150, 150, 150), 0)
+    frame[floor:] = view(column=128 - 16)[floor:, :64].repeat(2, 1)
+    return frame
+
+
+def selfie(floor=66):
+    """Return a head and shoulders, with a scrap of floor."""
+    return with_person(with_person(room(floor), 48, 32, np.s_[8:]), 36, 56, np.s_[48:])
+
+
+SHOTS = {
+    "wide": (view(), np.s_[16:40, 24:32]),
+    "portrait": (selfie(), np.s_[20:50, 52:76]),
+    "tabletop": (with_thing(room(30), np.s_[18:50, 54:72], CUP), np.s_[22:36, 58:68]),
+    "room": (with_person(room(), 20, 16, np.s_[12:62]), np.s_[16:40, 24:32]),
+}
+"""Each framing, and where its subject is."""
+
+
+@pytest.mark.parametrize("said", ["sea", "fire", "violin", "cricket"])
+@pytest.mark.parametrize("kind", SHOTS)
+def test_the_subject_stays_and_the_picture_is_where_the_plan_says(
+    on_lawn, prepare, monkeypatch, kind, said
+):
+    let_nothing_fly(monkeypatch)
+    frame, subject = SHOTS[kind]
+    if kind == "tabletop":
+        monkeypatch.setattr(
+            ParsedMattes, "framing", partialmethod(ParsedMattes.framing, is_tabletop=True)
+        )
+    with prepare([frame], said, {}) as edit:
+        (passage,) = plan_of(edit.passes[0])
+        source, edited = sources(edit)[0], frames_in(edit.run(sources(edit)))[0]
+    likeness = np.corrcoef(edited[subject].ravel(), source[subject].ravel())[0, 1]
+    assert likeness > 0.9
+    assert edited[subject].mean() > 0.6 * source[subject].mean()
+    is_changed = np.abs(edited - source).max(2) > 20
+    assert is_changed.mean() > (0.04 if passage.place == "spot" else 0.2)
+    if passage.place in ("ground", "table", "rising"):
+        assert is_changed[-8:].mean() > 0.6 > 0.02 > is_changed[:16].mean()
+    if passage.place in ("place", "backdrop", "sky"):
+        assert is_changed[:8].mean() > 0.6
+    if passage.place == "wall":
+        assert min(is_changed[40:, :16].mean(), is_changed[40:, -16:].mean()) > 0.6
+    assert (passage.place == "place") == (
+        said != "fire" and (kind == "portrait" or (kind, said) == ("tabletop", "cricket"))
+    )
+
+
+def test_a_fire_goes_on_after_a_cut_to_a_selfie(on_lawn, prepare):
+    frames = [view()] * 8 + [with_person(cloth(72, 128, (60, 60, 60), 3), 40, 48, np.s_[8:])] * 8
+    assert (np.abs(change_of(prepare(frames, "fire", {}))[-1]).max(2) > 40).mean() > 0.2
+
+
+def test_a_thing_hides_a_fire_however_little_ground_shows():
+    cup = np.zeros((72, 128), np.float32)
+    cup[40:70, 50:70] = 1
+    shares = np.eye(len(PARTS), dtype=np.float32)[:, np.full((36, 64), PARTS.index("building"))]
+    picture = np.full((72, 128, 3), 0.5, np.float32)
+    layers = Layers(shares, picture, (Figure(-1, cup, 70 / 72, THING),))
+    scene = Scene(picture, layers, np.ones_like(cup), 1.0, 0, Moment())
+    assert scene.close_up == 1
+    assert scene.behind(scene.depth_of(66))[50, 60] == 0
+
+
+def test_a_place_varies_with_the_seed_and_leaves_with_its_passage(on_lawn, prepare):
+    first, second = (
+        change_of(prepare([selfie()] * 16, "0s:sea,1s:none", {}, seed=n)) for n in (1, 2)
+    )
+    assert np.abs(first - second)[2, :16, :36].mean() > 5
+    assert np.abs(first[2, :, :36]).mean() > 20
+    assert not first[-1].any()
+
+
+def test_a_place_moves_with_the_camera(on_lawn, prepare, monkeypatch):
+    let_nothing_fly(monkeypatch)
+    wall = make.texture(72, 160, 0)[..., :1].repeat(3, 2)
+    frames = [with_person(wall[:, 2 * n : 2 * n + 128], 72, 40, np.s_[8:]) for n in range(7)]
+    with prepare(frames, "violin", {}) as edit:
+        first, *_, last = frames_in(edit.run(sources(edit)))
+    errors = [np.abs(last[:, :40] - first[:, shift : shift + 40]).mean() for shift in range(24)]
+    assert np.argmin(errors) == pytest.approx(12, abs=2)
+
+
+def test_no_bolt_grows_out_of_a_head(on_lawn, prepare, monkeypatch):
+    aim, aimed = SurfaceWindow._aim_bolts, {}
+    monkeypatch.setattr(SurfaceWindow, "_aim_bolts", lambda x: aimed.update(aim(x)) or aim(x))
+    change_of(prepare([selfie()] * 8, "thunderstorm", {}, sound__times="0.5"))
+    assert aimed
+    assert not any(0.25 < column < 0.66 for column in aimed.values())
+
+
+def test_a_region_of_the_user_keeps_the_background_of_a_portrait(on_lawn, prepare):
+    change = np.abs(change_of(prepare([selfie()], "sea", {"box": "0,40,36,32"}))[0])
+    assert change[50:, 6:26].mean() > 20
+    assert not change[:30].any()
+    assert not change[:, 60:].any()
+
+
+@pytest.mark.parametrize("is_stored", [True, False])
+def test_a_job_keeps_its_staging_and_an_older_one_that_of_its_samples(
+    on_lawn, prepare, tmp_path, monkeypatch, is_stored
+):
+    with monkeypatch.context() as earlier:
+        earlier.setattr("soundini.editing.regions.stage", stage_as_before)
+        prepared = prepare([selfie(72)] * 8, "sea", {})
+        with prepared as edit, Job.create(edit, tmp_path / "job") as job:
+            whole = frames_in(edit.run(sources(edit)))
+            with closing(job.run(edit, 0)) as events:
+                next(x for x in events if isinstance(x, FrameDone))
+            earlier.undo()
+            if is_stored:
+                earlier.setattr("soundini.jobs.heard.stage_as_before", None)
+            else:
+                arrays, facts = read_sealed(path := job.folder / "windows/heard-0.safetensors")
+                del facts["stems"][0]["stagings"]
+                write_sealed(path, arrays, facts)
+            rest = frames_in(job.run(finish(job.preparing(pack=edit.pack))))
+    np.testing.assert_array_equal(rest, whole)
+
+
+def test_a_shadow_falls_on_a_meadow(on_lawn, prepare):
+    frame, shadow = view().copy(), np.s_[54:62, 60:100]
+    frame[shadow] = 0.4 * frame[shadow]
+    lit, shaded = ((x + change_of(prepare([x], "violin", {}))[0])[shadow] for x in (view(), frame))
+    assert shaded.mean() < 0.66 * lit.mean()
+
+
+def test_no_blue_stays_between_twigs_under_a_storm(on_lawn, prepare, monkeypatch):
+    def with_tree(parser, picture):
+        shares = parse_by_colour(parser, picture)
+        rows = slice(len(shares[0]) // 4, len(shares[0]) * 3 // 8)
+        shares[:, rows, len(shares[0, 0]) // 2 :] = np.isin(PARTS, "plants")[:, None, None]
+        return shares
+
+    monkeypatch.setattr(SceneParser, "parse_resized", with_tree)
+    edited = view() + change_of(prepare([view()] * 2, "thunderstorm", {}, sound__times="9"))[1]
+    blue = edited[..., 2] - edited[..., 0]
+    assert blue[19:22, 80:].mean() < blue[:12, 80:].mean() + 20
+
+
 def test_flames_rise_on_both_sides_of_a_close_up_and_not_through_its_shirt(on_lawn, prepare):
     frame = with_person(cloth(72, 128, (90, 90, 90), 0), 40, 48, np.s_[8:])
     frame[50:58, 60:68] = 90
@@ -765,7 +919,8 @@ def test_flames_fade_towards_the_edges_of_their_crop():
 def test_a_crowd_keeps_the_houses_behind_it(on_lawn, prepare):
     frame = with_person(cloth(72, 128, (150, 150, 150), 0), 0, 128, np.s_[36:66])
     frame[66:] = view()[66:]
-    assert np.abs(change_of(prepare([frame], "bee", {}))[0, :30]).mean() < 2
+    change = np.abs(change_of(prepare([frame], "bee", {}))[0])
+    assert change[:30].mean() < 2 < 15 < change[-4:].mean()
 
 
 def test_a_meadow_fills_the_gap_between_legs(on_lawn, prepare):

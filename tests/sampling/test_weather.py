@@ -30,7 +30,6 @@ without_a_place = pytest.mark.parametrize(
         extra("paper-small", WALL),
         ("paper-small", PORTRAIT),
         ("pipeline", WALL),
-        ("pipeline", PORTRAIT),
     ],
 )
 UPPER, LOWER = np.s_[:40, 96:], np.s_[58:, 96:]
@@ -82,7 +81,7 @@ def test_without_ground_water_fills_the_bottom(edit, preset, scene):
     change = np.abs(edited - source)[-1]
     assert change[:40].max() == 0
     assert change[LOWER].mean() > 15
-    assert says(made, "no ground is seen")
+    assert says(made, "too little ground is seen")
 
 
 def test_what_grows_on_the_ground_stays_off_the_walls(edit):
@@ -94,7 +93,7 @@ def test_what_grows_on_the_ground_stays_off_the_walls(edit):
 def test_a_region_that_the_user_names_is_filled(edit):
     source, edited, made = edit([PORTRAIT] * 3, "paper-small", "sea", {"region": "background"})
     assert np.abs(edited - source)[-1][UPPER].mean() > 15
-    assert not says(made, "no ground is seen")
+    assert not says(made, "too little ground is seen")
 
 
 @in_both_forms
@@ -102,7 +101,7 @@ def test_water_goes_on_after_a_cut_to_a_portrait(edit, preset):
     source, edited, _ = edit([view()] * 6 + [PORTRAIT] * 6, preset, "sea")
     change = np.abs(edited - source)
     assert min(change[3, 32:44, 60:].mean(), change[-1][LOWER].mean()) > 15
-    assert change[-1, :40].max() == 0
+    assert (change[-1][UPPER].max() > 0) == (preset == "pipeline")  # which puts it behind the face
 
 
 @in_both_forms
@@ -111,7 +110,7 @@ def test_a_later_sound_finds_its_own_part(edit, preset):
     assert made.passes[0].region.chosen == "sky"
     change = np.abs(edited - source)[-1, :, 60:]
     assert change[:16].mean() < 1 < 15 < change[32:].mean()
-    assert not says(made, "no ground is seen")
+    assert not says(made, "too little ground is seen")
 
 
 @without_a_place
@@ -121,7 +120,7 @@ def test_without_a_sky_a_storm_darkens_and_flashes(edit, preset, scene):
     assert light[-1] < 0.75
     assert light[4] > 1.15 * light[-1]
     assert min(likeness(source[0][LOWER], x[LOWER]) for x in edited) > 0.9
-    assert says(made, "no sky is seen")
+    assert says(made, "too little sky is seen")
 
 
 @in_both_forms

@@ -18,16 +18,17 @@ DANCER = np.s_[20:85, 70:90]
 PORTRAIT = np.s_[10:, 50:110]
 
 
-def layers_of(*parsed, followed=DANCER, hole=np.s_[:0]):
+def layers_of(*parsed, followed=DANCER, hole=np.s_[:0], doubtful=np.s_[:0]):
     """Return the layers of a frame in which the parser sees people in some boxes, and one box is followed."""
     parts = np.zeros((len(PARTS), *SIZE), np.float32)
     for box in parsed:
         parts[PARTS.index("person")][box] = 1
+    parts[PARTS.index("person")][doubtful] = 0.85
     parts[PARTS.index("ground")] = 1 - parts.sum(0)
     alpha = np.zeros(SIZE, np.float32)
     alpha[followed] = 1
     alpha[hole] = 0
-    mattes = _with_exact(parts, [alpha], FigureTracker(), close_up=followed == PORTRAIT)
+    mattes = _with_exact(parts, [alpha], FigureTracker(), is_portrait=followed == PORTRAIT)
     assert mattes.parts.sum(0) == pytest.approx(1, abs=1e-3)
     return Layers(mattes.parts, GREY, figures=mattes.figures), alpha
 
@@ -47,9 +48,14 @@ def test_a_crowd_behind_a_figure_keeps_its_own_depth():
 
 def test_a_bit_of_wall_beside_a_portrait_goes_and_other_people_stay():
     wall, friend, passer_by = np.s_[70:, 35:50], np.s_[20:, 110:150], np.s_[20:50, 5:15]
-    layers, _ = layers_of(PORTRAIT, wall, friend, passer_by, followed=PORTRAIT)
+    layers, _ = layers_of(PORTRAIT, friend, passer_by, followed=PORTRAIT, doubtful=wall)
     assert layers.front[wall].max() < 0.01
     assert min(layers.front[friend].mean(), layers.front[passer_by].mean()) > 0.9
+
+
+def test_what_a_portrait_holds_stays_although_it_is_not_followed():
+    cup = np.s_[70:, 35:50]
+    assert layers_of(PORTRAIT, cup, followed=PORTRAIT)[0].front[cup].mean() > 0.9
 
 
 def test_a_hole_in_a_portrait_closes_unless_the_parser_sees_it_too():

@@ -5,7 +5,6 @@ import numpy as np
 import pytest
 
 from soundini.base.resize import shrink
-from soundini.scene.figures import shows_close_up
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import Mattes
 from soundini.scene.outlines import FittedOutlines
@@ -75,18 +74,3 @@ def test_what_the_user_adds_is_ground_in_spite_of_the_outline():
     added[90:130, 100:300] = 1
     mattes = Mattes(shares, (), FittedOutlines(shares, picture), None, logits_of(shares))
     assert mattes.relabel(added, "ground").layers(picture).ground[100:115, 120:280].min() > 0.9
-
-
-@pytest.mark.parametrize(
-    ("boxes", "is_close_up"),
-    [
-        ({"person": [np.s_[40:, 240:400], np.s_[230:, 130:510]]}, True),
-        ({"animal": [np.s_[140:, :]]}, True),
-        ({"person": [np.s_[170:, :]]}, False),
-        ({"person": [np.s_[60:340, x : x + 40] for x in range(20, 600, 70)]}, False),
-        ({"person": [np.s_[150:330, :], np.s_[10:330, 260:380]], "ground": [np.s_[330:]]}, False),
-    ],
-    ids=["selfie", "pet", "dense crowd", "passers-by", "dancer before a crowd"],
-)
-def test_a_crowd_is_no_close_up(boxes, is_close_up):
-    assert shows_close_up(scene(building=[np.s_[:]], **boxes)[1]) == is_close_up

@@ -12,27 +12,38 @@ from soundini.base.dnn import log_softmax
 from soundini.checkpoints.files import layout_of, random_tensors
 from soundini.errors import ModelError
 from soundini.scene.large_network import CLASSES, LAYERS, WIDTH, Backbone, LargeNetwork, Patches
-from soundini.scene.large_parser import HEAD_FILE, as_parts
+from soundini.scene.large_parser import HEAD_FILE, as_parts, is_tabletop
 from soundini.scene.parts import PARTS
 
 
-def parts_of(**boxes):
+def parts_of(on_table=None, **boxes):
     names = np.full((60, 80), "building", object)
     for name, box in boxes.items():
         names[box] = name
     classes = np.stack([names == name for name in CLASSES]).astype(np.float32)
-    parts = as_parts(classes, classes.mean((1, 2)))
+    seen, floor = classes.argmax(0)[None], classes[CLASSES.index("ground")].mean()
+    parts = as_parts(classes, floor, on_table=is_tabletop(seen) if on_table is None else on_table)
     assert parts.sum(0) == pytest.approx(1)
     return np.array(PARTS)[parts.argmax(0)]
 
 
-def test_a_table_is_the_ground_only_where_no_floor_shows():
+def test_a_table_is_the_ground_where_it_is_nearer_and_larger_than_the_floor():
     table = np.s_[35:50, 10:70]
     assert parts_of(table=table)[40, 40] == "ground"
     assert parts_of(ground=np.s_[45:], table=table)[40, 40] == "other"
-    terrace = {"ground": np.s_[20:35], "table": np.s_[35:]}
-    assert parts_of(**terrace)[40, 40] == "other"
-    assert parts_of(**terrace, person=np.s_[:35, 20:60])[40, 40] == "other"
+    assert parts_of(ground=np.s_[20:35], table=np.s_[35:])[40, 40] == "ground"
+
+
+@pytest.mark.parametrize("on_table", [False, True])
+def test_a_table_stays_what_it_is_in_its_shot_however_much_floor_a_frame_shows(on_table):
+    for floor in (np.s_[:0], np.s_[59:], np.s_[45:]):
+        parts = parts_of(on_table, ground=floor, table=np.s_[30:44])
+        assert (parts[40, 40] == "ground") == on_table
+
+
+def test_on_a_tabletop_only_its_things_are_other():
+    parts = parts_of(table=np.s_[35:], portable=np.s_[25:45, 30:40], other=np.s_[:20, :20])
+    assert (parts[30, 35], parts[10, 10]) == ("other", "building")
 
 
 def test_a_scrap_of_ground_is_none():

@@ -13,7 +13,7 @@ from soundini.base.pixels import blend, decontaminate, grey
 from soundini.drawing.stream import Frame
 from soundini.hearing.looks import lies
 from soundini.hearing.table import Look
-from soundini.materials.surface import ALIKE, DIMMEST, FADE
+from soundini.materials.surface import DIMMEST
 from soundini.paper.geometry import extrapolate, pooled, soften
 from soundini.paper.loop.finite import check_finite
 from soundini.paper.loop.paste import SHARPENING
@@ -32,6 +32,8 @@ DARK = 0.3
 TIGHT_ASPECT = 5.0
 """Largest ratio of the sides of a box that is filled. What fills it needs no surroundings."""
 _FINE = 0.004
+_ALIKE, _FADE = 0.15, 9.0
+"""Difference up to which a colour is taken for the old sky's, and the gain on their share around a pixel."""
 
 
 def paste_opaque(
@@ -105,8 +107,8 @@ def _remains(crops: Crops) -> Tensor:
     A new sky fades out towards them like haze. Otherwise they would outline the skyline.
     """
     unlike = (crops.source - extrapolate(crops.source, crops.mask)).abs().amax(1, keepdim=True)
-    remains = (1 - crops.mask) * (1 - unlike / (2 * ALIKE)).clamp(min=0)
-    return 1 - (-FADE * soften(remains, BROAD)).exp()
+    remains = (1 - crops.mask) * (1 - unlike / (2 * _ALIKE)).clamp(min=0)
+    return 1 - (-_FADE * soften(remains, BROAD)).exp()
 
 
 def _shadows(light: Tensor, mask: Tensor) -> Tensor:

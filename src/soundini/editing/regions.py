@@ -25,7 +25,7 @@ from soundini.placement.region import Region
 from soundini.placement.staging import ROOM, SCRAP, Stager, stage
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.footage import FootageReader
-from soundini.scene.framing import GLIMPSES, Framing
+from soundini.scene.framing import Framing
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.followed import subjects_of
 from soundini.scene.parts import FOREGROUND
@@ -206,7 +206,7 @@ def _shows_lone_thing(shot: ShotFootage, reader: FootageReader) -> bool:
 def _without_kept(reader: FootageReader, shot: ShotFootage, kept: Sequence[MaskSpool]) -> Framing:
     """Return the framing of a shot, with the share that each part fills beside what is kept."""
     framing, glimpses = reader.mattes.framing(shot), []
-    for frame in shot.glimpses(GLIMPSES) if kept else ():
+    for frame in shot.views if kept else ():
         parts = reader.mattes.parts(shot.picture(frame))
         for matte in kept:
             inside = shot.stage(frame).inside(matte[shot.first + frame])

@@ -48,6 +48,7 @@ OVERHANG = (
 STEEPEST = 0.7  # slope of the line along which a wall meets the ground
 BULGE = 0.05  # width within which a column counts as high as its neighbours, picture heights
 FOOT = 0.2  # length of a foot, relative to the height of its figure
+CUT_OFF = 0.5  # how far below the picture it stands, in its heights, if the cut is longer by its own height
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
 
@@ -288,10 +289,10 @@ def _feet_of_figures(
     nearest = cv2.blur(cv2.dilate(contact, beside), (beside.size // 2 | 1, 1))
     lifts = (people.bottom - people.last).clip(0)
     feet = np.maximum(np.minimum(nearest, soles[labels]), contact)
-    # Where the frame cuts off no more than a foot, the figure stands on its last row.
+    # Where the frame cuts off no more than a foot, the figure stands on its last row. The more it cuts, the farther below.
     widths = step * np.bincount(labels[-1], minlength=len(soles))
-    is_slim = widths < FOOT * (people.last - people.top)
-    return np.where(is_slim[labels], np.minimum(feet, height), feet) + lifts[labels]
+    beyond = CUT_OFF * (widths / (people.last - people.top + 1) - FOOT).clip(0)
+    return np.minimum(feet, height * (1 + beyond[labels])) + lifts[labels]
 
 
 def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:

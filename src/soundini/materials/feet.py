@@ -52,6 +52,8 @@ class Feet:
         lowest = matte[-1:, :: scene.layers.step]
         beside = cv2.dilate(lowest, np.ones((1, lowest.size // 8 | 1), np.uint8)) > 0.75
         solid = np.where(contact < height, solid, beside)
+        # Single columns that stay dry would hang from a thing like drips.
+        solid = cv2.dilate(solid.view(np.uint8), np.ones((3, lowest.size // 40 | 1), np.uint8)) > 0
         low = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
         low = cv2.resize(low, scene.size[::-1]) * (laps or (3 * scene.layers.front).clip(0, 1))
         lapping = _ON_TABLE if at.placement.framing.kind == "tabletop" else _LAPPING

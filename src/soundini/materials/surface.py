@@ -313,7 +313,7 @@ def _render_water(
     scene = at.scene
     near, rough = _nearness(plane, at), float(smoothstep(tiling.level, *CALM))
     usual = (near**0.6 if tiling.foams else near) * lerp(*WADING, rough) * (1 + in_front)
-    feet = Feet.of(at, 1.4 * usual, laps=not in_front)
+    feet = Feet.of(at, 1.25 * usual, laps=not in_front)
     first = min(int((feet.reach.max(1) > 0).argmax()), max(0, len(near) - 2))
     reach = feet.reach[first:]
     if tiling.calm is None:
@@ -324,7 +324,7 @@ def _render_water(
         water, rough = lerp(_paled(water), RAINWATER, PALE), 0.0
     basin = Basin(first, near[first:, 0], in_front=in_front, level=CHEST * scene.size[0])
     front = scene.layers.hiding(0, occluders)[first:]
-    depth = usual[first:] * (0.6 + 0.8 * order)
+    depth = usual[first:] * (0.85 + 0.4 * order)
     if in_front:  # it also rises up those whom the frame cuts off
         wet = np.full_like(depth[:, :: scene.layers.step], smoothstep(tiling.cover, 0.3, 0.6))
         chest = front * covered(scene, basin, seen_rows(scene, depth), wet)

@@ -44,7 +44,7 @@ from soundini.placement.sites import (
     point_on_stage,
 )
 from soundini.placement.staging import Stager, Staging, stage
-from soundini.placement.survey import Survey, Track, pick_views, survey_shot
+from soundini.placement.survey import Survey, Track, survey_shot
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.framing import Framing
 from soundini.scene.layers import bystanders
@@ -154,7 +154,7 @@ class Placement:
     def samples(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         """Yield the arguments of a :data:`RegionTest` in a few early frames that have a mask. The survey parses the same ones."""
         shot, region = self.shot, self.region
-        frames = dict.fromkeys([*pick_views(shot), *shot.copies])
+        frames = dict.fromkeys([*shot.views, *shot.copies])
         masked = (frame for frame in frames if region.bounds[shot.first + frame] is not None)
         for frame in islice(masked, SAMPLES):
             mask = shot.stage(frame).inside(region.masks[shot.first + frame])

@@ -25,8 +25,6 @@ from soundini.scene.mattes import MatteSource
 from soundini.scene.parts import FOREGROUND, total_share
 from soundini.scene.shot import ShotFootage
 
-MAX_VIEWS = 8
-"""Copies that places of effects are chosen from, at most. They are spread evenly over the shot."""
 STRIP = (0.07, 0.45)
 """Deviation in height and width of the strip of ground that is followed: what is equally far away moves alike."""
 FOLLOWED_ROW = 0.85
@@ -67,12 +65,6 @@ def survey_shot(footage: Footage, shot: ShotFootage) -> Survey:
     for other in surveys.copy().keys() - {shot}:
         surveys[other].release()
     return surveys.setdefault(shot, Survey(shot, footage.mattes))
-
-
-def pick_views(shot: ShotFootage) -> list[int]:
-    """Return the frames whose copies a survey parses."""
-    frames = list(shot.copies)
-    return frames[:: -(-len(frames) // MAX_VIEWS)]
 
 
 class Survey:
@@ -176,7 +168,7 @@ class _Ground:
         self._footage = footage
         self._mattes = mattes
         self.views: dict[int, View] = {}
-        for frame in pick_views(footage):
+        for frame in footage.views:
             picture = footage.picture(frame)
             right, down = footage.moved[frame].tolist()
             self.views[frame] = View(picture, self._mattes.parts(picture), (right, down), frame)

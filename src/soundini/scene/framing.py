@@ -12,10 +12,8 @@ from soundini.scene.figures import depths_in, pieces
 from soundini.scene.ground import GROUND
 from soundini.scene.parts import LIVING, PARTS, total_share
 
-GLIMPSES = 6
-"""Frames by which a shot is framed, at most."""
 _MOSTLY = 0.65
-"""Share of them that must show a portrait."""
+"""Share of the parsed frames of a shot that must show a portrait."""
 _LEAST_SUBJECT = 0.07
 """Share of the frame that the subject of a portrait fills."""
 _STOUT, _CUT = 0.1, 0.2

@@ -23,7 +23,7 @@ from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
 from soundini.scene.flow import estimate_flow, inverse_flow
-from soundini.scene.framing import GLIMPSES, Framing
+from soundini.scene.framing import Framing
 from soundini.scene.ground import CERTAIN, GROUND
 from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
@@ -231,7 +231,7 @@ class ParsedMattes(Generic[ParserT]):
 
     def framing(self, shot: ShotFootage, *, is_tabletop: bool = False) -> Framing:
         if shot not in self._framings:
-            glimpses = [self.parts(shot.picture(n)) for n in shot.glimpses(GLIMPSES)]
+            glimpses = [self.parts(shot.picture(n)) for n in shot.views]
             self._framings[shot] = Framing.of(glimpses, is_tabletop=is_tabletop)
         return self._framings[shot]
 

@@ -27,6 +27,8 @@ from soundini.scene.stage import Stage
 
 SAMPLES = 4
 """Copies in which bars and colours are looked for, at most."""
+MAX_VIEWS = 8
+"""Copies by which a shot is framed and surveyed, at most."""
 CLEAR = 0.8
 """Fraction of the scene from which a fading frame shows where things are."""
 ROLLS = np.radians((2.0, 20.0))
@@ -95,6 +97,12 @@ class ShotFootage:
     def glimpses(self, most: int) -> dict[int, np.ndarray]:
         """Return ``most`` of the copies, or all if there are fewer, spread evenly, by their frames."""
         return {frame: self.copy(frame) for frame in spread_evenly(list(self.copies), most)}
+
+    @property
+    def views(self) -> list[int]:
+        """The frames whose copies are parsed to decide something for the whole shot. They are spread evenly."""
+        frames = list(self.copies)
+        return frames[:: -(-len(frames) // MAX_VIEWS)]
 
     @property
     def is_card(self) -> bool:

@@ -9,7 +9,7 @@ from soundini.base.pixels import blur, lerp, scale, smoothstep
 from soundini.base.resize import fit_within, shrink
 from soundini.scene.figures import FIGURE_SHARE, pieces
 from soundini.scene.layers import Layers
-from soundini.scene.parts import LIVING
+from soundini.scene.parts import LIVING, total_share
 
 _SIDE = 160
 """Longer side in pixels at which the colours around an outline are measured."""
@@ -17,6 +17,8 @@ _BAND = 0.018
 """Half the width of the band in which an outline may be wrong, as a share of the picture's longer side."""
 _BYSTANDER = (0.12, 0.25)
 """Areas relative to the largest figure between which one that the frame's bottom does not cut comes to be kept."""
+_HOLE = (21, 21)
+"""Size of the largest hole that is closed, in those pixels."""
 _ISLAND = 0.05
 """Share of a table below which a piece that lies above all others is none."""
 _FUSIONS = (0.07, 0.011)
@@ -34,7 +36,17 @@ def subject_alpha(layers: Layers) -> np.ndarray:
     kept = smoothstep(areas, *_BYSTANDER).astype(np.float32)
     kept[0] = 0
     kept = cv2.dilate(kept[labels], np.ones((5, 5), np.uint8))
+    alpha = cv2.max(alpha, shrink(_doubtful_holes(layers, small), alpha.shape[::-1]))
     return refine_edge(layers.picture, alpha * shrink(kept, alpha.shape[::-1]))
+
+
+def _doubtful_holes(layers: Layers, alpha: np.ndarray) -> np.ndarray:
+    """Return the holes in a small alpha of which the parser is not sure, such as a pale shirt. Gaps under arms stay open."""
+    closed = cv2.morphologyEx(
+        alpha, cv2.MORPH_CLOSE, cv2.getStructuringElement(cv2.MORPH_ELLIPSE, _HOLE)
+    )
+    seen = shrink(total_share(layers.shares, *LIVING), alpha.shape[::-1])
+    return smoothstep(cv2.erode(closed, np.ones((5, 5))), 0.5, 0.9) * smoothstep(seen, 0.15, 0.35)
 
 
 def things_alpha(layers: Layers) -> np.ndarray:
@@ -68,12 +80,13 @@ def refine_edge(picture: np.ndarray, alpha: np.ndarray) -> np.ndarray:
     (front, rough), (back, busy) = around(inside), around(outside)
     line = front - back
     contrast = np.sqrt(_summed(line**2)) / (2 * np.sqrt(rough + busy) + 0.08)
-    trust = smoothstep(contrast, 0.7, 1.7) * (1 - inside - outside)
+    soft = blur(small, 0.45 * reach)
+    trust = smoothstep(contrast, 0.7, 1.7) * smoothstep(soft * (1 - soft), 0.02, 0.12)
     back, line, trust = (shrink(x, alpha.shape[::-1]) for x in (back, line, trust))
     change = picture - back
     along = _summed(change * line) / (_summed(line**2) + 1e-4)
     aside = np.sqrt(_summed((change - scale(line, along)) ** 2))
-    solved = (1.3 * along - 0.15).clip(0, 1)
+    solved = (1.55 * along - 0.25).clip(0, 1)
     return lerp(alpha, solved, trust * smoothstep(aside, 0.12, 0.04))
 
 

@@ -46,7 +46,8 @@ class Place:
         """Return the frame with the place in it. While that comes or goes, the old background loses its focus first."""
         scene, cover = self.at.scene, self.tiling.cover
         alpha, table = self._kept_alphas()
-        size = size_within(scene.size, _SIDE)[::-1]
+        height, width = size_within(scene.size, _SIDE)
+        size = width, height
         small, behind = (
             shrink(scene.picture, size),
             shrink((1 - alpha) * (1 - table), size) ** 4 + 1e-6,

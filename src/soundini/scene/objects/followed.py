@@ -50,8 +50,8 @@ GAP = np.ones((25, 25), np.uint8)
 RIM = np.ones((3, 3), np.uint8)
 """What the parser sees around an exact figure is its rim if this does not fit in, in the cells of its output."""
 SCRAP = (0.25, 0.15)
-"""Areas of a piece that touches the exact figures of a portrait, relative to theirs, between which it comes to be dropped."""
-HELD = (0.85, 0.7)
+"""Areas of a piece that touches an exact figure of a portrait, relative to that, between which it comes to be dropped."""
+HELD = (0.93, 0.89)
 """The same for the parser's mean probability that it belongs to a person. SAM leaves out what somebody holds."""
 CONFIRMED = 0.3
 ONE_KIND = 0.7
@@ -307,7 +307,7 @@ def _with_exact(
     is_near = cv2.dilate(covered, RIM, iterations=3) > 0.5
     rest = np.where(is_near, cv2.morphologyEx(rest, cv2.MORPH_OPEN, RIM), rest)
     if is_portrait:
-        rest *= 1 - _find_fragments(rest, covered, is_near, total_share(parts, "person"))
+        rest *= 1 - _find_fragments(rest, [x for *_, x in exact], total_share(parts, "person"))
     shares = with_front(parts, rest / np.maximum(1 - covered, rest + 1e-6)) * (1 - covered)
     figures = []
     for number, alpha, small in exact:
@@ -332,12 +332,19 @@ def _fill_holes(alpha: np.ndarray, front: np.ndarray) -> np.ndarray:
 
 
 def _find_fragments(
-    rest: np.ndarray, covered: np.ndarray, is_near: np.ndarray, person: np.ndarray
+    rest: np.ndarray, exact: Sequence[np.ndarray], person: np.ndarray
 ) -> np.ndarray:
     """Return where the parser has added bits of the background to the exact figures, in [0, 1]."""
     labels = cv2.connectedComponents((rest > FIGURE_SHARE).view(np.uint8))[1].astype(np.intp)
-    areas = np.bincount(labels.ravel()) / (float(covered.sum()) + 1)
-    touches = np.bincount(labels.ravel(), is_near.ravel()) > 0
-    sure = np.bincount(labels.ravel(), (rest * person).ravel())
-    sure /= np.bincount(labels.ravel(), rest.ravel()) + 1e-6
-    return (smoothstep(areas, *SCRAP) * smoothstep(sure, *HELD) * touches)[labels]
+
+    def total(values: np.ndarray) -> np.ndarray:
+        return np.bincount(labels.ravel(), values.ravel())
+
+    touched = [
+        np.where(total(cv2.dilate(x, RIM, iterations=3) > 0.5), x.sum(), np.inf) for x in exact
+    ]
+    smallest = np.min([np.full(labels.max() + 1, np.inf), *touched], 0)
+    is_scrap = smoothstep(total(np.ones_like(rest)) / (smallest + 1), *SCRAP) * np.isfinite(
+        smallest
+    )
+    return (is_scrap * smoothstep(total(rest * person) / (total(rest) + 1e-6), *HELD))[labels]

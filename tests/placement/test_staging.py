@@ -12,6 +12,7 @@ from soundini.scene.parts import PARTS
 
 RECIPE = load_preset("pipeline")
 ROWS = {"sea": "Ocean", "fire": "Fire", "meadow": "Bird vocalization, bird call, bird song"}
+ROWS |= {"sunrise": "Crowing, cock-a-doodle-doo"}
 ROWS |= {"storm": "Thunderstorm", "stars": "Cricket", "wood": "Guitar", "drops": "Rain on surface"}
 SELFIE = {"person": [np.s_[10:, 55:105]]}
 FLOOR = {"ground": [np.s_[50:]]}
@@ -68,7 +69,7 @@ def test_somebody_who_steps_back_into_full_view_is_no_portrait():
         (FLOOR | {"sky": [np.s_[:30]]}, False, "surface site surface surface surface"),
         (FLOOR | SELFIE, False, "place wall place place place"),
         ({"ground": [np.s_[75:]]}, True, "surface site surface place place"),
-        ({"ground": [np.s_[84:]]}, False, "rising wall rising overhead backdrop"),
+        ({"ground": [np.s_[84:]]}, False, "rising wall rising overhead overhead"),
     ],
     ids=["wide", "portrait", "tabletop", "room with a scrap of floor"],
 )
@@ -82,6 +83,10 @@ def test_each_framing_stages_each_picture(places, is_tabletop, modes):
         for x, y in zip(pictures, found, strict=True)
     ]
     assert again == found
+
+
+def test_a_sunrise_replaces_the_background_only_down_to_a_floor():
+    assert [staged("sunrise", x).mode for x in (FLOOR, {})] == ["backdrop", "overhead"]
 
 
 def test_a_place_is_a_landscape_a_sky_or_a_wall():

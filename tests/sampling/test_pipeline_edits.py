@@ -746,7 +746,7 @@ def test_the_subject_stays_and_the_picture_is_where_the_plan_says(
     assert is_changed.mean() > (0.04 if passage.place == "spot" else 0.2)
     if passage.place in ("ground", "table", "rising"):
         assert is_changed[-8:].mean() > 0.6 > 0.02 > is_changed[:16].mean()
-    if passage.place in ("place", "backdrop", "sky"):
+    if passage.place in ("place", "overhead", "sky"):
         assert is_changed[:8].mean() > 0.6
     if passage.place == "wall":
         assert min(is_changed[40:, :16].mean(), is_changed[40:, -16:].mean()) > 0.6
@@ -863,7 +863,7 @@ def test_a_still_or_soft_picture_is_the_backdrop_of_a_close_up(on_lawn, prepare,
     assert change[:, :32].mean() > 3 * change[:, 52:76].mean()
 
 
-@pytest.mark.parametrize("said", ["crowing", "cricket", "steam"])
+@pytest.mark.parametrize("said", ["crowing", "steam"])
 def test_without_a_sky_no_house_shows_through_a_soft_picture(on_lawn, prepare, monkeypatch, said):
     let_nothing_fly(monkeypatch)
     edited, frame = [], view().copy()

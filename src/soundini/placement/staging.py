@@ -12,6 +12,7 @@ from soundini.config.recipe import Recipe
 from soundini.hearing.looks import blazes, is_sky, stands, submerges
 from soundini.hearing.table import Look
 from soundini.kit.light import SMALL_SKY
+from soundini.kit.water import HAS_GROUND
 from soundini.masks.parts import BACKGROUND, names_in
 from soundini.scene.framing import Framing
 from soundini.scene.ground import GROUND
@@ -92,8 +93,10 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
         return replace(plain, mode="rising", part=part)
     if part == "sky" and replaces and plain.is_tabletop:
         return replace(plain, mode="place", part=part)
-    if replaces and (look.treatment == "soft" or (part and look.treatment == "still")):
-        return replace(plain, mode="backdrop", part=part) if region == BACKGROUND or part else plain
+    # Half of a sunset over a house is a double exposure. But without a floor, figures would float before all of it.
+    fades_out = framing.share(*GROUND) > HAS_GROUND if part else region == BACKGROUND
+    if replaces and look.treatment == "soft" and fades_out:
+        return replace(plain, mode="backdrop", part=part)
     return replace(plain, mode="overhead", part=part) if part else plain
 
 

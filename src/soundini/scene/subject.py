@@ -42,16 +42,23 @@ def subject_alpha(layers: Layers) -> np.ndarray:
 
 def _doubtful_holes(layers: Layers, alpha: np.ndarray) -> np.ndarray:
     """Return the holes in a small alpha of which the parser is not sure, such as a pale shirt. Gaps under arms stay open."""
-    closed = cv2.morphologyEx(
-        alpha, cv2.MORPH_CLOSE, cv2.getStructuringElement(cv2.MORPH_ELLIPSE, _HOLE)
-    )
     seen = shrink(total_share(layers.shares, *LIVING), alpha.shape[::-1])
-    return smoothstep(cv2.erode(closed, np.ones((5, 5))), 0.5, 0.9) * smoothstep(seen, 0.15, 0.35)
+    return without_holes(alpha) * smoothstep(seen, 0.15, 0.35)
+
+
+def without_holes(alpha: np.ndarray) -> np.ndarray:
+    """Return the inside of an alpha with its holes closed, at a small size. It stays clear of the outline."""
+    disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, _HOLE)
+    closed = cv2.morphologyEx(fit_within(alpha, _SIDE), cv2.MORPH_CLOSE, disc)
+    return smoothstep(cv2.erode(closed, np.ones((5, 5))), 0.5, 0.9)
 
 
 def things_alpha(layers: Layers) -> np.ndarray:
     """Return the alpha of the figures of a tabletop, and of the things that they hold or that stand on the table."""
-    return refine_edge(layers.picture, smoothstep(layers.front + layers.of("other"), 0.3, 0.7))
+    # A thing that was followed may be a piece of the wall.
+    is_near = cv2.dilate(total_share(layers.shares, "other"), np.ones((5, 5)))
+    things = cv2.min(layers.of("other"), shrink(is_near, layers.front.shape[::-1]))
+    return refine_edge(layers.picture, smoothstep(layers.front + things, 0.3, 0.7))
 
 
 def table_alpha(layers: Layers) -> np.ndarray:

@@ -16,7 +16,7 @@ from soundini.sampling.compositing.layers import CuedFrame
 from soundini.sampling.compositing.sets import EmptySet
 from soundini.scene.ground import GROUND
 from soundini.scene.parts import LIVING
-from soundini.scene.subject import own_colours, subject_alpha, things_alpha
+from soundini.scene.subject import own_colours, subject_alpha, things_alpha, without_holes
 
 _SIDE = 480
 """Longer side in pixels at which a place is made."""
@@ -74,7 +74,11 @@ class Place:
         things, table = things_alpha(layers), scene.coarse_parts(*GROUND)
         widths = table.sum(1) / ((1 - scene.coarse(things)).sum(1) + 1)
         below = np.maximum.accumulate(smoothstep(widths, 0.5, 0.8))[:, None] + 0 * table
-        return things, scene.enlarged(smoothstep(blur(below, 0.06 * len(below)), 0.5, 1))
+        table = scene.enlarged(smoothstep(blur(below, 0.06 * len(below)), 0.5, 1))
+        # The parser loses a pale shirt where it meets a pale table.
+        seated = shrink(without_holes(cv2.max(layers.front, table)), scene.size[::-1]) * (1 - table)
+        seated *= smoothstep(layers.of("building", "plants", "sky"), 0.6, 0.3)
+        return cv2.max(things, seated * np.maximum.accumulate(layers.front, 0)), table
 
     def _plate(self, small: np.ndarray) -> np.ndarray:
         """Return the place as the camera sees it, in the light of the footage, but still sharp."""
@@ -110,7 +114,9 @@ class Place:
             return plate
         change = cv2.absdiff(*map(self.at.stage.inside, (frame.source, frame.seen.picture)))
         change = shrink(change, sky.shape[::-1]).max(2).astype(np.float32)
-        return blend(plate, small, sky * float(smoothstep(np.median(change[sky > 0.5]), 4, 16)))
+        return blend(
+            plate, small, sky * float(smoothstep(np.average(change, weights=sky + 1e-6), 6, 18))
+        )
 
 
 def plane_of_place(staging: Staging, size: tuple[int, int]) -> np.ndarray:

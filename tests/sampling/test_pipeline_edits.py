@@ -66,6 +66,7 @@ from soundini.sampling.pipeline.burning import _faded_out
 from soundini.sampling.pipeline.regions import SurfaceWindow
 from soundini.sampling.pipeline.sampler import PipelineSampler
 from soundini.scene.figures import THING, Figure
+from soundini.scene.framing import Framing
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parser import SceneParser
@@ -753,6 +754,14 @@ def test_the_subject_stays_and_the_picture_is_where_the_plan_says(
     assert (passage.place == "place") == (
         said != "fire" and (kind == "portrait" or (kind, said) == ("tabletop", "cricket"))
     )
+
+
+def test_a_chosen_part_that_the_frames_do_not_show_is_no_error(on_lawn, prepare, monkeypatch):
+    monkeypatch.setattr(
+        ParsedMattes, "framing", lambda *_: Framing.of([parse_by_colour(None, view())])
+    )
+    with prepare([room(72)], "sea", {}) as edit:
+        assert edit.passes[0].region.chosen == "background"
 
 
 def test_a_fire_goes_on_after_a_cut_to_a_selfie(on_lawn, prepare):

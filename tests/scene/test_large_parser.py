@@ -41,6 +41,16 @@ def test_a_table_stays_what_it_is_in_its_shot_however_much_floor_a_frame_shows(o
         assert (parts[40, 40] == "ground") == on_table
 
 
+def test_a_cup_that_hides_its_table_makes_a_tabletop():
+    assert parts_of(portable=np.s_[20:, 15:65], other=np.s_[:10])[5, 40] == "building"
+    assert parts_of(portable=np.s_[40:, 30:45], other=np.s_[:10])[5, 40] == "other"
+
+
+def test_a_table_goes_on_between_its_things():
+    assert parts_of(table=np.s_[30:], other=np.s_[35:50, 38:42])[42, 40] == "ground"
+    assert parts_of(table=np.s_[30:], other=np.s_[25:55, 25:55])[42, 40] == "building"
+
+
 def test_on_a_tabletop_only_its_things_are_other():
     parts = parts_of(table=np.s_[35:], portable=np.s_[25:45, 30:40], other=np.s_[:20, :20])
     assert (parts[30, 35], parts[10, 10]) == ("other", "building")

@@ -40,7 +40,9 @@ class Backdrop:
     def scene(self) -> Scene:
         """The picture between the bars, with the mask as its matte."""
         frame, inside = self.frame.without_overlay(), self.stage.inside
-        layers = frame.correct("other").layers()
+        # On a tabletop, "other" are the things, and they stay in front.
+        on_table = frame.added is not None and self.placement.framing.kind == "tabletop"
+        layers = frame.correct("building" if on_table else "other").layers()
         picture = layers.picture
         if frame.source is not frame.seen.picture or self.stage.shown < 1:
             picture = np.multiply(inside(frame.source), np.float32(1 / 255))

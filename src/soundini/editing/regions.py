@@ -15,6 +15,7 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import ShownLooks, blazes, treatments_of
 from soundini.hearing.table import SAMPLED, Look
 from soundini.legacy.staging import stage_as_before
+from soundini.masks.clip import NothingFoundError
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
 from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
@@ -74,6 +75,15 @@ class RegionSource:
 
     def reading(self, by_frame: tuple[str, ...]) -> Generator[MaskMade, None, Region]:
         """Make the masks, and keep them on disk. Stop iterating to cancel."""
+        try:
+            return (yield from self._reading(by_frame))
+        except NothingFoundError:
+            if not {*by_frame} - {"", BACKGROUND, SUBJECT}:
+                raise
+        # The parts were chosen by rough glimpses, and the frames themselves show none of them.
+        return (yield from self._reading(tuple(name and BACKGROUND for name in by_frame)))
+
+    def _reading(self, by_frame: tuple[str, ...]) -> Generator[MaskMade, None, Region]:
         maker, request, suited = self.maker, self.request, SuitedRegions(by_frame)
         clip, is_inverted = maker.clip, maker.recipe.region.invert
         if main := next(iter(suited.names), None):

@@ -465,7 +465,9 @@ def _relight(
     brightness = min(DIMMEST + scene.brightness, 1)
     size = scene.grid_size(SPACING)
     own = shrink(scene.matte * (1 - scene.layers.front), size) ** 8
-    levels = np.log(grey(scene.shrunk(size)) + 0.06)
+    # Road markings, joints and grids would show through as lines.
+    levels = cv2.morphologyEx(grey(scene.shrunk(size)), cv2.MORPH_OPEN, np.ones((5, 5)))
+    levels = np.log(cv2.medianBlur(levels, 3) + 0.06)
     shadows = _spread(levels, own) - np.average(levels, weights=own + 1e-9)
     # The grain and the stains of the old surface are faint. A shadow that the sun casts is deep.
     shadows *= 1 + CAST * smoothstep(shadows, -0.25, -0.6)

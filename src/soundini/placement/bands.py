@@ -5,6 +5,7 @@ import numpy as np
 from soundini.base.pixels import blur, smoothstep
 from soundini.kit.scene import Scene
 from soundini.placement.staging import Staging
+from soundini.scene.subject import things_alpha
 
 _EDGES = {"ground": (0.6, 0.66), "sky": (0.5, 0.0)}
 """Rows at which a missing part begins to show and at which it is opaque, as shares of the height."""
@@ -24,7 +25,8 @@ def matte_of(staging: Staging, scene: Scene, grown: float, *, swells: bool) -> n
         return scene.layers.ground if staging.part == "ground" else scene.layers.sky
     if staging.part == "ground":
         lowered = (1 - grown) * (1 - _EDGES["ground"][0]) + _far_edge(scene, swells=swells)
-        return band_of("ground", scene.size, lowered) * (1 - scene.layers.front)
+        standing = things_alpha(scene.layers) if staging.is_tabletop else scene.layers.front
+        return band_of("ground", scene.size, lowered) * (1 - standing)
     above = scene.enlarged(smoothstep(blur(scene.coarse_parts("ground", "water"), 4), 0.5, 0))
     return np.maximum(band_of("sky", scene.size) * above, scene.layers.sky)
 

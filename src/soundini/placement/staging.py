@@ -73,10 +73,13 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
     Args:
         region: what was chosen already, perhaps for another picture of the same pass.
     """
-    replaces = recipe.window.is_pipeline and recipe.region.fill == "auto"
-    replaces = replaces and not (recipe.region.invert or _hangs_in_front(look))
-    if not region:
-        region = BACKGROUND if replaces and framing.is_portrait else _choose_region(framing, look)
+    is_free = (
+        recipe.window.is_pipeline and recipe.region.fill == "auto" and not recipe.region.invert
+    )
+    replaces = is_free and not _hangs_in_front(look)
+    # Flames find their own site, and would go out wherever the mask of a smaller region is empty.
+    needs_all = (replaces and framing.is_portrait) or (is_free and blazes(look))
+    region = region or (BACKGROUND if needs_all else _choose_region(framing, look))
     plain = Staging(region=region, is_tabletop=framing.kind == "tabletop")
     if blazes(look):
         is_wall = look.treatment == "fire" and not framing.has_footing
@@ -113,14 +116,17 @@ def _choose_region(framing: Framing, look: Look) -> str:
     has_lake = "water" not in suited and framing.share("water") > SCRAP and not blazes(look)
     grounds = [("ground",), GROUND] if has_lake else [GROUND]
     regions = [each for part in suited for each in (grounds if part == "ground" else [(part,)])]
-    if blazes(look):
-        return ",".join(next((x for x in regions if framing.share(*x) > SCRAP), [BACKGROUND]))
-    return ",".join(next((x for x in regions if _has_room(framing, x)), [BACKGROUND]))
+    large = (
+        x for x in regions if _has_room(framing, x) or (blazes(look) and framing.share(*x) > SCRAP)
+    )
+    return ",".join(next(large, [BACKGROUND]))
 
 
 def _has_room(framing: Framing, parts: Sequence[str]) -> bool:
     is_table = framing.kind == "tabletop" and "ground" in parts
-    return is_table or framing.share(*parts) >= (SMALL_SKY if "sky" in parts else ROOM)
+    return framing.share(*parts) >= (
+        HAS_GROUND if is_table else SMALL_SKY if "sky" in parts else ROOM
+    )
 
 
 def _hangs_in_front(look: Look) -> bool:

@@ -48,10 +48,9 @@ class FineMattes:
 
     def framing(self, shot: ShotFootage) -> Framing:
         if shot not in self._framings:
-            own = self._new_source(shot)
+            own = self._new_source(shot, is_rough=True)
             is_tabletop = bool(own.once([], lambda: np.array([own.parser.sees_tabletop()]))[0])
-            rough = self._source(None, is_rough=True)
-            self._framings[shot] = rough.framing(shot, is_tabletop=is_tabletop)
+            self._framings[shot] = own.framing(shot, is_tabletop=is_tabletop)
         return self._framings[shot]
 
     def follow(

@@ -14,8 +14,8 @@ from soundini.scene.parts import LIVING, PARTS, total_share
 
 _MOSTLY = 0.65
 """Share of the parsed frames of a shot that must show a portrait."""
-_LEAST_SUBJECT = 0.07
-"""Share of the frame that the subject of a portrait fills."""
+_LEAST_SUBJECT, _FILLING = 0.07, 0.3
+"""Share of the frame that the subject of a portrait fills, and from which it is one even with the floor all around it."""
 _STOUT, _CUT = 0.1, 0.2
 """Radius of a disc that fits into it, and the width at which the frame's bottom cuts it, in shorter sides. Legs are thinner."""
 _PROMINENT = 0.25
@@ -60,8 +60,7 @@ class Framing:
     def has_footing(self) -> bool:
         """Whether it shows something on which a fire could stand."""
         carries = max(self.share("ground", "plants", "mountain"), self.share("water")) >= _FOOTING
-        is_wide = self.kind == "wide" and (carries or self.share("vehicle") >= _VEHICLE)
-        return is_wide or self.kind == "tabletop"
+        return not self.is_portrait and (carries or self.share("vehicle") >= _VEHICLE)
 
     @property
     def close_up(self) -> float:
@@ -70,12 +69,14 @@ class Framing:
 
 
 def _shows_portrait(parts: np.ndarray) -> bool:
-    """Leave out a whole body, which would float before a new background, a crowd, and what is seen from above."""
+    """Leave out a whole body, which would float before a new background, a crowd, and what is small and seen from above."""
     living = total_share(parts, *LIVING) > 0.5
     side, cut = min(living.shape), [each for each in pieces(living) if each[-2].any()]
-    if not cut or total_share(parts, *GROUND)[: len(living) // 4].mean() > 0.4:
+    if not cut:
         return False
-    subject = cut[0]
+    subject, floor_above = cut[0], total_share(parts, *GROUND)[: len(living) // 4].mean()
+    if floor_above > 0.4 and subject.mean() < _FILLING:
+        return False
     is_near = subject.mean() > _LEAST_SUBJECT and depths_in(subject).max() > _STOUT * side
     is_cut = subject[-2].sum() > _CUT * side and 2 * np.sum(cut) > living.sum()
     heights = np.maximum.accumulate(living, 0).mean(0)

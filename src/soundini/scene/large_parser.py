@@ -12,7 +12,7 @@ import numpy as np
 
 from soundini.base.dnn import logit, softmax
 from soundini.base.files import file_hash
-from soundini.base.pixels import smoothstep
+from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import shrink
 from soundini.models.config import embedded_folder
 from soundini.models.store import LARGE_PARSER, converted_file
@@ -33,7 +33,7 @@ GROUND, BUILDING, PERSON, OTHER, TABLE, PORTABLE = map(
 )
 HEAD_FILE = embedded_folder().with_name("large_parser.safetensors")
 
-_RULES = 2
+_RULES = 3
 """Counts the changes of :func:`as_parts`. Mattes that were stored before one are not used."""
 INPUT_PIXELS = 512 * 288
 FEW_PATCHES = 256
@@ -121,7 +121,10 @@ def _classes_in(pictures: Sequence[Patches]) -> np.ndarray:
 def is_tabletop(seen: np.ndarray) -> bool:
     """Judge a shot by the likeliest of :data:`CLASSES` at each place of some frames, ``[T, h, w]``."""
     near = seen[:, seen.shape[1] // 2 :]
-    return bool((near == TABLE).sum() > max(CLOSE_TABLE * seen.size, (near == GROUND).sum()))
+    has_table = (near == TABLE).sum() > max(CLOSE_TABLE * seen.size, (near == GROUND).sum())
+    # From very near, a cup hides its table.
+    others = (seen == GROUND).mean(), IS_FIGURE[seen].mean()
+    return bool(has_table or (seen == PORTABLE).mean() > max(2 * CLOSE_TABLE, *others))
 
 
 def _with_tables(classes: np.ndarray) -> np.ndarray:
@@ -141,8 +144,9 @@ def as_parts(classes: np.ndarray, floor: float, *, on_table: bool) -> np.ndarray
     """
     parts = classes[: len(PARTS)].copy()
     if on_table:
-        parts[GROUND] += classes[TABLE]
-        parts[BUILDING] += classes[OTHER]
+        level, behind = classes[GROUND] + classes[TABLE], classes[BUILDING] + classes[OTHER]
+        missed = behind * _between_things(level, classes[PORTABLE])
+        parts[GROUND], parts[BUILDING] = level + missed, behind - missed
         parts[OTHER] = 0
     else:
         is_there = smoothstep(max(floor, (classes[GROUND] > 0.5).mean()), *SCRAPS)
@@ -156,6 +160,17 @@ def as_parts(classes: np.ndarray, floor: float, *, on_table: bool) -> np.ndarray
     parts[PERSON] += held * classes[PORTABLE]
     parts[OTHER] += (1 - held) * classes[PORTABLE]
     return parts
+
+
+def _between_things(table: np.ndarray, things: np.ndarray) -> np.ndarray:
+    """Return where a table goes on between and around its things. The head takes it for a wall or for furniture there."""
+    side = len(table) // 4 | 1
+    near = cv2.dilate(smoothstep(table, 0.3, 0.5), np.ones((1, 2 * side + 1)))
+    closed = cv2.morphologyEx(
+        smoothstep(table + things, 0.3, 0.5), cv2.MORPH_CLOSE, np.ones((side, side))
+    )
+    # A laptop is furniture too, but has no trace of the table in it.
+    return near * closed * smoothstep(blur(table, 0.03 * len(table)), 0.03, 0.15)
 
 
 def unload_network() -> None:

@@ -43,7 +43,7 @@ def subject_alpha(layers: Layers) -> np.ndarray:
 def _doubtful_holes(layers: Layers, alpha: np.ndarray) -> np.ndarray:
     """Return the holes in a small alpha of which the parser is not sure, such as a pale shirt. Gaps under arms stay open."""
     seen = shrink(total_share(layers.shares, *LIVING), alpha.shape[::-1])
-    return without_holes(alpha) * smoothstep(seen, 0.15, 0.35)
+    return without_holes(alpha) * smoothstep(seen, 0.3, 0.5)
 
 
 def without_holes(alpha: np.ndarray) -> np.ndarray:
@@ -87,8 +87,8 @@ def refine_edge(picture: np.ndarray, alpha: np.ndarray) -> np.ndarray:
     (front, rough), (back, busy) = around(inside), around(outside)
     line = front - back
     contrast = np.sqrt(_summed(line**2)) / (2 * np.sqrt(rough + busy) + 0.08)
-    soft = blur(small, 0.45 * reach)
-    trust = smoothstep(contrast, 0.7, 1.7) * smoothstep(soft * (1 - soft), 0.02, 0.12)
+    soft = blur(small, 0.32 * reach)
+    trust = smoothstep(contrast, 0.9, 2.0) * smoothstep(soft * (1 - soft), 0.02, 0.12)
     back, line, trust = (shrink(x, alpha.shape[::-1]) for x in (back, line, trust))
     change = picture - back
     along = _summed(change * line) / (_summed(line**2) + 1e-4)

@@ -32,6 +32,10 @@ _FACE = (0.78, 1.12)
 """Least and largest factor on the brightness of the subject. Beyond these, a face turns grey or white."""
 _TAKEN, _CAST, _SHARED = 0.3, 0.045, 0.2
 """Exponent of the change of light that the subject takes, its largest colour cast, and that exponent the other way."""
+_TABLE_LIGHT = 2.5
+"""Exponent of the subject's light in that of its table, which has no face to keep."""
+_REPLACED = (6, 18)
+"""Mean change in grey levels between which another sound counts as having replaced the sky."""
 _WRAP = 0.3
 """Share of the place's light that wraps around the outline."""
 
@@ -48,10 +52,8 @@ class Place:
         alpha, table = self._kept_alphas()
         height, width = size_within(scene.size, _SIDE)
         size = width, height
-        small, behind = (
-            shrink(scene.picture, size),
-            shrink((1 - alpha) * (1 - table), size) ** 4 + 1e-6,
-        )
+        small = shrink(scene.picture, size)
+        behind = shrink((1 - alpha) * (1 - table), size) ** 4 + 1e-6
         old = np.average(small, (0, 1), behind).astype(np.float32)
         plate = _through_lens(self._plate(small))
         if cover < 1:
@@ -62,7 +64,7 @@ class Place:
         subject = (own_colours(scene.picture, alpha) * light).clip(0, 1)
         rim = _WRAP * blur(shrink(1 - alpha, size), 0.006 * max(size))
         screen(subject, _enlarged(scale(blur(plate, 0.02 * max(size)), rim), scene))
-        picture = blend(_enlarged(plate, scene), scene.picture * light**2.5, table)
+        picture = blend(_enlarged(plate, scene), scene.picture * light**_TABLE_LIGHT, table)
         picture = blend(picture, subject, alpha)
         return self.at.with_scene(lerp(scene.picture, picture, min(1, 4 * cover)), None)
 
@@ -114,9 +116,8 @@ class Place:
             return plate
         change = cv2.absdiff(*map(self.at.stage.inside, (frame.source, frame.seen.picture)))
         change = shrink(change, sky.shape[::-1]).max(2).astype(np.float32)
-        return blend(
-            plate, small, sky * float(smoothstep(np.average(change, weights=sky + 1e-6), 6, 18))
-        )
+        is_replaced = float(smoothstep(np.average(change, weights=sky + 1e-6), *_REPLACED))
+        return blend(plate, small, is_replaced * sky)
 
 
 def plane_of_place(staging: Staging, size: tuple[int, int]) -> np.ndarray:

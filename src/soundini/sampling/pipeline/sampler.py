@@ -60,6 +60,8 @@ _GLANCE, _STRAY = 12, 0.02
 """Frames between the masks by which a surface is cropped, and the share of each that may lie above its box, or below."""
 _DEFOCUSED = (0.78, 0.55)
 """Factor on the sides of a place, which is out of focus, and on those of one that starts from a swatch."""
+_SPARSER_PLACE = 1.5
+"""Factor on the time between its sampled frames. The blur hides what the flow gets wrong."""
 _SLOW_CHANGE, _LEAST_STEP = 1.0, 0.1
 """Seconds around a window in which a change of class counts, and the share of ``min_change`` that then remains."""
 _WINDOWS = {
@@ -398,6 +400,8 @@ class PipelineSampler(SceneSampler):
         sparser = np.array([tuning.sparser for tuning in self._tunings])
         if self.stem is not None:
             sparser *= 1 + is_sparse(self.stem, self.dynamics)
+        is_place = [self.staging_of(row).mode == "place" for row in range(len(sparser))]
+        sparser = sparser * np.where(is_place, _SPARSER_PLACE, 1)
         rates = (sparser / self.cues.durations.clip(1e-3)).round(3)
         return np.array([stride_at(self.recipe.window, rate) for rate in rates])
 

@@ -182,10 +182,8 @@ class Pass:
     def takes_added(self) -> bool:
         """Whether what is added can change more. An edit of the whole frame has no more to take, unless it chooses its place."""
         chooses = self.drawing and any(each.spot or covered_part(each) for each in self.effects)
-        return (
-            bool(chooses or any(x.mode != "surface" for x in self.stagings))
-            or self.placements.has_edge
-        )
+        is_placed = self.has_place or any(each.mode != "surface" for each in self.stagings)
+        return bool(chooses) or is_placed or self.placements.has_edge
 
     @cached_property
     def shows_water(self) -> bool:

@@ -163,9 +163,8 @@ def regions_for(
     regions = [_suited(track, recipe, look, each, stager) for each in framings]
     for shot, framing, region in zip(shots, framings, regions, strict=True):
         staging = look and SUBJECT not in regions and stager(framing, look, recipe, region)
-        is_suited = region != BACKGROUND or (
-            staging and (staging.part or staging.mode != "surface")
-        )
+        has_place = staging and (staging.part or staging.mode != "surface")
+        is_suited = region != BACKGROUND or has_place
         ranks.append(0 if shot.is_card and not _has_figure(region) else 2 if is_suited else 1)
     is_unsuited = look is None and not kept and not any(map(_has_figure, regions))
     if is_unsuited and all(_shows_lone_thing(shot, reader) for shot in shots):

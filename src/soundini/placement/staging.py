@@ -73,9 +73,8 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
     Args:
         region: what was chosen already, perhaps for another picture of the same pass.
     """
-    is_free = (
-        recipe.window.is_pipeline and recipe.region.fill == "auto" and not recipe.region.invert
-    )
+    is_free = recipe.window.is_pipeline and recipe.region.fill == "auto"
+    is_free = is_free and not recipe.region.invert
     replaces = is_free and not _hangs_in_front(look)
     # Flames find their own site, and would go out wherever the mask of a smaller region is empty.
     needs_all = (replaces and framing.is_portrait) or (is_free and blazes(look))
@@ -90,7 +89,8 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
     if replaces and framing.is_portrait:
         part = _part_of_place(look)
         return replace(plain, mode="place", part=part, horizon=_find_horizon(framing, part))
-    if part and _has_room(framing, GROUND if part == "ground" else ("sky",)):
+    own = GROUND if part == "ground" else ("sky",)
+    if part and framing.share(*own) > _room(framing, own):
         return replace(plain, part=part)
     if part == "ground":
         return replace(plain, mode="rising", part=part)
@@ -117,16 +117,16 @@ def _choose_region(framing: Framing, look: Look) -> str:
     grounds = [("ground",), GROUND] if has_lake else [GROUND]
     regions = [each for part in suited for each in (grounds if part == "ground" else [(part,)])]
     large = (
-        x for x in regions if _has_room(framing, x) or (blazes(look) and framing.share(*x) > SCRAP)
+        x for x in regions if framing.share(*x) > (SCRAP if blazes(look) else _room(framing, x))
     )
     return ",".join(next(large, [BACKGROUND]))
 
 
-def _has_room(framing: Framing, parts: Sequence[str]) -> bool:
-    is_table = framing.kind == "tabletop" and "ground" in parts
-    return framing.share(*parts) >= (
-        HAS_GROUND if is_table else SMALL_SKY if "sky" in parts else ROOM
-    )
+def _room(framing: Framing, parts: Sequence[str]) -> float:
+    """Return the share of the frame that some parts must fill to carry a picture."""
+    if "sky" in parts:
+        return SMALL_SKY
+    return HAS_GROUND if framing.kind == "tabletop" and "ground" in parts else ROOM
 
 
 def _hangs_in_front(look: Look) -> bool:

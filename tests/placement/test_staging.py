@@ -85,6 +85,20 @@ def test_each_framing_stages_each_picture(places, is_tabletop, modes):
     assert again == found
 
 
+def test_people_all_along_the_top_are_a_crowd_and_a_face_there_is_a_portrait():
+    crowd = [np.s_[:40, x : x + 8] for x in range(0, 160, 14)]
+    assert not Framing.of([parts(person=[np.s_[:, 50:110], *crowd])]).is_portrait
+    assert Framing.of([parts(person=[np.s_[:, 20:140]])]).is_portrait
+
+
+def test_a_fire_rises_behind_things_that_fill_a_table():
+    cluttered = FLOOR | {"other": [np.s_[15:75, 20:140]]}
+    assert [staged("fire", x, is_tabletop=True).mode for x in (FLOOR, cluttered)] == [
+        "site",
+        "wall",
+    ]
+
+
 def test_a_sunrise_replaces_the_background_only_down_to_a_floor():
     assert [staged("sunrise", x).mode for x in (FLOOR, {})] == ["backdrop", "overhead"]
 

@@ -764,6 +764,14 @@ def test_a_chosen_part_that_the_frames_do_not_show_is_no_error(on_lawn, prepare,
         assert edit.passes[0].region.chosen == "background"
 
 
+def test_rising_water_meets_a_figure_at_one_height_wherever_its_outline_ends(on_lawn, prepare):
+    frame = with_person(room(72), 20, 70, np.s_[20:66])
+    frame[62:66, 40:60] = 150
+    is_wet = np.abs(change_of(prepare([frame], "sea", {}))[0, 30:, 24:86]).max(2) > 20
+    assert is_wet[-8:].mean() > 0.9
+    assert np.ptp(is_wet.argmax(0)) <= 3
+
+
 def test_a_fire_goes_on_after_a_cut_to_a_selfie(on_lawn, prepare):
     frames = [view()] * 8 + [with_person(cloth(72, 128, (60, 60, 60), 3), 40, 48, np.s_[8:])] * 8
     assert (np.abs(change_of(prepare(frames, "fire", {}))[-1]).max(2) > 40).mean() > 0.2

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 
 import cv2
 import numpy as np
 
 from soundini.drawing.backdrop import Backdrop
 from soundini.kit.scene import Scene
-from soundini.kit.water import submerged
+from soundini.kit.water import WADE, submerged
 
 _LAPPING = 0.008
 """How far a surface climbs a wall, in picture heights. It has no breakers, so any step in its edge would show."""
@@ -32,12 +33,8 @@ class Feet:
     lapping: float = _LAPPING
 
     @classmethod
-    def of(cls, at: Backdrop, deepest: np.ndarray, *, laps: bool) -> Feet:
-        """Find the feet, given the largest depth at each row in picture heights. What must not spill keeps to its mask.
-
-        Args:
-            laps: whether the matte ends at walls and things, so that they sink too.
-        """
+    def of(cls, at: Backdrop, deepest: np.ndarray) -> Feet:
+        """Find the feet, given the largest depth at each row in picture heights. What must not spill keeps to its mask."""
         scene = at.scene
         height, matte = scene.size[0], scene.matte
         contact = scene.contact_with(matte)
@@ -55,7 +52,7 @@ class Feet:
         # Single columns that stay dry would hang from a thing like drips.
         solid = cv2.dilate(solid.view(np.uint8), np.ones((3, lowest.size // 40 | 1), np.uint8)) > 0
         low = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
-        low = cv2.resize(low, scene.size[::-1]) * (laps or (3 * scene.layers.front).clip(0, 1))
+        low = cv2.resize(low, scene.size[::-1])
         lapping = _ON_TABLE if at.placement.framing.kind == "tabletop" else _LAPPING
         return cls(scene, contact, np.maximum(matte, low), lapping)
 
@@ -67,6 +64,31 @@ class Feet:
             self.scene, self.contact, seen_rows(self.scene, depth), lapping=self.lapping
         )
         return cv2.max(free, self.reach[rows] * sunk)
+
+
+@dataclass(frozen=True)
+class Waders:
+    """Takes the place of :class:`Feet` in a surface that rises through a scene. There is no floor, so only figures sink."""
+
+    scene: Scene
+
+    @cached_property
+    def reach(self) -> np.ndarray:
+        matte = self.scene.matte
+        return cv2.max(matte, (3 * self.scene.layers.front).clip(0, 1) * matte.max(1)[:, None])
+
+    def covered(self, depth: np.ndarray, front: np.ndarray) -> np.ndarray:
+        """Give each figure one waterline above its lowest row. One for each column would cut steps into a close-up."""
+        scene, rows = self.scene, np.s_[-len(depth) :]
+        people, first = scene.layers.foreground, scene.size[0] - len(depth)
+        soles, heights = (
+            cv2.dilate(np.float32(each[people.labels] * (people.labels > 0))[rows], np.ones((5, 5)))
+            for each in (people.bottom, people.bottom - people.top)
+        )
+        own = np.arange(len(depth), dtype=np.float32)[:, None]
+        seen = first + np.minimum(seen_rows(scene, depth), own + WADE * heights)
+        sunk = cv2.resize((seen - soles).clip(0, 1) * (soles > 0), front.shape[::-1])
+        return cv2.max(cv2.min(scene.matte[rows], 1 - front), self.reach[rows] * sunk)
 
 
 def seen_rows(scene: Scene, depth: np.ndarray) -> np.ndarray:

@@ -30,9 +30,9 @@ from soundini.hearing.table import Look
 from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
 from soundini.kit.subject import has_subject, light_subject
-from soundini.kit.water import Basin, covered, daylight, pour, sunlight
+from soundini.kit.water import Basin, daylight, pour, sunlight
 from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, reveal
-from soundini.materials.feet import Feet, seen_rows
+from soundini.materials.feet import Feet, Waders
 from soundini.materials.foam import add_foam
 from soundini.materials.horizon import above_horizon, through_mist
 from soundini.placement.bands import matte_of
@@ -67,6 +67,8 @@ KEY_LIGHT = np.array([1.02, 1.03, 1.06], np.float32)
 FLASH_LIGHT = np.array([1.08, 1.12, 1.22], np.float32)
 CHEST = 0.95
 """Row at which people stand in water in front of them, as a share of the height."""
+_SPLASHED = 0.2
+"""Share of its light that a wall loses just above such water."""
 RAINWATER = np.array([0.26, 0.36, 0.46], np.float32)
 WET = 0.62
 GLINT = (0.3, 0.6)
@@ -206,7 +208,7 @@ def _render_things(
     front = scene.layers.hiding(0, occluders)
     near = _nearness(plane, at)
     deepest = near * SUNK[tiling.look.motion.is_upright]
-    feet = Feet.of(at, deepest * lies, laps=not in_front)
+    feet = Waders(scene) if in_front else Feet.of(at, deepest * lies)
     things, order = _lay(at, tiling.tile, plane, tiling.flowing, feet.reach)
     # Round tufts would cut holes into a shoe.
     blades = cv2.blur(order, (1, round(BLADE * len(order)) | 1))
@@ -312,8 +314,8 @@ def _render_water(
     """Composite water on the ground, or in front of the scene. All its fields begin at the first row that it reaches."""
     scene = at.scene
     near, rough = _nearness(plane, at), float(smoothstep(tiling.level, *CALM))
-    usual = (near**0.6 if tiling.foams else near) * lerp(*WADING, rough) * (1 + in_front)
-    feet = Feet.of(at, 1.25 * usual, laps=not in_front)
+    usual = (near**0.6 if tiling.foams else near) * lerp(*WADING, rough) * (1 + 0.6 * in_front)
+    feet = Waders(scene) if in_front else Feet.of(at, 1.25 * usual)
     first = min(int((feet.reach.max(1) > 0).argmax()), max(0, len(near) - 2))
     reach = feet.reach[first:]
     if tiling.calm is None:
@@ -325,11 +327,7 @@ def _render_water(
     basin = Basin(first, near[first:, 0], in_front=in_front, level=CHEST * scene.size[0])
     front = scene.layers.hiding(0, occluders)[first:]
     depth = usual[first:] * (0.85 + 0.4 * order)
-    if in_front:  # it also rises up those whom the frame cuts off
-        wet = np.full_like(depth[:, :: scene.layers.step], smoothstep(tiling.cover, 0.3, 0.6))
-        chest = front * covered(scene, basin, seen_rows(scene, depth), wet)
-        alpha = cv2.max(reveal(order, tiling.cover * feet.covered(depth, front)), chest)
-    elif at.placement.is_outlined:
+    if at.placement.is_outlined and not in_front:
         alpha = reveal(order, tiling.cover) * feet.covered(depth, front)
     else:
         alpha = reveal(order, tiling.cover * feet.covered(depth, front))
@@ -348,7 +346,7 @@ def _render_water(
         water, alpha = add_foam(water, alpha, front, scene.size[0], rough)
     picture = scene.picture[first:].copy()
     if in_front:  # the walls are wet above it
-        picture = scale(picture, 1 - (1 - WET) * smoothstep(scene.matte[first:], 0, 0.5))
+        picture = scale(picture, 1 - _SPLASHED * smoothstep(scene.matte[first:], 0, 0.5))
     pour(scene, picture, water, alpha)
     return at.with_scene(picture, reach)
 
@@ -448,7 +446,8 @@ def _mirror(
     waves = np.ascontiguousarray(light[:, :: scene.layers.step])
     waves = near * (waves - cv2.blur(waves, (1, round(20 * scene.unit) | 1)))
     first = (basin.first + dry) / scene.size[0]
-    mirrored = seen_in_waves(np.sqrt(image), first, 0.5 * waves, 0.25 * waves)
+    # Rounding takes black below 0, and the foam would spread that NaN to a block.
+    mirrored = seen_in_waves(np.sqrt(image.clip(0)), first, 0.5 * waves, 0.25 * waves)
     mean = float(np.average(light[::4, ::4], weights=cover[dry::4, ::4] + 1e-6))
     gloss = lerp(*GLOSS, rough) * (1.25 - 0.5 * near) * smoothstep(light - mean, 0.35, 0.1)
     kept = scale(water[dry:], 1 - gloss, out=water[dry:])

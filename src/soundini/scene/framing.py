@@ -20,6 +20,10 @@ _STOUT, _CUT = 0.1, 0.2
 """Radius of a disc that fits into it, and the width at which the frame's bottom cuts it, in shorter sides. Legs are thinner."""
 _PROMINENT = 0.25
 """Frame heights by which its head rises above what is beside it."""
+_RAGGED = 2.3
+"""Length of the figures' outline, in the frame's width plus height, from which those along its top are a crowd behind."""
+_CLUTTERED = 0.42
+"""Share of a tabletop from which its things and figures would hide a fire wherever it stood."""
 _FOOTING, _VEHICLE = 0.1, 0.008
 """Shares of the frame from which land or water, and from which a vehicle, can carry a fire."""
 
@@ -58,7 +62,9 @@ class Framing:
 
     @property
     def has_footing(self) -> bool:
-        """Whether it shows something on which a fire could stand."""
+        """Whether it shows something on which a fire could stand, and be seen."""
+        if self.kind == "tabletop" and self.share("other", *LIVING) > _CLUTTERED:
+            return False
         carries = max(self.share("ground", "plants", "mountain"), self.share("water")) >= _FOOTING
         return not self.is_portrait and (carries or self.share("vehicle") >= _VEHICLE)
 
@@ -82,4 +88,6 @@ def _shows_portrait(parts: np.ndarray) -> bool:
     heights = np.maximum.accumulate(living, 0).mean(0)
     stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > _PROMINENT
     is_pet = total_share(parts, "animal")[subject].mean() > 0.5
-    return bool(is_near and is_cut and (stands_out or is_pet))
+    outline = sum(np.diff(living, axis=axis).sum() for axis in (0, 1)) / sum(living.shape)
+    is_crowded = outline > _RAGGED and living[: len(living) // 8].mean() > 0.4
+    return bool(is_near and is_cut and (stands_out or is_pet) and not is_crowded)

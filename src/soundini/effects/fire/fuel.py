@@ -125,7 +125,8 @@ def _choose_sites(
         afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
         least: the worth below which not even the best site burns.
     """
-    sites = [_Ratings.of(view, afloat=afloat) for view in shot.views]
+    hiding = (*LIVING, "other") if shot.framing.kind == "tabletop" else LIVING
+    sites = [_Ratings.of(view, hiding, afloat=afloat) for view in shot.views]
     shifts = shot.shifts
     open_views = list(range(len(sites)))
     chosen: list[list[FireSite]] = []
@@ -192,7 +193,7 @@ class _Ratings:
     covered: np.ndarray
 
     @classmethod
-    def of(cls, view: View, *, afloat: bool) -> _Ratings:
+    def of(cls, view: View, hiding: tuple[str, ...], *, afloat: bool) -> _Ratings:
         fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
         horizon = view.horizon
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
@@ -203,7 +204,7 @@ class _Ratings:
         aside = np.minimum(columns, columns[-1] + 0.5 / GRID_ROWS - columns)
         seen = seen * smoothstep(aside / columns[-1], *IN_VIEW)
         # Flames would hide behind whoever stands where they rise.
-        living = view.parts(*LIVING)
+        living = view.parts(*hiding)
         body = (GRID_ROWS // 4 | 1, GRID_ROWS // 4 | 1)
         hidden = cv2.blur(living, body, anchor=(body[0] // 2, body[1] - 1))
         free = np.clip(1 - 4 * hidden, 0, 1)

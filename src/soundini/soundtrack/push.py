@@ -28,7 +28,7 @@ _MOMENT = 0.2
 """Seconds over which the power is averaged."""
 _REACH, _STEP = 5.0, 0.5
 """Seconds on either side with which a moment is compared, and the seconds between two such comparisons."""
-_STEADY, _LEAST_SWING, _RANGE = 2.5, 4.5, 16.0
+_STEADY, _LEAST_SWING, _RANGE = 1.25, 4.0, 16.0
 """Decibels from the middle that move nothing, the fewest that push fully, and the most between soft and loud."""
 _ATTACK, _RELEASE = 0.09, 0.2
 """Seconds in which the push rises and falls by 63 %. A wave builds quickly, and runs out."""

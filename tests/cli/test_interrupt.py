@@ -16,8 +16,11 @@ pytestmark = pytest.mark.skipif(not hasattr(signal, "SIGINT"), reason="POSIX sig
 def test_ctrl_c_leaves_nothing(out, tmp_path):
     still = make.write_image(tmp_path / "yard.png", make.texture(64, 96))
     process = start("edit", still, "--effect", "rain", "--end", "60s", "-o", out)
-    while not list(out.parent.iterdir()):  # the partial file
+    before = set()
+    # The partial file lasts, unlike the one that probes whether the folder is writable.
+    while not before & (now := set(out.parent.iterdir())):
         assert process.poll() is None, process.communicate()[1]
+        before = now
         time.sleep(0.05)
     process.send_signal(signal.SIGINT)
     began = time.monotonic()

@@ -39,6 +39,7 @@ def parsed(monkeypatch):
     converted_file(LARGE_PARSER).parent.mkdir(parents=True)
     converted_file(LARGE_PARSER).touch()
     monkeypatch.setattr(LargeParser, "parse_resized", parse)
+    monkeypatch.setattr(LargeParser, "sees_tabletop", lambda parser: bool(calls.append(parser)))
     return calls
 
 

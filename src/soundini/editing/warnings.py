@@ -20,6 +20,7 @@ from soundini.media.loudness import onset_times
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS, UNETS
+from soundini.placement.bands import MISSING
 from soundini.request.edit import PRESET_PACKS, EditRequest, MaskRequest, way_of
 from soundini.request.starting import named_models, nearest_preset
 from soundini.soundtrack.align import AlignedSound
@@ -43,17 +44,6 @@ _NOT_OF_PIPELINE = {
     *(f"guidance.{name}" for name in ("strength", "rule", "gradient", "until", "clamp", "settle")),
     *("guidance.flow_ramp", "guidance.blend_background", "sampling.class_label", "sampling.clip"),
     *("window.overlap", "window.fade", "window.warm"),
-}
-_MISSING = {
-    "ground": Message(
-        "too little ground is seen in a shot, so the edit rises from the bottom of the frame; choose another place with {option}",
-        {"option": Option("region")},
-    ),
-    "sky": Message(
-        "too little sky is seen in a shot, so the edit hangs at the top and changes the light; "
-        "choose another place with {option}",
-        {"option": Option("region")},
-    ),
 }
 
 
@@ -124,7 +114,7 @@ def _idle_gpu(recipe: Recipe) -> Iterator[Message]:
 def _stand_ins(one: Pass) -> Iterator[Message]:
     """Say what takes the place of something that the scene lacks, or that the prior cannot sample."""
     yield from (
-        _MISSING[part] for part in sorted({x for each in one.stems for x in each.missing_parts})
+        MISSING[part] for part in sorted({x for each in one.stems for x in each.missing_parts})
     )
     yield from map(note_drawn, one.unsampled)
 

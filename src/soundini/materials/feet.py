@@ -81,8 +81,9 @@ class Waders:
         """Give each figure one waterline above its lowest row. One for each column would cut steps into a close-up."""
         scene, rows = self.scene, np.s_[-len(depth) :]
         people, first = scene.layers.foreground, scene.size[0] - len(depth)
+        labels = people.labels[rows]
         soles, heights = (
-            cv2.dilate(np.float32(each[people.labels] * (people.labels > 0))[rows], np.ones((5, 5)))
+            cv2.dilate((each[labels] * (labels > 0)).astype(np.float32), np.ones((5, 5)))
             for each in (people.bottom, people.bottom - people.top)
         )
         own = np.arange(len(depth), dtype=np.float32)[:, None]

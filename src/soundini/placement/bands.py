@@ -3,10 +3,22 @@
 import numpy as np
 
 from soundini.base.pixels import blur, smoothstep
+from soundini.errors import Message, Option
 from soundini.kit.scene import Scene
 from soundini.placement.staging import Staging
 from soundini.scene.subject import things_alpha
 
+MISSING = {
+    "ground": Message(
+        "too little ground is seen in a shot, so the edit rises from the bottom of the frame; choose another place with {option}",
+        {"option": Option("region")},
+    ),
+    "sky": Message(
+        "too little sky is seen in a shot, so the edit hangs at the top and changes the light; "
+        "choose another place with {option}",
+        {"option": Option("region")},
+    ),
+}
 _EDGES = {"ground": (0.6, 0.66), "sky": (0.5, 0.0)}
 """Rows at which a missing part begins to show and at which it is opaque, as shares of the height."""
 _SIDES, _SWELL = 0.06, 0.1

@@ -78,7 +78,9 @@ class Place:
         below = np.maximum.accumulate(smoothstep(widths, 0.5, 0.8))[:, None] + 0 * table
         table = scene.enlarged(smoothstep(blur(below, 0.06 * len(below)), 0.5, 1))
         # The parser loses a pale shirt where it meets a pale table.
-        seated = shrink(without_holes(cv2.max(layers.front, table)), scene.size[::-1]) * (1 - table)
+        seated = shrink(without_holes(cv2.max(layers.front, table)), table.shape[::-1]) * (
+            1 - table
+        )
         seated *= smoothstep(layers.of("building", "plants", "sky"), 0.6, 0.3)
         return cv2.max(things, seated * np.maximum.accumulate(layers.front, 0)), table
 

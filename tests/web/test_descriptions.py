@@ -245,7 +245,8 @@ def test_the_handle_of_a_generated_fire_follows_the_mattes_of_its_job(
     paper_factory.import_tiny_clip(home)
     monkeypatch.setattr("soundini.request.mattes.has_large_parser", lambda: True)
     monkeypatch.setattr(
-        "soundini.editing.inputs.FineMattes", lambda plain, _: GroundOnOneSide(plain.mattes.parser)
+        "soundini.editing.inputs.FineMattes",
+        lambda plain, _, **__: GroundOnOneSide(plain.mattes.parser),
     )
     fire = EditForm.model_validate(
         dict(form) | {"description": "", "generate": True, "heard_as": "fire"}

@@ -331,7 +331,9 @@ def test_fine_frames_come_only_if_the_download_takes_fine_mattes(service, form, 
     assert [service.choose_mattes(ME, each) for each in forms] == ["missing", "missing", "quick"]
     refined = []
     monkeypatch.setattr(mattes, "has_large_parser", lambda: True)
-    monkeypatch.setattr(inputs, "FineMattes", lambda plain, _: refined.append(1) or plain.mattes)
+    monkeypatch.setattr(
+        inputs, "FineMattes", lambda plain, _, **__: refined.append(1) or plain.mattes
+    )
     assert (len(list(service.play(ME, named))), refined) == (2, [])
     assert (len(list(service.play(ME, named, fine=True))), refined) == (2, [1])
     assert service.choose_mattes(ME, named) == "fine"

@@ -205,7 +205,8 @@ def planning(
     if any(are_shown) and _follows_figures(request) and lacks_library():
         notes.append(_WITHOUT_SAM)
     if any(are_shown):
-        yield from _refining(request, clip, with_things=has_site)
+        is_older = request.recipe.mattes == "fine" and load().is_for_unstaged_job
+        yield from _refining(request, clip, with_things=has_site, prefers_floor=is_older)
         if covers_ground:
             yield from clip.outlining(request.recipe)
     passes: list[Pass] = []
@@ -313,7 +314,11 @@ def _effects(request: EditRequest, track: SoundTrack) -> list[Effect]:
 
 
 def _refining(
-    request: EditRequest, clip: ClipToMask, *, with_things: bool = False
+    request: EditRequest,
+    clip: ClipToMask,
+    *,
+    with_things: bool = False,
+    prefers_floor: bool = False,
 ) -> Generator[MaskMade, None, None]:
     """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte."""
     if clip.is_rough:
@@ -321,7 +326,9 @@ def _refining(
     if request.recipe.mattes == "fine":
         plain = yield from clip.reading()
         video = None if clip.video is None else clip.video.info.path
-        clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
+        clip.reader.footage = replace(
+            plain, mattes=FineMattes(plain, video, prefers_floor=prefers_floor)
+        )
     if _follows_figures(request):
         yield from clip.reading()
         yield from follow_figures(

@@ -9,7 +9,6 @@ from collections.abc import Generator
 from contextlib import closing
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from functools import partial
 from pathlib import Path
 from typing import Literal
 
@@ -33,6 +32,7 @@ from soundini.jobs.moved import Moves
 from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.legacy.hearing.releases import hear_as
+from soundini.legacy.staging import framed_as
 from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
@@ -320,7 +320,11 @@ class Job:
         self._refuse(differences(inputs, hash_inputs(request)))
         numbers = range(len(request.each))
         decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
-        adapt = partial(hear_as, __version__ if all(decided) else self._release)
+
+        def adapt(pack: Pack) -> Pack:
+            heard = hear_as(__version__ if all(decided) else self._release, pack)
+            return framed_as(self._release, heard)
+
         edit = yield from preparing_edit(request, pack, adapt=adapt, decided=decided)
         with on_failure(edit.close):
             weights = weight_hashes(edit.pack, *edit.request.recipes)

@@ -1,5 +1,6 @@
 """Stage pictures as releases up to 0.31 did. The samples of their jobs fit only there, and keyframes are frozen."""
 
+from dataclasses import replace
 from itertools import takewhile
 
 from soundini.config.recipe import Recipe
@@ -8,11 +9,17 @@ from soundini.hearing.table import Look
 from soundini.kit.light import SMALL_SKY
 from soundini.kit.water import HAS_GROUND
 from soundini.masks.parts import BACKGROUND, names_in
+from soundini.models.pack import Pack
 from soundini.placement.staging import ROOM, SCRAP, Staging, needed_part
 from soundini.scene.framing import Framing
 from soundini.scene.ground import GROUND
 from soundini.scene.parts import FOREGROUND
 from soundini.soundtrack.dynamics import LASTING
+
+
+def framed_as(release: str, pack: Pack) -> Pack:
+    is_earlier = release.startswith(tuple(f"0.{n}." for n in range(32)))
+    return replace(pack, is_for_unstaged_job=True) if is_earlier else pack
 
 
 def stage_as_before(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Staging:

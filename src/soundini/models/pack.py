@@ -40,6 +40,7 @@ class Pack:
         own_listener: what hears in place of the pack's usual listener, or None.
         earlier_rows: what the table of sounds said when a job began, where it says something else now.
         is_for_older_job: whether it resumes a job that holds neither its stems nor its levels, but has samples that fit them.
+        is_for_unstaged_job: whether it resumes a job that began before shots were framed and staged.
         is_described: whether words can replace the sound, and it chooses a region by itself.
     """
 
@@ -49,6 +50,7 @@ class Pack:
     own_listener: Listener | None = field(default=None, kw_only=True)
     earlier_rows: Mapping[str, SoundClass] = field(default_factory=dict, kw_only=True)
     is_for_older_job: bool = field(default=False, kw_only=True)
+    is_for_unstaged_job: bool = field(default=False, kw_only=True)
     is_described: bool = field(default=False, kw_only=True)
 
     sound_encoder = ""

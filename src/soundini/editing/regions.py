@@ -131,7 +131,8 @@ def suited_regions(
 def choose_stager(pack: Pack, recipe: Recipe) -> Stager:
     """Return the rules by which pictures are staged. Keyframes are frozen, and an older job has samples that fit them."""
     is_frozen = pack.has_prior and not (recipe.window.is_pipeline or pack.samples_materials)
-    return stage_as_before if is_frozen or pack.is_for_unstaged_job else stage
+    is_older = pack.is_for_older_job or pack.is_for_unstaged_job
+    return stage_as_before if is_frozen or is_older else stage
 
 
 def regions_for(

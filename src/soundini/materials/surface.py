@@ -65,10 +65,8 @@ PALE = 0.6
 """Share of their colour that rainwater and low clouds lose. It would stain a room."""
 KEY_LIGHT = np.array([1.02, 1.03, 1.06], np.float32)
 FLASH_LIGHT = np.array([1.08, 1.12, 1.22], np.float32)
-CHEST = 0.95
-"""Row at which people stand in water in front of them, as a share of the height."""
 _SPLASHED = 0.2
-"""Share of its light that a wall loses just above such water."""
+"""Share of its light that a wall loses just above water that rises through a room."""
 RAINWATER = np.array([0.26, 0.36, 0.46], np.float32)
 WET = 0.62
 GLINT = (0.3, 0.6)
@@ -324,7 +322,7 @@ def _render_water(
         water, order = _lay_waves(at, tiling, tiling.calm, plane, reach, rough)
     if in_front and is_rain(tiling.look):  # its tile shows mud and leaves too
         water, rough = lerp(_paled(water), RAINWATER, PALE), 0.0
-    basin = Basin(first, near[first:, 0], in_front=in_front, level=CHEST * scene.size[0])
+    basin = Basin(first, near[first:, 0], in_front=in_front)
     front = scene.layers.hiding(0, occluders)[first:]
     depth = usual[first:] * (0.85 + 0.4 * order)
     if at.placement.is_outlined and not in_front:

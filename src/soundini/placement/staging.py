@@ -136,7 +136,7 @@ def _hangs_in_front(look: Look) -> bool:
 
 
 def _part_of_place(look: Look) -> Part:
-    """Return what a picture is in a place. What could cover a building is a wall there."""
+    """Return whether a picture is the ground or the sky of a place. Planks or bricks are neither, and become a wall."""
     if is_sky(look):
         return "sky"
     is_landscape = {*GROUND, "plants"} & {*look.parts[:2]} and "building" not in look.parts

@@ -50,7 +50,7 @@ GAP = np.ones((25, 25), np.uint8)
 RIM = np.ones((3, 3), np.uint8)
 """What the parser sees around an exact figure is its rim if this does not fit in, in the cells of its output."""
 SCRAP = (0.25, 0.15)
-"""Areas of a piece that touches an exact figure of a portrait, relative to that, between which it comes to be dropped."""
+"""Areas of a piece beside the subject of a portrait, relative to it: above the first it stays, and below the second it goes."""
 HELD = (0.93, 0.89)
 """The same for the parser's mean probability that it belongs to a person. SAM leaves out what somebody holds."""
 CONFIRMED = 0.3

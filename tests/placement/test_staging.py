@@ -47,6 +47,12 @@ def staged(said, places, region="", *, is_tabletop=False, rules=stage, recipe=RE
         pytest.param(
             {"ground": [np.s_[:]], "animal": [np.s_[30:, 50:110]]}, "wide", id="from above"
         ),
+        pytest.param(FLOOR | {"animal": [np.s_[8:80, 30:110]]}, "portrait", id="pet behind grass"),
+        pytest.param(
+            FLOOR | {"animal": [np.s_[8:60, 25:135], np.s_[60:84, 25:50], np.s_[60:84, 110:135]]},
+            "wide",
+            id="large pet on its legs",
+        ),
         pytest.param({"person": [np.s_[42:]]}, "wide", id="dense crowd"),
         pytest.param(
             {"person": [np.s_[15:, x : x + 10] for x in range(5, 150, 18)]}, "wide", id="passers-by"

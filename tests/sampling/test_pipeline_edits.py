@@ -797,6 +797,13 @@ def test_a_place_varies_with_the_seed_and_leaves_with_its_passage(on_lawn, prepa
     assert not first[-1].any()
 
 
+def test_what_hides_the_lower_end_of_a_subject_stays_before_its_place(on_lawn, prepare):
+    frame = with_thing(with_person(room(72), 30, 64, np.s_[6:]), np.s_[65:], LAWN)
+    change = change_of(prepare([frame], "sea", {}))[0]
+    assert np.abs(change[:20, :20]).mean() > 20
+    assert (frame + change)[68:].mean((0, 1)) == pytest.approx(LAWN, rel=0.3)
+
+
 def test_a_place_moves_with_the_camera(on_lawn, prepare, monkeypatch):
     let_nothing_fly(monkeypatch)
     wall = make.texture(72, 160, 0)[..., :1].repeat(3, 2)
@@ -834,9 +841,8 @@ def test_a_job_keeps_its_staging_and_an_older_one_that_of_its_samples(
             with closing(job.run(edit, 0)) as events:
                 next(x for x in events if isinstance(x, FrameDone))
             earlier.undo()
-            if is_stored:
-                earlier.setattr("soundini.jobs.heard.stage_as_before", None)
-            else:
+            if not is_stored:
+                job.update(versions=job.record.versions | {"soundini": "0.31.0"})
                 arrays, facts = read_sealed(path := job.folder / "windows/heard-0.safetensors")
                 del facts["stems"][0]["stagings"]
                 write_sealed(path, arrays, facts)

@@ -12,7 +12,6 @@ from soundini.base.sealed import read_sealed, write_sealed
 from soundini.editing.passes import Pass
 from soundini.hearing.looks import LOOKS, Flowing
 from soundini.hearing.table import Look, SoundClass
-from soundini.legacy.staging import stage_as_before
 from soundini.placement.staging import Staging
 from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.dynamics import Dynamics
@@ -141,9 +140,8 @@ def _staged(looks: list[Look]) -> list[Look]:
 
 
 def _restore_stagings(one: Pass, looks: list[Look], stored: list[list[Staging]]) -> None:
-    """Give each shot the stagings that its samples fit. A job without any began before they were stored."""
+    """Give each shot the stagings that its samples fit. An older job has none, and its pack has chosen the old rules."""
     shots = one.placements.shots
-    stored = stored or [[x.restage(look, stage_as_before) for look in looks] for x in shots]
     if len(stored) == len(shots):  # another release may find other cuts
         for shot, own in zip(shots, stored, strict=True):
             shot.stagings.update(zip(looks, own, strict=True))

@@ -35,7 +35,7 @@ from soundini.materials.canvas import Projection, Tile, coarse_grid, lay_tiles, 
 from soundini.materials.feet import Feet, Waders
 from soundini.materials.foam import add_foam
 from soundini.materials.horizon import above_horizon, through_mist
-from soundini.placement.bands import matte_of
+from soundini.placement.bands import stand_in_matte
 from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, Facing, region_size
 from soundini.placement.staging import Mode
 from soundini.scene.parts import FOREGROUND
@@ -155,7 +155,7 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
         elif on_table:
             matte = table_alpha(scene.layers)
         else:
-            matte = matte_of(staging, scene, tiling.cover, swells=is_water(look))
+            matte = stand_in_matte(staging, scene, tiling.cover, swells=is_water(look))
         mask = at.frame.seen.in_frame(matte if added is None else np.maximum(matte, added))
         if not mask.any():
             return at.frame

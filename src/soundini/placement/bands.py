@@ -31,7 +31,7 @@ def band_of(part: str, size: tuple[int, ...], lowered: np.ndarray | float = 0.0)
     return smoothstep(rows - np.float32(lowered), *_EDGES[part])
 
 
-def matte_of(staging: Staging, scene: Scene, grown: float, *, swells: bool) -> np.ndarray:
+def stand_in_matte(staging: Staging, scene: Scene, grown: float, *, swells: bool) -> np.ndarray:
     """Return the scene's own ground or sky, or the band that stands in for it."""
     if staging.mode == "surface":
         return scene.layers.ground if staging.part == "ground" else scene.layers.sky

@@ -216,16 +216,16 @@ class Placement:
 
     def staging(self, look: Look) -> Staging:
         if look not in self.stagings:
-            self.stagings[look] = self.restage(look, self.stager)
+            self.stagings[look] = self._stage(look)
         return self.stagings[look]
 
-    def restage(self, look: Look, stager: Stager) -> Staging:
-        """Stage a picture by some rules, unless the user has said where it goes."""
+    def _stage(self, look: Look) -> Staging:
+        """Stage a picture, unless the user has said where it goes."""
         region = ",".join(self._suited)
         is_put = self.point or self.region.added is not None
         if self.is_given or (is_put if blazes(look) else not region):
             return Staging("site" if blazes(look) else "surface", region)
-        return stager(self.framing, look, self.recipe, region)
+        return self.stager(self.framing, look, self.recipe, region)
 
     @property
     def _suited(self) -> list[str]:

@@ -43,6 +43,7 @@ class Staging:
         part: what it is, if the region is something else.
         horizon: the row at which the ground of a place ends, as a share of the height.
         is_tabletop: whether the ground is a table.
+        ledge: the row from which what lies in front of the subject stays, so that it does not float before a place.
     """
 
     mode: Mode = "surface"
@@ -50,6 +51,7 @@ class Staging:
     part: Part = ""
     horizon: float = 1.0
     is_tabletop: bool = False
+    ledge: float = 1.0
 
     def box(self, size: tuple[int, ...]) -> Box | None:
         """Return where in a frame its pictures are shown, or None if that is around its region."""
@@ -88,7 +90,8 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
         return plain
     if replaces and framing.is_portrait:
         part = _part_of_place(look)
-        return replace(plain, mode="place", part=part, horizon=_find_horizon(framing, part))
+        horizon = _find_horizon(framing, part)
+        return replace(plain, mode="place", part=part, horizon=horizon, ledge=framing.ledge)
     own = GROUND if part == "ground" else ("sky",)
     if part and framing.share(*own) > _room(framing, own):
         return replace(plain, part=part)

@@ -18,6 +18,8 @@ _LEAST_SUBJECT, _FILLING = 0.07, 0.3
 """Share of the frame that the subject of a portrait fills, and from which it is one even with the floor all around it."""
 _STOUT, _CUT = 0.1, 0.2
 """Radius of a disc that fits into it, and the width at which the frame's bottom cuts it, in shorter sides. Legs are thinner."""
+_LEDGE = 0.85
+"""Row down to which a large subject is at least twice that wide, if grass or a cushion hides the rest, in frame heights."""
 _PROMINENT = 0.25
 """Frame heights by which its head rises above what is beside it."""
 _RAGGED = 2.3
@@ -33,24 +35,29 @@ class Framing:
     """What a shot shows.
 
     Args:
-        kind: a portrait shows people or pets from near, cut by the frame's bottom. On a tabletop, the table is the ground.
+        kind: a portrait shows people or pets from near, cut by the frame's bottom or by a ledge. On a tabletop,
+            the table is the ground.
         shares: the usual share of the frame that each part fills.
         subject: how often people or animals cover each place, ``[h, w]`` of any size.
+        ledge: the row at which something in front cuts the subject, in frame heights; 1 if nothing does.
     """
 
     kind: Literal["wide", "portrait", "tabletop"]
     shares: Mapping[str, float]
     subject: np.ndarray
+    ledge: float = 1.0
 
     @classmethod
     def of(cls, glimpses: Sequence[np.ndarray], *, is_tabletop: bool = False) -> Framing:
         """Frame a shot by the parts in some of its frames, each ``[10, h, w]``."""
-        is_portrait = np.mean([*map(_shows_portrait, glimpses)]) > _MOSTLY
+        ledges, are_cut = (np.array([*map(x, glimpses)]) for x in (_find_ledge, _shows_portrait))
+        is_portrait = np.mean(are_cut | (ledges < 1)) > _MOSTLY
         shares = np.mean([(each > 0.5).mean((1, 2)) for each in glimpses], 0)
         return cls(
             "tabletop" if is_tabletop else "portrait" if is_portrait else "wide",
             dict(zip(PARTS, shares.tolist(), strict=True)),
             np.mean([total_share(each, *LIVING) for each in glimpses], 0),
+            1.0 if are_cut.mean() > _MOSTLY else round(float(ledges.min()), 3),
         )
 
     def share(self, *parts: str) -> float:
@@ -91,3 +98,15 @@ def _shows_portrait(parts: np.ndarray) -> bool:
     outline = sum(np.diff(living, axis=axis).sum() for axis in (0, 1)) / sum(living.shape)
     is_crowded = outline > _RAGGED and living[: len(living) // 8].mean() > 0.4
     return bool(is_near and is_cut and (stands_out or is_pet) and not is_crowded)
+
+
+def _find_ledge(parts: np.ndarray) -> float:
+    """Return where a figure that fills the frame ends in one broad edge just above its bottom, as no legs do; or else 1."""
+    figure = next(iter(pieces(total_share(parts, *LIVING) > 0.5)), None)
+    if figure is None or figure.mean() < _FILLING:
+        return 1.0
+    widths, row = figure.sum(1) / min(figure.shape), round(_LEDGE * (len(figure) - 1))
+    is_whole = np.diff(figure[row], prepend=0).clip(0).sum() == 1
+    if not (is_whole and widths[row] > 2 * _CUT and widths[-2] <= _CUT):
+        return 1.0
+    return float(np.flatnonzero(widths > _CUT)[-1] / len(figure))

@@ -24,6 +24,8 @@ _RELIEF = 0.35
 _SOOT = 0.9
 _LIGHT = (0.6, 0.1, -0.35)
 """Opacity of the soot among flames, and the relative change of red, green and blue in their light."""
+_GROWN = (0.15, 0.6)
+"""Levels between which a fire gets its soot and its dim flames. Around a small one they would make a dark block."""
 
 
 def kindle(heat: Tensor, timeline: Timeline) -> Tensor:
@@ -57,11 +59,12 @@ def key_layer(sampled: Tensor, heat: Tensor, timeline: Timeline) -> tuple[Tensor
     flame = (0.7 * red + 0.6 * green) * ramp(red - blue, 0.1, 0.4).maximum(
         ramp(heat, 0.6, 0.9) * ramp(red, 0.8, 0.95)
     )
-    flame = ramp(flame - 0.9 * ramp(heat, 0.35, 0) ** 2, 0.3, 0.85)
+    grown = ramp(per_frame(timeline.levels, heat), *_GROWN).maximum(explodes)
+    flame = ramp(flame - 0.9 * ramp(heat, 0.35, 0) ** 2 - 0.25 * (1 - grown), 0.3, 0.85)
     # Soot lies between the flames and below them.
     drop = math.ceil(3 * unit)
     near = blurred(F.pad(flame, (0, 0, drop, -drop)), 4 * unit)
-    soot = _SOOT * ramp(near, 0.1, 0.6) * ramp(heat, 0, 0.4)
+    soot = _SOOT * grown * ramp(near, 0.1, 0.6) * ramp(heat, 0, 0.4)
     billows = ramp(heat + 1.5 * (red - blurred(red, 3 * unit)), 0.03, 0.35) * ramp(heat, 0, 0.15)
     # Guidance leaves specks of other hues, and dim yellow in smoke looks olive.
     green = green.minimum(red.lerp(blue.minimum(red), 0.7 * explodes * (1 - red**2)))

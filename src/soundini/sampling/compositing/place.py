@@ -33,7 +33,9 @@ _FACE = (0.78, 1.12)
 _TAKEN, _CAST, _SHARED = 0.3, 0.045, 0.2
 """Exponent of the change of light that the subject takes, its largest colour cast, and that exponent the other way."""
 _TABLE_LIGHT = 2.5
-"""Exponent of the subject's light in that of its table, which has no face to keep."""
+"""Exponent of the subject's loss of light in that of its table, which has no face to keep."""
+_LEDGE_REACH = 0.18
+"""Frame heights above a ledge from which the end of a body counts as hidden. Higher up, it is a chin or a hand."""
 _REPLACED = (6, 18)
 """Mean change in grey levels between which another sound counts as having replaced the sky."""
 _WRAP = 0.3
@@ -64,15 +66,17 @@ class Place:
         subject = (own_colours(scene.picture, alpha) * light).clip(0, 1)
         rim = _WRAP * blur(shrink(1 - alpha, size), 0.006 * max(size))
         screen(subject, _enlarged(scale(blur(plate, 0.02 * max(size)), rim), scene))
-        picture = blend(_enlarged(plate, scene), scene.picture * light**_TABLE_LIGHT, table)
+        lit = scene.picture * np.minimum(light, light**_TABLE_LIGHT)
+        picture = blend(_enlarged(plate, scene), lit, table)
         picture = blend(picture, subject, alpha)
         return self.at.with_scene(lerp(scene.picture, picture, min(1, 4 * cover)), None)
 
     def _kept_alphas(self) -> tuple[np.ndarray, np.ndarray]:
-        """Return the alpha of the subject, and that of the table that it stands on. The far end of a table fades out."""
+        """Return the alpha of the subject, and that of the table or ledge in front of it. The far end of a table fades out."""
         scene, layers = self.at.scene, self.at.scene.layers
         if not self.staging.is_tabletop:
-            return subject_alpha(layers), np.zeros(scene.size, np.float32)
+            subject = subject_alpha(layers)
+            return subject, _ledge_alpha(scene, subject, self.staging.ledge)
         things, table = things_alpha(layers), scene.coarse_parts(*GROUND)
         widths = table.sum(1) / ((1 - scene.coarse(things)).sum(1) + 1)
         below = np.maximum.accumulate(smoothstep(widths, 0.5, 0.8))[:, None] + 0 * table
@@ -120,6 +124,17 @@ class Place:
         change = shrink(change, sky.shape[::-1]).max(2).astype(np.float32)
         is_replaced = float(smoothstep(np.average(change, weights=sky + 1e-6), *_REPLACED))
         return blend(plate, small, is_replaced * sky)
+
+
+def _ledge_alpha(scene: Scene, subject: np.ndarray, row: float) -> np.ndarray:
+    """Return what hides the lower end of a subject: a strip along the frame's bottom, and all that is below its body."""
+    if row >= 1:
+        return np.zeros_like(subject)
+    body = scene.coarse(subject)
+    rows = np.linspace(0, 1, len(body), dtype=np.float32)[:, None] - row
+    below = np.maximum.accumulate(body * (rows > -_LEDGE_REACH)) * (1 - body)
+    below = cv2.dilate(below, np.ones((3, 1)))
+    return scene.enlarged(blur(np.maximum(below, smoothstep(rows, -0.1, 0)), 1))
 
 
 def plane_of_place(staging: Staging, size: tuple[int, int]) -> np.ndarray:

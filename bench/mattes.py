@@ -17,7 +17,6 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.base.generators import finish
 from soundini.editing.arrays import array_clip
 from soundini.kit import Canvas, Scene
 from soundini.scene.footage import seen_along
@@ -49,7 +48,7 @@ def measure(davis: Path, clip: str, count: int, is_followed: bool) -> tuple[floa
     begun = time.process_time()
     reader = array_clip(np.stack(frames), 24, "embedded").reader
     if is_followed:
-        finish(follow_figures(reader, "cpu"))
+        follow_figures(reader, "cpu")
     mattes = [
         blended_alpha(seen.mattes, picture)
         for seen, picture in zip(seen_along(reader.mattes, frames), pictures, strict=True)

@@ -16,12 +16,12 @@ _GREY_LEVELS = 127.5
 
 @dataclass(frozen=True)
 class MaskMade:
-    """Another frame has been read and has its mask. Editing begins when all have.
+    """Another frame has been read and has its mask. While an edit samples, it also reports the frames whose figures are followed.
 
     Args:
         frames: number of frames so far.
         total: frames of the part according to the file, or None if the file does not say.
-        is_following: whether objects are followed, which comes first and takes longer. Then a frame counts once for each.
+        is_following: whether objects are followed, which takes longer. Before the edit, a frame counts once for each.
     """
 
     frames: int
@@ -31,7 +31,7 @@ class MaskMade:
 
 @dataclass(frozen=True)
 class MasksReady:
-    """The masks of the whole edit are ready and the work is planned.
+    """The work is planned, and the edit begins.
 
     Args:
         frames: frames to edit.

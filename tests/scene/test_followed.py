@@ -1,6 +1,5 @@
 """Exact figures take the place of the parser's."""
 
-from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -8,7 +7,7 @@ import pytest
 from cue_factory import footage
 from soundini.scene.figures import FigureTracker
 from soundini.scene.layers import Layers
-from soundini.scene.objects.followed import FollowedObjects, _as_things, _find_gaps, _with_exact
+from soundini.scene.objects.followed import Lifts, _as_things, _find_gaps, _with_exact
 from soundini.scene.objects.prompts import standing_things
 from soundini.scene.parts import PARTS
 
@@ -118,8 +117,8 @@ def test_a_figure_is_in_the_air_during_a_jump_and_not_while_it_walks_nearer():
     def lifts(feet):
         film = footage(len(feet))
         (shot,) = film.camera.shots
-        figure = Mock(logits=lambda n: feet[n] - np.indices((100, 4), np.float32)[0])
-        return FollowedObjects(film, {shot: [figure]}).lifts(shot)[:, 0]
+        found = Lifts(film, shot, lambda n: feet[n] - np.indices((100, 4), np.float32)[0])
+        return np.array([*map(found.at, range(len(feet)))])
 
     assert lifts([*[80] * 16, 70, 60, 70, *[80] * 16])[15:20] == pytest.approx(
         [0, 0.1, 0.2, 0.1, 0], abs=0.01

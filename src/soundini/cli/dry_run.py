@@ -13,7 +13,7 @@ from soundini.cli.progress import format_span
 from soundini.config.presets import setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
-from soundini.editing.cost import estimate
+from soundini.editing.cost import count_unfollowed, estimate
 from soundini.editing.edit import FileEdit
 from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
@@ -33,7 +33,7 @@ def print_plan(request: EditRequest, *, exact: bool = False) -> None:
     """Print the plan of an edit, with the time of one measured step.
 
     Args:
-        exact: whether to read all of a long video and not only an excerpt, and to make the mattes that the edit takes.
+        exact: whether to read all of a long video and not only an excerpt, and to make the masks by which the edit is planned.
     """
     print_way(request, width=13)
     console = Console()
@@ -61,8 +61,9 @@ def _print_whole(request: EditRequest, console: Console, *, is_rough: bool) -> N
                 if one.others:
                     print(f"picture      {stem.label}")
                 _print_pass(stem, boxes=True)
-        mattes = len(edit.frames) * cost.matte_seconds * is_rough
-        warnings = [*edit.warnings, *[_ROUGH] * bool(mattes)]
+        edited = np.count_nonzero(edit.passes[0].footage.is_edited)
+        mattes = edited * cost.matte_seconds * (is_rough or bool(count_unfollowed(edit)))
+        warnings = [*edit.warnings, *[_ROUGH] * bool(mattes and is_rough)]
         _print_end(request, edit.reading_seconds + mattes + cost.seconds, cost.memory, warnings)
 
 
@@ -94,7 +95,7 @@ def _print_from_excerpts(
             print_passages(edit, 0)
         _print_pass(whole, boxes=False)
         seconds += cost.seconds * whole.edited_frames / max(1, one.edited_frames)
-        seconds += edit.reading_seconds + len(overview.frames) * cost.matte_seconds
+        seconds += edit.reading_seconds + whole.edited_frames * cost.matte_seconds
     warnings = dict.fromkeys(note for edit in edits for note in (*edit.notes, *edit.surprises))
     partly = Message("only a few seconds were read and checked; --exact reads the whole video")
     _print_end(overview.request, seconds, max(cost.memory for cost in costs), [*warnings, partly])

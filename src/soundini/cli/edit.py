@@ -58,7 +58,7 @@ class Edit(EditOptions):
     dry_run: FlagCreatePairsOff[bool] = False
     """Print the settings, the windows, the expected time and memory, and write nothing."""
     exact: FlagCreatePairsOff[bool] = False
-    """With --dry-run, read all of a long video, and follow its figures as the edit does."""
+    """With --dry-run, read all of a long video, and follow its objects as the edit does."""
     preview_file: Annotated[Path | None, option("FILE.png")] = None
     """A PNG that shows the work in progress, rewritten at most twice a second."""
     curve: Annotated[Path | None, option("FILE.csv|FILE.json")] = None

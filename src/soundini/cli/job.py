@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -20,7 +20,15 @@ from soundini.cli.progress import (
     shown_preparation,
     stop_on_interrupt,
 )
-from soundini.errors import ConfigError, MediaError, Message, NotFiniteError, Option, shell_command
+from soundini.errors import (
+    ConfigError,
+    MaskError,
+    MediaError,
+    Message,
+    NotFiniteError,
+    Option,
+    shell_command,
+)
 from soundini.events import EditDone, EditEvent, FileDone, StepDone
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
@@ -168,7 +176,7 @@ def do_edit(
 
     if not force:
         keep_earlier_layer(request, open_source)
-    edit = prepare(request, console)
+    edit = prepare(request, console, _foretell(request, console))
     with closing(edit):
         times = [float(time) for time in edit.times[:-1]]
         for path, one in zip(curves, edit.passes, strict=False):
@@ -179,6 +187,23 @@ def do_edit(
             return _watch(edit, run_edit(edit), console, preview, doubts)
         with job:
             return _work(job, edit, console, preview, doubts)
+
+
+def _foretell(request: EditRequest, console: Console) -> Pack | None:
+    """Print a rough plan and the wait, if the real plan has to wait for an object. Return the models, if they were loaded."""
+    from soundini.editing.cost import estimate_mattes, rough_seconds
+    from soundini.scene.objects.following import load_network
+
+    if any(x.mask.object and x.recipe.window.is_pipeline for x in request.each) and load_network():
+        with suppress(MaskError), closing(prepare(request, console, is_rough=True)) as edit:
+            for number in (n for n, one in enumerate(edit.passes) if follows_plan(one)):
+                print_passages(edit, number)
+            seconds = rough_seconds(edit) + estimate_mattes(edit) * edit.passes[0].edited_frames
+            print(
+                f"the object is followed first; all takes about {format_span(seconds)}", flush=True
+            )
+            return edit.pack
+    return None
 
 
 def _set_up_heap(request: EditRequest) -> None:
@@ -266,22 +291,19 @@ def _watch(
     preview: PreviewFile,
     doubts: Sequence[Message],
 ) -> FileDone:
-    from soundini.scene.large_parser import unload_network
+    from soundini.editing.cost import count_unfollowed
 
     print_mattes(edit.request, covers_ground=edit.covers_ground)
     print_sounds(edit, doubts)
     told = edit.warnings
-    # Only its first step shows that the store has no samples for it.
-    is_timed = not (edit.steps and edit.request.recipe.window.is_pipeline)
-    if is_timed:
-        _print_time(edit, console)
-    else:
-        unload_network()  # the mattes are in the store, and sampling needs the room
+    # If the clip was edited before, only a first step shows that the store has no samples for it.
+    is_timed = not (edit.steps and edit.request.recipe.window.is_pipeline) or count_unfollowed(edit)
+    promised = _print_time(edit, console) if is_timed else 0.0
     end: EditDone | None = None
     done: FileDone | None = None
     with (
         stop_on_interrupt() as stop,
-        EditProgress(console) as progress,
+        EditProgress(console, promised) as progress,
         closing(work) as events,
     ):
         for event in events:
@@ -373,8 +395,8 @@ def _way_of(one: Pass) -> str:
     return "material" if one.is_ready_material else one.method
 
 
-def _print_time(edit: FileEdit, console: Console) -> None:
-    """Print how long the edit takes, where that can be told in a moment."""
+def _print_time(edit: FileEdit, console: Console) -> float:
+    """Print and return the seconds that the edit takes, where that can be told in a moment."""
     from soundini.editing.cost import rough_seconds
 
     with console.status("measuring a step"):
@@ -389,6 +411,7 @@ def _print_time(edit: FileEdit, console: Console) -> None:
             {"option": Option("models", "paper-small")},
         )
         print(shown(hint))
+    return seconds
 
 
 def describe_sound(one: Pass, *, with_end: bool = True) -> str:

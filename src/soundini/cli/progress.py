@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 
 _SECONDS_BETWEEN_LINES = 5.0
 _SECONDS_BETWEEN_PREVIEWS = 0.5
+_TELLING = 0.4
+"""Share of an edit from which its pace alone tells the time that is left."""
 _READING = "reading the video, the masks, the sound and the models"
 
 
@@ -78,16 +80,22 @@ class _Bars:
 
 
 class EditProgress(_Bars):
-    def __init__(self, console: Console) -> None:
+    """One bar for the mattes, the steps and the frames of an edit.
+
+    Args:
+        promised: the seconds that it is expected to take, or 0. They count until its own pace shows.
+    """
+
+    def __init__(self, console: Console, promised: float = 0.0) -> None:
         super().__init__(
             console,
             TimeElapsedColumn(table_column=_fixed(7)),
-            TextColumn("left"),
-            TimeRemainingColumn(table_column=_fixed(7)),
+            TextColumn("{task.fields[left]}", table_column=_fixed(16)),
             TextColumn("{task.fields[count]}", table_column=_rest()),
         )
-        self._fit = self._bar.add_task("fitting", total=None, count="", visible=False)
-        self._task = self._bar.add_task("editing", total=None, count="")
+        self._fit = self._bar.add_task("fitting", total=None, count="", left="", visible=False)
+        self._task = self._bar.add_task("editing", total=None, count="", left="")
+        self._promised = promised
         self._windows = 1
         self._frames = 0
         """Frames of an edit that takes no steps."""
@@ -108,14 +116,16 @@ class EditProgress(_Bars):
             self._console.print(f"{counted(event.frames, 'frame')} {what}", highlight=False)
         elif isinstance(event, FrameDone) and self._frames:
             done = event.index + 1
-            count = f"frame {done}/{self._frames}"
-            self._bar.update(self._task, completed=done, total=self._frames, count=count)
             now = time.perf_counter() - self._began
             if done == 1:  # its time includes the preparation
                 self._first_frame = now
-            if now > self._first_frame + _SECONDS_BETWEEN_LINES and self._is_due():
-                left = (now - self._first_frame) / (done - 1) * (self._frames - done)
-                print(f"{count}, {now:.0f} s, about {left:.0f} s left", flush=True)
+            left = (
+                (now - self._first_frame) / (done - 1) * (self._frames - done) if done > 1 else None
+            )
+            is_due = now > self._first_frame + _SECONDS_BETWEEN_LINES and self._is_due()
+            self._tell(f"frame {done}/{self._frames}", done / self._frames, left, prints=is_due)
+        elif isinstance(event, MaskMade) and self._first_step is None:
+            self._tell(f"following, frame {event.frames}", 0, None, prints=self._is_due())
         elif isinstance(event, FitStepDone):
             self._show_fit(event)
         elif isinstance(event, StepDone):
@@ -138,15 +148,29 @@ class EditProgress(_Bars):
         count = f"step {event.step}/{event.total}"
         if event.keyframes:
             count = "keyframe {}/{}, ".format(*event.keyframes) + count
-        self._bar.update(self._task, completed=event.done, total=1, count=count)
         # The first step also pays for the preparation, and that of a resumed job for nothing before it.
         since, done = self._first_step = self._first_step or (now - self._fitted, event.done)
-        if self._is_due() or (event.step == event.total and not self._console.is_terminal):
-            parts = [count, f"{now:.0f} s"]
-            if event.done > done:
-                left = (now - self._fitted - since) / (event.done - done) * (1 - event.done)
-                left += self._fitted / (event.window + 1) * (self._windows - event.window - 1)
-                parts.append(f"about {max(0, left):.0f} s left")
+        left = None
+        if event.done > done:
+            left = (now - self._fitted - since) / (event.done - done) * (1 - event.done)
+            left += self._fitted / (event.window + 1) * (self._windows - event.window - 1)
+        is_last = event.step == event.total and not self._console.is_terminal
+        self._tell(count, event.done, left, prints=self._is_due() or is_last)
+
+    def _tell(self, count: str, done: float, left: float | None, *, prints: bool) -> None:
+        """Show a share of the work, and the seconds that are left at its pace, if that is known."""
+        now = time.perf_counter() - self._began
+        if self._promised and done < _TELLING:
+            planned = max(self._promised - now, self._promised * (1 - done) / 2)
+            left = planned if left is None else planned + done / _TELLING * (left - planned)
+        words = "" if left is None else f"about {format_span(left)} left"
+        self._bar.update(self._task, completed=done, total=1, count=count, left=words)
+        if prints:
+            parts = [
+                count,
+                f"{now:.0f} s",
+                *([] if left is None else [f"about {max(0, left):.0f} s left"]),
+            ]
             print(", ".join(parts), flush=True)
 
 

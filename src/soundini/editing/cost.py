@@ -20,6 +20,7 @@ from soundini.models.store import LAPTOP_PACKS
 from soundini.scene.mattes import KEYFRAME_STEP, READ_AHEAD
 from soundini.scene.objects.followed import SURVEY_SECONDS
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
+from soundini.scene.objects.outlined import pending_objects
 
 _MIB = 2**20
 _FRAME_BYTES = 7.5
@@ -30,6 +31,10 @@ _LIMIT_FRACTION = 0.9
 """Fraction of ``compute.memory`` that is used."""
 _FINE_SECONDS, _ROUGH_SECONDS = 0.15, 0.13
 """Processor time that fine mattes add to a frame, and that of following an object without the network."""
+_OBJECT_SECONDS = 0.2
+"""That in which the network follows a figure or the ground through a frame."""
+_CODING_SECONDS, _COMPOSITING_SECONDS = 0.06, 0.9
+"""That in which a million pixels are decoded and encoded, and in which a sampled picture is laid into them."""
 
 
 @dataclass(frozen=True)
@@ -57,10 +62,11 @@ def estimate(edit: FileEdit) -> Cost:
         used_bytes(one.sampler and one.sampler.pack.device) + _memory_need(one)(one.recipe)
         for one in edit.passes
     )
-    return Cost(seconds, round(memory / _MIB), _matte_seconds(edit))
+    return Cost(seconds, round(memory / _MIB), estimate_mattes(edit))
 
 
-def _matte_seconds(edit: FileEdit) -> float:
+def estimate_mattes(edit: FileEdit) -> float:
+    """Return :attr:`Cost.matte_seconds`."""
     following = _ROUGH_SECONDS * sum(one.mask.follows_objects for one in edit.request.each)
     if edit.followed and load_network():
         surveys = any(one.recipe.effect.figures == "followed" for one in edit.passes)
@@ -88,13 +94,27 @@ def _timed_seconds(edit: FileEdit) -> float:
 
 def rough_seconds(edit: FileEdit) -> float:
     """Tell the time of an edit at little cost, or return 0 where a step of sampling may take long."""
-    if edit.steps:
-        return _timed_seconds(edit) if edit.pack.name in LAPTOP_PACKS else 0.0
-    seconds = sum(
-        one.edited_frames * (PAINTING_SECONDS if one.painting else DRAWING_SECONDS / thread_count())
-        for one in edit.passes
-    )
-    return seconds * edit.info.width * edit.info.height / 1e6
+    if edit.steps and edit.pack.name not in LAPTOP_PACKS:
+        return 0.0
+    megapixels = edit.info.width * edit.info.height / 1e6
+    parsed = np.count_nonzero(np.any([one.needs_mattes for one in edit.stems], 0))
+    work = len(edit.frames) * _CODING_SECONDS * megapixels
+    work += parsed * _FINE_SECONDS * (edit.request.recipe.mattes == "fine")
+    work += _OBJECT_SECONDS * count_unfollowed(edit)
+    for one in edit.stems:
+        if one.scene_sampler:
+            work += one.scene_sampler.is_in_window.sum() * _COMPOSITING_SECONDS * megapixels
+        elif not edit.steps:
+            each = PAINTING_SECONDS * thread_count() if one.painting else DRAWING_SECONDS
+            work += one.edited_frames * each * megapixels
+    return float(work) / thread_count() + (_timed_seconds(edit) if edit.steps else 0)
+
+
+def count_unfollowed(edit: FileEdit) -> int:
+    """Count the frames through which figures and the ground have yet to be followed, each once for every object."""
+    pending = pending_objects(edit.passes[0].footage.mattes)
+    # Asking the others would decode all their frames.
+    return 0 if not pending or pending[0].is_stored else sum(each.frames for each in pending)
 
 
 def fit_to_memory(one: Pass) -> Pass:

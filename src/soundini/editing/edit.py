@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from itertools import accumulate
+from itertools import accumulate, count
 
 import numpy as np
 
@@ -16,7 +16,7 @@ from soundini.editing.passes import Pass
 from soundini.editing.plan import PlannedPassage, plan_of
 from soundini.editing.warnings import UNCHANGED, silences, surprises, warnings_of
 from soundini.errors import Message
-from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
+from soundini.events import EditDone, EditEvent, FrameDone, MaskMade, MasksReady
 from soundini.masks.objects import SUBJECT
 from soundini.masks.spool import MaskSpool
 from soundini.media.difference import looks_same
@@ -30,6 +30,7 @@ from soundini.request.record import PARSER, Plugin, follower_versions, versions
 from soundini.sampling.windows.seams import SeamMeter
 from soundini.sampling.windows.store import Progress, WarpSums, WindowStore
 from soundini.scene.large_parser import LargeParser
+from soundini.scene.objects.followed import FollowedMattes
 from soundini.scene.objects.outlined import OutlinedMattes
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.strikes import without_attack
@@ -44,8 +45,8 @@ def run_passes(
         store: remembers finished windows for an edit that is resumed; the frames are the same either way.
 
     Yields:
-        :class:`MasksReady`, then :class:`FitStepDone`, :class:`StepDone` and :class:`FrameDone` as they come, then
-        :class:`EditDone` with the figures of the first pass.
+        :class:`MasksReady`, then :class:`MaskMade`, :class:`FitStepDone`, :class:`StepDone` and :class:`FrameDone` as they
+        come, then :class:`EditDone` with the figures of the first pass.
     """
     first, stems = passes[0], [stem for one in passes for stem in one.stems]
     progress = Progress(store, sum(one.steps for one in stems))
@@ -66,8 +67,7 @@ def run_passes(
         return item
 
     *firsts, windows = accumulate((one.windows for one in stems), initial=0)
-    seen = first.seen(frames, np.any([one.needs_mattes for one in stems], 0))
-    stream: Stream = (Frame(x.picture, np.empty(0), x.picture, x) for x in seen)
+    stream = _seen(first, frames, np.any([one.needs_mattes for one in stems], 0))
     layers = by_depth(passes)
     *_, measured = (x.owner for x in layers if x.owner in first.stems and not x.is_overlay)
     for one, is_overlay in layers:
@@ -100,6 +100,16 @@ def run_passes(
         (UNCHANGED,) if is_unchanged else (),
         tuple(progress.sample_files),
     )
+
+
+def _seen(first: Pass, frames: Iterable[np.ndarray], is_wanted: np.ndarray) -> Stream:
+    """Yield the frames with their mattes. A window waits long for followed ones, so each is reported, and can be cancelled."""
+    is_slow = first.steps and isinstance(first.footage.mattes, FollowedMattes | OutlinedMattes)
+    done = count(1)
+    for seen in first.seen(frames, is_wanted):
+        if is_slow and seen.mattes:
+            yield MaskMade(next(done), int(is_wanted.sum()), is_following=True)
+        yield Frame(seen.picture, np.empty(0), seen.picture, seen)
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

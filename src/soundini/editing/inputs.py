@@ -16,6 +16,7 @@ import numpy as np
 from soundini.base.resize import size_within
 from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
+from soundini.editing.edited_frames import find_edited
 from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import RegionSource, only_burns
 from soundini.editing.sounds import load_sounds, sound_notes
@@ -55,7 +56,6 @@ from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.deciding import meanings
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.opening import quiet_opening
-from soundini.soundtrack.strikes import scaled_strength
 
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
@@ -75,12 +75,15 @@ class Reading:
         side: most pixels of a side of the frames that are edited.
         known: footage that was read before, which is added to. Its files must not change.
         is_rough: see :class:`~soundini.masks.clip.ClipToMask`.
+        is_whole: whether all frames get their exact masks at once, also where no sound is heard: for an edit that will be
+            planned again with other sounds, and for a job that began so.
     """
 
     excerpt: range | None = None
     side: int | None = None
     known: MutableMapping[FootageKey, Footage] = field(default_factory=dict)
     is_rough: bool = False
+    is_whole: bool = False
 
 
 def check_names(request: EditRequest, clip: ClipToMask) -> None:
@@ -124,17 +127,15 @@ def reading_edit(
         if reading.excerpt is not None:
             span = _span(request, reader, reading.excerpt.start, reading.excerpt.stop)
         clip = clip_of(request, reader, reading)
-        plain = clip.reader.mattes
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
         sounds = [load_sounds(alone, reader, whole[0], span) for alone in request.each]
         notes += (note for alone in request.each for note in sound_notes(alone))
+        check_names(request, clip)
+        footage = reading.known[key[0], clip.first, clip.stop] = yield from clip.reading()
         request, passes = yield from planning(
-            request, clip, sounds, load, notes, terms, decided=decided
+            request, clip, sounds, load, notes, terms, decided=decided, is_whole=reading.is_whole
         )
-    footage = passes[0].footage
-    unrefined = footage if footage.mattes is plain else replace(footage, mattes=plain)
-    reading.known[key[0], clip.first, clip.stop] = unrefined
     times = [Fraction(time) for time in footage.times]
     encoder = request.recipe.joint.sound_encoder
     return FileEdit(
@@ -161,6 +162,8 @@ def planning(
     terms: tuple[OwnTerm, ...] = (),
     array: np.ndarray | None = None,
     decided: Sequence[Decided | None] = (),
+    *,
+    is_whole: bool = False,
 ) -> Generator[MaskMade, None, tuple[EditRequest, list[Pass]]]:
     """Choose the mattes, make the masks of each sound, and plan its pass. The frames are those of a file or of an array.
 
@@ -168,6 +171,7 @@ def planning(
         sounds: each sound, and the one that drives it.
         array: masks in place of those of the request.
         decided: what a job holds about each sound. That sound is not heard again, and keeps its region.
+        is_whole: see :class:`Reading`.
 
     Returns:
         The request with the mattes and the sound encoder that were chosen, and the passes.
@@ -188,23 +192,22 @@ def planning(
     check_names(request, clip)
     # Holding the network keeps it loaded for all that is followed.
     network = load_network(request.recipe.compute.device)
-    covers_ground = False
+    footage, covers_ground = (yield from clip.reading()), False
     if with_mattes(request, [], covers_ground=True).recipe.mattes == "fine":
-        yield from clip.reading()
         covers_ground = any(_covers_ground(x, partial(hear, i)) for i, x in enumerate(request.each))
     if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
     request = with_mattes(request, notes, covers_ground=covers_ground)
-    are_shown, has_site = [True], False
-    if _follows_figures(request):  # which takes long, so a silent sound is refused first
-        yield from clip.reading()
-        are_shown = [_may_show(each, hear(i)) for i, each in enumerate(request.each)]
-        has_site = any(
-            x.spot for i, each in enumerate(request.each) for x in _effects(each, hear(i))
-        )
-    if any(are_shown) and _follows_figures(request) and lacks_library():
-        notes.append(_WITHOUT_SAM)
-    if any(are_shown):
+    is_edited, has_site = np.zeros(len(footage.frames), bool), False
+    for i, (alone, (_, driver)) in enumerate(zip(request.each, sounds, strict=True)):
+        with _naming_sound(alone, request):
+            driving = driver.along(*moments_of(footage.times)) if driver else hear(i).aligned
+            is_edited |= find_edited(alone, load(), hear(i), driving)
+        has_site |= any(effect.spot for effect in _effects(alone, hear(i)))
+    if not is_whole:
+        clip.reader.footage = footage.only_where(is_edited)
+    if is_edited.any():
+        notes += [_WITHOUT_SAM] * (_follows_figures(request) and lacks_library())
         is_older = request.recipe.mattes == "fine" and load().is_for_unstaged_job
         yield from _refining(request, clip, with_things=has_site, prefers_floor=is_older)
         if covers_ground:
@@ -216,7 +219,8 @@ def planning(
         recipe, stored = alone.recipe, decided[i]
         inherited = [text for text in alone.mask.keep if text not in asked.keep]
         burns = only_burns(alone, pack, partial(hear, i))
-        maker = MaskMaker(clip, recipe, notes, resolved, outlines=not burns)
+        may_sketch = recipe.window.is_pipeline and not is_whole
+        maker = MaskMaker(clip, recipe, notes, resolved, not burns, may_sketch)
         regions = RegionSource(maker, _in_excerpt(alone, clip), pack, array, inherited)
         suited = stored.regions if stored else (yield from regions.choosing(partial(hear, i)))
         region = yield from regions.reading(suited)
@@ -232,12 +236,6 @@ def planning(
             notes += filter(None, (quiet, *misses(one)))
     del network
     return request, passes
-
-
-def _may_show(request: EditRequest, track: SoundTrack) -> bool:
-    is_timed = request.driven_by is not None or track.aligned.given_times is not None
-    strength = scaled_strength(track.aligned.with_claps(track.strength), request.recipe)
-    return is_timed or bool(strength.any())
 
 
 def _in_excerpt(request: EditRequest, clip: ClipToMask) -> MaskRequest:
@@ -331,9 +329,7 @@ def _refining(
         )
     if _follows_figures(request):
         yield from clip.reading()
-        yield from follow_figures(
-            clip.reader, request.recipe.compute.device, with_things=with_things
-        )
+        follow_figures(clip.reader, request.recipe.compute.device, with_things=with_things)
 
 
 def _follows_figures(request: EditRequest) -> bool:

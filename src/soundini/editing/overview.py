@@ -10,6 +10,7 @@ from itertools import islice
 import numpy as np
 
 from soundini.config.pointing import parse_place
+from soundini.editing.edited_frames import find_edited
 from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
 from soundini.editing.plan import PlannedPassage, foresee
@@ -104,6 +105,7 @@ class Overview:
         if zone and track.table:
             track = choose_classes(track, recipe.sound.heard_as, zone)
         if footage is not None:
+            footage = footage.only_where(find_edited(request, pack, track, driver))
             if request.recipe.mattes == "fine":
                 footage = replace(footage, mattes=FineMattes(footage, request.video))
             with open_source(request) as video:

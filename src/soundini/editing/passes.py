@@ -33,7 +33,6 @@ from soundini.editing.regions import choose_stager
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
-from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import floods
 from soundini.kit.compose import covered_part
 from soundini.kit.effect import Effect
@@ -54,7 +53,7 @@ from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, listen
 from soundini.soundtrack.names import described_kind
 from soundini.soundtrack.passages import times_of
-from soundini.soundtrack.showing import without_lingering
+from soundini.soundtrack.showing import beside_speech, without_lingering
 from soundini.soundtrack.strikes import has_hits
 from soundini.soundtrack.timeline import presence
 
@@ -240,9 +239,10 @@ class Pass:
         is_drawn = self.overlay.strength > 0 if self.overlay else np.zeros_like(is_masked)
         if self.painting is not None:
             return self.painting.needs_mattes(self.cues, is_masked) | is_drawn
-        are_read = bool(self.scene_sampler and self.scene_sampler.needs_mattes)
-        if are_read or self.method == "sampled":
-            return is_drawn | are_read
+        if (sampler := self.scene_sampler) and (sampler.needs_mattes or self.region.is_sketch):
+            return is_drawn | sampler.is_in_window
+        if self.method == "sampled":
+            return is_drawn
         return (self.cues.strength > 0) & is_masked
 
     def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
@@ -254,7 +254,7 @@ class Pass:
             yield self._add_mattes(item, next(rows)) if isinstance(item, Frame) else item
 
     def _add_mattes(self, frame: Frame, row: int) -> Frame:
-        mask, kept = self.region.of_frame(row)
+        mask, own, kept = self.region.of_frame(row, frame.seen)
         stage, mattes = frame.seen.stage, frame.seen.mattes
         added = None if self.region.added is None else stage.inside(self.region.added[row])
         waders, overlay = [], None
@@ -267,9 +267,8 @@ class Pass:
                 kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
             kept = kept if overlay is None else np.maximum(kept, overlay.is_solid)
         added = added if added is not None and self.takes_added and added.any() else None
-        own = self.region.masks[row] if self.region.has_slivers else None
         frame = replace(frame.passed_on(mask), front=kept, waders=waders, overlay=overlay)
-        return replace(frame, added=added, sampled_mask=own)
+        return replace(frame, added=added, sampled_mask=own if self.region.has_slivers else None)
 
     def run(self, stream: Stream, progress: Progress, first_window: int) -> Stream:
         frames = self.frames(stream)
@@ -379,7 +378,7 @@ def plan_pass(
     if not is_drawn and (pack.reads_texts or recipe.window.chained):  # no effect is shown
         classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
-            is_heard = is_heard * _beside_speech(track)
+            is_heard = is_heard * beside_speech(track)
             driving = driving if pack.is_for_older_job else without_lingering(driving, track)
 
     def write(imitated: Sequence[Effect] = ()) -> Cues:
@@ -485,11 +484,6 @@ def _followed(track: SoundTrack) -> np.ndarray:
     if track.aligned.config.passages == "all":
         return np.ones_like(track.strength)
     return presence(times_of(track, lambda each: each.is_sampled), track.aligned.times)
-
-
-def _beside_speech(track: SoundTrack) -> np.ndarray:
-    """Return 0 for each frame of speech or silence, and 1 for other sounds. These begin at once, and fade at their end."""
-    return presence(times_of(track, lambda each: each.effect != NO_EFFECT), track.aligned.times, 0)
 
 
 def _settings(cues: Cues, recipe: Recipe) -> dict[str, Section]:

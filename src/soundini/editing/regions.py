@@ -3,9 +3,11 @@
 from collections import Counter
 from collections.abc import Callable, Generator, Sequence
 from dataclasses import dataclass, replace
+from functools import reduce
 
 import numpy as np
 
+from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.editing.overlay import as_only_drawn
@@ -25,7 +27,7 @@ from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
 from soundini.placement.staging import ROOM, SCRAP, Stager, stage
 from soundini.request.edit import EditRequest, MaskRequest
-from soundini.scene.footage import FootageReader
+from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.framing import Framing
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.followed import subjects_of
@@ -78,6 +80,9 @@ class RegionSource:
         try:
             return (yield from self._reading(by_frame))
         except NothingFoundError:
+            if self.maker.may_sketch:  # something small may show between the glimpses
+                exact = replace(self, maker=replace(self.maker, may_sketch=False))
+                return (yield from exact.reading(by_frame))
             if not {*by_frame} - {"", BACKGROUND, SUBJECT}:
                 raise
         # The parts were chosen by rough glimpses, and the frames themselves show none of them.
@@ -97,9 +102,10 @@ class RegionSource:
         if (request.paths or self.array is not None) and takes_outlines(maker.recipe):
             is_object = is_thing(masks.bounds, clip.frame_size[1])
         chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
+        is_sketch = maker.sketches(request, by_frame)
         return Region(
             masks,
-            masks.bounds,
+            _by_shot(masks.bounds, clip.reader.read(FLOW_SIDE)) if is_sketch else masks.bounds,
             clip.frame_size,
             chosen,
             is_object,
@@ -109,7 +115,17 @@ class RegionSource:
             by_frame,
             made.has_slivers,
             made.each_kept,
+            is_sketch,
         )
+
+
+def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]:
+    """Give all frames of a shot the box around all its rough masks. Those cannot tell in which frame a part is first seen."""
+    united: list[Box | None] = []
+    for shot in footage.camera.shots:
+        own = {*filter(None, bounds[shot.first : shot.first + len(shot)])}
+        united += [reduce(Box.union, own) if own else None] * len(shot)
+    return united
 
 
 def suited_regions(
@@ -166,7 +182,8 @@ def regions_for(
         staging = look and SUBJECT not in regions and stager(framing, look, recipe, region)
         has_place = staging and (staging.part or staging.mode != "surface")
         is_suited = region != BACKGROUND or has_place
-        ranks.append(0 if shot.is_card and not _has_figure(region) else 2 if is_suited else 1)
+        rank = 0 if shot.is_card and not _has_figure(region) else 2 if is_suited else 1
+        ranks.append(rank if shot.is_edited.any() else -1)
     is_unsuited = look is None and not kept and not any(map(_has_figure, regions))
     if is_unsuited and all(_shows_lone_thing(shot, reader) for shot in shots):
         return SuitedRegions((SUBJECT,) * sum(map(len, shots)))

@@ -22,6 +22,7 @@ from soundini.config.presets import PIPELINE, differing, load_preset, preset_nam
 from soundini.config.stored import FORMAT, completed
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
+from soundini.editing.inputs import Reading
 from soundini.editing.models import weight_hashes
 from soundini.errors import ConfigError, MediaError, Message, on_failure
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
@@ -32,7 +33,7 @@ from soundini.jobs.moved import Moves
 from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.legacy.hearing.releases import hear_as
-from soundini.legacy.staging import framed_as
+from soundini.legacy.staging import framed_as, reads_whole
 from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
@@ -325,7 +326,10 @@ class Job:
             heard = hear_as(__version__ if all(decided) else self._release, pack)
             return framed_as(self._release, heard)
 
-        edit = yield from preparing_edit(request, pack, adapt=adapt, decided=decided)
+        reading = Reading(is_whole=reads_whole(self._release))
+        edit = yield from preparing_edit(
+            request, pack, reading=reading, adapt=adapt, decided=decided
+        )
         with on_failure(edit.close):
             weights = weight_hashes(edit.pack, *edit.request.recipes)
             notes = [*moves.notes, *edit.notes]

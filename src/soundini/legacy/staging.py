@@ -18,8 +18,16 @@ from soundini.soundtrack.dynamics import LASTING
 
 
 def framed_as(release: str, pack: Pack) -> Pack:
-    is_earlier = release.startswith(tuple(f"0.{n}." for n in range(32)))
-    return replace(pack, is_for_unstaged_job=True) if is_earlier else pack
+    return replace(pack, is_for_unstaged_job=True) if _is_before(release, 32) else pack
+
+
+def reads_whole(release: str) -> bool:
+    """Return whether the jobs of a release were framed by all their frames, and sampled within exact masks."""
+    return _is_before(release, 33)
+
+
+def _is_before(release: str, minor: int) -> bool:
+    return release.startswith(tuple(f"0.{n}." for n in range(minor)))
 
 
 def stage_as_before(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Staging:

@@ -72,7 +72,7 @@ class ClipToMask:
         """Read the shots, and let SAM outline their ground if the mattes are fine."""
         yield from self.reading()
         if recipe.mattes == "fine" and not self.is_rough:
-            yield from outline_ground(self.reader, recipe.compute.device)
+            outline_ground(self.reader, recipe.compute.device)
         return self.reader.read(FLOW_SIDE)
 
     def reaching(self, marks: Sequence[Point]) -> Generator[MaskMade, None, ClipToMask]:

@@ -196,7 +196,8 @@ def _outside(mark: Mark, footage: Footage, rows: range) -> MaskError:
 def _losses(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
     """Say when the object is missing. A correction is only meant for the shots in which it is marked."""
     footage = objects.footage
-    meant = [row for row in rows if option == "object" or objects.shots[footage.shot_of(row)]]
+    edited = np.intersect1d(rows, np.flatnonzero(footage.is_edited)).tolist()
+    meant = [row for row in edited if option == "object" or objects.shots[footage.shot_of(row)]]
     unseen = np.setdiff1d(meant[:1] if footage.is_still else meant, objects.rows(Followed.seen))
     missing = runs(np.isin(np.arange(rows.stop), unseen))
     spans = [(float(footage.times[first]), float(footage.times[stop])) for first, stop in missing]

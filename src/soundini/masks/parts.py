@@ -126,6 +126,10 @@ def _up_to_figures(layers: Layers, names: list[str]) -> np.ndarray:
     return extended * np.maximum(1 - 3 * layers.of(*others), 0)
 
 
+def mask_of_parts(names: str, seen: Seen, *, tight: bool = True) -> np.ndarray:
+    return seen.in_frame(_mask_of(seen.layers(), names_in(names), tight=tight))
+
+
 def masks_of_parts(
     names: str,
     frames: Iterable[np.ndarray],
@@ -154,19 +158,22 @@ def masks_of_parts(
 def named_masks(
     names: str, frames: Iterable[Seen], *, tight: bool = True, by_frame: Sequence[str] = ()
 ) -> Iterator[np.ndarray]:
-    """Yield the mask of some parts in frames that have their mattes. For the arguments, see :func:`masks_of_parts`."""
+    """Yield the mask of some parts in each frame, or an empty one without mattes. See :func:`masks_of_parts`."""
     wanted = known_names(names)
     shown = False
     found = np.zeros(len(PARTS))
-    done = 0
-    for seen in frames:
-        own = names_in(by_frame[done] or names) if by_frame else wanted
-        layers = seen.layers()
-        mask = _mask_of(layers, own, tight=tight)
-        shown = shown or bool((mask > 0.5).any())
-        found += (layers.shares > 0.5).mean((1, 2))
-        done += 1
-        yield seen.in_frame(mask)
+    done, before, mask = 0, None, np.empty(0)
+    for row, seen in enumerate(frames):
+        if seen.mattes is None:
+            if before is None or before.mattes is not None:
+                mask = np.zeros(seen.picture.shape[:2], np.float32)
+        elif seen is not before:
+            mask = mask_of_parts((by_frame and by_frame[row]) or names, seen, tight=tight)
+            shown = shown or bool((mask > 0.5).any())
+            found += (seen.mattes.parts > 0.5).mean((1, 2))
+            done += 1
+        before = seen
+        yield mask
     if not shown:
         largest = [PARTS[i] for i in np.argsort(-found) if found[i] > _LEAST_NAMED * done]
         others = [part for part in largest if part in _NAMEABLE and part not in wanted]

@@ -16,11 +16,20 @@ from soundini.events import MaskMade
 from soundini.masks.clip import ClipToMask, NothingFoundError
 from soundini.masks.given import GivenMasks, Making, shapes_in
 from soundini.masks.objects import following_marks, parse_marks
-from soundini.masks.parts import has_alpha, known_names, named_masks, other_parts, shows_ground
+from soundini.masks.parts import (
+    has_alpha,
+    known_names,
+    named_masks,
+    names_in,
+    other_parts,
+    shows_ground,
+)
 from soundini.masks.shapes import dilate, feather, shape_mask
 from soundini.masks.spool import MaskSpool
 from soundini.request.edit import MaskRequest
-from soundini.scene.footage import seen_along
+from soundini.scene.footage import seen_along, seen_roughly
+from soundini.scene.parts import FOREGROUND
+from soundini.scene.tracking import FLOW_SIDE
 
 WEAK_MASK = 0.5
 """A mask that is nowhere brighter than this gives a warning."""
@@ -86,6 +95,7 @@ class MaskMaker:
         notes: a list to which assumptions and doubts are added, one line each.
         resolved: the mattes of corrections, which the sounds of an edit share.
         outlines: whether the edge of a chosen ground will show, so that SAM has to outline it.
+        may_sketch: whether rough masks of the scenery will do, because each frame gets its own as it is edited.
     """
 
     clip: ClipToMask
@@ -93,6 +103,7 @@ class MaskMaker:
     notes: list[Message]
     resolved: dict[object, MaskSpool] = field(default_factory=dict)
     outlines: bool = True
+    may_sketch: bool = False
 
     def check(self, request: MaskRequest) -> None:
         """Refuse names, marks and shapes that cannot be read. That needs no frame and no model."""
@@ -127,7 +138,8 @@ class MaskMaker:
             raise MaskError("give either a mask or a region, not both")
         masks = yield from self._region(request, by_frame, array)
         if by_frame:
-            masks = (m if name else 0 * m for name, m in zip(by_frame, masks, strict=True))
+            nothing = np.zeros(self.clip.frame_size, np.float32)
+            masks = (m if name else nothing for name, m in zip(by_frame, masks, strict=True))
         own, region = [], self.recipe.region
         if inherited and request.has_region and not by_frame:
             own.append((yield from self.spooling(masks)))
@@ -147,6 +159,17 @@ class MaskMaker:
         if request.object or has_alpha(request.region or ""):
             return ClipMasks(map(_without_kept, masks, kept), kept, added, each_kept=each)
         return ClipMasks(masks, kept, added, has_slivers=True, each_kept=each)
+
+    def sketches(self, request: MaskRequest, by_frame: Sequence[str]) -> bool:
+        """Return whether :meth:`making` gives rough masks. That takes parts of the scenery whose edges nothing changes."""
+        edge, names = edge_settings(request, self.recipe.region), request.region or ""
+        if not (self.may_sketch and names) or self.clip.reader.read(FLOW_SIDE).is_still:
+            return False
+        has_figures = not {*FOREGROUND}.isdisjoint(names_in(",".join({names, *by_frame})))
+        is_cut = has_alpha(names) and any(MaskRequest.of_correction(x).object for x in request.keep)
+        return not (
+            has_figures or is_cut or request.add or edge.invert or edge.dilate or edge.feather
+        )
 
     def spooling(self, masks: Iterable[np.ndarray]) -> Spooling:
         spool = MaskSpool()
@@ -238,7 +261,10 @@ class MaskMaker:
             is_shown = self.outlines or not by_frame
             if is_shown and any(map(shows_ground, {request.region or "", *by_frame})):
                 footage = yield from clip.outlining(self.recipe)
-            seen = seen_along(footage.mattes, clip.pictures(), footage.slates())
+            if option == "object" and self.sketches(request, by_frame):
+                seen = seen_roughly(footage)
+            else:
+                seen = seen_along(footage.mattes, clip.pictures(), footage.slates())
             masks = named_masks(request.region or "", seen, by_frame=by_frame)
         if not footage.is_still:
             return masks

@@ -10,8 +10,10 @@ import numpy as np
 from soundini.base.boxes import Box
 from soundini.base.indexed import Indexed, Picked
 from soundini.base.resize import shrink
+from soundini.masks.parts import mask_of_parts
 from soundini.masks.requested import KeptMatte, up_to_kept
 from soundini.masks.spool import MaskSpool
+from soundini.scene.footage import Seen
 
 
 @dataclass(frozen=True, eq=False)
@@ -30,6 +32,7 @@ class Region:
         suited: those of ``chosen`` that each frame has.
         has_slivers: see :class:`~soundini.masks.requested.ClipMasks`.
         each_kept: likewise. These always have all frames of the footage.
+        is_sketch: whether the masks are rough, and only serve to plan. A frame with mattes then gets its own.
     """
 
     masks: Indexed[np.ndarray]
@@ -43,6 +46,7 @@ class Region:
     suited: Sequence[str] = ()
     has_slivers: bool = False
     each_kept: Sequence[KeptMatte] = ()
+    is_sketch: bool = False
 
     @classmethod
     def of_whole_frames(cls, count: int) -> Region:
@@ -67,9 +71,12 @@ class Region:
             suited=suited,
         )
 
-    def of_frame(self, row: int) -> tuple[np.ndarray, np.ndarray | None]:
-        """Return the mask of a frame, and what is kept in it."""
+    def of_frame(self, row: int, seen: Seen) -> tuple[np.ndarray, np.ndarray, np.ndarray | None]:
+        """Return the mask of a frame, the same as it is without what is kept, and what is kept."""
         height, width = self.frame_size
         kept = None if self.kept is None else shrink(self.kept[row], (width, height))
-        mask = self.masks[row]
-        return up_to_kept(mask, kept) if kept is not None and self.has_slivers else mask, kept
+        if self.is_sketch and seen.mattes and self.bounds[row]:
+            own = mask_of_parts(self.suited[row] if self.suited else self.named, seen)
+        else:
+            own = self.masks[row]
+        return up_to_kept(own, kept) if kept is not None and self.has_slivers else own, own, kept

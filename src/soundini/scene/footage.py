@@ -58,7 +58,26 @@ class Footage:
         numbers = iter(self.frames)
         for index, shot in enumerate(self.camera.shots):
             for frame, is_hidden in enumerate(shot.is_hidden.tolist()):
-                yield Slate(next(numbers), index, shot.stage(frame), is_hidden)
+                is_wanted = bool(shot.is_edited[frame])
+                yield Slate(next(numbers), index, shot.stage(frame), is_hidden, is_wanted)
+
+    @property
+    def is_edited(self) -> np.ndarray:
+        return np.concatenate([shot.is_edited for shot in self.camera.shots])
+
+    def only_where(self, is_edited: np.ndarray) -> Footage:
+        """Return the footage of an edit of some frames. Its shots are framed, surveyed and followed only in those."""
+        if self.is_still or is_edited.all() or not is_edited.any():
+            return self
+        shots = self.camera.shots
+        return self._with([x.only_where(is_edited[x.first : x.first + len(x)]) for x in shots])
+
+    def in_pieces(self) -> Footage:
+        """Return the footage with a cut wherever an edit begins or ends."""
+        return self._with([piece for shot in self.camera.shots for piece in shot.pieces()])
+
+    def _with(self, shots: list[ShotFootage]) -> Footage:
+        return replace(self, camera=CameraPath.of(shots, self.camera.pixel_aspect))
 
 
 def moments_of(
@@ -261,6 +280,18 @@ def seen_along(
             yield from _steadied(_through_fades(_parsed(source, own, trackers[shot])))
         else:
             yield from (Seen(picture, None, slate.stage) for slate, picture in own)
+
+
+def seen_roughly(footage: Footage) -> Iterator[Seen]:
+    """Yield for each frame the nearest of the small copies by which its shot is framed, with rough mattes. No frame is read."""
+    for shot in footage.camera.shots:
+        views, seen = np.array(shot.views), {}
+        for frame in range(len(shot)):
+            view = int(views[np.abs(views - frame).argmin()])
+            if view not in seen:
+                mattes = Mattes(footage.mattes.parts(shot.picture(view)))
+                seen = {view: Seen(shot.copy(view), mattes, shot.stage(view))}
+            yield seen[view]
 
 
 def _run_of(frame: tuple[int, tuple[Slate, np.ndarray]]) -> tuple[int, bool, int]:

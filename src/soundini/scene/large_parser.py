@@ -185,11 +185,6 @@ def _between_things(table: np.ndarray, things: np.ndarray) -> np.ndarray:
     return near * closed * smoothstep(blur(table, 0.03 * len(table)), 0.03, 0.15)
 
 
-def unload_network() -> None:
-    """Free the memory of DINOv2 until it is needed again."""
-    _load_network.cache_clear()
-
-
 def _network(weights: Path) -> LargeNetwork:
     status = weights.stat()
     return _load_network(weights, (status.st_size, status.st_mtime_ns))

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import pairwise
 from typing import Any
 
 import cv2
 import numpy as np
 
+from soundini.base.runs import runs
 from soundini.scene.matching import Match, Motion
 from soundini.scene.picture import (
     BLANK,
@@ -60,6 +62,7 @@ class ShotFootage:
         marks: a number for each frame that differs between clips, and not between the sizes at which one is read.
         copies: small copies of frames that show the scene, as JPEG.
         is_level: whether the camera's roll is taken back.
+        idle: the runs of its frames that no sound edits. Nothing is looked for in them.
     """
 
     first: int
@@ -72,6 +75,7 @@ class ShotFootage:
     marks: np.ndarray
     copies: Mapping[int, np.ndarray]
     is_level: bool = False
+    idle: Sequence[range] = ()
 
     def __len__(self) -> int:
         return len(self.fades)
@@ -80,6 +84,39 @@ class ShotFootage:
     def level(self) -> ShotFootage:
         """The same shot on a stage that stays level."""
         return replace(self, is_level=True)
+
+    @cached_property
+    def is_edited(self) -> np.ndarray:
+        """Whether a sound may edit each frame."""
+        return ~np.isin(range(len(self)), [frame for run in self.idle for frame in run])
+
+    def only_where(self, is_edited: np.ndarray) -> ShotFootage:
+        """Return the shot as some of its frames show it. Each run of them is extended to hold a copy."""
+        is_edited, frames = is_edited.copy(), np.array([*self.copies])
+        for first, stop in runs(is_edited):
+            nearest = frames[np.abs(frames - (first + stop - 1) / 2).argmin()]
+            is_edited[min(first, nearest) : max(stop, nearest + 1)] = True
+        copies = {
+            n: self.copies[n] for n in frames[is_edited[frames]].tolist() or [*self.copies][:1]
+        }
+        return replace(self, copies=copies, idle=[range(*run) for run in runs(~is_edited)])
+
+    def pieces(self) -> list[ShotFootage]:
+        """Cut the shot wherever an edit begins or ends."""
+        ends = {0, len(self), *(end for run in self.idle for end in (run.start, run.stop))}
+        return [self._piece(*span) for span in pairwise(sorted(ends))] if self.idle else [self]
+
+    def _piece(self, first: int, stop: int) -> ShotFootage:
+        return replace(
+            self,
+            first=self.first + first,
+            matches=self.matches[first : stop - 1],
+            fades=self.fades[first:stop],
+            is_hidden=self.is_hidden[first:stop],
+            marks=self.marks[first:stop],
+            copies={n - first: copy for n, copy in self.copies.items() if first <= n < stop},
+            idle=[] if self.is_edited[first] else [range(stop - first)],
+        )
 
     @property
     def aspect(self) -> float:

@@ -9,9 +9,14 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.soundtrack.align import UNSEEN, AlignedSound
 from soundini.soundtrack.dynamics import LINGERS, held_strength
 from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.passages import SMOKE, Passage, passages
+from soundini.soundtrack.passages import SMOKE, Passage, passages, times_of
 from soundini.soundtrack.strikes import FAINT, least_strength
-from soundini.soundtrack.timeline import Span
+from soundini.soundtrack.timeline import Span, presence
+
+
+def beside_speech(track: SoundTrack) -> np.ndarray:
+    """Return 0 for each frame of speech or silence, and 1 for other sounds. These begin at once, and fade at their end."""
+    return presence(times_of(track, lambda each: each.effect != NO_EFFECT), track.aligned.times, 0)
 
 
 def without_lingering(driver: AlignedSound, track: SoundTrack) -> AlignedSound:

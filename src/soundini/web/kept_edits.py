@@ -167,7 +167,7 @@ class KeptEdits:
             if is_draft:
                 footage = still_footage(reader, key, matte_source(request.models))
         request = request.with_recipes([each.replace(**self._settings) for each in request.recipes])
-        reading = Reading(side=self._side, known={key: footage} if footage else {})
+        reading = Reading(side=self._side, known={key: footage} if footage else {}, is_whole=True)
         edit = finish(preparing_edit(request, pack, reading=reading))
         if footage is None:
             self.add_footage(key, edit.passes[0].footage)

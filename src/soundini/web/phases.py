@@ -41,7 +41,7 @@ class Phases:
 
     def take(self, event: object) -> None:
         match event:
-            case MaskMade(frames, total, is_following):
+            case MaskMade(frames, total, is_following) if self.name != "editing":
                 name = "following" if is_following else "masks" if frames else "reading"
                 if name != self.name or frames < self._frames:
                     self._begin(name)

@@ -62,6 +62,14 @@ class SceneSampler(Sampler):
         return self.is_outlined or any(are_read)
 
     @property
+    def is_in_window(self) -> np.ndarray:
+        """Whether each frame lies in a window that is edited."""
+        is_inside = np.zeros(len(self.cues), bool)
+        for window in (each.window for each in self.plan if each.kind != "copy"):
+            is_inside[window.start : window.stop] = True
+        return is_inside
+
+    @property
     def imitated(self) -> list[Effect]:
         """The effects at whose sites, and with whose hits, it shows what it samples."""
         treatments = treatments_of(self.dynamics.look)[

@@ -14,13 +14,13 @@ from soundini.base.generators import map_events
 from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import fit_within, shrink
 from soundini.base.threads import one_ahead
-from soundini.errors import MaskError
 from soundini.events import MaskMade
 from soundini.scene.figures import FIGURE_SHARE, THING, Figure, FigureTracker, lowest_row
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.framing import Framing
 from soundini.scene.ground import CERTAIN, GROUND, colour_evidence
 from soundini.scene.mattes import Mattes, MatteSource
+from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import (
     READ_SIDE,
     Followed,
@@ -28,6 +28,7 @@ from soundini.scene.objects.following import (
     follow,
     load_network,
 )
+from soundini.scene.objects.pending import PendingObject, following_ahead
 from soundini.scene.objects.prompts import Prompt, standing_things, subjects
 from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
@@ -68,37 +69,13 @@ class FollowedObjects:
     footage: Footage
     shots: Mapping[ShotFootage, Sequence[Followed]]
 
-    def mattes(self, row: int, picture: np.ndarray) -> list[np.ndarray]:
-        """Return the matte of each object of a frame's shot, at the size of its picture."""
-        shot = self.footage.shot_of(row)
-        frame = 0 if self.footage.is_still else row - shot.first
-        return [each.matte(frame, picture) for each in self.shots[shot]]
-
     def masks(self, pictures: Iterable[np.ndarray], first: int = 0) -> Iterator[np.ndarray]:
-        """Yield the matte of the one object in each frame, from some row on."""
+        """Yield the matte of the one object in each frame, from some row on. It is empty where nothing is edited."""
         for row, picture in enumerate(pictures, first):
-            yield next(iter(self.mattes(row, picture)), np.zeros(picture.shape[:2], np.float32))
-
-    def lifts(self, shot: ShotFootage) -> np.ndarray:
-        """Return how high each object is in the air in each frame of a shot, in picture heights: ``[T, objects]``.
-
-        A figure is on the ground where its lowest row is not above those of the moments both before and after.
-        """
-        lifts = np.zeros((len(shot), len(self.shots[shot])), np.float32)
-        if self.footage.is_still:
-            return lifts
-        times, (_, top, _, bottom) = self.footage.times, shot.edges
-        rate = len(shot) / float(times[shot.first + len(shot)] - times[shot.first])
-        window = np.ones((round(LONGEST_JUMP * rate) | 1, 1), np.uint8)
-        for each, lift in zip(self.shots[shot], lifts.T, strict=True):
-            masks = ((n, each.logits(n) > 0) for n in range(len(shot)))
-            if feet := {n: lowest_row(mask) / (bottom - top) for n, mask in masks if mask.any()}:
-                rows = ([*feet.values()] - shot.moved[[*feet], 1]).astype(np.float32)[:, None]
-                # Beyond the ends of the shot, it is taken to stay where it is.
-                padded = np.pad(rows, ((len(window),) * 2, (0, 0)), "edge")
-                dips = cv2.morphologyEx(padded, cv2.MORPH_BLACKHAT, window)
-                lift[[*feet]] = dips[len(window) : -len(window), 0]
-        return lifts
+            shot = self.footage.shot_of(row)
+            frame = 0 if self.footage.is_still else row - shot.first
+            own = self.shots[shot] if shot.is_edited[frame] else ()
+            yield own[0].matte(frame, picture) if own else np.zeros(picture.shape[:2], np.float32)
 
     def rows(self, frames_of: Callable[[Followed], Iterable[int]]) -> list[int]:
         """Return the rows of some frames of each object."""
@@ -106,25 +83,28 @@ class FollowedObjects:
         return [shot.first + n for shot, own in shots for each in own for n in frames_of(each)]
 
 
-def subjects_of(shot: ShotFootage, mattes: MatteSource, most: int = 1) -> list[Prompt]:
-    """Return prompts for the main subjects of a shot, the best first."""
-    return _in_frames(shot, subjects(_glimpses(shot), mattes.parts, most))
+def subjects_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
+    """Return a prompt for the main subject of a shot, if it has one."""
+    return _in_frames(shot, subjects(_glimpses(shot), mattes.parts))
+
+
+def figures_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
+    """Return a prompt for each of the main figures of a shot, in an early frame."""
+    found = subjects(_glimpses(shot), mattes.parts, MAIN_FIGURES, is_early=True)
+    return _in_frames(shot, [prompt for prompt in found if not prompt.is_box])
 
 
 def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
     """Return prompts for each of the largest things that stand on the ground of a shot."""
-    frame, picture = [*(glimpses := _glimpses(shot)).items()][len(glimpses) // 2]
+    frame, picture = [*(glimpses := _glimpses(shot)).items()][len(glimpses) // 4]
     return [_in_frames(shot, x) for x in standing_things(frame, mattes.parts(picture), MAIN_THINGS)]
 
 
 def frame_of_ground(shot: ShotFootage, mattes: MatteSource) -> int | None:
-    """Choose the frame in which the ground of a shot is named, if it has any. That of its subjects is encoded already."""
+    """Choose an early frame in which the ground of a shot is named, if it has any."""
     seen = {n: total_share(mattes.parts(x), *GROUND).mean() for n, x in _glimpses(shot).items()}
-    best = max(seen, key=seen.__getitem__)
-    shared = next((prompt.frame for prompt in subjects_of(shot, mattes)), best)
-    if seen[best] < LEAST_GROUND:
-        return None
-    return shared if 2 * seen[shared] > seen[best] else best
+    most = max(seen.values())
+    return next(n for n in seen if 2 * seen[n] > most) if most >= LEAST_GROUND else None
 
 
 def _glimpses(shot: ShotFootage) -> dict[int, np.ndarray]:
@@ -146,45 +126,51 @@ def following(
     prompts: Mapping[ShotFootage, Sequence[Sequence[Prompt]]],
     network: ObjectNetwork | None,
     *,
-    is_optional: bool = False,
     begun: Begun = lambda *_: None,
-    grounds: Mapping[ShotFootage, np.ndarray] | None = None,
 ) -> Generator[MaskMade, None, FollowedObjects]:
-    """Follow objects through their shots, each by its own prompts.
-
-    Args:
-        is_optional: whether nobody asked for them. They are then followed more quickly, and left out if they are not found.
-        grounds: for each shot, the ``ground`` of :func:`follow`.
-    """
+    """Follow objects through their shots, each by its own prompts, as far as frames are edited."""
     footage = reader.read(READ_SIDE)
-    lengths = {shot: 1 if footage.is_still else len(shot) for shot in prompts}
-    total = sum(lengths[shot] * len(objects) for shot, objects in prompts.items())
+    total = sum(len(_rows_of(shot, footage)) * len(objects) for shot, objects in prompts.items())
     progress = partial(MaskMade, total=total, is_following=True)
     done = 0
     found: dict[ShotFootage, list[Followed]] = {shot: [] for shot in prompts}
     for shot, objects in prompts.items():
-        rows = range(shot.first, shot.first + lengths[shot])
+        rows, edited = _rows_of(shot, footage), np.flatnonzero(shot.is_edited)
         pictures = partial(reader.scenes, READ_SIDE, rows)
-        for own in objects:
+        for own in objects if len(edited) else ():
             own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
-            parser, ground = footage.mattes.parser, grounds[shot] if grounds else None
-            work = follow(
-                pictures, own, parser, network, partial(begun, rows), ground, is_quick=is_optional
+            needed = range(edited[0], edited[-1] + 1) if shot.idle else None
+            parser = footage.mattes.parser
+            work = follow(pictures, own, parser, network, partial(begun, rows), needed=needed)
+            found[shot].append(
+                (yield from map_events(work, lambda n, done=done: progress(done + n)))
             )
-            events = map_events(work, lambda n, done=done: progress(done + n))
-            try:
-                found[shot].append((yield from events))
-            except MaskError:
-                if not is_optional:
-                    raise
             done += len(rows)
     return FollowedObjects(footage, found)
 
 
-def follow_figures(
-    reader: FootageReader, device: str, *, with_things: bool = False
-) -> Generator[MaskMade, None, None]:
-    """Give the footage of a reader exact mattes of the main figures of each shot, if the network is installed.
+def _rows_of(shot: ShotFootage, footage: Footage) -> range:
+    return range(shot.first, shot.first + (1 if footage.is_still else len(shot)))
+
+
+def follow_later(
+    reader: FootageReader,
+    shot: ShotFootage,
+    prompts: Sequence[Prompt],
+    network: ObjectNetwork,
+    ground: np.ndarray | None = None,
+) -> PendingObject:
+    """Prepare to follow an object quickly. For ``ground``, see :func:`follow`."""
+    footage = reader.read(READ_SIDE)
+    rows = _rows_of(shot, footage)
+    pictures, parser = partial(reader.scenes, READ_SIDE, rows), footage.mattes.parser
+    prompts = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in prompts]
+    work = partial(follow, pictures, prompts, parser, network, ground=ground, is_quick=True)
+    return PendingObject(work, network, len(rows))
+
+
+def follow_figures(reader: FootageReader, device: str, *, with_things: bool = False) -> None:
+    """Give the footage of a reader exact mattes of its main figures, if the network is installed. They are found when needed.
 
     Args:
         with_things: whether the largest things that stand on the ground get them too, so that they can hide a fire.
@@ -192,25 +178,41 @@ def follow_figures(
     if (network := load_network(device)) is None:
         return
     footage = reader.read(READ_SIDE)
-    shots = footage.camera.shots
-    prompts = {
-        shot: [[p] for p in subjects_of(shot, footage.mattes, MAIN_FIGURES) if not p.is_box]
-        for shot in shots
-    }
-    objects = yield from following(reader, prompts, network, is_optional=True)
-    has_site = {x: with_things and not footage.mattes.framing(x).is_portrait for x in shots}
-    prompts = {x: things_of(x, footage.mattes) if has_site[x] else [] for x in shots}
-    things = yield from following(reader, prompts, network, is_optional=True)
-    reader.footage = replace(footage, mattes=FollowedMattes(footage.mattes, objects, things))
+    mattes, pieces = footage.mattes, footage.in_pieces()
+
+    @cache
+    def cast_of(shot: ShotFootage) -> _Cast:
+        if shot.idle:
+            return _Cast()
+        is_portrait = mattes.framing(footage.shot_of(shot.first)).is_portrait
+        things = things_of(shot, mattes) if with_things and not is_portrait else []
+        figures = [[prompt] for prompt in figures_of(shot, mattes)]
+        found = ([follow_later(reader, shot, x, network) for x in own] for own in (figures, things))
+        return _Cast(*found, is_portrait=is_portrait)
+
+    reader.footage = replace(footage, mattes=FollowedMattes(mattes, pieces, cast_of))
+
+
+@dataclass(frozen=True)
+class _Cast:
+    """What is followed in a shot."""
+
+    figures: Sequence[PendingObject] = ()
+    things: Sequence[PendingObject] = ()
+    is_portrait: bool = False
 
 
 @dataclass(frozen=True, eq=False)
 class FollowedMattes:
-    """A :class:`~soundini.scene.mattes.MatteSource` whose main figures are followed objects. Another finds all the rest."""
+    """A :class:`~soundini.scene.mattes.MatteSource` whose main figures are followed objects. Another finds all the rest.
+
+    Args:
+        footage: in pieces, each of which has its own figures.
+    """
 
     others: MatteSource
-    objects: FollowedObjects
-    things: FollowedObjects
+    footage: Footage
+    cast_of: Callable[[ShotFootage], _Cast]
 
     @property
     def parser(self) -> Parser:
@@ -225,26 +227,27 @@ class FollowedMattes:
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
-        footage = self.objects.footage
-        lifts = cache(self.objects.lifts)
+        footage, start = self.footage, first - self.footage.frames.start
         waiting: list[np.ndarray] = []
         passed = (waiting.append(picture) or picture for picture in pictures)
-        rows = count(first - footage.frames.start)
+        rows = count(start)
         found = ((next(rows), each, waiting.pop(0)) for each in self.others.follow(passed, first))
+        lifts = cache(partial(Lifts, footage))
 
         def fit(row: int, parsed: Mattes, picture: np.ndarray) -> Callable[[], Mattes]:
             shot = footage.shot_of(row)
-            stage, picture = shot.stage(row - shot.first), fit_within(picture, READ_SIDE)
+            stage, cast = shot.stage(row - shot.first), self.cast_of(shot)
+            frame = 0 if footage.is_still else row - shot.first
+            picture = fit_within(picture, READ_SIDE)
             alphas, things = (
-                [stage.inside(each) for each in followed.mattes(row, stage.with_bars(picture))]
-                for followed in (self.objects, self.things)
+                [stage.inside(fitted_matte(x.logits(frame), stage.with_bars(picture))) for x in own]
+                for own in (cast.figures, cast.things)
             )
             gaps = _find_gaps(parsed.parts, alphas, picture)
-            is_portrait = self.framing(shot).is_portrait
+            in_air = {n: lifts(shot, x.logits).at(frame) for n, x in enumerate(cast.figures, 1)}
 
             def finish() -> Mattes:
-                mattes = _with_exact(parsed.parts, alphas, tracker, is_portrait, gaps)
-                in_air = dict(enumerate(lifts(shot)[row - shot.first].tolist(), 1))
+                mattes = _with_exact(parsed.parts, alphas, tracker, cast.is_portrait, gaps)
                 figures = [
                     replace(x, foot=x.foot + in_air.get(-x.id, 0)) for x in mattes.figures or ()
                 ]
@@ -253,7 +256,42 @@ class FollowedMattes:
 
             return finish
 
-        return (finish() for finish in one_ahead(fit, found))
+        cast = self.cast_of(shot := footage.shot_of(start))
+        with following_ahead([*cast.figures, *cast.things], start - shot.first):
+            yield from (finish() for finish in one_ahead(fit, found))
+
+
+class Lifts:
+    """Tells how high a figure is in the air, in picture heights.
+
+    It is on the ground where its lowest row is not above those of the moments both before and after.
+    """
+
+    def __init__(
+        self, footage: Footage, shot: ShotFootage, logits: Callable[[int], np.ndarray]
+    ) -> None:
+        self._shot, self._logits = shot, logits
+        self._frames = len(_rows_of(shot, footage))
+        seconds = float(footage.times[shot.first + len(shot)] - footage.times[shot.first])
+        self._jump = round(LONGEST_JUMP * len(shot) / seconds) | 1
+        self._feet: dict[int, float | None] = {}
+
+    def at(self, frame: int) -> float:
+        near = range(max(0, frame + 1 - self._jump), min(self._frames, frame + self._jump))
+        feet = {n: foot for n in near if (foot := self._foot(n)) is not None}
+        if frame not in feet:
+            return 0.0
+        # Beyond the ends of the shot, it is taken to stay where it is.
+        rows = np.pad(np.array([*feet.values()], np.float32), self._jump, "edge")[:, None]
+        dips = cv2.morphologyEx(rows, cv2.MORPH_BLACKHAT, np.ones((self._jump, 1), np.uint8))
+        return float(dips[self._jump + [*feet].index(frame), 0])
+
+    def _foot(self, frame: int) -> float | None:
+        if frame not in self._feet:
+            mask, (_, top, _, bottom) = self._logits(frame) > 0, self._shot.edges
+            moved = float(self._shot.moved[frame, 1])
+            self._feet[frame] = lowest_row(mask) / (bottom - top) - moved if mask.any() else None
+        return self._feet[frame]
 
 
 def _as_things(alphas: Sequence[np.ndarray], parts: np.ndarray, first_id: int) -> Iterator[Figure]:

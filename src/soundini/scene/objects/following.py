@@ -31,6 +31,7 @@ from soundini.scene import store
 from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
+from soundini.scene.objects.ground_carrying import Leap
 from soundini.scene.objects.ground_seeking import GroundSeeker
 from soundini.scene.objects.logits import (
     AGREED,
@@ -45,6 +46,7 @@ from soundini.scene.objects.logits import (
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
 from soundini.scene.parser import Parser
+from soundini.scene.parts import FOREGROUND, total_share
 from soundini.scene.propagation import Carried, Guesses, carry, propagate
 from soundini.scene.tracking import Reel
 
@@ -56,10 +58,10 @@ READ_SIDE = 960
 FOLLOWING_SECONDS = 0.5
 """Usual processor time in which the network follows an object through a frame."""
 
-_METHOD = 9
+_METHOD = 10
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
-"""Frames from one keyframe to the next: usually, and for the ground or while the flow agrees with the seeker."""
+"""Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
 _AGREEMENT = 0.85
 """Overlap of the masks that the flow carries from two keyframes to their middle, from which that needs no seeker."""
 _RECENT = 2
@@ -78,6 +80,10 @@ _TRAIL_STEP = 16
 """Of the keyframes within so many frames, the trail of the last stays on disk."""
 _LEVELS = 255 / (2 * SURE)
 """Stored levels for each unit of a logit."""
+
+
+class NoObjectError(MaskError):
+    """The prompts are on nothing that can be followed."""
 
 
 @dataclass(frozen=True)
@@ -152,6 +158,9 @@ class Followed:
             "the stored mattes of an object were deleted or damaged; run the edit again"
         )
 
+    def has(self, frame: int) -> bool:
+        return _file(self.folder, frame).is_file()
+
     def jumps(self) -> list[int]:
         """Return the frames in which the matte may have jumped to a look-alike."""
         return sorted(int(file.stem) for file in self.folder.glob("[0-9]" * 6 + ".jump"))
@@ -173,6 +182,7 @@ def follow(
     ground: np.ndarray | None = None,
     *,
     is_quick: bool = False,
+    needed: range | None = None,
 ) -> Generator[int, None, Followed]:
     """Follow an object forwards and backwards from the first prompt that adds, and yield the number of frames done.
 
@@ -186,6 +196,7 @@ def follow(
         begun: gets the mattes while they are still being stored.
         ground: the parser's share of it in the frame of the prompt, if the network is to follow all of the ground.
         is_quick: see :class:`NetworkSeeker`.
+        needed: the frames beyond which it may stop, if not all. Their mattes are the same either way.
     """
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
@@ -209,15 +220,16 @@ def follow(
     if not folder.exists() and (corrected := prompts[-1].frame) != start:
         _take_over(uncorrected, folder, start, corrected)
     begun(followed)
-    if not (folder / "done").is_file():
+    yield 0
+    if not ((folder / "done").is_file() or (needed and all(map(followed.has, needed)))):
         with tempfile.TemporaryFile() as file:
-            seeker = (
-                GroundSeeker(network.sam, ground)
+            reel = Reel(file, ".jpg")
+            follower = (
+                _GroundFollower(reel, prompts, GroundSeeker(network.sam, ground), folder, parse)
                 if ground is not None and network
-                else seeker_of(network, parse, is_quick=is_quick)
+                else _Follower(reel, prompts, seeker_of(network, parse, is_quick=is_quick), folder)
             )
-            follower = _Follower(Reel(file, ".jpg"), prompts, seeker, folder)
-            yield from follower.both_ways(pictures(), start)
+            yield from follower.both_ways(pictures(), start, needed or range(count))
         store.trim(keep=folder)
     yield count
     return followed
@@ -276,7 +288,6 @@ class _Follower:
         self._reel = reel
         self._picture = lru_cache(max(_LEAPS) + 1)(reel.__getitem__)
         self._seeker = seeker
-        self._is_ground = isinstance(seeker, GroundSeeker)
         self._folder = folder
         self._prompts = {p.frame: [q for q in prompts if q.frame == p.frame] for p in prompts}
         self._steps: dict[tuple[int, int], Step] = {}
@@ -284,7 +295,9 @@ class _Follower:
         self._marked: dict[int, np.ndarray] = {}
         """The frames with prompts. In the reel's lossy copies, these might find something else than in a preview."""
 
-    def both_ways(self, pictures: Iterable[np.ndarray], start: int) -> Generator[int, None, None]:
+    def both_ways(
+        self, pictures: Iterable[np.ndarray], start: int, needed: range
+    ) -> Generator[int, None, None]:
         for frame, picture in enumerate(pictures):
             self._reel.append(picture)
             if frame in self._prompts:
@@ -292,7 +305,7 @@ class _Follower:
             yield 0
         first = self._seeker.pick(self._marked[start], self._prompts[start])
         if first.memory is None:
-            raise MaskError(
+            raise NoObjectError(
                 "there is no object at {x:.2f},{y:.2f}; point at the middle of one, or draw a box around it",
                 x=self._prompts[start][0].x,
                 y=self._prompts[start][0].y,
@@ -300,7 +313,10 @@ class _Follower:
         store.make(self._folder)
         _write_logits(self._folder, start, first.logits)
         done = 1
-        for way, end in (("forwards", len(self._reel) - 1), ("backwards", 0)):
+        for way, end, last in (
+            ("backwards", 0, needed[0]),
+            ("forwards", len(self._reel) - 1, needed[-1]),
+        ):
             files = sorted(self._folder.glob(f"{way}-*.npz"), reverse=True)
             trail = next(filter(None, map(_Trail.load, files)), None)
             trail = trail or _Trail(
@@ -308,14 +324,15 @@ class _Follower:
                 first.logits,
                 nowhere(first.logits.shape),
                 [first.memory],
-                _LEAPS[self._is_ground],
+                _LEAPS[0],
             )
-            while trail.frame != end:
+            while (last - trail.frame) * (end - start) > 0:
                 yield done + abs(trail.frame - start)
                 self._leap(trail, end, int((first.logits > 0).sum()))
                 trail.save(self._folder / f"{way}-{abs(trail.frame - start) // _TRAIL_STEP:06}.npz")
             done += abs(end - start)
-        write_whole(self._folder / "done", b"")
+        if len(needed) == len(self._reel):
+            write_whole(self._folder / "done", b"")
 
     def _leap(self, trail: _Trail, end: int, area: int) -> None:
         """Move a trail to its next keyframe, and store the frames on the way. The object was first seen in ``area`` pixels."""
@@ -355,7 +372,7 @@ class _Follower:
             trail.frame, trail.logits = frame, logits
             _write_logits(self._folder, frame, logits)
         is_calm = last.memory is not None and overlap(carried, last.logits) > (1 + _AGREEMENT) / 2
-        trail.leap = _LEAPS[is_calm or self._is_ground]
+        trail.leap = _LEAPS[is_calm]
         trail.memories = _with_memory(last, trail.memories, is_marked=bool(prompts))
 
     def _between(
@@ -416,6 +433,36 @@ class _Follower:
             step = Step(carried.matte, self._picture(here), self._picture(there))
             self._steps[here, there] = step
         return step(carried)
+
+
+class _GroundFollower(_Follower):
+    """Asks the seeker only when the ground has changed."""
+
+    def __init__(
+        self,
+        reel: Reel,
+        prompts: Sequence[Prompt],
+        seeker: GroundSeeker,
+        folder: Path,
+        parse: Parse,
+    ) -> None:
+        super().__init__(reel, prompts, seeker, folder)
+        self._parse = parse
+
+    def _leap(self, trail: _Trail, end: int, area: int) -> None:
+        way = 1 if end > trail.frame else -1
+        frames, first = range(trail.frame, end + way, way), self._picture(trail.frame)
+        figures = total_share(self._parse(first), *FOREGROUND)
+        leap = Leap(map(self._picture, frames), trail.logits, figures)
+        last = self._seeker.find(
+            self._picture(frames[leap.length]), trail.logits, trail.memories, ()
+        )
+        for frame, logits in zip(
+            frames[1:], [*leap.between(last.logits), last.logits], strict=False
+        ):
+            _write_logits(self._folder, frame, logits)
+        trail.frame, trail.logits = frames[leap.length], last.logits
+        trail.memories = _with_memory(last, trail.memories)
 
 
 def _with_memory(new: Sighting, old: list[np.ndarray], is_marked: bool = False) -> list[np.ndarray]:

@@ -10,6 +10,7 @@ from copy import deepcopy
 from dataclasses import dataclass
 from math import isqrt
 from pathlib import Path
+from threading import Lock
 from typing import Any, cast
 
 import numpy as np
@@ -85,6 +86,7 @@ class Sam:
         self._side = cast(int, model.config.image_size)
         self._models = {self._side: model.eval().to(self._device)}  # pyright: ignore[reportArgumentType]
         self._encoded: dict[bytes, Encoded] = {}
+        self._building = Lock()
 
     @classmethod
     def load(cls, weights: Path, device: str) -> "Sam":
@@ -199,12 +201,13 @@ class Sam:
 
     def _model(self, side: int) -> Sam2VideoModel:
         """Return the network for a side. All share their weights."""
-        if side not in self._models:
-            whole = self._models[self._side]
-            with fitting_library(), no_init_weights(), torch.inference_mode(False):
-                model = _model_for(whole.config, side)
-                model.load_state_dict(whole.state_dict(), assign=True)
-            self._models[side] = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
+        with self._building:
+            if side not in self._models:
+                whole = self._models[self._side]
+                with fitting_library(), no_init_weights(), torch.inference_mode(False):
+                    model = _model_for(whole.config, side)
+                    model.load_state_dict(whole.state_dict(), assign=True)
+                self._models[side] = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
         return self._models[side]
 
     def _tensor(self, values: np.ndarray) -> torch.Tensor:

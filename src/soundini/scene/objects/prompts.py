@@ -35,6 +35,8 @@ _CENTRE_SPREAD = 0.3
 """Distance from the middle of the frame, in its sides, at which a pixel counts for 0.6."""
 _MINOR = 0.15
 """Weight of a bystander, at most, as a fraction of the main subject's."""
+_ALIKE = 1.6
+"""Factor by which the weight of a subject may differ between two frames that show it equally well."""
 _STANDS_OUT = 18.0
 """Difference from every colour at the frame's border, in units of CIELAB, from which a pixel belongs to an object."""
 _COLOUR_WEIGHT = 0.2
@@ -80,7 +82,9 @@ def share_of(names: tuple[str, ...], shares: np.ndarray, shape: tuple[int, ...])
     return cv2.resize(total_share(shares, *names), shape[1::-1])
 
 
-def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) -> list[Prompt]:
+def subjects(
+    pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1, *, is_early: bool = False
+) -> list[Prompt]:
     """Return a prompt for each of the main subjects of a shot, the best first. There may be none.
 
     A subject is large and near the middle. It is a figure, which gets a point, or else has colours that the border of the
@@ -89,6 +93,7 @@ def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) ->
 
     Args:
         pictures: a few frames of the shot, ``uint8``, by their number in it.
+        is_early: whether to take the first frame that is about as good as the best. Following then needs few later ones.
     """
     found = [_weighed(number, picture, parse) for number, picture in pictures.items()]
     found = sorted(filter(None, found), key=lambda weighed: weighed[0].weight)
@@ -97,6 +102,9 @@ def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) ->
     least = _MINOR * found[len(found) // 2][0].weight
     found = [each for each in found if each[0].is_whole and each[0].weight > least] or found
     typical = found[len(found) // 2]  # in the heaviest, two subjects may have run together
+    if is_early:
+        alike = (x for x in found if 1 / _ALIKE < x[0].weight / typical[0].weight < _ALIKE)
+        typical = min(alike, key=lambda weighed: weighed[0].prompt.frame)
     return [each.prompt for each in typical[:most] if each.weight > _MINOR * typical[0].weight]
 
 

@@ -1,0 +1,34 @@
+"""Tell from the sounds alone in which frames an edit can show. Only those are parsed, followed and outlined."""
+
+import numpy as np
+
+from soundini.effects.registry import all_effects
+from soundini.hearing.listener import NO_EFFECT
+from soundini.models.pack import Pack
+from soundini.request.edit import EditRequest, way_of
+from soundini.soundtrack.align import UNSEEN, AlignedSound
+from soundini.soundtrack.dynamics import LINGERS
+from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.showing import beside_speech
+from soundini.soundtrack.strikes import LINGERING_FADE, least_strength
+from soundini.soundtrack.timeline import FADE, presence
+
+
+def find_edited(
+    request: EditRequest, pack: Pack, track: SoundTrack, driver: AlignedSound
+) -> np.ndarray:
+    """Return whether one sound may change each frame. It errs towards yes, and a lower amount gives the same answer."""
+    recipe, times = request.recipe, driver.times
+    loudness = driver.shaped(driver.with_claps(driver.loudness[1]))
+    is_heard = np.maximum(loudness, least_strength(driver)) * max(1, recipe.effect.amount) >= UNSEEN
+    classes = track.chosen_effects
+    ignores_talk = pack.is_described or way_of(recipe, request.models) == "effect"
+    if ignores_talk and track.table and not recipe.guidance.words:
+        has_effect = classes.shares[:, np.not_equal(classes.names, NO_EFFECT)].any(1)
+        is_heard &= has_effect | (beside_speech(track) > 0)
+    names = (name for name, x in zip(classes.names, classes.shares.T, strict=True) if x.any())
+    lingers = max([LINGERS, *(x.lingers for x in map(all_effects().get, names) if x)])
+    heard = times[is_heard]
+    since = heard.searchsorted(times - lingers - LINGERING_FADE)
+    is_near = heard.searchsorted(times + FADE, "right") > since
+    return is_near & (presence(driver.during, times, 0) > 0)

@@ -37,6 +37,7 @@ from soundini.web.replies import (
 from soundini.web.service import EditService
 from soundini.web.uploads import recipe_box
 from soundini.web.views import (
+    BestStretch,
     ExampleView,
     FileKind,
     FileView,
@@ -317,6 +318,15 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
         """Return the waveform, level and kinds of a form's sound, and three ``guesses`` for ``heard_as``."""
         return service.hear(owner, form, kinds=kinds)
 
+    @router.post("/best-stretch", tags=["looking first"])
+    def best_stretch(
+        owner: Owner,
+        form: EditForm,
+        seconds: Annotated[float, Query(ge=0.5, le=30, description="Its length.")] = 3,
+    ) -> BestStretch:
+        """Find the stretch in which the recording of a form is best heard, however the form places it."""
+        return BestStretch(begin=service.best_stretch(owner, form, seconds))
+
     @router.post("/plan", tags=["looking first"])
     def plan(owner: Owner, form: EditForm, draft: Draft = False) -> list[PassageView]:
         """Say what the paper's method would paint for each passage of the form's first sound, and where.
@@ -532,7 +542,7 @@ def _add_result_routes(router: APIRouter, service: EditService) -> None:
         job_id: str,
         height: Annotated[int, Query(ge=16, le=512, description="Its pixels.")] = 120,
     ) -> Response:
-        """Get a small picture of the middle of the edited video."""
+        """Get a small picture of the middle of the edited video, or of its first ``during``."""
         return picture_reply(service.thumbnail(owner, job_id, height), "JPEG")
 
 

@@ -8,6 +8,7 @@ import numpy as np
 
 from soundini.base.files import write_whole
 from soundini.base.resize import shrink
+from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_moment
 from soundini.editing.source import open_source
@@ -185,6 +186,16 @@ def _resized(path: Path, size: tuple[int, int]) -> Path:
 def _write_mask(mask: np.ndarray, path: Path) -> str:
     write_whole(path, mask_png(mask))
     return str(path)
+
+
+def barred_seconds(recipes: Sequence[Recipe], part: tuple[float, float]) -> float:
+    """Return for how many seconds of a part at least one sound is there."""
+    spans = (span for recipe in recipes for span in parse_during(recipe.sound.during) or (part,))
+    total, reached = 0.0, part[0]
+    for begin, end in sorted(spans):
+        total += max(0.0, min(end, part[1]) - max(begin, reached))
+        reached = max(reached, end)
+    return total
 
 
 def part_times(

@@ -3,21 +3,24 @@
 import tempfile
 import threading
 from collections.abc import Sequence
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from pathlib import Path
 
 import numpy as np
 
 from soundini.base.resize import fit_within, shrink
+from soundini.drawing.catalog import EffectEntry, catalog
 from soundini.effects.registry import find_effect
 from soundini.errors import ConfigError
 from soundini.masks.parts import parts_of
 from soundini.media.video import Video
+from soundini.models.pack import sound_classes
 from soundini.request.edit import EditRequest
 from soundini.scene.mattes import matte_source
 from soundini.scene.objects.colours import ParsedPicture
 from soundini.scene.objects.following import ObjectNetwork, load_network
 from soundini.scene.parser import load_parser
+from soundini.soundtrack.names import sayable
 from soundini.web.effect_pictures import PAINTED_SIDE, SIDE, EffectPictures
 from soundini.web.examples import hitting_sound, synthetic_sound
 from soundini.web.latest import Latest
@@ -37,7 +40,7 @@ _KEPT_FINDERS = 16
 
 
 class FilePictures:
-    """The part of :class:`soundini.web.service.EditService` that needs a file and no edit."""
+    """The part of :class:`soundini.web.service.EditService` that needs at most a file, and no edit."""
 
     def __init__(self, uploads: Uploads, models: str, folder: Path, device: str) -> None:
         self.folder = folder
@@ -53,6 +56,17 @@ class FilePictures:
         self._finders: Latest[ParsedPicture] = Latest(_KEPT_FINDERS)
         self._network: ObjectNetwork | None = None
         self._effect_pictures = EffectPictures(folder, models)
+
+    @cached_property
+    def sound_classes(self) -> tuple[str, ...]:
+        """The classes of sounds that the models know. Models that understand texts have none."""
+        with self._loading:
+            return sayable(sound_classes(self.models))
+
+    @cached_property
+    def effects(self) -> list[EffectEntry]:
+        with self._loading:
+            return catalog()
 
     def _for_queue(self, request: EditRequest) -> EditRequest:
         recipes = [each.replace(compute__device=self._queue_device) for each in request.recipes]

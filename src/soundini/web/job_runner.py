@@ -27,7 +27,7 @@ from soundini.web.edit_requests import preview_frames
 from soundini.web.form import EditForm
 from soundini.web.jobs import SOURCE, WORK, FramePlayable, JobStep, WindowShown
 from soundini.web.materials import MATERIAL, MaterialKeeper, Materials, with_materials
-from soundini.web.recut import preparing_recut
+from soundini.web.recut import preparing_recut, under_bars
 
 _PREVIEW_SIDE = 480
 _PREVIEW_STEP = 6
@@ -129,8 +129,9 @@ def _with_source(
 
 
 def _in_scene(edit: FileEdit, events: Iterator[JobStep]) -> Iterator[JobStep]:
-    """Composite the previews of the pipeline as often as that costs little, and hand on its finished frames."""
+    """Composite the previews of the pipeline as often as that costs little, and hand on its finished frames under the bars."""
     frames, picture, due = edit.frames, None, 0.0
+    is_barred = under_bars(edit) > 0
     for event in events:
         if isinstance(event, StepDone) and event.in_scene:
             if picture is None or time.monotonic() >= due:
@@ -140,7 +141,7 @@ def _in_scene(edit: FileEdit, events: Iterator[JobStep]) -> Iterator[JobStep]:
                 due = began + (time.monotonic() - began) / _PREVIEW_SHARE
                 yield WindowShown(frame, _WHOLE)
             event = replace(event, preview=picture)
-        elif isinstance(event, FrameDone):
+        elif isinstance(event, FrameDone) and is_barred[event.index]:
             yield FramePlayable(frames[event.index], as_jpeg(fit_within(event.rgb, _SHOWN_SIDE)))
         yield event
 

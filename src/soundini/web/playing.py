@@ -362,11 +362,15 @@ class FramePlayer:
                     yield numbers[event.index], as_jpeg(event.rgb)
 
 
-def film_frames(film: Path, first: int, at: int, fineness: Fineness) -> Iterator[tuple[int, bytes]]:
-    """Yield the frames of a finished edit like :meth:`FramePlayer.play`. It begins with frame ``first`` of its video."""
+def film_frames(
+    film: Path, first: int, wanted: slice, at: int, fineness: Fineness
+) -> Iterator[tuple[int, bytes]]:
+    """Yield some frames of a finished edit like :meth:`FramePlayer.play`. It begins with frame ``first`` of its video."""
     with Video(film, side=fineness.side) as reader:
-        start = at - first if 0 <= at - first < len(reader) else 0
-        for part in filter(None, (range(start, len(reader)), range(start))):
+        low, high, _ = wanted.indices(first + len(reader))
+        held = range(max(0, low - first), high - first)
+        start = at - first if at - first in held else held.start
+        for part in filter(None, (range(start, held.stop), range(held.start, start))):
             for frame in islice(reader.frames(part.start, part.stop), 0, None, fineness.step):
                 yield first + frame.index, as_jpeg(frame.rgb)
 

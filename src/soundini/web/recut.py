@@ -21,6 +21,11 @@ from soundini.sampling.windows.store import WindowStore
 from soundini.soundtrack.timeline import presence
 
 
+def under_bars(edit: FileEdit) -> np.ndarray:
+    """Return 1 for each frame in which a sound of an edit is there, and 0 for the others. It fades at the end of a bar."""
+    return np.max([presence(one.driver.during, one.driver.times, 0) for one in edit.passes], 0)
+
+
 @dataclass(frozen=True, eq=False, kw_only=True)
 class Recut(FileEdit):
     """An edit that copies the frames ``kept`` from a finished film, where a sound plays, and makes the soundtrack anew."""
@@ -37,7 +42,7 @@ class Recut(FileEdit):
     ) -> Generator[EditEvent, None, None]:
         with Video(self.film) as reader:
             edited = reader.frames(self.kept.start, self.kept.stop)
-            shown = np.max([presence(p.driver.during, p.driver.times, 0) for p in self.passes], 0)
+            shown = under_bars(self)
             for index, (source, frame) in enumerate(zip(frames, edited, strict=True)):
                 share = float(shown[index])
                 yield FrameDone(index, cv2.addWeighted(frame.rgb, share, source, 1 - share, 0))

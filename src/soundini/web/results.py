@@ -1,11 +1,13 @@
 """The files of finished jobs, and the way back from them to a form."""
 
+import math
 from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
 
 from soundini.base.resize import shrink
+from soundini.config.pointing import parse_during
 from soundini.errors import SoundiniError
 from soundini.media.video import Video
 from soundini.request.paths import sidecar_path
@@ -15,6 +17,7 @@ from soundini.web.job_runner import view_of
 from soundini.web.jobs import OUTPUT, SOURCE, JobQueue
 from soundini.web.limits import MissingError
 from soundini.web.recipes import restored, with_names
+from soundini.web.uploads import ID, owner_folder
 from soundini.web.views import Restored, Result
 
 
@@ -24,11 +27,25 @@ class JobResults(FilePictures):
     queue: JobQueue
     prior: str
 
+    def overlay(self, owner: str, name: str) -> Path:
+        path = owner_folder(self.folder, owner) / "overlays" / f"{name}.mp4"
+        if not ID.fullmatch(name) or not path.is_file():
+            raise MissingError("there is no such overlay")
+        return path
+
     def thumbnail(
         self, owner: str, job_id: str, height: int | None = None, index: int | None = None
     ) -> np.ndarray:
-        """Return a frame of a finished edit, ``uint8 [H, W, 3]``, by default the middle one in full size."""
+        """Return a frame of a finished edit, ``uint8 [H, W, 3]``, by default the middle one in full size.
+
+        With a ``height``, the default for a whole clip is the middle of its first bar, since little else may have changed.
+        """
         with Video(self.result(owner, job_id).video) as reader:
+            form = self.queue.form(owner, job_id)
+            if index is None and height and form.scope == "all" and not form.start:
+                rate = float(reader.info.frame_rate)
+                begin, end = (*parse_during(form.during), (0.0, math.inf))[0]
+                index = int((begin * rate + min(end * rate, len(reader))) / 2)
             index = len(reader) // 2 if index is None else min(index, len(reader) - 1)
             (frame,) = reader.frames(index, index + 1)
         if height is None:

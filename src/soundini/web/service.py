@@ -17,34 +17,39 @@ from filelock import FileLock
 from soundini.base.files import home_folder, take_lock, writing
 from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe
-from soundini.drawing.catalog import EffectEntry, catalog
 from soundini.editing.models import ModelCache, load_listener
 from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
-from soundini.events import EditDone, FileDone, FrameDone
+from soundini.events import EditDone, FileDone
 from soundini.hearing.listener import Listener
 from soundini.hearing.table import read_table
 from soundini.hearing.tagger import Tagger
 from soundini.media.video_info import VideoInfo
-from soundini.models.pack import Pack, embedded_pack, sound_classes
+from soundini.models.pack import Pack, embedded_pack
 from soundini.models.ready import find_ready
 from soundini.models.store import CLIP, OBJECTS, RECOMMENDED
 from soundini.request import mattes
 from soundini.request.edit import SELF, EditRequest, is_sampled, preset_for
 from soundini.request.part import FootageKey, key_of
 from soundini.soundtrack.deciding import meanings
-from soundini.soundtrack.names import labelled_shares, sayable
+from soundini.soundtrack.names import labelled_shares
 from soundini.web.downloads import SharedModel, refuse_while_installing
-from soundini.web.edit_requests import check_masks, edit_request, job_label, part_times
+from soundini.web.edit_requests import (
+    barred_seconds,
+    check_masks,
+    edit_request,
+    job_label,
+    part_times,
+)
 from soundini.web.examples import PAPER, bring_example, example_film, write_film, write_picture
 from soundini.web.file_pictures import PARSED_SIDE
 from soundini.web.footage import is_slow_to_read
 from soundini.web.form import EXAMPLE, EditForm, recipe_of, refuse_gaps
 from soundini.web.job_runner import run_job
 from soundini.web.jobs import FOR_EVER, JobQueue, JobStep, Keep, LiveJob
-from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
+from soundini.web.limits import Limits, about, in_labels, labelled
 from soundini.web.materials import Materials, find_material
 from soundini.web.objects import Trace
 from soundini.web.overlays import OverlayState, drop_old_overlays, overlay_name, write_overlay
@@ -58,7 +63,7 @@ from soundini.web.playing import (
     film_frames,
 )
 from soundini.web.results import JobResults
-from soundini.web.sound_analysis import analyse_sound
+from soundini.web.sound_analysis import analyse_sound, best_stretch
 from soundini.web.uploads import ID, StoredFile, Uploads, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price, VideoFacts
 
@@ -155,8 +160,8 @@ class EditService(JobResults):
         form = self._with_end(owner, form)
         facts, (begin, end), recipe = self._read(owner, form)
         frames = max(1, round((end - begin) * facts.frame_rate))
-        pixels = facts.width * facts.height
-        seconds = self._pace.seconds(recipe, frames, pixels, form, self._unfollowed(owner, form))
+        edited, unfollowed = self._edited_frames(owner, form), self._unfollowed(owner, form)
+        seconds = self._pace.seconds(recipe, edited, facts.width * facts.height, form, unfollowed)
         is_stored = self._pace.has_samples(form, partial(self._shows_surfaces, owner, form))
         if form.is_generated:
             sampled = () if is_stored else (alone for alone in form.each if alone.generate)
@@ -175,20 +180,15 @@ class EditService(JobResults):
             is_stored=is_stored,
         )
 
+    def _edited_frames(self, owner: str, form: EditForm) -> int:
+        """Count the frames under the bars of a form. The others are only copied."""
+        facts, part, _ = self._read(owner, self._with_end(owner, form))
+        recipes = [self._read(owner, alone)[2] for alone in form.each]
+        return max(1, round(barred_seconds(recipes, part) * facts.frame_rate))
+
     def _shows_surfaces(self, owner: str, form: EditForm) -> bool:
         plans = [self.plan(owner, alone, draft=True) for alone in form.each if alone.generate]
         return all(each.is_surface for plan in plans for each in plan if each.shown.picture)
-
-    @cached_property
-    def sound_classes(self) -> tuple[str, ...]:
-        """The classes of sounds that the models know. Models that understand texts have none."""
-        with self._loading:
-            return sayable(sound_classes(self.models))
-
-    @cached_property
-    def effects(self) -> list[EffectEntry]:
-        with self._loading:
-            return catalog()
 
     @cached_property
     def _listener(self) -> Listener | None:
@@ -206,6 +206,14 @@ class EditService(JobResults):
             with self._listening, in_labels({sound.path: sound.label}):
                 listener = self._listener if kinds else None
                 return analyse_sound(listener, sound.path, part, recipe, facts.frame_rate, own=own)
+
+    def best_stretch(self, owner: str, form: EditForm, seconds: float) -> float:
+        """Return the second of a form's recording from which it is best heard for some seconds."""
+        refuse_gaps(form.undescribed(effect=""))
+        with about("sound"):
+            sound = self.uploads.find(owner, form.video if form.sound == SELF else form.sound)
+            with self._listening, in_labels({sound.path: sound.label}):
+                return best_stretch(self._listener, sound.path, seconds)
 
     def plan(self, owner: str, form: EditForm, *, draft: bool = False) -> list[PassageView]:
         """Say what the paper's method would paint for the first sound of a form, whatever the form asks for.
@@ -277,12 +285,6 @@ class EditService(JobResults):
     def overlay_state(self, owner: str) -> OverlayState:
         """Return the progress of the overlay that is being drawn for a visitor."""
         return self._overlays.get(owner) or OverlayState()
-
-    def overlay(self, owner: str, name: str) -> Path:
-        path = owner_folder(self.folder, owner) / "overlays" / f"{name}.mp4"
-        if not ID.fullmatch(name) or not path.is_file():
-            raise MissingError("there is no such overlay")
-        return path
 
     def read(self, owner: str, form: EditForm) -> Generator[float, None, None]:
         """Read the part of a form if that takes long, so that its edits play at once, and yield the share that is done."""
@@ -368,7 +370,9 @@ class EditService(JobResults):
             yield from ((each.frame, each.picture) for each in playable if each.frame >= form.at)
             return
         if film := self._film(owner, job or form.film):
-            yield from film_frames(*film, form.at, fineness)
+            is_cut = form.video and (form.start or form.end)
+            bounds = self._part(owner, form)[1][1:] if is_cut else (0, None)
+            yield from film_frames(*film, slice(*bounds), form.at, fineness)
             return
         with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
             if fine and not (mattes.has_large_parser() and self._player.wants_fine_mattes(played)):
@@ -557,16 +561,15 @@ class EditService(JobResults):
             is_timed = form.scope == "all" and not form.layer and not form.is_described
             is_timed = is_timed and not self._unfollowed(job.owner, form)
             began = time.monotonic()
-            frames = 0
             with closing(run_job(request, form, job.folder, self._models, materials)) as events:
                 for event in events:
-                    frames += isinstance(event, FrameDone)
                     if isinstance(event, EditDone) and form.is_pipeline and form.scope == "all":
                         self._pace.note_samples(self._with_end(job.owner, form), event.sample_files)
                     if isinstance(event, FileDone):
                         if is_timed and job.is_unbroken:
                             spent = time.monotonic() - began
                             height, width = self.uploads.facts(job.owner, form.video).size
+                            frames = self._edited_frames(job.owner, form)
                             self._pace.learn(request.recipe, frames, height * width, spent, form)
                         if promised and job.is_unbroken and job.shown.losses:
                             learn(promised, time.monotonic() - asked)

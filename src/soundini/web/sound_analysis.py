@@ -1,11 +1,13 @@
 """Analyse a sound along the part of a video, as an edit hears it: for the page's timeline."""
 
 from collections.abc import Mapping
+from itertools import pairwise
 from pathlib import Path
 
 import numpy as np
 
 from soundini.config.recipe import Recipe
+from soundini.config.sound import SoundConfig
 from soundini.errors import UnheardError
 from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.said import short_name
@@ -29,6 +31,22 @@ _MAX_NAMED = 48
 """Maximum number of moments whose classes are computed. Each needs a pass through the sound network."""
 _MIN_NAMED_DISTANCE = 0.25
 """Minimum distance between two of them, in seconds."""
+_SEARCHED = 60.0
+"""Seconds around the loudest moment of a recording in which its best stretch is looked for."""
+_STEP = 0.1
+"""Seconds between two stretches that are compared."""
+_PICTURELESS = 0.1
+"""Factor on the strength of what has no picture, such as talk."""
+_LEVEL = 1.003
+"""Factor by which the next stretch may be stronger, where the sound counts as steady."""
+_AS_GOOD = 0.95
+"""Share of the best stretch's strength from which an earlier one is taken."""
+_CLEAR = 0.2
+"""Mean strength that each of two sounds needs for the change between them to be chosen."""
+_SHORTEST = 0.8
+"""Seconds of a sound that a stretch needs to show its picture."""
+_WITH_SLIVER = 0.7
+"""Factor on the strength of a stretch that begins or ends with less of a sound."""
 
 
 def analyse_sound(
@@ -99,6 +117,47 @@ def analyse_sound(
         loudest=loudest,
         opens_quietly=quiet_opening(along, is_own=own) is not None,
     )
+
+
+def best_stretch(listener: Listener | None, sound_file: Path, seconds: float) -> float:
+    """Return the second of a recording at which the stretch of some length begins in which it is best heard.
+
+    A short bang gets the middle of its stretch, and so does the change from one loud sound to another.
+    """
+    sound = load_sound(sound_file)
+    if sound.duration <= seconds:
+        return 0.0
+    first = max(0.0, min(full_level(sound).loudest - _SEARCHED / 2, sound.duration - _SEARCHED))
+    searched = first, min(sound.duration, first + _SEARCHED)
+    placed = PlacedSound.alone(sound, SoundConfig())
+    times = np.arange(_STEP / 2, searched[1] - first, _STEP)
+    try:
+        strength = placed.along(first + times, searched).strength()[1].copy()
+    except UnheardError:
+        return 0.0
+    every = round(max(_MIN_NAMED_DISTANCE, times[-1] / _MAX_NAMED) / _STEP)
+    named = placed.along(first + times[every // 2 :: every], searched)
+    heard = passages(listen(named, listener)) if listener else []
+    for each in heard:
+        if each.effect == NO_EFFECT:
+            strength[(times >= each.begin) & (times < each.end)] *= _PICTURELESS
+    count = min(len(times), round(seconds / _STEP))
+    scores = np.convolve(strength, np.sin(np.pi * (np.arange(count) + 0.5) / count), "valid")
+    starts = _STEP * np.arange(len(scores))
+    for before, after in pairwise(heard):
+        if NO_EFFECT in (before.effect, after.effect):
+            continue
+        place = int(np.abs(starts + seconds / 2 - before.end).argmin())
+        sides = np.split(strength[place : place + count], [round(before.end / _STEP) - place])
+        is_loud = all(_STEP * len(side) > _SHORTEST and side.mean() >= _CLEAR for side in sides)
+        if is_loud and before.is_clear and after.is_clear and scores[place] >= scores.max() / 2:
+            return round(first + place * _STEP, 1)
+        if before.weight and after.weight:
+            from_an_end = np.minimum(before.end - starts, starts + seconds - before.end)
+            scores[(from_an_end > -_MIN_NAMED_DISTANCE) & (from_an_end < _SHORTEST)] *= _WITH_SLIVER
+    is_top = np.append(scores[1:] <= _LEVEL * scores[:-1], True)
+    place = int(np.argmax(is_top & (scores >= _AS_GOOD * scores.max())))
+    return round(first + place * _STEP, 1)
 
 
 def _drawable(shares: dict[str, float]) -> dict[str, float]:

@@ -152,6 +152,13 @@ class Heard(JsonRecord):
     """Whether the part is quiet, and the sound begins after it."""
 
 
+class BestStretch(JsonRecord):
+    """Where a recording is best heard."""
+
+    begin: float
+    """Second of the recording at which that stretch begins."""
+
+
 class GuessView(JsonRecord):
     """What a passage of a sound may be."""
 
@@ -203,7 +210,7 @@ class Price(JsonRecord):
     """The time that an edit would take."""
 
     frames: int
-    """Frames that are edited."""
+    """Frames of the part. Those outside of ``during`` are only copied."""
     part_seconds: float
     """Length of the part."""
     seconds: float | None

@@ -1,12 +1,15 @@
 """With the complete installation, the page leads to the paper's method. Its CLIP is tiny and random here."""
 
 import json
+import re
 
 import numpy as np
 import pytest
 
 import media_factory as make
 import paper_factory
+from soundini.media.sound import load_sound
+from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, SHADED, TINY
@@ -15,6 +18,9 @@ PIXELS = """name => { const canvas = document.querySelector(`.stage .${name}`);
     const pen = Object.assign(document.createElement("canvas"), { width: 32, height: 24 }).getContext("2d");
     pen.drawImage(canvas, 0, 0, 32, 24);
     return [...pen.getImageData(0, 0, 32, 24).data]; }"""
+PREVIEWS = re.compile(r"/(readings|plays|plan|marks|mattes|outlines|followings)\b")
+UNCOVERED = """one => { const { left, right, top, bottom } = one.getBoundingClientRect();
+    return [top + 2, bottom - 2].every(y => one.contains(document.elementFromPoint(0.6 * left + 0.4 * right, y))); }"""
 WATCH_PROGRESS = """() => { const making = document.querySelector(".download"); window.told = [];
     new MutationObserver(() => told.push([making.querySelector("progress")?.value, making.innerText]))
         .observe(making, { subtree: true, childList: true, attributes: true }); }"""
@@ -78,19 +84,6 @@ def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe,
     assert "Generating ·" in "".join(words)
     assert page.evaluate(BEYOND) == []
     assert visitor.trouble == []
-
-
-def test_a_long_clip_starts_with_a_few_seconds_and_its_sketch_is_downloaded(
-    arrive, media, tmp_path
-):
-    clip = make.write_video(tmp_path / "long.mp4", [make.field()] * 16, fps=2)
-    visitor = arrive().bring((clip, media[1]))
-    visitor.page.get_by_text("3.0 s of 8.0 s are selected").wait_for()
-    visitor.page.locator(".save").get_by_text("the sketch").wait_for()
-    name, film = downloaded(visitor)
-    assert (visitor.clicks, name, len(film)) == (3, "long-fire.mp4", 6)
-    visitor.click("Select all")
-    visitor.until(f"{DRAFT}.end === null")
 
 
 @pytest.mark.parametrize("screen", ["desktop", extra("phone")])
@@ -171,9 +164,122 @@ def test_generate_goes_on_with_a_take_that_was_cancelled(arrive, server, field, 
     visitor.generate()
     name, whole = downloaded(visitor)
     assert (name, len(visitor.jobs())) == ("field-fire-lava-paper.mp4", 1)
-    visitor.part("To").fill("0.5")
-    visitor.part("To").blur()
-    assert make.psnr(downloaded(visitor)[1], whole[:6]) > 30
+    visitor.go_to(8)
+    visitor.page.keyboard.press("o")
+    shorter = downloaded(visitor)[1]
+    assert make.psnr(shorter[:5], whole[:5]) > 30
+    assert make.psnr(shorter[11], make.field()) > 35 > make.psnr(whole[11], make.field())
+    assert visitor.trouble == []
+
+
+@pytest.fixture(scope="module")
+def long_clip(tmp_path_factory):
+    """Twelve seconds of an upright field that hums, and a fire that is loud from 6 to 9 s."""
+    folder = tmp_path_factory.mktemp("long")
+    frames = [np.ascontiguousarray(make.field()[:, :68])] * 24
+    fire = crackle(12.0).samples[:1].copy()
+    fire[:, : 6 * 44_100] *= 0.02
+    fire[:, 9 * 44_100 :] *= 0.02
+    clip = make.write_video(folder / "long.mp4", frames, fps=2, audio=make.tone(12.0))
+    return clip, make.write_sound(folder / "fire.wav", fire, 44_100)
+
+
+def bar_is_placed(visitor):
+    visitor.until(f"{DRAFT}.span?.[0] > 0 && {PLAYS}")
+    begin, end = visitor.page.evaluate(f"{DRAFT}.span")
+    assert (begin, end - begin) == (pytest.approx(6, abs=0.5), pytest.approx(3))
+    return begin, end
+
+
+@pytest.mark.parametrize("screen", ["desktop", "phone"])
+def test_a_long_clip_is_generated_under_a_short_bar_and_downloaded_whole(
+    arrive, long_clip, axe, screen
+):
+    visitor, asked = arrive(screen), []
+    page = visitor.page
+    page.on("request", lambda one: PREVIEWS.search(one.url) and asked.append(one))
+    visitor.bring(long_clip)
+    begin, end = bar_is_placed(visitor)
+    assert page.evaluate(f"{DRAFT}.offset") == -begin
+    visitor.drawn()
+    page.locator(".generate.strong").get_by_text("about").wait_for()
+    for selector in (".bar", ".clock .total", "[aria-label='Show the source']"):
+        assert page.locator(selector).first.evaluate(UNCOVERED), selector
+    assert page.locator(".bar").bounding_box()["width"] > 100
+    assert page.locator(".clock .total").inner_text().endswith("12.0 s")
+    assert page.evaluate(BEYOND) == visitor.faults(axe) == []
+    visitor.set(*TINY)
+    visitor.generate()
+    with page.expect_download(timeout=LONG) as download:
+        visitor.save("film")
+    assert visitor.clicks == 4
+    (form,) = (job["form"] for job in visitor.jobs())
+    assert (form["start"], form["end"], form["during"]) == (None, None, f"{begin}s-{end}s")
+    with Video(download.value.path()) as film:
+        likeness = [make.psnr(each.rgb, make.field()[:, :68]) for each in film.frames()]
+    assert len(likeness) == 24
+    assert min(likeness[:11] + likeness[19:]) > 35 > likeness[15]
+    own, written = (load_sound(path, end=5) for path in (long_clip[0], download.value.path()))
+    assert written.samples.std() == pytest.approx(own.samples.std(), rel=0.1)
+    assert asked
+    parts = {(one.url, one.post_data_json["start"], one.post_data_json["end"]) for one in asked}
+    assert [(url, a, b) for url, a, b in parts if int(b or 24) - int(a or 0) > 7] == []
+    assert visitor.trouble == []
+
+
+@pytest.mark.parametrize("screen", ["desktop", "phone"])
+def test_no_hint_covers_the_handle_of_the_wipe(arrive, long_clip, screen):
+    visitor = arrive(screen).bring(long_clip)
+    bar_is_placed(visitor)
+    visitor.click("Pause")
+    visitor.go_to(15)
+    visitor.drawn()
+    visitor.settled()
+    tip = visitor.page.locator(".stage-tip")
+    assert tip.is_visible() == (screen == "desktop")
+    top = visitor.page.locator(".stage").bounding_box()["y"]
+    assert screen == "phone" or tip.bounding_box()["y"] > top + 48
+    visitor.page.get_by_label("Wipe between source and edit").fill("50")
+    assert not tip.is_visible()
+
+
+def test_the_first_bar_follows_the_sound_until_it_is_moved(arrive, long_clip, tmp_path):
+    fire = load_sound(long_clip[1]).samples
+    late = make.write_sound(tmp_path / "late.wav", np.hstack([0.02 * fire, fire]), 44_100)
+    visitor = arrive().bring(long_clip)
+    page = visitor.page
+    bar_is_placed(visitor)
+    visitor.choose("sound", late)
+    visitor.until(f"String({DRAFT}.span) === '9,12' && Math.abs({DRAFT}.offset + 18) < 0.5")
+    visitor.click("Undo")
+    assert page.evaluate(f"{DRAFT}.sound.label") == "fire.wav"
+    bar_is_placed(visitor)
+    visitor.go_to(2)
+    page.keyboard.press("i")
+    span = page.evaluate(f"{DRAFT}.span")
+    visitor.choose("sound", late)
+    page.get_by_text("Quiet here").wait_for()
+    assert page.evaluate(f"{DRAFT}.span") == span
+    assert span[0] == 1
+
+
+def test_a_stored_part_keeps_its_take_until_the_whole_clip_is_asked_for(arrive, long_clip):
+    visitor = arrive().bring(long_clip).set(*TINY)
+    page = visitor.page
+    visitor.until(f"{DRAFT}.span?.[0] > 0")
+    visitor.trim(start=2, end=5, span=None, offset=-6, frame=6)
+    visitor.generate()
+    page.reload()
+    page.get_by_text("What plays is what you download").wait_for()
+    assert (len(downloaded(visitor)[1]), len(visitor.jobs())) == (6, 1)
+    visitor.click("Use the whole clip")
+    assert page.evaluate(f"(x => [x.start, x.end, x.span, x.offset])({DRAFT})") == [
+        *(None, None, [2, 5], -6)
+    ]
+    assert not page.locator(".trimmed").is_visible()
+    page.locator(".takes button").click()
+    page.get_by_text("trimmed to the part from 2.0 to 5.0 s").wait_for()
+    page.get_by_text("What plays is what you download").wait_for()
     assert visitor.trouble == []
 
 
@@ -253,3 +359,16 @@ def test_a_stored_project_of_keyframes_opens_and_runs(arrive, field, media):
     visitor.generate()
     assert downloaded(visitor)[0] == "field-fire-keyframes.mp4"
     assert visitor.trouble == []
+
+
+def test_an_object_is_followed_only_from_its_click_to_the_bar(arrive, long_clip):
+    visitor = arrive().bring(long_clip)
+    bar_is_placed(visitor)
+    page = visitor.page
+    draft = json.dumps(page.evaluate(DRAFT) | {"object": "0.5000,0.7000@8"})
+    page.evaluate("draft => sessionStorage.setItem('soundini-draft', draft)", draft)
+    with page.expect_response("**/followings") as following:
+        page.reload()
+    asked = following.value.request.post_data_json
+    assert (following.value.ok, asked["start"]) == (True, "8")
+    assert int(asked["end"]) <= 19

@@ -45,9 +45,6 @@ def test_everything_can_be_done_with_the_keyboard(visit, media, axe):
     assert page.evaluate(f"{DRAFT}.layers.length") == 2
     page.get_by_role("button", name="Clear").press("Enter")
     page.get_by_role("button", name="Marked in frame 11").wait_for(state="detached")
-    for _ in range(5):
-        page.get_by_label("End of the part").press("ArrowLeft")
-    visitor.until(f"{DRAFT}.end === 0.5")
     assert visitor.faults(axe) == []
     page.get_by_role("slider", name="explosion").press("Delete")
     visitor.until(f"{DRAFT}.sound === null")
@@ -79,11 +76,11 @@ def the_line_is_bent_and_the_picture_enlarged(visitor):
     assert canvas.bounding_box()["width"] == pytest.approx(width)
 
 
-def test_the_part_is_trimmed_with_the_mouse_and_played(visit, media):
+def test_the_bar_is_trimmed_with_the_mouse_and_played(visit, media):
     visitor = visit().bring(media)
     page = visitor.page
-    visitor.drag(".handle.to", -0.5 * page.locator(".track").bounding_box()["width"] + 6)
-    visitor.until(f"Math.abs({DRAFT}.end - 0.5) < 0.01")
+    visitor.drag(".bar-end", -0.5 * page.locator(".track").bounding_box()["width"])
+    visitor.until(f"Math.abs({DRAFT}.span?.[1] - 0.5) < 0.01")
     page.get_by_role("button", name="Play the edit").click()
     page.get_by_role("button", name="Pause").wait_for()
     visitor.until("document.querySelector('.timeline audio').currentTime > 0.05")
@@ -91,15 +88,9 @@ def test_the_part_is_trimmed_with_the_mouse_and_played(visit, media):
     page.get_by_role("button", name="Play the edit").wait_for()
     visitor.go_to(3)
     the_line_is_bent_and_the_picture_enlarged(visitor)
+    visitor.drag(".bar-end", page.locator(".track").bounding_box()["width"] / 2 + 5)
     page.locator(".bar-body").press("ArrowLeft")
     visitor.until(f"{DRAFT}.offset === -0.1 && {DRAFT}.span === null")
-    field = visitor.part("From")
-    field.fill("3")
-    field.press("Enter")
-    page.get_by_text("The end must come after").wait_for()
-    field.fill("0.2")
-    field.press("Enter")
-    page.get_by_text("The end must come after").wait_for(state="hidden")
     assert visitor.trouble == []
 
 

@@ -67,7 +67,7 @@ def test_space_plays_the_edit_and_keys_move_through_it(film):
         page.keyboard.press(key)
         film.until(f"{DRAFT}.frame === {frame}")
     page.keyboard.press("i")
-    film.until(f"{DRAFT}.start === 1")
+    film.until(f"{DRAFT}.span?.[0] === 1 && {DRAFT}.start === null")
     assert film.trouble == []
 
 
@@ -151,15 +151,14 @@ def test_a_long_video_is_used_whole_and_plays_while_it_is_read(visit, tmp_path):
             page.wait_for_timeout(50)
         readings[0].continue_()
     page.unroute("**/api/v1/readings?*")
-    visitor.part("To").fill("10")
-    page.keyboard.press("Enter")
-    visitor.until(f"{DRAFT}.end === 10")
-    handle = page.locator(".handle.to").bounding_box()
+    visitor.click("Pause")
+    visitor.go_to(19)
+    page.keyboard.press("o")
+    visitor.until(f"String({DRAFT}.span) === '0,10'")
     track = page.locator(".track").bounding_box()
-    assert handle["x"] - track["x"] > 0.6 * track["width"]
+    assert page.locator(".bar").bounding_box()["width"] == pytest.approx(120, abs=1)
     visitor.click("Show the whole video")
-    handle = page.locator(".handle.to").bounding_box()
-    assert handle["x"] - track["x"] < 0.2 * track["width"]
+    assert page.locator(".bar").bounding_box()["width"] < 0.1 * track["width"]
     assert visitor.trouble == []
 
 

@@ -62,9 +62,11 @@ def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     assert visitor.painted((0.2, 0.5)) == [0]
     for selector in (".stage", ".tile[data-effect=fire]", ".bar", ".download"):
         assert visitor.in_sight(selector), selector
-    visitor.go_to(2)
+    visitor.go_to(5)
     visitor.page.keyboard.press("o")
-    assert len(downloaded(visitor, tmp_path / "fire.mp4")) == 3
+    film = downloaded(visitor, tmp_path / "fire.mp4")
+    assert len(film) == visitor.page.evaluate(f"{DRAFT}.video.facts.frames")
+    assert visitor.jobs()[0]["form"]["during"] == "0s-0.24s"
     assert visitor.clicks == 2
     visitor.page.locator(".toast").get_by_text("Downloaded.").wait_for()
     assert visitor.page.evaluate("document.activeElement.matches('.save')")
@@ -72,10 +74,10 @@ def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor.page.get_by_role("slider", name="Strength", exact=True).scroll_into_view_if_needed()
     assert visitor.in_sight(".stage")
     if not visitor.has_touch:
-        the_generated_example_is_finished_and_survives_muting_and_trimming(visitor, tmp_path)
+        the_generated_example_is_finished_and_survives_muting_and_a_stored_trim(visitor, tmp_path)
 
 
-def the_generated_example_is_finished_and_survives_muting_and_trimming(visitor, folder):
+def the_generated_example_is_finished_and_survives_muting_and_a_stored_trim(visitor, folder):
     """It needs no CLIP."""
     page = visitor.page
     visitor.click("Start over")
@@ -90,9 +92,7 @@ def the_generated_example_is_finished_and_survives_muting_and_trimming(visitor, 
     red, _, blue = whole[:, 60:200, 300:480].transpose(3, 0, 1, 2)
     assert (red > blue + 100).mean((1, 2)).min() > 0.2
     page.get_by_role("slider", name="Volume").fill("-20")
-    for frame, key in ((20, "o"), (10, "i")):
-        visitor.go_to(frame)
-        page.keyboard.press(key)
+    visitor.trim(start=0.4, end=0.84, span=[0, None], frame=10)
     visitor.drawn()
     assert np.abs(downloaded(visitor, folder / "part.mp4") - whole[10:21]).mean() < 3
     loud, quiet = (load_sound(folder / name) for name in ("whole.mp4", "part.mp4"))

@@ -48,11 +48,9 @@ def see_the_edit(visitor, media, axe):
     visitor.drawn()
 
 
-def choose_a_part(visitor):
-    """Half a second is chosen, and the sound is corrected."""
-    part = visitor.part("To")
-    part.fill("0.5")
-    part.press("Enter")
+def open_a_part(visitor):
+    """The project was stored with half a second, and the sound is corrected."""
+    visitor.trim(end=0.5)
     visitor.page.locator(".menu summary").click()
     visitor.page.locator(".price").get_by_text("0.5 s · about").first.wait_for()
     visitor.page.keyboard.press("Escape")
@@ -113,7 +111,7 @@ def restore(other, recipe, media, setting):
     other.until_painted((0.5, 0.55))
     assert other.painted((0.1, 0.1)) == [0]
     assert setting in other.more("textarea").input_value()
-    assert other.part("To").input_value() == "0.5"
+    other.page.get_by_text("trimmed to the part from 0.0 to 0.5 s").wait_for()
     assert other.trouble == []
 
 
@@ -121,7 +119,7 @@ def test_the_story(visit, server, media, axe, tmp_path):
     """From an empty page to the edit on disk, and from its recipe to the same again in another browser."""
     visitor = visit(**SCREENS["desktop"])
     see_the_edit(visitor, media, axe)
-    choose_a_part(visitor)
+    open_a_part(visitor)
     visitor.set(*SAMPLED)
     visitor.page.get_by_text("the download is sampled").wait_for()
     with server.holding():

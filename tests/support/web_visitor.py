@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from base64 import b64encode
 from pathlib import Path
@@ -246,9 +247,12 @@ class Visitor:
         field.blur()
         return self
 
-    def part(self, name: str):
-        """The field ``From`` or ``To``."""
-        return self.more("label").filter(has_text=f"{name} (seconds)").locator("input")
+    def trim(self, **fields: object) -> None:
+        """Open the project as an earlier release stored it: with a ``start`` or an ``end``, in seconds."""
+        draft = json.dumps(self.page.evaluate(DRAFT) | fields)
+        self.page.evaluate("draft => sessionStorage.setItem('soundini-draft', draft)", draft)
+        self.page.reload()
+        self.page.get_by_role("button", name="Use the whole clip").wait_for()
 
     def more(self, selector: str):
         """A field among the settings, which are unfolded first."""

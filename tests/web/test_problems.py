@@ -47,8 +47,8 @@ def setting(name, wrong, value):
                 "the part from {start} to {end} is empty; {later} lies after {earlier}",
                 {"start": "3", "end": "2", "later": Option("end"), "earlier": Option("start")},
             ),
-            "the part from 3 to 2 is empty; let “To (seconds)” be later than “From (seconds)”",
-            "3부터 2까지는 빈 구간입니다. ‘끝(초)’ 값을 ‘시작(초)’ 값보다 크게 쓰세요.",
+            "the part from 3 to 2 is empty; let “end” be later than “start”",
+            "3부터 2까지는 빈 구간입니다. ‘끝’ 값을 ‘시작’ 값보다 크게 쓰세요.",
         ),
         (
             Message(
@@ -57,9 +57,9 @@ def setting(name, wrong, value):
                 {"file": "a.mp4", "frame": 3, "option": Option("end")},
             ),
             "the mask video a.mp4 ends before frame 3, which the video has; make it as long, "
-            "or edit a part with “To (seconds)”",
+            "or edit a part with “end”",
             "마스크 영상 a.mp4가 프레임 3 앞에서 끝나 영상보다 짧습니다. "
-            "길이를 맞추거나 ‘끝(초)’로 구간을 줄이세요.",
+            "길이를 맞추거나 ‘끝’으로 구간을 줄이세요.",
         ),
         (
             Message(

@@ -149,7 +149,7 @@ FORMS = [
         {"start": "soon"},
         422,
         "write a frame (48) or a time (2.0s)",
-        "시작(초): 프레임 번호(48)나 초(2.0s)로 쓰세요.",
+        "시작: 프레임 번호(48)나 초(2.0s)로 쓰세요.",
     ),
     ({"seed": -1}, 422, "greater than or equal to 0", "변형: 0 이상인 수를 쓰세요."),
 ]
@@ -190,8 +190,8 @@ def failed(service, form_for):
         (
             {"start": "0.9s", "end": "4"},
             "{later} lies after {earlier}",
-            "let “To (seconds)” be later than “From (seconds)”",
-            "0.9s부터 4까지는 빈 구간입니다. ‘끝(초)’ 값을 ‘시작(초)’ 값보다 크게 쓰세요.",
+            "let “end” be later than “start”",
+            "0.9s부터 4까지는 빈 구간입니다. ‘끝’ 값을 ‘시작’ 값보다 크게 쓰세요.",
         ),
         (
             {"dilate": -500.0},

@@ -71,6 +71,13 @@ const commit = (part, fields) => {
   return part !== "body" && refit();
 };
 
+// Put an edge of the open bar at a second. Beyond the other edge, the whole bar moves there.
+export const setEdge = (edge, time) => {
+  const [begin, end] = barOf(draft);
+  const part = (edge === "begin" ? time >= end : time <= begin) ? "body" : edge;
+  commit(part, moved(draft, part, time - (edge === "begin" ? begin : end)));
+};
+
 const choosePassage = (time) => {
   const [passages, chosen] = atPlayhead();
   if (passagesOf(draft).length && placeAt(draft, passages, time) !== chosen) goTo(frameAt(time, Math.floor));

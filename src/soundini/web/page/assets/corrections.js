@@ -2,6 +2,7 @@
 import { change, diffusionNow, draft, isFull, MOST_ROWS, originOf, placed, splitRow, timeOf } from "./draft.js";
 import { text } from "./dom.js";
 import { isRecording, NO_SOUND } from "./effects.js";
+import { needsShortBar, shortBar } from "./first-bar.js";
 import { placeAt, planOf, timelineOf } from "./plan.js";
 import { complain } from "./problems.js";
 
@@ -28,6 +29,7 @@ export const chooseWords = (description) => {
       description,
       sound: draft.sound ?? NO_SOUND,
       ...(isRecording(draft.sound) && { heardAs: "" }),
+      ...(!draft.sound && !draft.span && needsShortBar() && shortBar(draft, timeOf(draft.frame))),
     });
   if (isFull()) return complain("download", text("bar.full", { most: MOST_ROWS }));
   const bar = placed(draft, passages[place].begin, passages[place].end, originOf(draft));

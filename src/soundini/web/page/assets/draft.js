@@ -19,7 +19,7 @@ const NOTHING = {
   loop: false,
   offset: 0, // seconds by which the sound begins after its bar; below 0 its beginning is left out
   points: [], // [second of the sound, change of the strength there]: the bent curve
-  start: null, // seconds
+  start: null, // seconds of the part to which an earlier release or a recipe trimmed the video
   end: null,
   feather: "",
   dilate: 0,
@@ -173,7 +173,7 @@ export const presetOf = (some) =>
 export const diffusionOf = (form) =>
   [form, ...(form.also ?? [])].some((one) => one.generate) && (form.preset === "pipeline" ? form.preset : "keyframes");
 const SHARED = ["feather", "dilate", "seed", "words", "settings", "filmFrames"];
-// Return a row whose sound stays where it is in the video when the part is trimmed.
+// Return a row whose sound is placed in the video, whatever the part is.
 const pinned = (row) => (row.span || isOwn(row) ? row : { ...row, span: [0, null], offset: originOf(row) });
 // Return all that the pictures of some rows depend on, besides the part. Opening another row changes nothing.
 export const madeFrom = (some) =>
@@ -207,10 +207,13 @@ export const splitRow = (parts, opened = 0) =>
     draft.row + opened,
     true,
   );
-// Trim the part, and leave each sound with its pictures.
-export const trimPinned = (part) => {
-  const { span, offset } = pinned(draft);
-  change({ ...part, span, offset, others: draft.others.map(pinned) });
+// Give up a trimmed part. Each bar stays where it is, with its sound.
+export const useWholeClip = () => {
+  const inClip = (row) => {
+    const span = isInPart(row) ? barOf(row) : row.span;
+    return row.sound ? { ...row, span, offset: isOwn(row) ? 0 : Number((originOf(row) - span[0]).toFixed(3)) } : row;
+  };
+  change({ ...inClip(rowOf(draft)), others: draft.others.map(inClip), start: null, end: null });
 };
 export const dropRow = () =>
   setRows(
@@ -362,7 +365,7 @@ const secondsOf = (time) => time.split(":").reduce((sum, part) => 60 * sum + par
 const timesIn = (written) =>
   written.trim().toLowerCase() === "auto" ? null : written.split(",").map(secondsOf).filter(Number.isFinite);
 // Read stretches such as `0s-3s,1:10-`.
-const spansIn = (written) =>
+export const spansIn = (written) =>
   (written.match(/[^,;\s][^,;]*/g) ?? [null]).map((span) => {
     const [begin, end] = span?.split(/[-–]/).map(secondsOf) ?? [];
     return span && [begin || 0, end || null];

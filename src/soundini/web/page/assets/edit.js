@@ -2,7 +2,7 @@
 // fewer. After a change, the old frames stay, marked as such, until new ones replace them.
 import { Problem, streamFrames } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
-import { draft, facts, frameAt, lastFrame, madeFrom, partSeconds, partStart, soundRows, watch } from "./draft.js";
+import { draft, facts, madeFrom, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import * as following from "./following.js";
 import { shownFilm, sketched } from "./generated.js";
@@ -11,6 +11,7 @@ import { isPlayed, wholeForm } from "./layers.js";
 import { watchPlan } from "./plan.js";
 import { complain, showRefusal } from "./problems.js";
 import { share, watchReading } from "./reading.js";
+import { isInStretch, narrowed, stretch } from "./stretch.js";
 
 // From fine to coarse: the most pixels of a side, every how many frames one is drawn, and roughly what that costs.
 const LEVELS = [
@@ -56,11 +57,18 @@ let failures = 0;
 let refining = null; // aborts the drawing with fine mattes; it stays once that is over
 export let mattes = "quick"; // then "fine", or "failed" if no fine frames came
 
-export const isRefined = () => partSeconds() <= LONG_PART; // whether the preview gets the fine mattes of its download
+const firstFrame = () => stretch()[0];
+const frameCount = () => stretch()[1] + 1 - firstFrame();
+const length = () => frameCount() / facts().frame_rate; // seconds
+// Outside the stretch under the bars, its beginning is what comes next.
+const drawnFor = (frame) => (isInStretch(frame) ? frame : firstFrame());
+
+export const isRefined = () => length() <= LONG_PART; // whether the preview gets the fine mattes of its download
 const readyRows = () => soundRows().filter(isPlayed).map(sketched);
 const hasEdit = () => readyRows().some(({ heardAs }) => heardAs !== "none") || shownFilm() !== null;
 // Return the picture of a frame. While playing, the last one before it stands in for one that is missing.
 export const pictureOf = (frame) => {
+  if (!isInStretch(frame)) return null;
   for (let back = 0, most = playing === null ? 1 : frameCount(); back < most; back++) {
     const picture = pictures.get(back ? after(frame, most - back) : frame);
     if (picture) return picture;
@@ -78,12 +86,10 @@ export const isStarting = () => choosing || pending || stream?.arrivals.length =
 export const isBehind = () =>
   choosing ||
   (isDrawing() &&
-    countFrom(playing ?? draft.frame, isDrawn) <
+    countFrom(playing ?? drawnFor(draft.frame), isDrawn) <
       Math.min(frameCount(), playing === null ? 1 : RESERVE * facts().frame_rate));
 
-const firstFrame = () => frameAt(partStart());
-const frameCount = () => lastFrame() + 1 - firstFrame();
-// The part is played over and over, so its first frame follows its last.
+// The stretch is played over and over, so its first frame follows its last.
 const after = (frame, count) => firstFrame() + ((Math.max(0, frame - firstFrame()) + Math.ceil(count)) % frameCount());
 const countFrom = (frame, has) => {
   const [first, all] = [firstFrame(), frameCount()];
@@ -100,7 +106,7 @@ const stop = () => {
 const isDraft = () => share !== null;
 const mayRest = () =>
   playing === null &&
-  (partSeconds() > LONG_PART || isDraft() || following.share() !== null) &&
+  (length() > LONG_PART || isDraft() || following.share() !== null) &&
   stream.arrivals.length >= STILL_FRAMES;
 
 // A frame also stands for those that are left out after it.
@@ -132,11 +138,11 @@ const drawFrom = async (frame, itsLevel) => {
     const film = shownFilm();
     const form = film?.form ?? (await wholeForm("all"));
     const how = { ...LEVELS[itsLevel], job: film?.id };
-    const at = Math.min(lastFrame(), Math.max(firstFrame(), frame));
-    if (stream === mine) await streamFrames({ ...form, at }, how, true, take, mine.abort.signal);
+    const at = drawnFor(frame);
+    if (stream === mine) await streamFrames({ ...narrowed(form), at }, how, true, take, mine.abort.signal);
     if (stream === mine)
       exhausted =
-        partSeconds() > 2 * KEPT ? !mine.arrivals.length : itsLevel === SHARP || countFrom(at, isDrawn) < frameCount();
+        length() > 2 * KEPT ? !mine.arrivals.length : itsLevel === SHARP || countFrom(at, isDrawn) < frameCount();
   } catch (error) {
     if (error.name === "AbortError" || stream !== mine) return undefined;
     exhausted = true;
@@ -163,26 +169,26 @@ const levelFor = (speed, measuredAt) => {
   return found < 0 ? LEVELS.length - 1 : found;
 };
 const forgetFar = (frame) => {
-  if (partSeconds() <= 2 * KEPT) return;
+  if (length() <= 2 * KEPT) return;
   for (const number of pictures.keys()) {
     const apart = Math.abs(number - frame);
     if (Math.min(apart, frameCount() - apart) > KEPT * facts().frame_rate) pictures.delete(number);
   }
 };
 // Keep drawing ahead of the frame that plays. Once all frames are there, draw them sharp.
-export const playAt = (frame) => {
-  playing = frame;
-  if (frame % Math.round(facts().frame_rate) === 0) forgetFar(frame);
+export const playAt = (seen) => {
+  const frame = (playing = drawnFor(seen));
+  if (seen % Math.round(facts().frame_rate) === 0) forgetFar(frame);
   if (pending || exhausted || !hasEdit()) return undefined;
   const ready = countFrom(frame, isDrawn);
-  const lead = (latency + LEAD) * facts().frame_rate;
+  const lead = frame === seen ? (latency + LEAD) * facts().frame_rate : 0;
   if (ready === frameCount()) {
     if (!stream && !isDraft() && following.share() === null && countFrom(frame, isSharp) < ready)
       drawFrom(after(frame, lead), SHARP);
     return undefined;
   }
   const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), isDraft() ? Math.max(level, SMOOTH) : level);
-  const [least, most] = AHEAD.map((seconds) => (partSeconds() > KEPT ? seconds * facts().frame_rate : Infinity));
+  const [least, most] = AHEAD.map((seconds) => (length() > KEPT ? seconds * facts().frame_rate : Infinity));
   if (!stream) return ready < least ? drawAhead() : undefined;
   if (ready > most) return stop();
   const speed = speedOf(stream);
@@ -199,7 +205,7 @@ export const playAt = (frame) => {
   level = Math.min(levelFor(speed, stream.level), Math.max(SMOOTH, stream.level + isWarm));
   const isSlow = speed < 1 && level > stream.level;
   const isAhead = (stream.last - frame + frameCount()) % frameCount() < lead + RESERVE * facts().frame_rate;
-  const isLost = !ready && !isAhead && partSeconds() > SHORT_PART;
+  const isLost = !ready && !isAhead && length() > SHORT_PART;
   return isSlow || isLost ? drawAhead() : undefined;
 };
 const showMattes = (state) => {
@@ -214,7 +220,7 @@ const refine = debounce(async () => {
   const fine = new Map();
   const take = (number, jpeg) => fine.set(number, { jpeg, level: SHARP, isOld: false });
   const how = { ...LEVELS[SHARP], fine: true };
-  await streamFrames(await wholeForm("all"), how, true, take, signal).catch(showRefusal("heard"));
+  await streamFrames(narrowed(await wholeForm("all")), how, true, take, signal).catch(showRefusal("heard"));
   if (signal.aborted) return;
   if (fine.size < frameCount()) return showMattes("failed");
   stop();
@@ -231,12 +237,12 @@ watchChoosing(() => (choosing ? stop() : drawSoon()));
 
 const drawSoon = debounce(() => {
   pending = false;
-  if (playing === null && !isSharp(draft.frame)) drawFrom(draft.frame, SHARP);
+  if (playing === null && !isSharp(drawnFor(draft.frame))) drawFrom(draft.frame, SHARP);
   else if (playing === null && stream && stream.level !== SHARP) stop();
   report(null);
 }, SETTLE);
 // Draw all frames again after a change of the edit.
-const shownEdit = () => shownFilm()?.id ?? madeFrom(readyRows()) + [draft.start, draft.end];
+const shownEdit = () => (shownFilm()?.id ?? madeFrom(readyRows())) + stretch();
 let drawnFrom = shownEdit();
 const firstLevel = () => (facts()?.width * facts()?.height > LARGE ? SHARP + 1 : SHARP);
 const drawAgain = (names = []) => {

@@ -16,6 +16,7 @@ import {
 } from "./draft.js";
 import { debounce } from "./dom.js";
 import { complain } from "./problems.js";
+import { narrowed } from "./stretch.js";
 
 const SETTLE = 100; // milliseconds after a change, in which another may follow
 const known = new Map(); // {share, followed, lost, jumps}, as the server says, by their requests
@@ -24,7 +25,7 @@ let asking = null; // {request, abort}
 
 export const watchFollowing = (work) => listeners.push(work);
 const requestOf = (object) => {
-  const { video, start, end } = formOf("all");
+  const { video, start, end } = narrowed(formOf("all"));
   return JSON.stringify({ video, start, end, object });
 };
 const objectsOf = (row) => [objectOf(row), ...repairsOf(row).map(({ mark }) => isClick(mark) && mark)].filter(Boolean);
@@ -81,4 +82,4 @@ export const again = () => {
   known.clear();
   start();
 };
-watch(["video", "start", "end", "filmFrames", "object", "repairs", "others"], start);
+watch(null, (names) => String(names) !== "frame" && start());

@@ -1,6 +1,7 @@
 // List the drafts that were put aside and all edits, the newest first. They can be opened, renamed and deleted.
 import { get, url } from "./api.js";
 import { brief, ICONS, language, make, makeButton, makeTool, text } from "./dom.js";
+import { spansIn } from "./draft.js";
 import { soundName } from "./effects.js";
 import { BUSY, cancel, hide, jobs, rename, sheetKey, show, shown, stopping, titleOf, watchJobs } from "./jobs.js";
 import { openDraft } from "./media.js";
@@ -78,7 +79,10 @@ const part = (job, facts) => {
           : 0;
   if (!facts) return "";
   const [start, end] = [bound(job.form.start, 0), bound(job.form.end, facts.seconds)];
-  return text("scope.part", { from: brief(start), to: brief(end) });
+  const spans = [job.form, ...job.form.also].flatMap(({ during }) => spansIn(during));
+  const from = Math.max(start, Math.min(...spans.map((span) => span?.[0] ?? 0)));
+  const to = Math.min(end, Math.max(...spans.map((span) => span?.[1] ?? end)));
+  return text("scope.part", { from: brief(from), to: brief(to) });
 };
 const remove = (sheet) => {
   const taken = hide(sheet.map(({ id }) => id));

@@ -4,8 +4,8 @@ import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { toGenerate } from "./corrections.js";
-import { change, changeRows, draft, facts, isOwn, partSeconds, watch } from "./draft.js";
-import { brief, debounce, duration, make, makeButton, sentence, text } from "./dom.js";
+import { barOf, change, changeRows, draft, facts, frameAt, isOwn, watch } from "./draft.js";
+import { debounce, duration, make, makeButton, sentence, text } from "./dom.js";
 import { isRecording } from "./effects.js";
 import {
   asGenerated,
@@ -21,7 +21,9 @@ import {
 } from "./generated.js";
 import { answerFor, isSilent } from "./heard.js";
 import { BUSY, cancel, find, resume, submit, watchJobs } from "./jobs.js";
+import { seenFrame } from "./lane.js";
 import { isWanted, wholeForm } from "./layers.js";
+import { arrived } from "./media.js";
 import * as picker from "./picker.js";
 import * as planning from "./planning.js";
 import { goTo, playBar } from "./playback.js";
@@ -50,9 +52,7 @@ export const tryButton = makeButton(
   { class: "trial", title: text("paper.try_info"), onclick: () => press(tryFrame) },
   text("paper.try"),
 );
-const [hint, part] = [make("p", { class: "hint" }), make("span")];
-const all = makeButton({ class: "small", onclick: () => change({ start: null, end: null }) }, text("paper.all"));
-export const selected = make("p", { class: "hint row" }, part, all);
+const hint = make("p", { class: "hint" });
 export const warnings = make("ul", { class: "warnings", "aria-live": "polite", hidden: true });
 let wish = null; // what is done once the models are there
 const models = askingFor("recommended", () => {
@@ -101,6 +101,8 @@ const prepareRows = () => {
 // Following the figures would take longer than sampling the frame, so that is left to the film.
 const tryFrame = async () => {
   prepareRows();
+  const [first, stop] = barOf(draft).map((time) => frameAt(time));
+  if (draft.span && (draft.frame <= first || draft.frame >= stop)) goTo(seenFrame());
   if (triedJob()) return undefined;
   const from = fingerprints();
   const form = await formToGenerate();
@@ -124,6 +126,7 @@ const press = (work) =>
   attempt(async () => {
     allowSounds(); // within the click, so that Safari plays them afterwards
     complain("download", "");
+    await arrived(); // a new sound may still be finding its bar
     if (needsWords && !draft.description) return picker.open();
     if (!isWanted(draft)) return complain("download", text("need.bar"));
     const heard = answerFor(draft);
@@ -141,8 +144,6 @@ const show = () => {
   action.textContent = text(isTried() ? "paper.again" : outdatedFilm() ? "paper.update" : "paper.make");
   time.textContent = price.seconds && !isBusy ? duration(price.seconds) : "";
   button.classList.toggle("strong", isPlanned(draft) && !isTried());
-  selected.hidden = element.hidden || (draft.start === null && draft.end === null);
-  part.textContent = text("paper.part", { part: brief(partSeconds()), whole: brief(facts()?.seconds ?? 0) });
   hint.textContent = text(generatedFilm() ? "paper.made" : "paper.about");
   const warned = (generatedFilm()?.summary.warnings ?? []).map(sentence);
   warnings.hidden = !warned.length;

@@ -3,7 +3,6 @@ import { change, draft, presetOf, rows, watch } from "./draft.js";
 import { make, text } from "./dom.js";
 import { videoPill } from "./media.js";
 import { problemOf } from "./problems.js";
-import { partFields } from "./timeline.js";
 
 const shows = [];
 const field = (name, input, info) =>
@@ -72,7 +71,6 @@ const more = make(
   make(
     "div",
     { class: "fields" },
-    ...partFields,
     field(
       "seed",
       plain("seed", { type: "number", min: "0", step: "1" }, (entered) =>
@@ -99,7 +97,6 @@ const more = make(
     ),
   ),
   problemOf("settings", ["settings", "preset", "strength", "dilate", "feather", "seed"], () => (more.open = true)),
-  problemOf("part", ["start", "end", "video"], () => (more.open = true)),
 );
 
 export const element = make(

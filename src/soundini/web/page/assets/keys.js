@@ -1,10 +1,10 @@
-// Keys as in a video editor: Space or K plays and pauses, J and L move by a second, I and O set the part, arrows move by a frame,
-// M adds a marker, and G generates.
-import { draft, facts, frameAt, partEnd, partStart, timeOf } from "./draft.js";
+// Keys as in a video editor: Space or K plays and pauses, J and L move by a second, I and O set the ends of the bar, arrows move by a
+// frame, M adds a marker, and G generates.
+import { setEdge } from "./bars.js";
+import { draft, facts, frameAt, timeOf } from "./draft.js";
 import * as generate from "./generate.js";
 import { addHere } from "./hits.js";
-import { goTo, toggle } from "./playback.js";
-import { setPart } from "./timeline.js";
+import { frameNow, goTo, now, toggle } from "./playback.js";
 
 const leap = (way) => goTo(draft.frame + (frameAt(timeOf(draft.frame) + way) - draft.frame || way));
 const WORK = {
@@ -14,8 +14,8 @@ const WORK = {
   g: () => generate.button.hidden || generate.button.click(),
   j: () => leap(-1),
   l: () => leap(1),
-  i: () => setPart(timeOf(draft.frame), Math.max(partEnd(), timeOf(draft.frame + 1))),
-  o: () => setPart(Math.min(partStart(), timeOf(draft.frame)), timeOf(draft.frame + 1)),
+  i: () => setEdge("begin", now()),
+  o: () => setEdge("end", timeOf(frameNow() + 1)),
   arrowleft: () => goTo(draft.frame - 1),
   arrowright: () => goTo(draft.frame + 1),
 };

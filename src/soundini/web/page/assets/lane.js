@@ -65,12 +65,12 @@ const beginAt = (second) => {
   const times = draft.times?.map((time) => Number((time + by).toFixed(3))).filter((time) => time >= 0) ?? null;
   change({ ...placed(draft, barOf(draft)[0], draft.span?.[1] ?? null, originOf(draft) + by), times });
 };
-// Bring the loudest moment of the recording into the bar. The sound is moved, or the part if the sound is the video's own.
+// Bring the loudest moment of the recording into the bar. The sound is moved, or the bar if the sound is the video's own.
 export const toLoudest = () => {
   const begin = Math.max(0, heard.loudest - Math.min(LEAD, barSeconds() / 4));
   if (!isOwn(draft)) return beginAt(begin);
   const [start, end] = [begin, Math.min(facts().seconds, begin + barSeconds())].map((time) => Number(time.toFixed(2)));
-  return change({ ...(draft.span ? { span: [start, end] } : { start, end }), frame: frameAt(begin) });
+  return change({ span: [start, end], frame: frameAt(begin) });
 };
 const showRecording = () => {
   const long = heard?.recording_seconds;

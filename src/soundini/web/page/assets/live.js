@@ -4,6 +4,7 @@ import { draft, watch } from "./draft.js";
 import { make, text } from "./dom.js";
 import { generatedJob, jobOf, triedJob } from "./generated.js";
 import { watchJobs } from "./jobs.js";
+import { narrowed } from "./stretch.js";
 
 const INSET = 0.45; // share of the frame
 const SIDE = 800; // pixels
@@ -47,7 +48,7 @@ let shown = {}; // {id, frame, preview, isPainting, isLoading}: the job, and the
 const loadFinished = async (job, mine) => {
   mine.isLoading = true;
   const take = (number, jpeg) => shown === mine && finished.set(number, { jpeg });
-  const form = { ...job.form, at: Math.max(0, ...finished.keys()) };
+  const form = narrowed({ ...job.form, at: Math.max(0, ...finished.keys()) });
   await streamFrames(form, { side: SIDE, step: 1, job: job.id }, true, take).catch(orElse());
   mine.isLoading = false;
 };

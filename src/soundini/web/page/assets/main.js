@@ -56,7 +56,6 @@ page.replaceChildren(
     download.element,
     generate.warnings,
     media.element,
-    generate.selected,
     effectPanel.element,
     effectSettings.styleTiles,
     effectSettings.element,

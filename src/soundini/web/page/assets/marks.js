@@ -12,6 +12,7 @@ import { finer } from "./objects.js";
 import { watchPlan } from "./plan.js";
 import { watchReading } from "./reading.js";
 import { source } from "./stage.js";
+import { narrowed } from "./stretch.js";
 
 const SETTLE = 250; // milliseconds after a change, in which another may follow
 const NONE = { times: null, detected: null, is_movable: false, handle: null };
@@ -32,7 +33,7 @@ const ask = debounce(async (mine) => {
   const asked = new URLSearchParams({ sound, handle: source.paused, draft: true });
   // Playing reports what is wrong.
   const marks = await wholeForm("all", draft.generate ? {} : sketched(draft), counts)
-    .then((form) => post(`/marks?${asked}`, form, mine.signal))
+    .then((form) => post(`/marks?${asked}`, narrowed(form), mine.signal))
     .catch(orElse(NONE));
   if (asking !== mine) return;
   show(marks);

@@ -11,11 +11,13 @@ import {
   NO_EFFECT,
   put,
   replaceDraft,
+  rows,
   undo,
   watch,
 } from "./draft.js";
 import { brief, icon, ICONS, make, makeButton, text } from "./dom.js";
 import { generates, isSynthetic, NO_SOUND } from "./effects.js";
+import { placeBar } from "./first-bar.js";
 import { loadTimes } from "./frames.js";
 import { noteGenerated } from "./generated.js";
 import { jobs, submit } from "./jobs.js";
@@ -32,8 +34,6 @@ const ACCEPT = {
   sound: "audio/*,video/*",
   recipe: ".json,video/mp4",
 };
-
-const [LONG, SELECTED] = [5, 3]; // seconds of a clip that would take long to generate, and of its part at first
 
 const choosers = {};
 for (const kind of Object.keys(ACCEPT)) {
@@ -132,7 +132,7 @@ const own = makeButton(
     "aria-pressed": "false",
     onclick: () => {
       claim("sound");
-      change({ sound: { id: "self", label: text("sound.own_label") }, ...NEW_SOUND, ...keptWords() });
+      awaited(setSound({ id: "self", label: text("sound.own_label") }));
       pills.sound.complain("");
     },
   },
@@ -194,21 +194,24 @@ const took = {
       span: stays(draft) ? draft.span : null,
       frame: 0,
       start: null,
-      end: generates && !file.facts.is_photograph && file.facts.seconds > LONG ? SELECTED : null,
+      end: null,
       others,
       row: Math.min(draft.row, others.length),
       ...(hasSound(draft) ? {} : { sound: null }),
     });
-    return undefined;
+    return Promise.all(rows().map((_, place) => placeBar(place)));
   },
   sound: (file) => setSound(file),
   bar: (file) => {
     const isNew = !lacksSound();
     if (isNew) addRow();
-    setSound(file, isNew);
+    return setSound(file, isNew);
   },
 };
-const setSound = ({ id, label }, joined) => change({ sound: { id, label }, ...NEW_SOUND, ...keptWords() }, joined);
+const setSound = ({ id, label }, joined) => {
+  change({ sound: { id, label }, ...NEW_SOUND, ...keptWords() }, joined);
+  return placeBar(draft.row);
+};
 const lacksSound = () => !draft.sound || (!draft.sound.id && (draft.generate || !draft.description));
 // Take a sound that the server synthesises for an effect.
 export const takeSynthetic = async (name, joined) => {
@@ -255,10 +258,11 @@ const refuseExcess = async (kind, file) => {
 
 const underway = new Set();
 export const arrived = () => Promise.all(underway);
-const bring = (kind, file) => {
-  const work = send(kind, file).finally(() => underway.delete(work));
+const awaited = (begun) => {
+  const work = begun.finally(() => underway.delete(work));
   underway.add(work);
 };
+const bring = (kind, file) => awaited(send(kind, file));
 const send = async (use, file) => {
   const kind = use === "bar" ? "sound" : use;
   if (kind === "picture" && !(await isMask(file))) return askAbout(file);

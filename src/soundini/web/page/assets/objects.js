@@ -26,6 +26,7 @@ import { choose, choosing, watchChoosing } from "./choosing.js";
 import { passageAt } from "./plan.js";
 import { goTo } from "./playback.js";
 import { complain } from "./problems.js";
+import { isInStretch, narrowed, stretch } from "./stretch.js";
 
 const KEPT = 12;
 const SETTLE = 700; // milliseconds after a change or a frame, in which another may follow
@@ -35,7 +36,7 @@ export let picked = null; // {numbers, mark, frame, picture}: what was clicked, 
 
 // Return the picture of an object in a frame, opaque inside. Null if it is not seen there.
 const outlineOf = (object, at) => {
-  const { video, start, end } = formOf("all");
+  const { video, start, end } = narrowed(formOf("all"));
   const request = JSON.stringify({ video, start, end, object, at });
   if (!outlines.has(request)) outlines.set(request, outline(JSON.parse(request)).then(read));
   if (outlines.size > KEPT) outlines.delete(outlines.keys().next().value);
@@ -72,9 +73,12 @@ const asDrawn = ({ region, place, sketch }, { settings }) => ({
 export const regionAt = async (at) => {
   const isOpen = (row, place) => place === draft.row;
   const passage = isPlanned(draft) && passageAt(draft, timeOf(at + 0.5));
-  if (isPlanned(draft) && !passage?.place) return null;
+  if ((isPlanned(draft) && !passage?.place) || !isInStretch(at)) return null;
   const form = await wholeForm("all", passage ? { description: null, generate: false, heardAs: "" } : {}, isOpen);
-  return outline({ ...form, ...(passage && asDrawn(passage, form)), at }, mattes === "fine").then(read, orElse(null));
+  return outline({ ...narrowed(form), ...(passage && asDrawn(passage, form)), at }, mattes === "fine").then(
+    read,
+    orElse(null),
+  );
 };
 // Guess the object at a point by its colours. The network takes a while, above all the first time.
 export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));
@@ -83,7 +87,7 @@ const clickAt = (numbers) => `${numbers.map((share) => share.toFixed(4))}@${draf
 // Return the name and the picture of the surface at a point of a frame, or null.
 const surfaceAt = async (numbers, at) => {
   if (numbers.length !== 2) return null;
-  const { video, start, end, preset, settings } = formOf("all");
+  const { video, start, end, preset, settings } = narrowed(formOf("all"), isInStretch(at) ? stretch() : [at, at]);
   const parts = await surfacesOf({ video, start, end, preset, settings, at });
   const mark = parts.at(...numbers);
   return SURFACES.includes(mark) ? { mark, picture: parts.picture(mark) } : null;
@@ -186,7 +190,7 @@ const askForMattes = async (isEarly = false) => {
   askedFor = edit;
   const counts = (row) => isPlayed(row) || (row.generate && isWanted(row));
   const asked = draft.video && soundRows().some(counts) && wholeForm("all", {}, counts);
-  const taken = asked && (await asked.then((form) => post("/mattes", form)).catch(orElse()));
+  const taken = asked && (await asked.then((form) => post("/mattes", narrowed(form))).catch(orElse()));
   if (edit !== askedFor) return;
   [finer.hidden, takesFine] = [taken !== "missing", taken === "fine"];
   listeners.forEach((work) => work());

@@ -6,6 +6,7 @@ import { mayGenerate } from "./generated.js";
 import { place } from "./layers.js";
 import { keyOf, notePlan } from "./plan.js";
 import * as reading from "./reading.js";
+import { narrowed } from "./stretch.js";
 
 const SETTLE = 120; // milliseconds after a change, in which another may follow
 const asked = new Map(); // promises by the keys of plans, and by whether they are drafts
@@ -14,7 +15,7 @@ const ask = (row, isDraft) => {
   const key = keyOf(row);
   const work = async () => {
     const form = formOf("all", await place({ ...row, repairs: [] }), row);
-    const passages = await post(`/plan?draft=${isDraft}`, form);
+    const passages = await post(`/plan?draft=${isDraft}`, narrowed(form));
     notePlan(key, row, passages);
     return passages.length > 0;
   };

@@ -6,8 +6,7 @@ import { icon, ICONS, make, makeButton, sentence, text } from "./dom.js";
 const places = new Map();
 const OF = {
   masks: ["box", "ellipse", "whole_frame", "region", "object", "track"],
-  part: ["start", "end"],
-  timeline: ["at", "scope", "during"],
+  timeline: ["at", "scope", "during", "start", "end"],
   settings: ["preset", "strength", "dilate", "feather", "seed", "method"],
   heard: ["heard_as"],
 };

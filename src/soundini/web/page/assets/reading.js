@@ -1,11 +1,12 @@
 // The server takes a while to read a long part. Until it has, edits are drafts, in which the camera is taken to stand still.
 import { orElse, streamFrames, streamLines } from "./api.js";
-import { draft, facts, formOf, soundRows, watch } from "./draft.js";
+import { draft, facts, formOf, rows, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
-import { effects } from "./effects.js";
+import { effects, generates } from "./effects.js";
 import { showRefusal } from "./problems.js";
+import { isLong, narrowed, stretch } from "./stretch.js";
 
-const SETTLE = 100; // milliseconds after a change of the part, in which another may follow
+const SETTLE = 100; // milliseconds after a change of the stretch, in which another may follow
 const SMALLEST = { side: 64, step: 1 };
 const listeners = [];
 let asking = null;
@@ -19,9 +20,11 @@ const prepareDraft = (form) => {
   const asked = { ...form, effect: effects[0].name };
   streamFrames(asked, SMALLEST, true, () => first.abort(), first.signal).catch(orElse());
 };
+// Little of a long clip is generated, so it is not read before its bar is known.
+const awaitsBar = () => generates && isLong() && !rows().some(({ sound, object }) => sound || object);
 const read = debounce(async (mine) => {
-  if (!facts() || asking !== mine) return;
-  const { video, start, end } = formOf("all");
+  if (!facts() || asking !== mine || awaitsBar()) return;
+  const { video, start, end } = narrowed(formOf("all"));
   // The stream of a stored video goes on after it is read, while the server makes small frames of it.
   let isRead = false;
   const take = (done) => {
@@ -37,7 +40,7 @@ const read = debounce(async (mine) => {
 }, SETTLE);
 let part = "";
 export const start = () => {
-  const now = String([draft.video?.id, draft.start, draft.end]);
+  const now = String([draft.video?.id, stretch(), awaitsBar()]);
   if (now === part) return;
   part = now;
   asking?.abort();
@@ -45,4 +48,4 @@ export const start = () => {
   share = null;
   read(asking);
 };
-watch(["video", "start", "end"], start);
+watch(null, start);

@@ -28,6 +28,7 @@ import { frameNow, plays, watchPlaying } from "./playback.js";
 import * as reading from "./reading.js";
 import { isLooking, watchLooking } from "./regions.js";
 import { screen, source, status } from "./stage.js";
+import { isInStretch } from "./stretch.js";
 
 const SETTLE = 300; // milliseconds after a change, in which another may follow
 const SLOW = 2000; // and after which the wait for the first frame of all is explained
@@ -57,6 +58,7 @@ const lacking = () => {
   if (job?.scope === "frame" && job.state === "done") return text("time.tried");
   if (job?.preview_box && !forming.hidden) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
   if (isConverting(source)) return text("time.converting");
+  if (!isInStretch(frameNow())) return "";
   const isSeen = plays && pictureOf(frameNow()) && !screen.matches(".is-stale");
   if (isDrawing() && !isDrawn(frameNow()) && !isSeen)
     return text(shownFilm() ? "time.loading" : isSlow ? "time.first" : "time.drawing");

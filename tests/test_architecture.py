@@ -261,7 +261,6 @@ def test_nothing_else_needs_legacy():
     }
     assert found == {
         ("editing/regions.py", "soundini.legacy.staging"),
-        ("jobs/heard.py", "soundini.legacy.staging"),
         ("jobs/job.py", "soundini.legacy.staging"),
         ("jobs/plans.py", "soundini.legacy.jobs"),
         ("jobs/job.py", "soundini.legacy.hearing.releases"),

@@ -48,7 +48,7 @@ def test_a_hedge_burns_rather_than_a_street_and_a_car_rather_than_a_hedge():
 
 
 def test_a_fire_keeps_away_from_people():
-    (site,) = sites([view(person=np.s_[30:100, 70:192])])
+    (site,) = sites([view(person=np.s_[30:88, 70:192])])
     assert HEIGHT * site.right < 75
 
 

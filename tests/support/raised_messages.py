@@ -10,7 +10,7 @@ SOURCE = Path(soundini.__file__).parent
 ERRORS = {
     *("SoundiniError", "MediaError", "MaskError", "ConfigError", "ModelError", "UnheardError"),
     *("MissingError", "BusyError", "TooLargeError", "AddressError", "UnreachableError"),
-    *("NotFiniteError", "RefusedError", "NothingFoundError"),
+    *("NotFiniteError", "RefusedError", "NothingFoundError", "NoObjectError"),
 }
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),

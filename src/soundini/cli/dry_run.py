@@ -13,7 +13,7 @@ from soundini.cli.progress import format_span
 from soundini.config.presets import setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
-from soundini.editing.cost import count_unfollowed, estimate
+from soundini.editing.cost import estimate
 from soundini.editing.edit import FileEdit
 from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
@@ -62,7 +62,7 @@ def _print_whole(request: EditRequest, console: Console, *, is_rough: bool) -> N
                     print(f"picture      {stem.label}")
                 _print_pass(stem, boxes=True)
         edited = np.count_nonzero(edit.passes[0].footage.is_edited)
-        mattes = edited * cost.matte_seconds * (is_rough or bool(count_unfollowed(edit)))
+        mattes = edited * cost.matte_seconds * (is_rough or bool(edit.unfollowed))
         warnings = [*edit.warnings, *[_ROUGH] * bool(mattes and is_rough)]
         _print_end(request, edit.reading_seconds + mattes + cost.seconds, cost.memory, warnings)
 

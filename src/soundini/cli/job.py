@@ -191,14 +191,14 @@ def do_edit(
 
 def _foretell(request: EditRequest, console: Console) -> Pack | None:
     """Print a rough plan and the wait, if the real plan has to wait for an object. Return the models, if they were loaded."""
-    from soundini.editing.cost import estimate_mattes, rough_seconds
+    from soundini.editing.cost import rough_seconds
     from soundini.scene.objects.following import load_network
 
     if any(x.mask.object and x.recipe.window.is_pipeline for x in request.each) and load_network():
         with suppress(MaskError), closing(prepare(request, console, is_rough=True)) as edit:
             for number in (n for n, one in enumerate(edit.passes) if follows_plan(one)):
                 print_passages(edit, number)
-            seconds = rough_seconds(edit) + estimate_mattes(edit) * edit.passes[0].edited_frames
+            seconds = rough_seconds(edit, is_rough=True)
             print(
                 f"the object is followed first; all takes about {format_span(seconds)}", flush=True
             )
@@ -291,13 +291,12 @@ def _watch(
     preview: PreviewFile,
     doubts: Sequence[Message],
 ) -> FileDone:
-    from soundini.editing.cost import count_unfollowed
 
     print_mattes(edit.request, covers_ground=edit.covers_ground)
     print_sounds(edit, doubts)
     told = edit.warnings
     # If the clip was edited before, only a first step shows that the store has no samples for it.
-    is_timed = not (edit.steps and edit.request.recipe.window.is_pipeline) or count_unfollowed(edit)
+    is_timed = not (edit.steps and edit.request.recipe.window.is_pipeline) or edit.unfollowed
     promised = _print_time(edit, console) if is_timed else 0.0
     end: EditDone | None = None
     done: FileDone | None = None

@@ -20,7 +20,6 @@ from soundini.models.store import LAPTOP_PACKS
 from soundini.scene.mattes import KEYFRAME_STEP, READ_AHEAD
 from soundini.scene.objects.followed import SURVEY_SECONDS
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
-from soundini.scene.objects.outlined import pending_objects
 
 _MIB = 2**20
 _FRAME_BYTES = 7.5
@@ -62,11 +61,10 @@ def estimate(edit: FileEdit) -> Cost:
         used_bytes(one.sampler and one.sampler.pack.device) + _memory_need(one)(one.recipe)
         for one in edit.passes
     )
-    return Cost(seconds, round(memory / _MIB), estimate_mattes(edit))
+    return Cost(seconds, round(memory / _MIB), _matte_seconds(edit))
 
 
-def estimate_mattes(edit: FileEdit) -> float:
-    """Return :attr:`Cost.matte_seconds`."""
+def _matte_seconds(edit: FileEdit) -> float:
     following = _ROUGH_SECONDS * sum(one.mask.follows_objects for one in edit.request.each)
     if edit.followed and load_network():
         surveys = any(one.recipe.effect.figures == "followed" for one in edit.passes)
@@ -92,15 +90,20 @@ def _timed_seconds(edit: FileEdit) -> float:
     return seconds
 
 
-def rough_seconds(edit: FileEdit) -> float:
-    """Tell the time of an edit at little cost, or return 0 where a step of sampling may take long."""
+def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
+    """Tell the time of an edit at little cost, or return 0 where a step of sampling may take long.
+
+    Args:
+        is_rough: whether the edit was read roughly, so that its objects have yet to be followed.
+    """
     if edit.steps and edit.pack.name not in LAPTOP_PACKS:
         return 0.0
     megapixels = edit.info.width * edit.info.height / 1e6
     parsed = np.count_nonzero(np.any([one.needs_mattes for one in edit.stems], 0))
     work = len(edit.frames) * _CODING_SECONDS * megapixels
     work += parsed * _FINE_SECONDS * (edit.request.recipe.mattes == "fine")
-    work += _OBJECT_SECONDS * count_unfollowed(edit)
+    work += _OBJECT_SECONDS * edit.unfollowed
+    work += is_rough * parsed * edit.followed * FOLLOWING_SECONDS
     for one in edit.stems:
         if one.scene_sampler:
             work += one.scene_sampler.is_in_window.sum() * _COMPOSITING_SECONDS * megapixels
@@ -108,13 +111,6 @@ def rough_seconds(edit: FileEdit) -> float:
             each = PAINTING_SECONDS * thread_count() if one.painting else DRAWING_SECONDS
             work += one.edited_frames * each * megapixels
     return float(work) / thread_count() + (_timed_seconds(edit) if edit.steps else 0)
-
-
-def count_unfollowed(edit: FileEdit) -> int:
-    """Count the frames through which figures and the ground have yet to be followed, each once for every object."""
-    pending = pending_objects(edit.passes[0].footage.mattes)
-    # Asking the others would decode all their frames.
-    return 0 if not pending or pending[0].is_stored else sum(each.frames for each in pending)
 
 
 def fit_to_memory(one: Pass) -> Pass:

@@ -31,7 +31,7 @@ from soundini.sampling.windows.seams import SeamMeter
 from soundini.sampling.windows.store import Progress, WarpSums, WindowStore
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.objects.followed import FollowedMattes
-from soundini.scene.objects.outlined import OutlinedMattes
+from soundini.scene.objects.outlined import OutlinedMattes, pending_objects
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.strikes import without_attack
 
@@ -175,6 +175,13 @@ class FileEdit:
             or isinstance(one.footage.mattes, OutlinedMattes)
             for alone, one in zip(self.request.each, self.passes, strict=True)
         )
+
+    @property
+    def unfollowed(self) -> int:
+        """The frames through which figures and the ground have yet to be followed, each once for every object."""
+        pending = pending_objects(self.passes[0].footage.mattes)
+        # Asking the others would decode all their frames.
+        return 0 if not pending or pending[0].is_stored else sum(each.frames for each in pending)
 
     @property
     def versions(self) -> dict[str, str]:

@@ -168,7 +168,7 @@ def named_masks(
             if before is None or before.mattes is not None:
                 mask = np.zeros(seen.picture.shape[:2], np.float32)
         elif seen is not before:
-            mask = mask_of_parts((by_frame and by_frame[row]) or names, seen, tight=tight)
+            mask = mask_of_parts(by_frame[row] or names if by_frame else names, seen, tight=tight)
             shown = shown or bool((mask > 0.5).any())
             found += (seen.mattes.parts > 0.5).mean((1, 2))
             done += 1

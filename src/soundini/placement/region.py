@@ -71,11 +71,13 @@ class Region:
             suited=suited,
         )
 
-    def of_frame(self, row: int, seen: Seen) -> tuple[np.ndarray, np.ndarray, np.ndarray | None]:
+    def of_frame(
+        self, row: int, seen: Seen | None = None
+    ) -> tuple[np.ndarray, np.ndarray, np.ndarray | None]:
         """Return the mask of a frame, the same as it is without what is kept, and what is kept."""
         height, width = self.frame_size
         kept = None if self.kept is None else shrink(self.kept[row], (width, height))
-        if self.is_sketch and seen.mattes and self.bounds[row]:
+        if self.is_sketch and seen and seen.mattes and self.bounds[row]:
             own = mask_of_parts(self.suited[row] if self.suited else self.named, seen)
         else:
             own = self.masks[row]

@@ -29,6 +29,9 @@ from soundini.scene.shot import CLEAR, ShotFootage, pack_shots, unpack_shots
 from soundini.scene.stage import AS_FILMED, FAINTEST, Stage
 from soundini.scene.store import StoredClip
 
+SHORT_CLIP = 5.0
+"""Seconds up to which a clip is framed and surveyed as a whole, so that a site stays where it is when its sound is moved."""
+
 
 @dataclass(frozen=True, eq=False)
 class Footage:
@@ -66,11 +69,12 @@ class Footage:
         return np.concatenate([shot.is_edited for shot in self.camera.shots])
 
     def only_where(self, is_edited: np.ndarray) -> Footage:
-        """Return the footage of an edit of some frames. Its shots are framed, surveyed and followed only in those."""
+        """Return the footage of an edit of some frames. Only those are followed, and decide how a long clip is framed."""
         if self.is_still or is_edited.all() or not is_edited.any():
             return self
-        shots = self.camera.shots
-        return self._with([x.only_where(is_edited[x.first : x.first + len(x)]) for x in shots])
+        is_short = self.times[-1] - self.times[0] <= SHORT_CLIP
+        own = ((x, is_edited[x.first : x.first + len(x)]) for x in self.camera.shots)
+        return self._with([shot.only_where(rows, keeps_copies=is_short) for shot, rows in own])
 
     def in_pieces(self) -> Footage:
         """Return the footage with a cut wherever an edit begins or ends."""

@@ -12,6 +12,7 @@ import numpy as np
 
 from soundini.base.dnn import logit, softmax
 from soundini.base.files import file_hash
+from soundini.base.memory import return_memory
 from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import shrink
 from soundini.models.config import embedded_folder
@@ -192,4 +193,6 @@ def _network(weights: Path) -> LargeNetwork:
 
 @lru_cache(1)
 def _load_network(weights: Path, _version: object) -> LargeNetwork:
-    return LargeNetwork(Backbone(weights), HEAD_FILE)
+    network = LargeNetwork(Backbone(weights), HEAD_FILE)
+    return_memory()  # building it leaves several copies of the weights behind
+    return network

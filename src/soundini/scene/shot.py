@@ -90,16 +90,15 @@ class ShotFootage:
         """Whether a sound may edit each frame."""
         return ~np.isin(range(len(self)), [frame for run in self.idle for frame in run])
 
-    def only_where(self, is_edited: np.ndarray) -> ShotFootage:
-        """Return the shot as some of its frames show it. Each run of them is extended to hold a copy."""
+    def only_where(self, is_edited: np.ndarray, *, keeps_copies: bool) -> ShotFootage:
+        """Return the shot with only some frames edited. Each run of them is extended to hold a copy."""
         is_edited, frames = is_edited.copy(), np.array([*self.copies])
         for first, stop in runs(is_edited):
             nearest = frames[np.abs(frames - (first + stop - 1) / 2).argmin()]
             is_edited[min(first, nearest) : max(stop, nearest + 1)] = True
-        copies = {
-            n: self.copies[n] for n in frames[is_edited[frames]].tolist() or [*self.copies][:1]
-        }
-        return replace(self, copies=copies, idle=[range(*run) for run in runs(~is_edited)])
+        kept = frames[is_edited[frames] | keeps_copies].tolist() or frames[:1].tolist()
+        idle = [range(*run) for run in runs(~is_edited)]
+        return replace(self, copies={frame: self.copies[frame] for frame in kept}, idle=idle)
 
     def pieces(self) -> list[ShotFootage]:
         """Cut the shot wherever an edit begins or ends."""

@@ -39,7 +39,7 @@ class _Source:
         self._flow = back + read(self._flow, *flow_ends(back))
 
     def is_in_view(self) -> np.ndarray:
-        (rows, columns), (height, width) = flow_ends(self._flow), self._flow.shape[:2]
+        (rows, columns), (height, width, _) = flow_ends(self._flow), self._picture.shape
         return (rows > -1) & (rows < height) & (columns > -1) & (columns < width)
 
     def likeness(self, picture: np.ndarray) -> np.ndarray:

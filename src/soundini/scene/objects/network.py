@@ -35,7 +35,7 @@ SIDE = 448
 Point = tuple[float, float, int]
 """Fractions of the picture's sides, and a label: 0 takes away, 1 adds, 2 and 3 are the corners of a box."""
 
-_KEPT = 24
+_KEPT = 8
 """Encodings that stay in memory, at 3 MB each. The figures and the ground of a shot begin in the same frame."""
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)

@@ -52,7 +52,7 @@ _HELD = 0.25
 """Largest area of what a figure holds, relative to its own. A larger piece is of its neighbour."""
 _OF_FIGURE = 0.5
 """Share of a mask that the parser must see as a figure for it to be one."""
-_QUICK_SIDE, _SMALL_WINDOW = 320, 1 / 8
+_QUICK_SIDE, _SMALL_WINDOW = 320, 1 / 2
 """A smaller side of the network's input, and the largest share of the frame that a window then covers. At 256, dogs lose legs."""
 _CUT_OFF = 0.03
 """Share of a window's side that an object has to touch to count as reaching beyond it."""

@@ -804,6 +804,53 @@ def test_what_hides_the_lower_end_of_a_subject_stays_before_its_place(on_lawn, p
     assert (frame + change)[68:].mean((0, 1)) == pytest.approx(LAWN, rel=0.3)
 
 
+@pytest.fixture
+def parsed(monkeypatch):
+    """List the frames that are given their mattes."""
+    frames, follow = [], ParsedMattes.follow
+
+    def spy(source, pictures, first=0, tracker=None):
+        for frame, mattes in enumerate(follow(source, pictures, first, tracker), first):
+            frames.append(frame)
+            yield mattes
+
+    monkeypatch.setattr(ParsedMattes, "follow", spy)
+    return frames
+
+
+@pytest.mark.parametrize("mask", [{}, {"region": "ground"}, {"region": "person"}, BOX], ids=str)
+@pytest.mark.parametrize(
+    ("said", "settings"),
+    [("sea", {"sound__during": "2s-3s"}), ("0s:none,2s:sea", {"sound__envelope": "loudness"})],
+)
+def test_only_edited_frames_get_mattes(on_lawn, prepare, parsed, mask, said, settings):
+    prepared = prepare([view()] * 64, said, mask, **settings)
+    changed = np.flatnonzero(change_of(prepared).any((1, 2, 3)))
+    assert {*range(18, 23)} <= {*changed} <= {*parsed} <= {*range(12, 52)}  # a picture lingers
+
+
+def test_the_first_step_does_not_wait_for_the_last_matte(on_lawn, prepare, parsed):
+    with prepare([view()] * 48, "sea", {}, sound__loop=True) as edit:
+        assert parsed == []
+        with closing(edit.run(sources(edit))) as events:
+            next(x for x in events if isinstance(x, StepDone))
+    assert 0 < max(parsed) < 24
+
+
+def test_water_follows_the_ground_between_the_frames_by_which_it_is_planned(on_lawn, prepare):
+    frames = [view(column=20 + 5 * n) for n in range(7)]
+    change = np.abs(change_of(prepare(frames, "sea", {}))[3]).max(2)
+    assert change[30:40, 22:32].mean() > 20  # where the person was at first
+    assert change[30:40, 39:47].mean() < 3
+
+
+def test_a_shot_that_is_not_edited_does_not_compete_for_the_picture(on_lawn, prepare):
+    frames = [room(72)] * 16 + [view()] * 32
+    with prepare(frames, "owl", {}, sound__during="0s-1.5s") as edit:
+        first, *_, last = edit.passes[0].region.suited
+    assert (first, last) == ("background", "")
+
+
 def test_a_place_moves_with_the_camera(on_lawn, prepare, monkeypatch):
     let_nothing_fly(monkeypatch)
     wall = make.texture(72, 160, 0)[..., :1].repeat(3, 2)

@@ -1,6 +1,5 @@
 """Exact figures take the place of the parser's."""
 
-
 import numpy as np
 import pytest
 

@@ -34,6 +34,7 @@ from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cli import main
 from soundini.editing import files
+from soundini.editing.inputs import Reading
 from soundini.editing.overview import Overview
 from soundini.editing.passes import plan_pass
 from soundini.editing.plan import plan_of
@@ -617,7 +618,14 @@ def test_an_older_recipe_keeps_its_kinds_of_window_and_the_outline_of_its_explos
     assert heat[32:].sum() > heat[:32].sum()
 
 
-def test_a_job_that_began_without_stems_keeps_its_windows(on_lawn, prepare, pack, tmp_path):
+def read_as_before(monkeypatch):
+    monkeypatch.setattr("soundini.editing.inputs.Reading", partial(Reading, is_whole=True))
+
+
+def test_a_job_that_began_without_stems_keeps_its_windows(
+    on_lawn, prepare, pack, tmp_path, monkeypatch
+):
+    read_as_before(monkeypatch)
     older = hear_as("0.25.1", replace(pack, denoiser=Blur()))
     with (
         prepare([view()] * 12, "0s:sea,0.5s:fire", {}, models=older) as edit,
@@ -765,9 +773,9 @@ def test_a_chosen_part_that_the_frames_do_not_show_is_no_error(on_lawn, prepare,
 
 
 def test_rising_water_meets_a_figure_at_one_height_wherever_its_outline_ends(on_lawn, prepare):
-    frame = with_person(room(72), 20, 70, np.s_[20:66])
+    frame = with_person(room(72), 20, 48, np.s_[24:66])
     frame[62:66, 40:60] = 150
-    is_wet = np.abs(change_of(prepare([frame], "sea", {}))[0, 30:, 24:86]).max(2) > 20
+    is_wet = np.abs(change_of(prepare([frame], "sea", {}))[0, 30:, 24:64]).max(2) > 20
     assert is_wet[-8:].mean() > 0.9
     assert np.ptp(is_wet.argmax(0)) <= 3
 
@@ -882,6 +890,8 @@ def test_a_job_keeps_its_staging_and_an_older_one_that_of_its_samples(
 ):
     with monkeypatch.context() as earlier:
         earlier.setattr("soundini.editing.regions.stage", stage_as_before)
+        if not is_stored:
+            read_as_before(earlier)
         prepared = prepare([selfie(72)] * 8, "sea", {})
         with prepared as edit, Job.create(edit, tmp_path / "job") as job:
             whole = frames_in(edit.run(sources(edit)))

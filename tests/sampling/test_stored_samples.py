@@ -104,6 +104,7 @@ def test_scenery_that_grows_up_to_a_protected_object_keeps_its_samples(edit, mon
         return iter([mask] * 6)
 
     monkeypatch.setattr(requested.MaskMaker, "_found", found)
+    monkeypatch.setattr(requested.MaskMaker, "sketches", lambda *_: False)
     first, _ = edit(mask={"region": "ground"})
     repaired, steps = edit(mask={"region": "ground", "keep": ["0.5,0.65"]})
     assert steps == 0

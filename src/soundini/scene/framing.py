@@ -8,6 +8,7 @@ from typing import Literal
 
 import numpy as np
 
+from soundini.base.runs import runs
 from soundini.scene.figures import depths_in, pieces
 from soundini.scene.ground import GROUND
 from soundini.scene.parts import LIVING, PARTS, total_share
@@ -106,7 +107,8 @@ def _find_ledge(parts: np.ndarray) -> float:
     if figure is None or figure.mean() < _FILLING:
         return 1.0
     widths, row = figure.sum(1) / min(figure.shape), round(_LEDGE * (len(figure) - 1))
-    is_whole = np.diff(figure[row], prepend=0).clip(0).sum() == 1
-    if not (is_whole and widths[row] > 2 * _CUT and widths[-2] <= _CUT):
+    broadest = max((stop - first for first, stop in runs(figure[row])), default=0)
+    if broadest <= 2 * _CUT * min(figure.shape) or widths[-2] > _CUT:
         return 1.0
-    return float(np.flatnonzero(widths > _CUT)[-1] / len(figure))
+    ledge = np.flatnonzero(widths > _CUT)[-1] / len(figure)
+    return float(ledge) if _shows_portrait(parts[:, : row + 2]) else 1.0

@@ -42,6 +42,8 @@ MAIN_FIGURES = 3
 """Figures of a shot that get an exact matte, at most."""
 MAIN_THINGS = 2
 """The same for other things that stand on its ground."""
+_OPENING = 48
+"""Frames of a shot from which its figures are named in an early one. Its first window waits for all frames up to that."""
 LEAST_GROUND = 0.03
 """Fraction of a frame that the ground has to cover to be followed."""
 LONGEST_JUMP = 0.9
@@ -89,8 +91,8 @@ def subjects_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
 
 
 def figures_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
-    """Return a prompt for each of the main figures of a shot, in an early frame."""
-    found = subjects(_glimpses(shot), mattes.parts, MAIN_FIGURES, is_early=True)
+    """Return a prompt for each of the main figures of a shot."""
+    found = subjects(_glimpses(shot), mattes.parts, MAIN_FIGURES, is_early=len(shot) > _OPENING)
     return _in_frames(shot, [prompt for prompt in found if not prompt.is_box])
 
 

@@ -74,19 +74,19 @@ def test_an_error_of_the_other_thread_reaches_the_edit(make_film, parse, monkeyp
         ball.logits(1)
 
 
-def pan(speed, frames=41):
+def pan(speed):
     """Return the pictures of a camera that pans, and the true logits of a ground with a post on it."""
-    world, ground = make.texture(96, 400, 0).copy(), np.full((96, 400), 8, np.float32)
+    world, ground = make.texture(96, 600, 0).copy(), np.full((96, 600), 8, np.float32)
     ground[:40] = ground[:, 100:116] = -8
     world[ground < 0] //= 2
-    columns = [np.s_[:, speed * n : speed * n + 160] for n in range(frames)]
+    columns = [np.s_[:, speed * n : speed * n + 160] for n in range(41)]
     return [world[each].copy() for each in columns], [ground[each].copy() for each in columns]
 
 
 NOBODY = np.zeros((96, 160), np.float32)
 
 
-@pytest.mark.parametrize(("speed", "lengths"), [(0, [32]), (2, range(14, 20)), (5, [8])])
+@pytest.mark.parametrize(("speed", "lengths"), [(0, [32]), (2, range(14, 20)), (10, [4])])
 def test_the_ground_needs_a_keyframe_only_when_enough_has_come_into_view(speed, lengths):
     pictures, truth = pan(speed)
     leap = Leap(pictures, truth[0], NOBODY)

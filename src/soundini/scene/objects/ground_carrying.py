@@ -8,13 +8,13 @@ from collections.abc import Iterable, Iterator
 import cv2
 import numpy as np
 
-from soundini.base.pixels import flow_ends, grey, read, smoothstep
+from soundini.base.pixels import blur, flow_ends, grey, read, smoothstep
 from soundini.base.resize import fit_within, shrink
 from soundini.scene.flow import estimate_flow, inverse_flow
 
 SIDE = 512
 """Most pixels of the longer side of the logits of the ground."""
-LEAPS = (8, 32)
+LEAPS = (4, 32)
 """Fewest and most frames from one keyframe to the next."""
 
 _FLOW_SIDE = 256
@@ -23,8 +23,12 @@ _CHANGED = (10.0, 24.0)
 _UNCOVERED, _MOVED = 0.2, 0.004
 """Shares of the frame that have come into view, and of things on the ground that have changed, which need a new keyframe."""
 _NEAR = np.ones((9, 9), np.uint8)
-_DOUBT = 0.02
-"""Weight of having no opinion, where neither keyframe is like the frame, and they disagree or a figure has moved."""
+_DOUBT, _LIKELY = 0.05, 5.0
+"""Weight and logit of taking a place for ground if neither keyframe is like the frame, and they disagree or a figure has moved.
+
+The parser then decides. With a logit of 0, colours would, and cut the lines of a floor out of it."""
+_PATCH = 2.5
+"""Blur of the trust in a keyframe, in pixels of the flow. The outline would otherwise be ragged where the two disagree."""
 
 
 class _Source:
@@ -56,7 +60,7 @@ class _Source:
     def seen_in(self, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Return the logits in the other frame, and how far each can be trusted."""
         return self.carry(self._logits), cv2.resize(
-            self.likeness(picture), self._logits.shape[::-1]
+            blur(self.likeness(picture), _PATCH) ** 2, self._logits.shape[::-1]
         )
 
 
@@ -103,7 +107,9 @@ class Leap:
             way = n / self.length
             early, late = (1 - way) * (early + 1e-3), way * (late + 1e-3)
             doubt = _DOUBT * ((before * after < 0) | was_figure)
-            yield ((early * before + late * after) / (early + late + doubt)).astype(np.float32)
+            yield (
+                (early * before + late * after + doubt * _LIKELY) / (early + late + doubt)
+            ).astype(np.float32)
 
 
 def _find_things(logits: np.ndarray, figures: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -96,6 +96,8 @@ class EditProgress(_Bars):
         self._fit = self._bar.add_task("fitting", total=None, count="", left="", visible=False)
         self._task = self._bar.add_task("editing", total=None, count="", left="")
         self._promised = promised
+        self._is_sampled = False
+        """Whether the last step is done. The rest of a long clip is then still to be copied."""
         self._windows = 1
         self._frames = 0
         """Frames of an edit that takes no steps."""
@@ -124,6 +126,8 @@ class EditProgress(_Bars):
             )
             is_due = now > self._first_frame + _SECONDS_BETWEEN_LINES and self._is_due()
             self._tell(f"frame {done}/{self._frames}", done / self._frames, left, prints=is_due)
+        elif isinstance(event, FrameDone) and self._is_sampled:
+            self._tell(f"writing, frame {event.index + 1}", 1, None, prints=self._is_due())
         elif isinstance(event, MaskMade) and self._first_step is None:
             self._tell(f"following, frame {event.frames}", 0, None, prints=self._is_due())
         elif isinstance(event, FitStepDone):
@@ -154,7 +158,8 @@ class EditProgress(_Bars):
         if event.done > done:
             left = (now - self._fitted - since) / (event.done - done) * (1 - event.done)
             left += self._fitted / (event.window + 1) * (self._windows - event.window - 1)
-        is_last = event.step == event.total and not self._console.is_terminal
+        self._is_sampled = event.step == event.total
+        is_last = self._is_sampled and not self._console.is_terminal
         self._tell(count, event.done, left, prints=self._is_due() or is_last)
 
     def _tell(self, count: str, done: float, left: float | None, *, prints: bool) -> None:

@@ -30,9 +30,9 @@ _LIMIT_FRACTION = 0.9
 """Fraction of ``compute.memory`` that is used."""
 _FINE_SECONDS, _ROUGH_SECONDS = 0.15, 0.13
 """Processor time that fine mattes add to a frame, and that of following an object without the network."""
-_OBJECT_SECONDS = 0.2
+_OBJECT_SECONDS = 0.25
 """That in which the network follows a figure or the ground through a frame."""
-_CODING_SECONDS, _COMPOSITING_SECONDS = 0.06, 0.9
+_CODING_SECONDS, _COMPOSITING_SECONDS = 0.04, 0.4
 """That in which a million pixels are decoded and encoded, and in which a sampled picture is laid into them."""
 
 

@@ -30,11 +30,13 @@ ENLARGING = (0.0, 0.06)
 PARSING = (0.015, 0.05)
 TRACKING = (0.05, 0.07)
 FOLLOWING = (FOLLOWING_SECONDS, 0.05)
-SURVEYING = (SURVEY_SECONDS, 0.5)
+SURVEYING = (SURVEY_SECONDS, 0.05)
 PAINTING = (0.07, 0.23)
-COMPOSITING = (0.37, 0.93)
+COMPOSITING = (0.12, 0.25)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
-LOADING_SECONDS = 40
+COPYING_SECONDS = 0.06
+"""Processor time for a million pixels outside the bars, which are written to the film and to the copy that it is compared with."""
+LOADING_SECONDS = 20
 """Time in which a server's first take imports its libraries and loads its networks."""
 VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
@@ -131,6 +133,10 @@ class Pace:
         samples = is_sampled(recipe, self._models) and not form.is_described
         sampling = pixel_seconds * _sampled_pixels(recipe) * len(form.each) * samples
         return self._correction * frames * (work * waited / played + sampling)
+
+    def copying(self, pixels: int) -> float:
+        """Estimate the seconds that the pixels of all frames outside the bars take."""
+        return COPYING_SECONDS * pixels / 1e6 / max(1, self._threads) ** THREADS_POWER
 
     def describing(self, recipe: Recipe) -> float:
         """Estimate the seconds in which the light pack samples a material, by how fast matrices are multiplied."""

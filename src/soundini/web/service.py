@@ -161,7 +161,9 @@ class EditService(JobResults):
         facts, (begin, end), recipe = self._read(owner, form)
         frames = max(1, round((end - begin) * facts.frame_rate))
         edited, unfollowed = self._edited_frames(owner, form), self._unfollowed(owner, form)
-        seconds = self._pace.seconds(recipe, edited, facts.width * facts.height, form, unfollowed)
+        pixels = facts.width * facts.height
+        seconds = self._pace.seconds(recipe, edited, pixels, form, unfollowed)
+        seconds = seconds and seconds + self._pace.copying((frames - edited) * pixels)
         is_stored = self._pace.has_samples(form, partial(self._shows_surfaces, owner, form))
         if form.is_generated:
             sampled = () if is_stored else (alone for alone in form.each if alone.generate)
@@ -171,17 +173,15 @@ class EditService(JobResults):
         elif form.description is not None and not form.material:
             painting = (seconds or 0.0) if form.scope == "all" else 0.0
             seconds = painting + self._pace.describing(recipe)
-        samples = is_sampled(recipe, self.models) and not form.is_described
         return Price(
             frames=frames,
             part_seconds=end - begin,
             seconds=seconds,
-            is_sampled=samples,
+            is_sampled=is_sampled(recipe, self.models) and not form.is_described,
             is_stored=is_stored,
         )
 
     def _edited_frames(self, owner: str, form: EditForm) -> int:
-        """Count the frames under the bars of a form. The others are only copied."""
         facts, part, _ = self._read(owner, self._with_end(owner, form))
         recipes = [self._read(owner, alone)[2] for alone in form.each]
         return max(1, round(barred_seconds(recipes, part) * facts.frame_rate))

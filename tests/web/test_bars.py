@@ -70,8 +70,11 @@ def test_bars_count_once_and_within_the_part(bars, seconds):
 
 def test_the_price_counts_the_frames_under_the_bar(service, form_for, monkeypatch):
     monkeypatch.setattr(Pace, "seconds", lambda _, recipe, frames, *__: frames)
-    price = service.estimate(ME, form_for(service, during="0.25s-0.5s"))
-    assert (price.seconds, price.frames) == (6, 24)
+    monkeypatch.setattr(Pace, "copying", lambda _, pixels: pixels / 1e6)
+    form = form_for(service, during="0.25s-0.5s")
+    facts = service.uploads.facts(ME, form.video)
+    price = service.estimate(ME, form)
+    assert (price.seconds, price.frames) == (6 + 18 * facts.width * facts.height / 1e6, 24)
 
 
 @pytest.mark.long

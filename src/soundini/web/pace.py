@@ -35,7 +35,7 @@ PAINTING = (0.07, 0.23)
 COMPOSITING = (0.12, 0.25)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
 COPYING_SECONDS = 0.06
-"""Processor time for a million pixels outside the bars, which are written to the film and to the copy that it is compared with."""
+"""Processor time for a million pixels outside the bars. They are written to the film, and to the copy of its source."""
 LOADING_SECONDS = 20
 """Time in which a server's first take imports its libraries and loads its networks."""
 VIEW_PRODUCTS = 62

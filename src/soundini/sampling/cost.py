@@ -98,7 +98,7 @@ def _time_views(pack: ModelPack, recipe: Recipe) -> float:
     began = time.perf_counter()
     with torch.enable_grad():
         (gradient,) = torch.autograd.grad(
-            pack.joint.embed_images(views.requires_grad_()).sum(), views
+            pack.image_encoder.embed_images(views.requires_grad_()).sum(), views
         )
     float(gradient.sum())  # reading the result waits for the device
     return _GUIDANCE * (time.perf_counter() - began)
@@ -204,7 +204,7 @@ def _time_clip(pack: ModelPack) -> float:
     side = min(TIMED_SIDE, pack.joint.image_size)
     views = torch.zeros(_TIMED_VIEWS, 3, side, side, device=pack.device)
     durations = timeit.repeat(
-        lambda: float(pack.joint.embed_images(views).sum()), repeat=_TIMED_STEPS, number=1
+        lambda: float(pack.image_encoder.embed_images(views).sum()), repeat=_TIMED_STEPS, number=1
     )
     # The larger batches of a step are more efficient than this one.
     return 1.8 * min(durations) / views[:, 0].numel()

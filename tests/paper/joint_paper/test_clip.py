@@ -14,6 +14,7 @@ from safetensors.torch import load_file
 from soundini.checkpoints.formats import clip_format
 from soundini.checkpoints.importing import import_checkpoint
 from soundini.errors import ModelError
+from soundini.paper.joint.image_tower import encode_small
 from soundini.paper.joint.paper import ClipTowers
 
 
@@ -172,7 +173,7 @@ def test_without_open_clip_the_error_says_what_to_install(clip_state, monkeypatc
 def test_the_path_for_small_views_gives_the_embeddings_and_gradients_of_open_clip(towers, theirs):
     shape = 2, 3, towers.image_size, towers.image_size
     pixels = torch.randn(shape, generator=torch.Generator().manual_seed(0)).requires_grad_()
-    embeds = towers._encode_small(pixels), theirs.encode_image(pixels)
+    embeds = encode_small(towers.network.visual, pixels), theirs.encode_image(pixels)
     gradients = [torch.autograd.grad(each[:, 0].sum(), pixels)[0] for each in embeds]
     for ours, expected in (embeds, gradients):
         assert (ours - expected).norm() < 1e-4 * expected.norm()

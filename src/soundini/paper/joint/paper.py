@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from soundini.base.memory import no_collection
 from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
 from soundini.models.store import weights_hash
+from soundini.paper.joint.image_tower import RoundedTower, encode_small
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, FrontEnd, sliding_windows
 from soundini.paper.state_files import PublishedNetwork, load_weights, loading, naming, read_state
 from soundini.paper.stored import StoredResults
@@ -25,7 +27,6 @@ from soundini.paper.stored import StoredResults
 _MEAN = (0.48145466, 0.4578275, 0.40821073)
 _STD = (0.26862954, 0.26130258, 0.27577711)
 _HEAD_WIDTH = 64
-_QUICK = 1.702
 _SWIN_SIDE = 224
 
 
@@ -152,28 +153,16 @@ class ClipTowers(nn.Module):
             ``images``: ``[B, 3, S, S]`` with S = ``image_size``, or less at a lower cost; returns ``[B, dim]`` of unit length.
         """
         pixels = ((images + 1.0) / 2.0 - self.mean) / self.std
-        whole = images.shape[-1] == self.image_size
-        embeds = self.network.encode_image(pixels) if whole else self._encode_small(pixels)
+        tower, whole = self.network.visual, images.shape[-1] == self.image_size
+        embeds = tower(pixels) if whole else encode_small(tower, pixels)
         return F.normalize(embeds.float(), dim=-1)
 
-    def _encode_small(self, pixels: Tensor) -> Tensor:
-        """Run the image tower on fewer patches, with interpolated positions."""
-        tower = self.network.visual
-        kernel = tower.conv1.weight
-        side = pixels.shape[-1] // kernel.shape[-1]
-        # On a CPU, the gradient of the convolution itself takes a fifth of all the time.
-        patches = (
-            F.unfold(pixels, kernel.shape[2:], stride=kernel.shape[2:]).mT @ kernel.flatten(1).T
-        )
-        positions = tower.positional_embedding
-        grid = positions[1:].T.unflatten(1, tower.grid_size)[None]
-        grid = F.interpolate(grid, (side, side), mode="bilinear", align_corners=True)
-        first = (tower.class_embedding + positions[0]).expand(len(pixels), 1, -1)
-        tokens = tower.ln_pre(torch.cat([first, patches + grid.flatten(2).mT], 1))
-        *blocks, last = tower.transformer.resblocks
-        for block in blocks:
-            tokens = _run_block(block, tokens, tokens.shape[1])
-        return tower.ln_post(_run_block(last, tokens, 1)[:, 0]) @ tower.proj
+    @cached_property
+    def rounded(self) -> RoundedTower:
+        """The image tower in bfloat16, on a CPU."""
+        reader = self._reader()
+        tower = deepcopy(self.network.visual) if reader is self else reader.network.visual
+        return RoundedTower(tower, self.mean, self.std)
 
     @torch.no_grad()
     def embed_text(self, texts: Sequence[str]) -> Tensor:
@@ -190,7 +179,7 @@ class ClipTowers(nn.Module):
         return torch.tensor(embeds, device=self.device)
 
     def _reader(self) -> ClipTowers:
-        """Return the towers that embed a text. On a CPU they map the file anew, so their 150 MB leave memory with them."""
+        """Return towers for one use. On a CPU they map the file anew, so the weights that are read leave memory with them."""
         if self._file is None or not self.mean.is_cpu or self.mean.dtype != torch.float32:
             return self
         with no_collection():
@@ -208,21 +197,6 @@ class ClipTowers(nn.Module):
         x = network.transformer(x, attn_mask=network.attn_mask[:length, :length])
         last = network.ln_final(x[torch.arange(len(x)), ends])
         return F.normalize((last @ network.text_projection).float(), dim=-1)
-
-
-def _run_block(block: Any, tokens: Tensor, wanted: int) -> Tensor:
-    """Compute a transformer block for the first tokens, with fewer copies and saved activations than its own method."""
-    attention, mlp = block.attn, block.mlp
-    packed = F.linear(block.ln_1(tokens), attention.in_proj_weight, attention.in_proj_bias)
-    q, k, v = (
-        x.transpose(1, 2) for x in packed.unflatten(2, (3, attention.num_heads, -1)).unbind(2)
-    )
-    attended = F.scaled_dot_product_attention(q[:, :, :wanted], k, v).transpose(1, 2).flatten(2)
-    tokens = tokens[:, :wanted] + attention.out_proj(attended)
-    # QuickGELU is silu(a x) / a. Both factors are applied where the tokens are narrow.
-    hidden = F.linear(_QUICK * block.ln_2(tokens), mlp.c_fc.weight, _QUICK * mlp.c_fc.bias)
-    added = F.linear(F.silu(hidden), mlp.c_proj.weight, _QUICK * mlp.c_proj.bias)
-    return tokens.add(added, alpha=1 / _QUICK)
 
 
 @lru_cache(maxsize=1)

@@ -178,7 +178,7 @@ def _loss_bytes(pack: ModelPack, recipe: Recipe, size: tuple[int, int], count: i
     )
     terms = guidance_terms(pack, inputs, recipe)
     reader = pack.text_space if recipe.guidance.words else None
-    networks = (pack.joint, reader, getattr(pack.flow, "network", None))
+    networks = (pack.image_encoder, reader, getattr(pack.flow, "network", None))
     if isinstance(pack.joint, ClipSpace):
         networks += (pack.joint.clip.network,)  # which is built when it is first asked for
     weights = [p for each in networks if isinstance(each, nn.Module) for p in each.parameters()]

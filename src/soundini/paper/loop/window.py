@@ -356,7 +356,7 @@ def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> lis
     anchor = None
     if config.lambda_directional and inputs.anchor_embed is not None:
         anchor, followed = inputs.anchor, torch.cat([inputs.anchor_embed, embeds])
-    embeddings = RegionEmbeddings(pack.joint, focus, augment, anchor)
+    embeddings = RegionEmbeddings(pack.image_encoder, focus, augment, anchor)
     terms: list[WeightedTerm] = []
     if config.lambda_sound:
         terms.append(WeightedTerm(config.lambda_sound, SoundGuidance(embeddings, embeds)))

@@ -24,7 +24,7 @@ from soundini.paper.joint.listener import JointListener
 from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
 from soundini.paper.joint.phrases import PhraseSpace
-from soundini.paper.joint.protocol import EmbedsText, JointSpace, NamesSounds
+from soundini.paper.joint.protocol import EmbedsImages, EmbedsText, JointSpace, NamesSounds
 from soundini.paper.packs.priors import PRIOR_FILES, SmallPriors, with_prior_files
 from soundini.paper.state_files import read_state
 
@@ -139,6 +139,14 @@ class ModelPack(Encoders):
     def has_looks(self) -> bool:
         """Whether its encoder is CLIP, for whose space :attr:`looks` is made."""
         return isinstance(self.joint, ClipSpace)
+
+    @property
+    def image_encoder(self) -> EmbedsImages:
+        """f_v, as guidance runs it. On a CPU, CLIP takes most of a step, so it computes in bfloat16 if the prior does."""
+        is_rounded = self.device.type == "cpu" and precision_of(self.denoiser) == torch.bfloat16
+        if is_rounded and isinstance(self.joint, ClipSpace) and not self.has_objects:
+            return self.joint.clip.rounded
+        return self.joint
 
     @cached_property
     def looks(self) -> Looks:

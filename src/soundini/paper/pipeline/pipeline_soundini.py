@@ -166,7 +166,7 @@ class SoundiniPipeline(BasePipeline):
             T, t = context.num_timesteps, context.t
             i, guided = context.guided or slice(None), context.only_guided()
             # v_i = f_v(x̂_i · m_i), of several random views
-            v = RegionEmbeddings(pack.joint, m[i], config.views)
+            v = RegionEmbeddings(pack.image_encoder, m[i], config.views)
             L = {
                 # L_SG = d_cos(v_i, z_i)
                 "sound": SoundGuidance(v, z[i])(guided),

@@ -144,7 +144,7 @@ def composited(
     def unfaded() -> Stream:
         for item in stream:
             if isinstance(item, Frame):
-                waiting.append(item)
+                waiting.append(replace(item, mask=np.empty(0)))  # which is large, and comes back
                 item = _unfaded(item)
             yield item
 
@@ -153,7 +153,7 @@ def composited(
         if not isinstance(item, Frame):
             yield item
             continue
-        frame, row = waiting.popleft(), next(rows)
+        frame, row = replace(waiting.popleft(), mask=item.mask), next(rows)
         stage = _upright(frame.seen.stage)
         if item.edited is item.source or stage.shown < FAINTEST:
             yield frame

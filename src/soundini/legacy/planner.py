@@ -4,7 +4,7 @@ With 2, a surface fills its box in the frame. With 3, it has a tile with any pri
 4, hits are not those of the drawn effects. Windows are planned and composited as they were, so that finished ones still fit.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -152,7 +152,7 @@ class _ShownPlate(Renderer):
             inputs = continue_canvas(keyframe, inputs, plates.plate, plates.last)
         return inputs
 
-    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Cutouts]:
+    def composite(self, finished: FinishedWindow) -> tuple[Iterator[Frame], Cutouts]:
         chain, batch, window = self.chain, self.batch, self.batch.window
         sampled = torch.from_numpy(finished.result).float().to(chain.pack.device)
         element, hits = _FlameCopies(), []

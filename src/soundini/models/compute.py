@@ -38,6 +38,16 @@ def cuda_fault() -> str:
     return ""
 
 
+@torch.inference_mode(False)
+def round_matrices(network: torch.nn.Module) -> None:
+    """Store in bfloat16 the weights that autocast would convert at each call. All are copied, so a mapped file can leave memory."""
+    layers = torch.nn.Linear, torch.nn.Conv2d, torch.nn.MultiheadAttention
+    for module in network.modules():
+        for weights in (*module.parameters(recurse=False), *module.buffers(recurse=False)):
+            is_matrix = isinstance(module, layers) and weights.ndim > 1
+            weights.data = weights.to(torch.bfloat16 if is_matrix else weights.dtype, copy=True)
+
+
 def multiplies_bfloat16(device: torch.device) -> bool:
     """Check whether a device has instructions for bfloat16; without them it is far slower than float32.
 

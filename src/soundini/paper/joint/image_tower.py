@@ -6,13 +6,13 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from soundini.models.compute import round_matrices
+
 _QUICK = 1.702
 
 
 class RoundedTower(nn.Module):
     """An image tower whose matrices are multiplied in bfloat16. Its norms and its sums over layers stay in float32.
-
-    Autocast alone would convert the frozen weights at each call.
 
     Args:
         tower: is changed in place.
@@ -23,10 +23,7 @@ class RoundedTower(nn.Module):
         super().__init__()
         self.tower, self.image_size = tower, tower.image_size[0]
         self._mean, self._std = mean, std
-        with torch.inference_mode(False):
-            for name, weights in tower.named_parameters():
-                is_matrix = weights.ndim > 1 and name.startswith(("conv1", "transformer"))
-                weights.data = weights.to(torch.bfloat16 if is_matrix else torch.float32, copy=True)
+        round_matrices(tower)
 
     def embed_images(self, images: Tensor) -> Tensor:
         pixels = ((images + 1.0) / 2.0 - self._mean) / self._std

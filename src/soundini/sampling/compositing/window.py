@@ -1,7 +1,7 @@
 """Composite the pictures of a window into its frames, and fade from one sound to the next."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 import cv2
@@ -36,36 +36,30 @@ class SampledLayer(Handover, ABC):
         """Do the part of compositing that needs the frames in their order, and return the rest for any thread."""
 
 
-def _render_layer(
+def composite_layer(
     sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
-) -> list[Frame]:
-    """Render each new frame of a window with its picture."""
-    first = batch.window.start
+) -> Iterator[Frame]:
+    """Render each new frame of a window as it is taken, and fade out the last picture of the sound before."""
+    fade = batch.window.sampled[:_FADING][-1]
 
     def begin(frame: Frame, i: int) -> Callable[[], Frame]:
-        if i < batch.shared or not sampler.dynamics.held[first + i]:
+        row = batch.window.start + i
+        if i < batch.shared or not sampler.dynamics.held[row]:
             return lambda: frame
-        return layer.begin(cue_frame(sampler, frame, first + i), first + i, pictures[i])
+        new = layer.begin(cue_frame(sampler, frame, row), row, pictures[i])
+        if not batch.entry.fades_in or i > fade:
+            return new
+        assert isinstance(batch.outgoing, SampledLayer)
+        old = batch.outgoing.begin(cue_frame(sampler, frame, row), row, batch.outgoing.last)
+        return lambda: _mixed(old(), new(), i / fade)
 
     threads = min(thread_count(), _MOST_THREADS)
     rendered = edit_in_threads(iter(batch.frames), len(batch.frames), begin, threads)
-    return [each for each in rendered if isinstance(each, Frame)]
+    return (each for each in rendered if isinstance(each, Frame))
 
 
-def composite_layer(
-    sampler: SceneSampler, batch: WindowFrames, layer: SampledLayer, pictures: Sequence[Tensor]
-) -> list[Frame]:
-    """Render a window, and fade out the last picture of the sound before."""
-    frames = _render_layer(sampler, batch, layer, pictures)
-    fade = batch.window.sampled[:_FADING][-1]
-    for i in range(batch.shared, fade + 1) if batch.entry.fades_in else ():
-        if sampler.dynamics.held[row := batch.window.start + i]:
-            assert isinstance(batch.outgoing, SampledLayer)
-            at, share = cue_frame(sampler, batch.frames[i], row), i / fade
-            old = batch.outgoing.begin(at, row, batch.outgoing.last)()
-            mixed = cv2.addWeighted(frames[i].edited, share, old.edited, 1 - share, 0)
-            frames[i] = replace(frames[i], edited=mixed)
-    return frames
+def _mixed(old: Frame, new: Frame, share: float) -> Frame:
+    return replace(new, edited=cv2.addWeighted(new.edited, share, old.edited, 1 - share, 0))
 
 
 def cue_frame(sampler: SceneSampler, frame: Frame, row: int) -> CuedFrame:

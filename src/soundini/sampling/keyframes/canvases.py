@@ -3,7 +3,7 @@
 A canvas knows nothing of the camera and the loudness; the compositor adds both. Pictures are ``[1, 3, side, side]`` in [-1, 1].
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -64,7 +64,7 @@ class TileRenderer(Renderer):
             inputs = continue_canvas(keyframe, inputs, tiles.first, tiles.last)
         return self._add_extra(inputs) if keyframe.extra else inputs
 
-    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], "_Tiles"]:
+    def composite(self, finished: FinishedWindow) -> tuple[Iterator[Frame], "_Tiles"]:
         chain, batch = self.chain, self.batch
         sampled = torch.from_numpy(finished.result).float().to(chain.pack.device)
         tiles = batch.inherit(_Tiles) or _Tiles(chain, batch.entry, sampled)

@@ -5,7 +5,7 @@ loudness of every frame, let it lick, light the scene by it, and put it behind n
 """
 
 from abc import abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import count
@@ -168,7 +168,7 @@ class _SiteRenderer(Renderer):
     @abstractmethod
     def key(self, picture: Tensor, changed: Tensor) -> Tensor: ...
 
-    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Cutouts]:
+    def composite(self, finished: FinishedWindow) -> tuple[Iterator[Frame], Cutouts]:
         """Key out the keyframe, morph the last one into it, and render the frames."""
         cutouts, length = self._cutouts, len(self._batch.frames)
         pictures = [cutouts.last] * length

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from itertools import count
+from itertools import count, islice
 from typing import NamedTuple
 
 import torch
@@ -132,7 +132,7 @@ class FireWindow(PipelineWindow):
             fire.element.explodes = dict(zip(self.timeline.frames.tolist(), shares, strict=True))
         crops = [] if fire.crop is None else [fire.crop]
         rows = count(batch.window.start + batch.shared)
-        for at in map(partial(cue_frame, sampler), batch.frames[batch.shared :], rows):
+        for at in map(partial(cue_frame, sampler), islice(batch.frames, batch.shared, None), rows):
             fire.compositor.track([at])
             sprite = fire.compositor.main_sprite(at) or STAND_IN
             size = (

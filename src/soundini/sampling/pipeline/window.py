@@ -1,10 +1,10 @@
 """Prepare one window for the pipeline's loop, and interpolate what it has sampled."""
 
 from abc import abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
-from itertools import count
+from functools import cached_property, partial
+from itertools import chain, count, islice
 from typing import Self
 
 import cv2
@@ -140,7 +140,7 @@ class PipelineWindow(Renderer):
         new = x[self.batch.shared :].clamp(-1, 1).half().contiguous()
         return FinishedWindow(new.cpu().numpy(), seam=self.seam)
 
-    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], TakeLayer]:
+    def composite(self, finished: FinishedWindow) -> tuple[Iterator[Frame], TakeLayer]:
         return_memory()
         layer, source = self.layer, self.start.source
         sampled = torch.from_numpy(finished.result).to(source)
@@ -153,16 +153,9 @@ class PipelineWindow(Renderer):
         pictures = self.pictures(sampled).split(1)
         layer.last = pictures[-1]
         frames = composite_layer(self.sampler, self.batch, layer, pictures)
-        shared = self.batch.shared
-        rows = count(self.batch.window.start + shared)
-        return [*frames[:shared], *map(self._behind_front, frames[shared:], rows)], layer
-
-    def _behind_front(self, frame: Frame, row: int) -> Frame:
-        stem, look = self.sampler.stem, self.sampler.dynamics.look[row]
-        if stem is None or flares(self.sampler.entry_kinds[row], look):
-            return frame
-        shares = float(stem.spread[row]), float(stem.displaced[row])
-        return behind_front(frame, *shares, descends=is_sky(look))
+        shared, first = self.batch.shared, self.batch.window.start
+        new = map(partial(_behind_front, self.sampler), frames, count(first + shared))
+        return chain(islice(frames, shared), new), layer
 
     def glimpse(self, picture: Tensor) -> tuple[int, np.ndarray]:
         """Return the number of its only frame in the video, and the frame with a picture in it."""
@@ -190,6 +183,14 @@ class PipelineWindow(Renderer):
         if self.config.natural_motion and len(motion) and not self.timeline.shares["still"].all():
             motion = add_own_motion(motion, start.matte, self.timeline)
         return replace(start, timeline=self.timeline), motion
+
+
+def _behind_front(sampler: SceneSampler, frame: Frame, row: int) -> Frame:
+    stem, look = sampler.stem, sampler.dynamics.look[row]
+    if stem is None or flares(sampler.entry_kinds[row], look):
+        return frame
+    shares = float(stem.spread[row]), float(stem.displaced[row])
+    return behind_front(frame, *shares, descends=is_sky(look))
 
 
 def render_alone(

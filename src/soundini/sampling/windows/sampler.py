@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
+from itertools import chain
 from typing import Self, TypeVar
 
 import numpy as np
@@ -23,6 +24,7 @@ from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.loop.window import OwnTerm, WindowInputs, count_steps
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.dispatch import applied, edit_window, method_of
+from soundini.sampling.windows.held import HeldFrames
 from soundini.sampling.windows.method import FitStep, check_steps
 from soundini.sampling.windows.plan import PlanEntry, Window
 from soundini.sampling.windows.step_costs import step_costs
@@ -94,8 +96,8 @@ class Renderer(ABC):
         return FinishedWindow(x.clamp(-1, 1).cpu().numpy())
 
     @abstractmethod
-    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Handover | None]:
-        """Return the edited frames, and what the next entry inherits."""
+    def composite(self, finished: FinishedWindow) -> tuple[Iterable[Frame], Handover | None]:
+        """Return the edited frames, which may be rendered as they are taken, and what the next entry inherits after that."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -271,36 +273,47 @@ class Sampler(ABC):
         """
         steps = _Steps(self, progress, first_window)
         frames: list[Frame] = []
-        last = early = inherited = outgoing = None
-        edited_until = pixels = 0
+        last = inherited = outgoing = None
+        edited_until, pixels, is_early = 0, 0, False
         for index, (entry, following) in enumerate(
             zip(self.plan, [*self.plan[1:], None], strict=True)
         ):
-            window = entry.window
+            window, ready = entry.window, iter(frames)
             if entry.predecessor is None:
                 inherited, outgoing = None, inherited
             if entry.kind != "copy":
-                frames += yield from take(stream, len(window) - len(frames))
+                held = yield from _holding(chain(ready, stream), max(len(window), len(frames)))
                 shared, stored = max(0, edited_until - window.start), steps.load(index)
-                batch = WindowFrames(entry, frames, shared, last, inherited, outgoing, stored)
+                batch = WindowFrames(entry, held, shared, last, inherited, outgoing, stored)
                 renderer = self.renderer(batch)
                 finished = yield from steps.sample_unless_stored(index, renderer, stored)
-                frames, inherited = renderer.composite(finished)
+                rendered, inherited = renderer.composite(finished)
+                ready = held.releasing(iter(rendered))
                 edited_until = edited_until if entry.is_draft else window.stop
-                del batch, renderer  # they hold native frames, which are large
+                del batch, renderer, rendered  # they hold native frames, which are large
             done = window.stop if following is None else following.window.start
             for _ in range(window.start, done):
-                frames += yield from take(stream, 1 - len(frames))  # a copy holds no frames
-                last = frames.pop(0)
+                (last,) = yield from take(chain(ready, stream), 1)
                 pixels += last.mask.size
-                if last is not early:
+                if not is_early:
                     yield last
-            if following and following.is_layer and edited_until > done and frames[0] is not early:
-                yield (early := frames[0])  # a keyframe shows before the next one is sampled
+                is_early = False
+            frames = [*ready]
+            if following and following.is_layer and edited_until > done and not is_early:
+                is_early = True
+                yield frames[0]  # a keyframe shows before the next one is sampled
             if pixels > TIDY_PIXELS:
                 return_memory()
                 pixels = 0
         yield from stream
+
+
+def _holding(stream: Stream, count: int) -> Generator[EditEvent, None, HeldFrames]:
+    held = HeldFrames()
+    for _ in range(count):
+        for frame in (yield from take(stream, 1)):
+            held.append(frame)
+    return held
 
 
 class _InScene:

@@ -27,7 +27,7 @@ from transformers.models.sam2_video.modeling_sam2_video import Sam2VideoModel, g
 from soundini.base.installed import fitting_library
 from soundini.base.resize import shrink
 from soundini.errors import ModelError
-from soundini.models.compute import multiplies_bfloat16, pick_device
+from soundini.models.compute import multiplies_bfloat16, pick_device, round_matrices
 
 SIDE = 448
 """Pixels of the network's square input. It was trained with 1024; at this size its windows of attention need no padding."""
@@ -84,6 +84,7 @@ class Sam:
     def __init__(self, model: Sam2VideoModel, device: str = "auto") -> None:
         self._device = pick_device(device)
         self._side = cast(int, model.config.image_size)
+        self._half = torch.bfloat16 if multiplies_bfloat16(self._device) else None
         self._models = {self._side: model.eval().to(self._device)}  # pyright: ignore[reportArgumentType]
         self._encoded: dict[bytes, Encoded] = {}
         self._building = Lock()
@@ -101,6 +102,8 @@ class Sam:
             model = empty_model()
         with fitting_library(RuntimeError):  # layers have other names or shapes
             model.load_state_dict(tensors, assign=True)
+        if multiplies_bfloat16(pick_device(device)):
+            round_matrices(model)
         return cls(model, device)
 
     def encode(self, picture: np.ndarray, side: int = SIDE) -> Encoded:
@@ -216,7 +219,6 @@ class Sam:
     @contextmanager
     def _running(self) -> Iterator[None]:
         """Set the arithmetic, whatever a caller's autocast is. The mattes are stored for later edits."""
-        half = torch.bfloat16 if multiplies_bfloat16(self._device) else None
-        arithmetic = torch.autocast(self._device.type, half, enabled=half is not None)
+        arithmetic = torch.autocast(self._device.type, self._half, enabled=self._half is not None)
         with fitting_library(), torch.inference_mode(), arithmetic:
             yield

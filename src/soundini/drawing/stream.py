@@ -17,8 +17,6 @@ from soundini.scene.footage import Seen
 from soundini.scene.mattes import Mattes
 from soundini.scene.overlay import Overlay
 
-DRAWING_SECONDS = 0.3
-"""Processor time to read, draw and write a frame of a million pixels. ``bench/edit.py`` measures it."""
 TIDY_STEP = 16
 """Frames after which free memory goes back to the system. Each thread has a heap, and their gaps add up."""
 

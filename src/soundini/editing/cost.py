@@ -8,10 +8,11 @@ from functools import partial
 import numpy as np
 
 from soundini.base.memory import FREE_FRACTION, free_bytes, used_bytes
+from soundini.base.pace import slowness
 from soundini.base.threads import thread_count
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
-from soundini.drawing.stream import DRAWING_SECONDS, Frame
+from soundini.drawing.stream import Frame
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
@@ -28,12 +29,12 @@ _CODEC_FRAMES = 40
 """Frames that the decoder and the encoder hold, at 1.5 bytes a pixel."""
 _LIMIT_FRACTION = 0.9
 """Fraction of ``compute.memory`` that is used."""
-_FINE_SECONDS, _ROUGH_SECONDS = 0.15, 0.13
-"""Processor time that fine mattes add to a frame, and that of following an object without the network."""
-_OBJECT_SECONDS = 0.25
-"""That in which the network follows a figure or the ground through a frame."""
-_CODING_SECONDS, _COMPOSITING_SECONDS = 0.04, 0.4
-"""That in which a million pixels are decoded and encoded, and in which a sampled picture is laid into them."""
+_PARSING_SECONDS, _FINE_SECONDS = 0.06, 0.05
+"""Processor time of the mattes of a frame, and what fine ones add. All of these hold at a :func:`slowness` of 1."""
+_OBJECT_SECONDS, _ROUGH_SECONDS, _LOADING_SECONDS = 0.1, 0.08, 6.0
+"""That of following a figure or the ground through a frame, of following an object without the network, and of loading it."""
+_CODING_SECONDS, _DRAWING_SECONDS, _COMPOSITING_SECONDS = 0.017, 0.05, 0.22
+"""That in which a million pixels are decoded and encoded, drawn into, and get a sampled picture."""
 
 
 @dataclass(frozen=True)
@@ -71,7 +72,7 @@ def _matte_seconds(edit: FileEdit) -> float:
         surveys &= not any(one.mask.follows_objects for one in edit.request.each)
         following = SURVEY_SECONDS if surveys else FOLLOWING_SECONDS * edit.followed
     is_fine = edit.request.recipe.mattes == "fine"
-    return (following + is_fine * _FINE_SECONDS) / thread_count()
+    return slowness() * (following + is_fine * _FINE_SECONDS) / thread_count()
 
 
 def _timed_seconds(edit: FileEdit) -> float:
@@ -101,16 +102,17 @@ def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
     megapixels = edit.info.width * edit.info.height / 1e6
     parsed = np.count_nonzero(np.any([one.needs_mattes for one in edit.stems], 0))
     work = len(edit.frames) * _CODING_SECONDS * megapixels
-    work += parsed * _FINE_SECONDS * (edit.request.recipe.mattes == "fine")
-    work += _OBJECT_SECONDS * edit.unfollowed
+    work += parsed * (_PARSING_SECONDS + _FINE_SECONDS * (edit.request.recipe.mattes == "fine"))
+    if unfollowed := edit.unfollowed:
+        work += _LOADING_SECONDS + _OBJECT_SECONDS * unfollowed
     work += is_rough * parsed * edit.followed * FOLLOWING_SECONDS
     for one in edit.stems:
         if one.scene_sampler:
             work += one.scene_sampler.is_in_window.sum() * _COMPOSITING_SECONDS * megapixels
         elif not edit.steps:
-            each = PAINTING_SECONDS * thread_count() if one.painting else DRAWING_SECONDS
+            each = PAINTING_SECONDS * thread_count() if one.painting else _DRAWING_SECONDS
             work += one.edited_frames * each * megapixels
-    return float(work) / thread_count() + (_timed_seconds(edit) if edit.steps else 0)
+    return slowness() * float(work) / thread_count() + (_timed_seconds(edit) if edit.steps else 0)
 
 
 def fit_to_memory(one: Pass) -> Pass:

@@ -40,7 +40,10 @@ def cuda_fault() -> str:
 
 @torch.inference_mode(False)
 def round_matrices(network: torch.nn.Module) -> None:
-    """Store in bfloat16 the weights that autocast would convert at each call. All are copied, so a mapped file can leave memory."""
+    """Store in bfloat16 the weights that autocast would convert at each call.
+
+    The others are copied too, so that a mapped file can leave memory.
+    """
     layers = torch.nn.Linear, torch.nn.Conv2d, torch.nn.MultiheadAttention
     for module in network.modules():
         for weights in (*module.parameters(recurse=False), *module.buffers(recurse=False)):

@@ -17,7 +17,6 @@ from soundini.config.recipe import ComputeConfig, Recipe
 from soundini.drawing.stream import Frame
 from soundini.events import FitStepDone, StepDone
 from soundini.paper.diffusion.prior import Prior
-from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.loop.footprint import Footprint, footprint
 from soundini.paper.loop.stages import stages_of
 from soundini.paper.packs.pack import ModelPack
@@ -30,7 +29,7 @@ from soundini.sampling.windows.dispatch import method_of
 from soundini.sampling.windows.method import SOUNDINI
 from soundini.sampling.windows.plan import PlanEntry, Window, place_keyframes, stride_at
 from soundini.sampling.windows.sampler import Sampler
-from soundini.sampling.windows.step_costs import chain_cost, pipeline_step_costs
+from soundini.sampling.windows.step_costs import ROUNDED_COST, chain_cost, pipeline_step_costs
 from soundini.sampling.windows.store import Progress
 from soundini.sampling.windows.stored_sample import models_of
 
@@ -85,8 +84,7 @@ def _pipeline_cost(pack: ModelPack, recipe: Recipe, frames: int, side: int) -> f
     stages = plan_stages(prior, config, (coarse, coarse), (side, side), tuning)
     stride = stride_at(window, _USUAL_RATE)
     guided = round(window.frames / guided_stride(tuning, stride / _USUAL_RATE))
-    work, is_slim = (window.frames, guided, pack.joint.image_size), isinstance(prior, SlimDenoiser)
-    each = sum(pipeline_step_costs(stage, *work, is_slim=is_slim).sum() for stage in stages)
+    each = sum(pipeline_step_costs(stage, window.frames, guided, pack).sum() for stage in stages)
     return frames * (float(each) / (stride * max(1, window.frames - 1)) + _FRAME_COST * side**2)
 
 
@@ -183,7 +181,7 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     """
     if not (sampled := [each for each in sampler.plan if each.rows]):
         return 0.0
-    is_slim = isinstance(sampler.pack.denoiser, SlimDenoiser) and sampler.recipe.window.is_pipeline
+    is_slim = sampler.pack.is_slim and sampler.recipe.window.is_pipeline
     if is_slim and sampler.pack.has_looks and not sampler.terms:  # CLIP takes most of the time
         unit, fit_step = _time_clip(sampler.pack), 0.0
     else:
@@ -207,7 +205,8 @@ def _time_clip(pack: ModelPack) -> float:
         lambda: float(pack.image_encoder.embed_images(views).sum()), repeat=_TIMED_STEPS, number=1
     )
     # The larger batches of a step are more efficient than this one.
-    return 1.8 * min(durations) / views[:, 0].numel()
+    seconds = 1.8 * min(durations) / views[:, 0].numel()
+    return seconds / ROUNDED_COST if pack.rounds_guidance else seconds
 
 
 def _time_steps(

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
-from typing import Protocol, Self
+from typing import Protocol, Self, cast
 
 import torch
 from safetensors.torch import load_file
@@ -18,6 +18,7 @@ from soundini.models.store import CLIP, OWN_ENCODERS, SMALL_PACK, converted_file
 from soundini.paper.diffusion.denoiser import precision_of
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
+from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.joint.head import own_space
 from soundini.paper.joint.listener import JointListener
@@ -141,12 +142,19 @@ class ModelPack(Encoders):
         return isinstance(self.joint, ClipSpace)
 
     @property
-    def image_encoder(self) -> EmbedsImages:
-        """f_v, as guidance runs it. On a CPU, CLIP takes most of a step, so it computes in bfloat16 if the prior does."""
+    def is_slim(self) -> bool:
+        return isinstance(self.denoiser, SlimDenoiser)
+
+    @property
+    def rounds_guidance(self) -> bool:
+        """Whether CLIP computes in bfloat16, as the prior does. On a CPU, it would take most of a step otherwise."""
         is_rounded = self.device.type == "cpu" and precision_of(self.denoiser) == torch.bfloat16
-        if is_rounded and isinstance(self.joint, ClipSpace) and not self.has_objects:
-            return self.joint.clip.rounded
-        return self.joint
+        return is_rounded and self.has_looks and not self.has_objects
+
+    @property
+    def image_encoder(self) -> EmbedsImages:
+        """f_v, as guidance runs it."""
+        return cast(ClipSpace, self.joint).clip.rounded if self.rounds_guidance else self.joint
 
     @cached_property
     def looks(self) -> Looks:

@@ -12,7 +12,6 @@ from soundini.base.boxes import Box, area_size, roi_box, round_side
 from soundini.config.recipe import Recipe
 from soundini.hearing.looks import is_sky
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.loop.setup import set_up_models
 from soundini.paper.loop.window import WindowInputs
@@ -214,11 +213,8 @@ class PipelineSampler(SceneSampler):
             return np.zeros(0)
         size, frames, row = self.size_of(entry), entry.pictures, entry.window.start
         if (key := repr((size, frames, entry.kind, self._tunings[row]))) not in self._costs:
-            work = frames, self.guided_of(frames, row), self.pack.joint.image_size
-            is_slim = isinstance(self.pack.denoiser, SlimDenoiser)
-            costs = [
-                pipeline_step_costs(x, *work, is_slim=is_slim) for x in self._stages(size, entry)
-            ]
+            work = frames, self.guided_of(frames, row), self.pack
+            costs = [pipeline_step_costs(each, *work) for each in self._stages(size, entry)]
             self._costs[key] = np.concatenate(costs)
         return self._costs[key]
 

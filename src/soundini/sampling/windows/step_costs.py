@@ -10,6 +10,7 @@ from soundini.paper.loop.stages import FULL_NOISE, stages_of
 from soundini.sampling.windows.plan import SHAPE_NOISE
 
 if TYPE_CHECKING:
+    from soundini.paper.packs.pack import ModelPack
     from soundini.paper.pipeline.stages import PipelineStage
 
 _PRIOR_COST = 3.8
@@ -19,6 +20,8 @@ _SHARED_PRIOR_COST = 5.4
 """The first of these when CLIP gets the views of several frames at once, and is more efficient."""
 _SLIM_PRIOR_COST = 0.6
 """The same for the slim prior, with the warps of the aids."""
+ROUNDED_COST = 0.3
+"""Time of a pixel of CLIP in bfloat16."""
 
 
 def step_costs(
@@ -41,13 +44,13 @@ def step_costs(
 
 
 def pipeline_step_costs(
-    stage: "PipelineStage", frames: int, guided: int, view: int, *, is_slim: bool
+    stage: "PipelineStage", frames: int, guided: int, pack: "ModelPack"
 ) -> np.ndarray:
     """Return the time of each step of a window, in the same unit. A pass backwards takes about as long as one forwards."""
-    views = stage.config.views
-    seen = views.views * (views.size or view) ** 2
-    prior = (_SLIM_PRIOR_COST if is_slim else _SHARED_PRIOR_COST) * math.prod(stage.size)
-    guidance = _STEP_COST + guided * (2 * seen + prior * stage.is_exact)
+    views, clip = stage.config.views, ROUNDED_COST if pack.rounds_guidance else 1
+    seen = views.views * (views.size or pack.joint.image_size) ** 2
+    prior = (_SLIM_PRIOR_COST if pack.is_slim else _SHARED_PRIOR_COST) * math.prod(stage.size)
+    guidance = clip * (_STEP_COST + 2 * guided * seen) + guided * prior * stage.is_exact
     return (frames * prior + np.sign(stage.gains) * guidance) / 2
 
 

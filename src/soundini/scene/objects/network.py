@@ -64,9 +64,11 @@ class Proposal:
     token: torch.Tensor
 
 
-def empty_model() -> Sam2VideoModel:
+def empty_model(attention: str | None = None) -> Sam2VideoModel:
     """Build the tiny model, which is the library's default, for our size of input."""
-    return _model_for(Sam2VideoConfig(), SIDE)
+    config = Sam2VideoConfig()
+    config._attn_implementation = attention
+    return _model_for(config, SIDE)
 
 
 def _model_for(config: Any, side: int) -> Sam2VideoModel:
@@ -98,11 +100,14 @@ class Sam:
                 "{file} is damaged; delete it, and run: soundini weights fetch objects",
                 file=weights,
             ) from None
+        chosen = pick_device(device)
+        is_rounded = chosen.type == "cpu" and multiplies_bfloat16(chosen)
         with fitting_library(), no_init_weights():
-            model = empty_model()
+            # In bfloat16, torch's fused attention for CPUs takes twice as long as plain products.
+            model = empty_model("eager" if is_rounded else None)
         with fitting_library(RuntimeError):  # layers have other names or shapes
             model.load_state_dict(tensors, assign=True)
-        if multiplies_bfloat16(pick_device(device)):
+        if is_rounded:
             round_matrices(model)
         return cls(model, device)
 

@@ -7,6 +7,7 @@ import pytest
 from PIL import Image
 
 import media_factory as make
+from soundini.base.pace import slowness
 from soundini.config.presets import load_preset, override
 from soundini.errors import MaskError
 from soundini.media.video import Video
@@ -92,7 +93,7 @@ def test_a_take_is_promised_more_after_a_slow_one_and_less_for_what_is_in_the_st
         sampling = 0.0 if pace.has_samples(asked, lambda: True) else 40.0
         return pace.take(asked, pace.seconds(recipe, 24, 640 * 360, asked) + sampling)
 
-    first = promise() - LOADING_SECONDS
+    first = promise() - slowness() * LOADING_SECONDS
     pace.learn_take(form, promise(), 4 * promise())
     pace.note_samples(form)
     assert promise(strength=0.5) == promise()

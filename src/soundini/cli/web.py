@@ -56,6 +56,7 @@ class Web:
                 'the web app needs {names}, not installed here; in your clone of soundini, run: pip install ".[web]"',
                 names=" and ".join(missing),
             )
+        from soundini.base.memory import share_one_heap
         from soundini.cli.fetching import offer_models
         from soundini.web.app import address_of, listen, make_app, open_browser, serve
         from soundini.web.guard import read_credentials, refuse_open_door
@@ -75,6 +76,7 @@ class Web:
             from soundini.paper.packs.networks import load_encoders
 
             load_encoders(self.models)  # missing models are reported before the server listens
+        share_one_heap()
         listener = listen(self.host, self.port)
         with listener:
             service = EditService(self.folder, limits, self.models, keep, self.device, prior)

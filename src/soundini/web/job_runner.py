@@ -21,6 +21,7 @@ from soundini.events import FileDone, FrameDone, MaskMade, StepDone
 from soundini.jobs.job import Job, read_record
 from soundini.media.color import COMMON
 from soundini.media.video import Video
+from soundini.media.video_info import kept_format
 from soundini.media.writer import VideoWriter
 from soundini.request.edit import SELF, EditRequest
 from soundini.web.edit_requests import preview_frames
@@ -211,9 +212,12 @@ def as_jpeg(frame: np.ndarray) -> bytes:
 
 def write_source(edit: FileEdit, path: Path) -> None:
     """Write the edited part of the source as an MP4, frame for frame like the result."""
+    # Copying the samples takes half the time of converting them.
+    pixels = COMMON if kept_format(edit.info, "source") == COMMON else None
     with VideoWriter(
         path,
         edit.info.without_location(),
+        pixel_format=pixels,
         preset="veryfast",
         audio="source" if edit.info.has_audio else "none",
         audio_source=edit.request.video,
@@ -221,9 +225,9 @@ def write_source(edit: FileEdit, path: Path) -> None:
         start=edit.began,
         end=edit.began + edit.times[-1],
     ) as writer:
-        for index, frame in enumerate(edit.sources()):
+        for index, frame in enumerate(edit.sources(pixels)):
             time, next_time = edit.times[index : index + 2]
-            writer.write(frame.rgb, time, next_time - time)
+            writer.write(frame.rgb, time, next_time - time, frame)
 
 
 def _unheard() -> UnheardError:

@@ -1,12 +1,12 @@
 """Estimate how long an edit takes, before it begins."""
 
-import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import numpy as np
 
+from soundini.base.pace import slowness, time_trial
 from soundini.base.threads import thread_count
 from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
@@ -32,22 +32,21 @@ TRACKING = (0.05, 0.07)
 FOLLOWING = (FOLLOWING_SECONDS, 0.05)
 SURVEYING = (SURVEY_SECONDS, 0.05)
 PAINTING = (0.07, 0.23)
-COMPOSITING = (0.12, 0.25)
+COMPOSITING = (0.05, 0.15)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
-COPYING_SECONDS = 0.06
+COPYING_SECONDS = 0.03
 """Processor time for a million pixels outside the bars. They are written to the film, and to the copy of its source."""
-LOADING_SECONDS = 20
+LOADING_SECONDS = 10
 """Time in which a server's first take imports its libraries and loads its networks."""
 VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
 PIXEL_PRODUCTS = 0.0028
 """Time of a unit of :func:`~soundini.sampling.windows.step_costs.step_costs`."""
-PIPELINE_SHARE = 0.09
+PIPELINE_SHARE = 0.04
 """Share of those units that a frame of the pipeline takes, since its prior is slim and only some frames are guided."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
-_TIMED_PRODUCTS = 16
 SAMPLING_SECONDS = 1.5e-5
 """Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
 MIN_FRAMES = 5
@@ -128,7 +127,7 @@ class Pace:
         # A take outlasts what keeps the machine busy now, and has a correction of its own.
         if form.is_pipeline:
             loading = LOADING_SECONDS * (not self._generated)
-            return loading + frames * work / self._threads**THREADS_POWER
+            return slowness() * (loading + frames * work / self._threads**THREADS_POWER)
         pixel_seconds = self._pixel_seconds or SAMPLING_SECONDS / self._threads
         samples = is_sampled(recipe, self._models) and not form.is_described
         sampling = pixel_seconds * _sampled_pixels(recipe) * len(form.each) * samples
@@ -136,7 +135,7 @@ class Pace:
 
     def copying(self, pixels: int) -> float:
         """Estimate the seconds that the pixels of all frames outside the bars take."""
-        return COPYING_SECONDS * pixels / 1e6 / max(1, self._threads) ** THREADS_POWER
+        return slowness() * COPYING_SECONDS * pixels / 1e6 / max(1, self._threads) ** THREADS_POWER
 
     def describing(self, recipe: Recipe) -> float:
         """Estimate the seconds in which the light pack samples a material, by how fast matrices are multiplied."""
@@ -208,17 +207,9 @@ def _shot_cost(recipe: Recipe, frames: int, frame_rate: float) -> float:
 
 
 def _product_seconds() -> tuple[float, float]:
-    """Return the least seconds in which one thread multiplies some matrices, and the factor by which other work slows it.
-
-    That work, such as following an object, mostly ends long before a material is made.
-    """
+    """Time a product of matrices. What slows it now, such as following an object, mostly ends before sampling."""
     matrices = np.ones(_MATRICES, np.float32)
-    times, used = [time.perf_counter()], time.thread_time()
-    while len(times) <= _TIMED_PRODUCTS or time.thread_time() == used:
-        _ = matrices @ matrices
-        times.append(time.perf_counter())
-    used, each = time.thread_time() - used, np.diff(times)
-    return min(float(each.min()), used / len(each)), float(each.sum()) / used
+    return time_trial(lambda: matrices @ matrices)
 
 
 def _sampled_pixels(recipe: Recipe) -> float:

@@ -17,7 +17,7 @@ from soundini.paper.pipeline.heat import heat_of_plumes
 from soundini.placement.sites import SMALLEST_PIECE, Site
 from soundini.sampling.compositing.layers import CuedFrame, lay_over
 from soundini.sampling.compositing.sprites import Element, Sprite, Sprites
-from soundini.sampling.compositing.window import FULL_FROM
+from soundini.sampling.compositing.window import FULL_FROM, cue_frame
 from soundini.sampling.pipeline.elements import add_sparks, flame_size
 from soundini.sampling.pipeline.fires import Crop, FireWindow
 from soundini.scene.figures import lowest_row, pieces
@@ -76,9 +76,9 @@ class _Burning:
         width = spot.width + rise * (0.6 + abs(lean))
         return Spot(spot.row + 0.1 * rise, spot.column + lean * rise / 2, spot.height + rise, width)
 
-    def plume(self, crop: Crop, flare: float) -> np.ndarray:
+    def plume(self, at: CuedFrame, crop: Crop, flare: float) -> np.ndarray:
         """Return a field in a crop that is 1 on the thing, and falls to 0 at the tips of its flames."""
-        at, (height, width) = crop.at, crop.picture.shape[2:]
+        height, width = crop.picture.shape[2:]
         extent, lean = self.extent(at, crop.sprite), self.lean(at)
         rise = _rise(at, crop.sprite) * min(flare * (0.3 + 0.35 * (at.level + at.held)), 1.05)
         matte = at.stage.inside(self.lost.get(at.number, at).frame.mask)
@@ -178,9 +178,11 @@ class BurningWindow(FireWindow):
     def find_heat(self, crops: list[Crop]) -> Tensor:
         burning = self.fire.element
         assert isinstance(burning, _Burning)
-        plumes = torch.from_numpy(np.stack([*map(burning.plume, crops, self.timeline.flare)]))[
-            :, None
-        ]
-        leans, seed = [burning.lean(crop.at) for crop in crops], self.sampler.recipe.seed
-        burning.lost = {n: at for n, at in burning.lost.items() if n >= crops[0].at.number}
-        return heat_of_plumes(plumes, leans, self.timeline, seed, moves=self.config.natural_motion)
+        plumes, leans, first = [], [], self.batch.window.start
+        for i, (crop, flare) in enumerate(zip(crops, self.timeline.flare, strict=True)):
+            at = cue_frame(self.sampler, self.batch.frames[i], first + i)
+            plumes.append(burning.plume(at, crop, flare))
+            leans.append(burning.lean(at))
+        burning.lost = {n: at for n, at in burning.lost.items() if n >= self.timeline.frames[0]}
+        fields, seed = torch.from_numpy(np.stack(plumes))[:, None], self.sampler.recipe.seed
+        return heat_of_plumes(fields, leans, self.timeline, seed, moves=self.config.natural_motion)

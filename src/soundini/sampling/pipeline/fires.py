@@ -38,7 +38,6 @@ _COOLING, _SOOT = 0.3, 0.45
 class Crop(NamedTuple):
     """The picture around a frame's main sprite, ``[1, 3, h, w]``."""
 
-    at: CuedFrame
     sprite: Sprite
     picture: Tensor
 
@@ -141,7 +140,6 @@ class FireWindow(PipelineWindow):
                 else sampler.recipe.region.size
             )
             picture = crop_around(at, fire.element.extent(at, sprite), size, sampler.pack)
-            # The copy of the frame drops its cached scene, which is large.
-            crops.append(Crop(replace(at), sprite, picture))
+            crops.append(Crop(sprite, picture))
         fire.crop = crops[-1]
         return crops

@@ -90,8 +90,13 @@ class StillWindow(SurfaceWindow):
             lay = self._billboards.render
         else:
             lay = partial(_lay_flat, Tile.of(remove_seam(swatch).clip(0, 1).transpose(2, 0, 1)))
-        laid = np.stack(map_in_threads(lambda plane: 2 * lay(plane, size) - 1, planes))
-        frames = torch.from_numpy(laid).movedim(3, 1).to(device, torch.float32).contiguous()
+        frames = torch.empty(len(planes), 3, *size, device=device)
+
+        @torch.inference_mode()  # a caller's does not reach other threads
+        def lay_into(frame: Tensor, plane: np.ndarray) -> None:
+            frame.copy_(torch.from_numpy(2 * lay(plane, size) - 1).movedim(2, 0))
+
+        map_in_threads(lay_into, frames, planes)
         flows = torch.zeros(2, len(planes) - 1, 2, *size)
         for i, (here, there) in enumerate(pairwise(planes)):
             flows[0, i], flows[1, i] = (

@@ -34,7 +34,7 @@ from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
 from soundini.scene.shot import ShotFootage
 
-SURVEY_SECONDS = 0.7
+SURVEY_SECONDS = 0.35
 """Usual processor time in which the main figures and the ground are followed through a frame."""
 GLIMPSES = 5
 """Frames of a shot in which its subjects are looked for, at most."""

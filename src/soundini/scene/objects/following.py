@@ -55,7 +55,7 @@ if TYPE_CHECKING:
 
 READ_SIDE = 960
 """Most pixels of the longer side of the frames in which an object is followed."""
-FOLLOWING_SECONDS = 0.5
+FOLLOWING_SECONDS = 0.3
 """Usual processor time in which the network follows an object through a frame."""
 
 _METHOD = 10

@@ -86,7 +86,6 @@ class Sam:
     def __init__(self, model: Sam2VideoModel, device: str = "auto") -> None:
         self._device = pick_device(device)
         self._side = cast(int, model.config.image_size)
-        self._half = torch.bfloat16 if multiplies_bfloat16(self._device) else None
         self._models = {self._side: model.eval().to(self._device)}  # pyright: ignore[reportArgumentType]
         self._encoded: dict[bytes, Encoded] = {}
         self._building = Lock()
@@ -224,6 +223,7 @@ class Sam:
     @contextmanager
     def _running(self) -> Iterator[None]:
         """Set the arithmetic, whatever a caller's autocast is. The mattes are stored for later edits."""
-        arithmetic = torch.autocast(self._device.type, self._half, enabled=self._half is not None)
+        half = torch.bfloat16 if multiplies_bfloat16(self._device) else None
+        arithmetic = torch.autocast(self._device.type, half, enabled=half is not None)
         with fitting_library(), torch.inference_mode(), arithmetic:
             yield

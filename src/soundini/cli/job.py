@@ -190,20 +190,27 @@ def do_edit(
 
 
 def _foretell(request: EditRequest, console: Console) -> Pack | None:
-    """Print a rough plan and the wait, if the real plan has to wait for an object. Return the models, if they were loaded."""
+    """Print a rough plan and the wait, if the real plan has to wait for masks. Return the models, if they were loaded."""
     from soundini.editing.cost import rough_seconds
     from soundini.scene.objects.following import load_network
 
-    if any(x.mask.object and x.recipe.window.is_pipeline for x in request.each) and load_network():
+    if any(map(_waits_for_masks, request.each)) and load_network():
         with suppress(MaskError), closing(prepare(request, console, is_rough=True)) as edit:
             for number in (n for n, one in enumerate(edit.passes) if follows_plan(one)):
                 print_passages(edit, number)
             seconds = rough_seconds(edit, is_rough=True)
-            print(
-                f"the object is followed first; all takes about {format_span(seconds)}", flush=True
-            )
+            print(f"its masks are made first; all takes about {format_span(seconds)}", flush=True)
             return edit.pack
     return None
+
+
+def _waits_for_masks(alone: EditRequest) -> bool:
+    from soundini.masks.requested import can_sketch
+
+    mask, recipe = alone.mask, alone.recipe
+    is_parsed = mask.region and not can_sketch(mask, recipe.region)
+    is_corrected = any(each.region for each in mask.corrections)
+    return recipe.window.is_pipeline and bool(mask.follows_objects or is_parsed or is_corrected)
 
 
 def _set_up_heap(request: EditRequest) -> None:

@@ -105,7 +105,7 @@ def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
     work += parsed * (_PARSING_SECONDS + _FINE_SECONDS * (edit.request.recipe.mattes == "fine"))
     if unfollowed := edit.unfollowed:
         work += _LOADING_SECONDS + _OBJECT_SECONDS * unfollowed
-    work += is_rough * parsed * edit.followed * FOLLOWING_SECONDS
+    work += is_rough * (_LOADING_SECONDS + parsed * edit.followed * FOLLOWING_SECONDS)
     for one in edit.stems:
         if one.scene_sampler:
             work += one.scene_sampler.is_in_window.sum() * _COMPOSITING_SECONDS * megapixels

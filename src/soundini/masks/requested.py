@@ -161,15 +161,9 @@ class MaskMaker:
         return ClipMasks(masks, kept, added, has_slivers=True, each_kept=each)
 
     def sketches(self, request: MaskRequest, by_frame: Sequence[str]) -> bool:
-        """Return whether :meth:`making` gives rough masks. That takes parts of the scenery whose edges nothing changes."""
-        edge, names = edge_settings(request, self.recipe.region), request.region or ""
-        if not (self.may_sketch and names) or self.clip.reader.read(FLOW_SIDE).is_still:
-            return False
-        has_figures = not {*FOREGROUND}.isdisjoint(names_in(",".join({names, *by_frame})))
-        is_cut = has_alpha(names) and any(MaskRequest.of_correction(x).object for x in request.keep)
-        return not (
-            has_figures or is_cut or request.add or edge.invert or edge.dilate or edge.feather
-        )
+        """Return whether :meth:`making` gives rough masks."""
+        is_film = self.may_sketch and not self.clip.reader.read(FLOW_SIDE).is_still
+        return is_film and can_sketch(request, self.recipe.region, by_frame)
 
     def spooling(self, masks: Iterable[np.ndarray]) -> Spooling:
         spool = MaskSpool()
@@ -421,3 +415,13 @@ def _check_one_way(request: MaskRequest) -> None:
             polygon=Option("polygon"),
             whole=Option("whole_frame"),
         )
+
+
+def can_sketch(request: MaskRequest, region: RegionConfig, by_frame: Sequence[str] = ()) -> bool:
+    """Return whether rough masks suffice for a plan. That takes parts of the scenery whose edges nothing changes."""
+    if not (names := request.region):
+        return False
+    edge = edge_settings(request, region)
+    has_figures = not {*FOREGROUND}.isdisjoint(names_in(",".join({names, *by_frame})))
+    is_cut = has_alpha(names) and any(MaskRequest.of_correction(x).object for x in request.keep)
+    return not (has_figures or is_cut or request.add or edge.invert or edge.dilate or edge.feather)

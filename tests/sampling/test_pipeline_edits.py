@@ -32,7 +32,7 @@ from paper_factory import Blur, paint_instead_of_sampling
 from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
-from soundini.cli import main
+from soundini.cli import job, main
 from soundini.editing import files
 from soundini.editing.inputs import Reading
 from soundini.editing.overview import Overview
@@ -54,6 +54,7 @@ from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
+from soundini.paper.joint.image_tower import RoundedTower
 from soundini.paper.packs.priors import PRIOR_FILES, SmallPriors
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.heat import heat_of
@@ -62,6 +63,7 @@ from soundini.paper.pipeline.seam import Seam
 from soundini.request.edit import AddedSound, EditRequest, preset_for
 from soundini.sampling.compositing.sprites import _with_riders
 from soundini.sampling.packs import load_pack
+from soundini.sampling.pipeline import regions
 from soundini.sampling.pipeline.billboards import Billboards
 from soundini.sampling.pipeline.burning import _faded_out
 from soundini.sampling.pipeline.regions import SurfaceWindow
@@ -843,6 +845,47 @@ def test_the_first_step_does_not_wait_for_the_last_matte(on_lawn, prepare, parse
         with closing(edit.run(sources(edit))) as events:
             next(x for x in events if isinstance(x, StepDone))
     assert 0 < max(parsed) < 24
+
+
+def test_a_frame_is_handed_on_before_the_rest_of_its_window_is_composited(
+    on_lawn, prepare, monkeypatch
+):
+    begun = Mock(wraps=regions.begin_surface)
+    monkeypatch.setattr(regions, "begin_surface", begun)
+    with prepare([view()] * 12, "sea", {}, window__frames=12) as edit:
+        counts = [begun.call_count for x in edit.run(sources(edit)) if isinstance(x, FrameDone)]
+    assert counts[0] <= 5 < 10 <= counts[-1]
+
+
+@pytest.mark.parametrize("dtype", ["float32", "bfloat16"])
+def test_clip_guides_in_the_arithmetic_of_the_prior(prepare, monkeypatch, dtype):
+    used, embed = [], RoundedTower.embed_images
+    monkeypatch.setattr(RoundedTower, "embed_images", lambda *x: used.append(1) or embed(*x))
+    models = load_pack("paper-small", dtype=None if dtype == "float32" else torch.bfloat16)
+    assert change_of(prepare([STILL], models=models, compute__dtype=dtype)).any()
+    assert bool(used) == (dtype == "bfloat16")
+
+
+@pytest.mark.parametrize(
+    ("option", "waits"),
+    [(("--region", "person"), True), (("--keep", "person"), True), (("--region", "ground"), False)],
+)
+def test_the_wait_is_said_before_masks_that_the_plan_needs(
+    on_lawn, sound, tmp_path, monkeypatch, capsys, option, waits
+):
+    def stop(*_, is_rough=False):
+        if not is_rough:
+            raise KeyboardInterrupt
+        return prepare(*_, is_rough=True)
+
+    prepare = job.prepare
+    monkeypatch.setattr(job, "prepare", stop)
+    monkeypatch.setattr("soundini.scene.objects.following.load_network", lambda: True)
+    video = make.write_video(tmp_path / "in.mp4", [view()] * 4, fps=8)
+    asked = video, "-s", sound, "--preset", "pipeline", "--heard-as", "sea", "--mattes", "quick"
+    assert main(["edit", *map(str, asked), *option, "-o", str(tmp_path / "out.mp4")]) == 130
+    printed = capsys.readouterr().out
+    assert ("sea →" in printed, "all takes about" in printed) == (waits, waits)
 
 
 def test_water_follows_the_ground_between_the_frames_by_which_it_is_planned(on_lawn, prepare):

@@ -9,7 +9,7 @@ import open_clip
 import pytest
 import torch
 import torch.nn.functional as F
-from safetensors.torch import load_file
+from safetensors.torch import load_file, save_file
 
 from soundini.checkpoints.formats import clip_format
 from soundini.checkpoints.importing import import_checkpoint
@@ -177,3 +177,21 @@ def test_the_path_for_small_views_gives_the_embeddings_and_gradients_of_open_cli
     gradients = [torch.autograd.grad(each[:, 0].sum(), pixels)[0] for each in embeds]
     for ours, expected in (embeds, gradients):
         assert (ours - expected).norm() < 1e-4 * expected.norm()
+
+
+@pytest.mark.parametrize("has_file", [False, True])
+def test_the_rounded_tower_guides_like_the_exact_one_and_leaves_it_exact(
+    clip_state, tmp_path, has_file
+):
+    save_file(clip_state, tmp_path / "model.safetensors")
+    towers = ClipTowers.from_folder(tmp_path, lazy=has_file)
+    shape = 2, 3, towers.image_size, towers.image_size
+    images = torch.rand(shape, generator=torch.Generator().manual_seed(0)).requires_grad_()
+    before = towers.embed_images(images)
+    with torch.inference_mode():
+        rounded = towers.rounded
+    embeds = rounded.embed_images(images), towers.embed_images(images)
+    gradients = [torch.autograd.grad(each[:, 0].sum(), images)[0] for each in embeds]
+    for ours, exact in (embeds, gradients):
+        assert 1e-4 < (ours - exact).norm() / exact.norm() < 0.05
+    assert torch.equal(embeds[1], before)

@@ -17,7 +17,7 @@ from soundini.scene import store
 from soundini.scene.objects.following import follow, load_network
 from soundini.scene.objects.logits import overlap, pasted
 from soundini.scene.objects.prompts import Prompt
-from soundini.scene.objects.seeking import NetworkSeeker
+from soundini.scene.objects.seeking import NetworkSeeker, surest_of
 from soundini.scene.parts import PARTS, total_share
 
 FETCHED = load_network("cpu")
@@ -287,3 +287,18 @@ def test_a_picture_is_encoded_once_for_all_that_is_followed_in_it(sam, make_film
     first, second = make_film().picture(0), make_film().picture(5)
     assert sam.encode(first) is not sam.encode(second)
     assert sam.encode(first) is sam.encode(first.copy())
+
+
+@pytest.mark.long
+@pytest.mark.skipif(FETCHED is None, reason="run: soundini weights fetch objects")
+def test_the_published_network_finds_the_same_with_rounded_weights(network, make_film, monkeypatch):
+    film, masks = make_film(count=2, scale=3), []
+    for is_rounded in (False, True):
+        monkeypatch.setattr(network, "multiplies_bfloat16", lambda _, so=is_rounded: so)
+        sam = network.Sam.load(FETCHED.weights, "cpu")
+        first, second = (sam.encode(film.picture(n), 128) for n in range(2))
+        memory = sam.remember(first, surest_of(sam.propose(first, [(*film.centre(0), 1)])))
+        masks.append(surest_of(sam.propose(second, [], [memory])).logits)
+    assert 0.005 < (masks[0] > 0).mean() < 0.5
+    assert overlap(*masks) > 0.9
+    assert not np.array_equal(*masks)

@@ -158,6 +158,7 @@ class ClipTowers(nn.Module):
         return F.normalize(embeds.float(), dim=-1)
 
     @cached_property
+    @torch.inference_mode(False)
     def rounded(self) -> RoundedTower:
         """The image tower in bfloat16, on a CPU."""
         reader = self._reader()
@@ -178,6 +179,7 @@ class ClipTowers(nn.Module):
             )
         return torch.tensor(embeds, device=self.device)
 
+    @torch.inference_mode(False)
     def _reader(self) -> ClipTowers:
         """Return towers for one use. On a CPU they map the file anew, so the weights that are read leave memory with them."""
         if self._file is None or not self.mean.is_cpu or self.mean.dtype != torch.float32:

@@ -1,9 +1,10 @@
 """Time edits of a clip of ten seconds by the preset pipeline, and a drawn sea, beside those of an earlier commit.
 
-    python bench/long_clip.py COMMIT CASES
+    python bench/long_clip.py COMMIT CASES LARGE_CLIP
 
-CASES is as for pipeline_cases.py, and its first clip also gets the drawn sea. Each edit has an empty store and all cores. It
-needs Linux, an idle machine, and: soundini weights fetch recommended
+CASES is as for pipeline_cases.py. The sound of its first line also gives the drawn sea, and is looped over two seconds and all of
+LARGE_CLIP, which should have twenty at 1080p. Each edit has an empty store and all cores.
+It needs Linux, an idle machine, and: soundini weights fetch recommended
 """
 
 import re
@@ -47,7 +48,7 @@ def edit(words: list[str], source: dict[str, str], folder: Path) -> Timed:
     return Timed(running.result(), first_picture, promised)
 
 
-def main(commit: str, cases: str) -> None:
+def main(commit: str, cases: str, large_clip: str) -> None:
     rows = [*map(shlex.split, Path(cases).read_text().splitlines())]
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)
@@ -74,6 +75,14 @@ def main(commit: str, cases: str) -> None:
         drawn = [*rows[0][1:], "--effect", "sea"]
         old, new = (edit(drawn, source, folder).used.cpu_seconds for source in sources)
         print(f"A drawn sea takes {new:.0f} processor seconds, {new / old:.2f} of {commit}.")
+        large = [large_clip, *rows[0][2:], *PIPELINE, "--set", "sound.loop=true"]
+        for name, part in (("Two seconds", ("--end", "2s")), ("All", ())):
+            used, first_picture, promised = edit([*large, *part], today, folder)
+            print(
+                f"{name} of the large clip: {used.seconds:.0f} s, {promised:.0f} s promised, the first picture after "
+                f"{first_picture:.0f} s, and {used.peak_gb * 2**30 / 1e9:.1f} GB.",
+                flush=True,
+            )
 
 
 if __name__ == "__main__":

@@ -382,7 +382,7 @@ class ComputeConfig(Section):
     """``auto`` (CUDA if available), ``cpu``, ``cuda``, ``cuda:1`` or ``mps``."""
     dtype: Literal["auto", "float32", "float16", "bfloat16"] = "auto"
     """Arithmetic of the diffusion model; ``auto`` is float16 on GPUs that compute it correctly, and bfloat16 on CPUs with fast
-    instructions for it."""
+    instructions for it. On a CPU, CLIP's guidance takes bfloat16 too."""
     chunk: Literal["auto"] | Annotated[int, Field(ge=0)] = 0
     """Batch size of the network, in frames; 0 for a whole window. ``auto``, here and below, is the fastest choice that fits into
     the device's free memory."""

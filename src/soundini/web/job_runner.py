@@ -212,7 +212,7 @@ def as_jpeg(frame: np.ndarray) -> bytes:
 
 def write_source(edit: FileEdit, path: Path) -> None:
     """Write the edited part of the source as an MP4, frame for frame like the result."""
-    # Copying the samples takes half the time of converting them.
+    # Copying the samples is quicker than converting them.
     pixels = COMMON if kept_format(edit.info, "source") == COMMON else None
     with VideoWriter(
         path,

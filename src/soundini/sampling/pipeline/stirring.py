@@ -31,7 +31,6 @@ _STEP = 3
 _NOISE = noise_of(0)
 
 
-@torch.inference_mode()  # it runs in threads, which that of a caller does not reach
 def stir(
     frame: Tensor, plane: np.ndarray, now: Dynamics, speed: float, plants: Billboards | None = None
 ) -> None:

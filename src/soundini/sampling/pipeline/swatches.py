@@ -14,7 +14,6 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import lerp, smoothstep
-from soundini.base.threads import map_in_threads
 from soundini.drawing.stream import Frame
 from soundini.hearing.looks import Flowing, is_sky
 from soundini.materials.canvas import Tile, lay_tiles
@@ -91,12 +90,8 @@ class StillWindow(SurfaceWindow):
         else:
             lay = partial(_lay_flat, Tile.of(remove_seam(swatch).clip(0, 1).transpose(2, 0, 1)))
         frames = torch.empty(len(planes), 3, *size, device=device)
-
-        @torch.inference_mode()  # a caller's does not reach other threads
-        def lay_into(frame: Tensor, plane: np.ndarray) -> None:
+        for frame, plane in zip(frames, planes, strict=True):
             frame.copy_(torch.from_numpy(2 * lay(plane, size) - 1).movedim(2, 0))
-
-        map_in_threads(lay_into, frames, planes)
         flows = torch.zeros(2, len(planes) - 1, 2, *size)
         for i, (here, there) in enumerate(pairwise(planes)):
             flows[0, i], flows[1, i] = (
@@ -110,16 +105,14 @@ class StillWindow(SurfaceWindow):
         start = self.start
         frames = self.interpolate(sampled - start.frames[self.rows]).add_(start.frames)
         plants = self._billboards if self._look.motion.is_upright else None
-        for frame in frames:  # in place, because they are large
+        for i, frame in enumerate(frames):  # in place, because they are large
             frame.lerp_(frame.mean((1, 2), keepdim=True), _FLATTER)
             light = frame.mean(0, keepdim=True)
             frame.lerp_(light, self.timeline.tuning.greyer)
             frame += _SHARPER * (light - blurred(light[None], 1)[0])
             if is_sky(self._look):
                 frame.copy_(_thinned(frame))
-        moments = (self.timeline.sound[[i]] for i in range(len(frames)))
-        stirred = partial(stir, speed=self.speed, plants=plants)
-        map_in_threads(stirred, frames, self._planes, moments)
+            stir(frame, self._planes[i], self.timeline.sound[[i]], self.speed, plants)
         return frames
 
     @cached_property

@@ -46,7 +46,9 @@ def round_matrices(network: torch.nn.Module) -> None:
     """
     layers = torch.nn.Linear, torch.nn.Conv2d, torch.nn.MultiheadAttention
     for module in network.modules():
-        for weights in (*module.parameters(recurse=False), *module.buffers(recurse=False)):
+        for name, buffer in [*module.named_buffers(recurse=False)]:
+            setattr(module, name, buffer.clone())
+        for weights in module.parameters(recurse=False):
             is_matrix = isinstance(module, layers) and weights.ndim > 1
             weights.data = weights.to(torch.bfloat16 if is_matrix else weights.dtype, copy=True)
 

@@ -43,7 +43,7 @@ MAIN_FIGURES = 3
 MAIN_THINGS = 2
 """The same for other things that stand on its ground."""
 _OPENING = 48
-"""Frames of a shot from which its figures and things are named in an early one. Its first window waits for all frames up to that."""
+"""Frames of a shot from which its figures and things are named in an early one. Its first window waits for that frame."""
 LEAST_GROUND = 0.03
 """Fraction of a frame that the ground has to cover to be followed."""
 LONGEST_JUMP = 0.9

@@ -7,7 +7,6 @@ import pytest
 from PIL import Image
 
 import media_factory as make
-from soundini.base.pace import slowness
 from soundini.config.presets import load_preset, override
 from soundini.errors import MaskError
 from soundini.media.video import Video
@@ -83,7 +82,8 @@ def test_a_price_is_told_once_something_was_measured(service, form_for):
     assert service.estimate(ME, form.model_copy(update={"sound": ""})) == price
 
 
-def test_a_take_is_promised_more_after_a_slow_one_and_less_for_what_is_in_the_store():
+def test_a_take_is_promised_more_after_a_slow_one_and_less_for_what_is_in_the_store(monkeypatch):
+    monkeypatch.setattr("soundini.web.pace.slowness", lambda: 3.0)
     pace, recipe = Pace("embedded"), load_preset("pipeline")
     pace.calibrate(embedded_pack())
     form = EditForm(video="a" * 32, description="", generate=True, preset="pipeline")
@@ -93,7 +93,7 @@ def test_a_take_is_promised_more_after_a_slow_one_and_less_for_what_is_in_the_st
         sampling = 0.0 if pace.has_samples(asked, lambda: True) else 40.0
         return pace.take(asked, pace.seconds(recipe, 24, 640 * 360, asked) + sampling)
 
-    first = promise() - slowness() * LOADING_SECONDS
+    first = promise() - 3 * LOADING_SECONDS
     pace.learn_take(form, promise(), 4 * promise())
     pace.note_samples(form)
     assert promise(strength=0.5) == promise()

@@ -282,7 +282,9 @@ class Sampler(ABC):
             if entry.predecessor is None:
                 inherited, outgoing = None, inherited
             if entry.kind != "copy":
-                held = yield from _holding(chain(ready, stream), max(len(window), len(frames)))
+                held = HeldFrames(packs_masks=self.recipe.window.is_pipeline)
+                for _ in range(max(len(window), len(frames))):
+                    held.append(*(yield from take(chain(ready, stream), 1)))
                 shared, stored = max(0, edited_until - window.start), steps.load(index)
                 batch = WindowFrames(entry, held, shared, last, inherited, outgoing, stored)
                 renderer = self.renderer(batch)
@@ -306,14 +308,6 @@ class Sampler(ABC):
                 return_memory()
                 pixels = 0
         yield from stream
-
-
-def _holding(stream: Stream, count: int) -> Generator[EditEvent, None, HeldFrames]:
-    held = HeldFrames()
-    for _ in range(count):
-        for frame in (yield from take(stream, 1)):
-            held.append(frame)
-    return held
 
 
 class _InScene:

@@ -1,12 +1,16 @@
 """Exact figures take the place of the parser's."""
 
+from dataclasses import replace
+from types import SimpleNamespace
+
+import cv2
 import numpy as np
 import pytest
 
 from cue_factory import footage
 from soundini.scene.figures import FigureTracker
 from soundini.scene.layers import Layers
-from soundini.scene.objects.followed import Lifts, _as_things, _find_gaps, _with_exact
+from soundini.scene.objects.followed import Lifts, _as_things, _find_gaps, _with_exact, things_of
 from soundini.scene.objects.prompts import standing_things
 from soundini.scene.parts import PARTS
 
@@ -123,3 +127,20 @@ def test_a_figure_is_in_the_air_during_a_jump_and_not_while_it_walks_nearer():
         [0, 0.1, 0.2, 0.1, 0], abs=0.01
     )
     assert lifts(range(50, 90)).max() < 0.01
+
+
+@pytest.mark.parametrize("frames", [24, 90])
+def test_a_trunk_that_a_pan_passes_halfway_is_followed(frames):
+    def parts_of(picture):
+        parts = np.zeros((len(PARTS), *SIZE), np.float32)
+        parts[PARTS.index("ground"), 40:] = 1
+        parts[PARTS.index("ground"), :70, 70:80] *= picture.mean() < 128
+        parts[PARTS.index("plants")] = 1 - parts.sum(0)
+        return parts
+
+    bare, passing = (cv2.imencode(".jpg", np.full((*SIZE, 3), x, np.uint8))[1] for x in (0, 255))
+    copies = {n * (frames - 1) // 4: passing if n == 2 else bare for n in range(5)}
+    shot = replace(footage(frames).camera.shots[0], copies=copies)
+    ((_, point),) = things_of(shot, SimpleNamespace(parts=parts_of))
+    assert point.frame == (frames - 1) // 2
+    assert 70 <= point.x * SIZE[1] < 80

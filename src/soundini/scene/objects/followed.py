@@ -43,7 +43,7 @@ MAIN_FIGURES = 3
 MAIN_THINGS = 2
 """The same for other things that stand on its ground."""
 _OPENING = 48
-"""Frames of a shot from which its figures and things are named in an early one. Its first window waits for that frame."""
+"""Frames of a shot from which its figures are named in an early one. Its first window waits for that frame."""
 LEAST_GROUND = 0.03
 """Fraction of a frame that the ground has to cover to be followed."""
 LONGEST_JUMP = 0.9
@@ -97,9 +97,12 @@ def figures_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
 
 
 def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
-    """Return prompts for each of the largest things that stand on the ground of a shot."""
+    """Return prompts for each of the largest things that stand on the ground of a shot.
+
+    They are named in its middle, although the first window then waits longer. A pan passes other things at its start.
+    """
     glimpses = [*_glimpses(shot).items()]
-    frame, picture = glimpses[len(glimpses) // (4 if len(shot) > _OPENING else 2)]
+    frame, picture = glimpses[len(glimpses) // 2]
     return [_in_frames(shot, x) for x in standing_things(frame, mattes.parts(picture), MAIN_THINGS)]
 
 

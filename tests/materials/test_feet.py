@@ -3,15 +3,19 @@
 from dataclasses import replace
 from types import SimpleNamespace
 
+import cv2
 import numpy as np
 import pytest
 
+from soundini.base.pixels import blur
 from soundini.kit.mirror import SPACING, mirror_image
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, covered
+from soundini.materials.feet import Feet
 from soundini.placement.sites import Site
 from soundini.sampling.compositing.sprites import _in_front
 from soundini.scene.figures import THING, Figure
+from soundini.scene.framing import Framing
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
 
@@ -85,3 +89,19 @@ def test_a_post_is_mirrored_from_its_own_foot():
     below, beside = (image[round(215 / step), round(column / step)] for column in (65, 150))
     assert below[0] > 0.5 > beside[0] - beside[1]
     assert below[1] < 0.2
+
+
+@pytest.mark.parametrize("height", [360, 1920])
+@pytest.mark.parametrize(("softness", "sinks"), [(0.005, 1), (0.05, 0)], ids=["outline", "feather"])
+def test_a_soft_outline_sinks_at_any_size_and_a_feather_does_not(height, softness, sinks):
+    size, scene = (height * 9 // 16, height), yard()
+    matte = np.ones(size[::-1], np.float32)
+    matte[: height * 3 // 4] = 0
+    matte = blur(matte, softness * height)
+    picture = cv2.resize(scene.picture, size)
+    scene = Scene(picture, Layers(scene.layers.shares, picture), matte, 1.0, 0)
+    at = SimpleNamespace(
+        scene=scene, placement=SimpleNamespace(spills=True, framing=Framing("wide", {}, matte))
+    )
+    reach = Feet.of(at, np.full((height, 1), 0.15)).reach
+    assert reach[height * 2 // 3].mean() == pytest.approx(sinks, abs=0.1)

@@ -16,6 +16,8 @@ _LAPPING = 0.008
 """How far a surface climbs a wall, in picture heights. It has no breakers, so any step in its edge would show."""
 _ON_TABLE = 0.04
 """The same on a tabletop, where cups are as wide as a wall is elsewhere."""
+_OUTLINE = 0.008
+"""Distance below a foot at which the matte is whole, in picture heights. Mattes are enlarged, and their soft edges with them."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +45,7 @@ class Feet:
         above = contact - np.arange(height)[:, None]
         is_low = (above > 0) & (above < height * deepest + 1)
         # Only a hard edge of the matte is the outline of something. A feather is not.
-        below = np.minimum(contact + 3, height - 1).astype(np.intp)
+        below = np.minimum(contact + max(3, round(_OUTLINE * height)), height - 1).astype(np.intp)
         solid = np.take_along_axis(matte[:, :: scene.layers.step], below, 0) > 0.75
         # A foot that the frame cuts off has the surface only beside it.
         lowest = matte[-1:, :: scene.layers.step]

@@ -10,14 +10,7 @@ import pytest
 from cue_factory import footage
 from soundini.scene.figures import FigureTracker
 from soundini.scene.layers import Layers
-from soundini.scene.objects.followed import (
-    Lifts,
-    _as_things,
-    _find_gaps,
-    _with_exact,
-    figures_of,
-    things_of,
-)
+from soundini.scene.objects.followed import Lifts, _as_things, _find_gaps, _with_exact, things_of
 from soundini.scene.objects.prompts import standing_things
 from soundini.scene.parts import PARTS
 
@@ -25,10 +18,6 @@ SIZE = 90, 160
 GREY = np.full((*SIZE, 3), 0.5, np.float32)
 DANCER = np.s_[20:85, 70:90]
 PORTRAIT = np.s_[10:, 50:110]
-
-
-def grey_copy(level):
-    return cv2.imencode(".jpg", np.full((*SIZE, 3), level, np.uint8))[1]
 
 
 def layers_of(*parsed, followed=DANCER, hole=np.s_[:0], doubtful=np.s_[:0]):
@@ -149,21 +138,9 @@ def test_a_trunk_that_a_pan_passes_halfway_is_followed(frames):
         parts[PARTS.index("plants")] = 1 - parts.sum(0)
         return parts
 
-    copies = {n * (frames - 1) // 4: grey_copy(255 if n == 2 else 0) for n in range(5)}
+    bare, passing = (cv2.imencode(".jpg", np.full((*SIZE, 3), x, np.uint8))[1] for x in (0, 255))
+    copies = {n * (frames - 1) // 4: passing if n == 2 else bare for n in range(5)}
     shot = replace(footage(frames).camera.shots[0], copies=copies)
     ((_, point),) = things_of(shot, SimpleNamespace(parts=parts_of))
     assert point.frame == (frames - 1) // 2
     assert 70 <= point.x * SIZE[1] < 80
-
-
-@pytest.mark.parametrize(("is_portrait", "frame"), [(False, 0), (True, 44)])
-def test_only_a_portrait_waits_for_the_typical_frame_of_a_long_shot(is_portrait, frame):
-    def parts_of(picture):
-        parts = np.zeros((len(PARTS), *SIZE), np.float32)
-        parts[PARTS.index("person"), 20:80, 60 : 90 + round(picture.mean() / 20)] = 1
-        return parts
-
-    copies = {22 * n: grey_copy(40 * n) for n in range(5)}
-    shot = replace(footage(90).camera.shots[0], copies=copies)
-    (point,) = figures_of(shot, SimpleNamespace(parts=parts_of), is_portrait=is_portrait)
-    assert point.frame == frame

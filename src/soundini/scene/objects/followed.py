@@ -90,10 +90,9 @@ def subjects_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
     return _in_frames(shot, subjects(_glimpses(shot), mattes.parts))
 
 
-def figures_of(shot: ShotFootage, mattes: MatteSource, *, is_portrait: bool) -> list[Prompt]:
-    """Return a prompt for each of the main figures of a shot. A portrait shows every flaw, so it waits for its best frame."""
-    is_early = len(shot) > _OPENING and not is_portrait
-    found = subjects(_glimpses(shot), mattes.parts, MAIN_FIGURES, is_early=is_early)
+def figures_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
+    """Return a prompt for each of the main figures of a shot."""
+    found = subjects(_glimpses(shot), mattes.parts, MAIN_FIGURES, is_early=len(shot) > _OPENING)
     return _in_frames(shot, [prompt for prompt in found if not prompt.is_box])
 
 
@@ -193,7 +192,7 @@ def follow_figures(reader: FootageReader, device: str, *, with_things: bool = Fa
             return _Cast()
         is_portrait = mattes.framing(footage.shot_of(shot.first)).is_portrait
         things = things_of(shot, mattes) if with_things and not is_portrait else []
-        figures = [[prompt] for prompt in figures_of(shot, mattes, is_portrait=is_portrait)]
+        figures = [[prompt] for prompt in figures_of(shot, mattes)]
         found = ([follow_later(reader, shot, x, network) for x in own] for own in (figures, things))
         return _Cast(*found, is_portrait=is_portrait)
 

@@ -40,7 +40,7 @@ NOT_REACHED = {
     ),
     "sampling/packs.py": "the server's models",
     "web/app.py:listen": "the server does not start",
-    "web/service.py:_lock_folder": "the server does not start",
+    "web/uploads.py:lock_folder": "the server does not start",
     "models/pack.py:find_pack": "the server does not start",
     "models/pack.py:sound_classes": "the server's models",
     "web/jobs.py:_run": "a defect",

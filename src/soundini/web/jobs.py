@@ -124,9 +124,6 @@ class LiveJob:
     _place: WindowShown | None = None
     _phases: Phases = field(default_factory=Phases)
     _reported: float = 0.0
-    _began: tuple[float, float] | None = None
-    _done: float = 0.0
-    _last: float = 0.0
     _end: EditDone | None = None
     _last_event: int = 0
     _events: deque[JobEvent] = field(default_factory=lambda: deque(maxlen=_MAX_EVENTS))
@@ -135,10 +132,14 @@ class LiveJob:
         self.preview = None
         self.summary = None
         self._place = None
-        self._began = None
         self._phases = Phases()
         self.is_unbroken = self.shown.step == 0
         self.update(state="running", error=NO_ERROR, phase=self._phases.name)
+
+    def promise(self, seconds: float, copying: float) -> None:
+        """Note how long a diffusion should take, and how much of that is for the frames outside its bars."""
+        self.promised = seconds
+        self._phases.copying = min(1.0, copying / seconds) if seconds else 0.0
 
     def take(self, event: JobStep) -> bool:
         """Record an event of the running edit, and return whether its owner should see a change."""
@@ -160,11 +161,7 @@ class LiveJob:
             case FitStepDone():
                 changes = {"losses": dict(event.losses)}
             case StepDone():
-                self._last = time.monotonic()
                 self.preview = event.preview
-                # the time of the step before is unknown, so the pace is measured from here
-                self._began = self._began or (self._last, event.done)
-                self._done = event.done
                 changes = {"step": event.step, "steps": event.total, "losses": dict(event.losses)}
                 if (place := self._place) is not None:
                     changes |= {"preview_frame": place.frame, "preview_box": place.box}
@@ -219,20 +216,14 @@ class LiveJob:
 
     def view(self, place: int | None) -> JobView[SavedMessage]:
         """Return the job as its owner sees it, with its place in the queue, from 1."""
-        changes = {"queue_place": place, "eta_seconds": self._eta_seconds()}
-        if self.shown.state == "running" and self.shown.form.is_generated:
-            changes["share"] = max(self.shown.share or 0, self._phases.share_by_clock())
+        is_running = self.shown.state == "running"
+        left = self._phases.seconds_left(self.promised) if is_running else None
+        changes = {"queue_place": place, "eta_seconds": left}
+        if is_running and self.shown.form.is_generated:
+            changes["share"] = max(
+                self.shown.share or 0, self._phases.share_by_clock(self.promised)
+            )
         return self.shown.model_copy(update=changes)
-
-    def _eta_seconds(self) -> float | None:
-        """Estimate the seconds left. Before the second step, only what was promised is known."""
-        if self.shown.state != "running":
-            return None
-        if self._began is None or self._done <= self._began[1]:
-            return self._phases.seconds_left(self.promised) if self.promised else None
-        first_time, first_done = self._began
-        pace = (self._last - first_time) / (self._done - first_done)
-        return max(0.0, pace * (1 - self._done) - (time.monotonic() - self._last))
 
     def _summary_of(self, done: FileDone) -> Summary[SavedMessage]:
         end = self._end

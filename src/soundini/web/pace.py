@@ -34,7 +34,7 @@ SURVEYING = (SURVEY_SECONDS, 0.05)
 PAINTING = (0.07, 0.23)
 COMPOSITING = (0.05, 0.15)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
-COPYING_SECONDS = 0.03
+COPYING_SECONDS = 0.05
 """Processor time for a million pixels outside the bars. They are written to the film, and to the copy of its source."""
 LOADING_SECONDS = 10
 """Time in which a server's first take imports its libraries and loads its networks."""

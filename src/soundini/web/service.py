@@ -12,16 +12,15 @@ from functools import cached_property, partial
 from pathlib import Path
 
 import numpy as np
-from filelock import FileLock
 
-from soundini.base.files import home_folder, take_lock, writing
+from soundini.base.files import home_folder
 from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe
 from soundini.editing.models import ModelCache, load_listener
 from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects, find_effect
-from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
+from soundini.errors import ConfigError, ModelError, SoundiniError, UnheardError
 from soundini.events import EditDone, FileDone
 from soundini.hearing.listener import Listener
 from soundini.hearing.table import read_table
@@ -64,7 +63,7 @@ from soundini.web.playing import (
 )
 from soundini.web.results import JobResults
 from soundini.web.sound_analysis import analyse_sound, best_stretch
-from soundini.web.uploads import ID, StoredFile, Uploads, owner_folder
+from soundini.web.uploads import ID, StoredFile, Uploads, lock_folder, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price, VideoFacts
 
 _NOWHERE = {"masks": (), "box": None, "ellipse": None}
@@ -97,7 +96,7 @@ class EditService(JobResults):
         self.prior = prior
         folder = (folder or home_folder() / "web").absolute()
         self.limits = limits = limits or Limits()
-        self._lock = _lock_folder(folder)
+        self._lock = lock_folder(folder)
         try:
             super().__init__(
                 Uploads(folder, limits, lambda: self.queue.needed()), models, folder, device
@@ -163,7 +162,7 @@ class EditService(JobResults):
         edited, unfollowed = self._edited_frames(owner, form), self._unfollowed(owner, form)
         pixels = facts.width * facts.height
         seconds = self._pace.seconds(recipe, edited, pixels, form, unfollowed)
-        seconds = seconds and seconds + self._pace.copying((frames - edited) * pixels)
+        seconds = seconds and seconds + self._copying_seconds(owner, form)
         is_stored = self._pace.has_samples(form, partial(self._shows_surfaces, owner, form))
         if form.is_generated:
             sampled = () if is_stored else (alone for alone in form.each if alone.generate)
@@ -185,6 +184,11 @@ class EditService(JobResults):
         facts, part, _ = self._read(owner, self._with_end(owner, form))
         recipes = [self._read(owner, alone)[2] for alone in form.each]
         return max(1, round(barred_seconds(recipes, part) * facts.frame_rate))
+
+    def _copying_seconds(self, owner: str, form: EditForm) -> float:
+        facts, (begin, end), _ = self._read(owner, self._with_end(owner, form))
+        frames = round((end - begin) * facts.frame_rate) - self._edited_frames(owner, form)
+        return self._pace.copying(max(0, frames) * facts.width * facts.height)
 
     def _shows_surfaces(self, owner: str, form: EditForm) -> bool:
         plans = [self.plan(owner, alone, draft=True) for alone in form.each if alone.generate]
@@ -553,7 +557,7 @@ class EditService(JobResults):
             learn = self._pace.learn_describing
             if form.is_generated:
                 promised = self.estimate(job.owner, form).seconds if form.scope == "all" else 0.0
-                job.promised = promised or 0.0
+                job.promise(promised or 0.0, self._copying_seconds(job.owner, form))
                 learn = partial(self._pace.learn_take, self._with_end(job.owner, form))
             asked = time.monotonic()
             self._pace.calibrate(self._open(request))
@@ -587,14 +591,3 @@ class EditService(JobResults):
             recipe = preset_for(self.models, "fast")
             nothing = EditRequest(video=Path(), output=Path(), models=self.models, recipe=recipe)
             self._pace.calibrate(self._open(self._for_queue(nothing)))
-
-
-def _lock_folder(folder: Path) -> FileLock:
-    """Create the server's folder for this user alone, and lock it."""
-    with writing(folder):
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    held = Message(
-        "another soundini web uses {folder}; stop it, or choose another with --folder",
-        {"folder": folder},
-    )
-    return take_lock(folder / "lock", held)

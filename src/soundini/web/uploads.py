@@ -19,9 +19,10 @@ from pathlib import Path
 from typing import Any, BinaryIO
 from uuid import UUID
 
+from filelock import FileLock
 from pydantic import ConfigDict, Field
 
-from soundini.base.files import delete_own, rename_over, write_durably, writing
+from soundini.base.files import delete_own, rename_over, take_lock, write_durably, writing
 from soundini.base.settings_files import MAX_JSON, read_json
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.masks.masks import read_mask_image
@@ -457,3 +458,14 @@ _CHECKS: dict[FileKind, Callable[[Path, Limits], VideoFacts | None]] = {
     "mask": _mask,
     "recipe": _recipe,
 }
+
+
+def lock_folder(folder: Path) -> FileLock:
+    """Create the server's folder for this user alone, and lock it."""
+    with writing(folder):
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    held = Message(
+        "another soundini web uses {folder}; stop it, or choose another with --folder",
+        {"folder": folder},
+    )
+    return take_lock(folder / "lock", held)

@@ -17,7 +17,7 @@ _LAPPING = 0.008
 _ON_TABLE = 0.04
 """The same on a tabletop, where cups are as wide as a wall is elsewhere."""
 _OUTLINE = 0.008
-"""Distance below a foot at which the matte is whole, in picture heights. Mattes are enlarged, and their soft edges with them."""
+"""Width of a matte's soft edge below a foot, in picture heights. In pixels, it grows with the size of the picture."""
 
 
 @dataclass(frozen=True)

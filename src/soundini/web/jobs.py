@@ -137,7 +137,7 @@ class LiveJob:
         self.update(state="running", error=NO_ERROR, phase=self._phases.name)
 
     def promise(self, seconds: float, copying: float) -> None:
-        """Note how long a diffusion should take, and how much of that is for the frames outside its bars."""
+        """Record the estimated seconds of a sampled edit, of which ``copying`` go into writing its unedited frames."""
         self.promised = seconds
         self._phases.copying = min(1.0, copying / seconds) if seconds else 0.0
 

@@ -9,6 +9,7 @@ from soundini.web.views import Phase
 _PREPARATION = 0.35
 """Most of the work that comes before the first step."""
 _LAST = 0.99
+"""Highest share that is shown, so that the bar is never full while a job runs."""
 _FOLLOWING, _OTHER = 0.7, 0.15
 """Shares of what is left of that, for a round through the frames. Nobody knows beforehand how many there will be."""
 _LOADING, _SECONDS_A_PERCENT = 0.1, 6
@@ -28,7 +29,7 @@ class Phases:
     _round: tuple[float, float] = (0.0, 0.0)
     """When the present round through the frames began, and the share of it that is done."""
     _steps: list[tuple[float, float]] = field(default_factory=list)
-    """When the first and the latest step were done, and the share of the sampling then."""
+    """The time and the finished share of the sampling, for the first step and for the latest."""
 
     def seconds_left(self, promised: float) -> float | None:
         """Estimate the rest of an edit by the pace of its steps, or else by what was promised, if anything."""
@@ -68,7 +69,7 @@ class Phases:
             case MasksReady():
                 self._begin("editing")
             case StepDone():
-                self._steps[1:] = [(time.monotonic(), event.done)]
+                self._steps[1:] = [(time.monotonic(), event.done)]  # the first step stays
                 self.share = self._base + (_LAST - self._base) * (1 - self.copying) * event.done
                 if self.copying and event.step == event.total:
                     self._begin("writing")

@@ -43,7 +43,7 @@ MAIN_FIGURES = 3
 MAIN_THINGS = 2
 """The same for other things that stand on its ground."""
 _OPENING = 48
-"""Frames of a shot from which its figures are named in an early one. Its first window waits for that frame."""
+"""In a shot of more frames than this, figures get their prompts in an early frame, so that sampling can begin sooner."""
 LEAST_GROUND = 0.03
 """Fraction of a frame that the ground has to cover to be followed."""
 LONGEST_JUMP = 0.9
@@ -99,7 +99,7 @@ def figures_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
 def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
     """Return prompts for each of the largest things that stand on the ground of a shot.
 
-    They are named in its middle, although the first window then waits longer. A pan passes other things at its start.
+    The prompts lie in its middle frame, because a pan soon leaves behind what it shows first. This delays the first window.
     """
     glimpses = [*_glimpses(shot).items()]
     frame, picture = glimpses[len(glimpses) // 2]

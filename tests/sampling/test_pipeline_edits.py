@@ -902,6 +902,15 @@ def test_a_shot_that_is_not_edited_does_not_compete_for_the_picture(on_lawn, pre
     assert (first, last) == ("background", "")
 
 
+@pytest.mark.parametrize("said", ["owl", "sea", "chirp"])
+def test_a_longer_talk_does_not_choose_the_place_of_a_picture(on_lawn, prepare, said):
+    places = []
+    for heard_as in (said, f"0s:{said},0.3s:none"):
+        with prepare([view()] * 8, heard_as, {}) as edit:
+            places.append(edit.passes[0].region.suited[0])
+    assert places[0] == places[1] != "background"
+
+
 def test_a_place_moves_with_the_camera(on_lawn, prepare, monkeypatch):
     let_nothing_fly(monkeypatch)
     wall = make.texture(72, 160, 0)[..., :1].repeat(3, 2)

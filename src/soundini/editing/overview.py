@@ -119,7 +119,7 @@ class Overview:
         """Name the effect at whose site the first sound is sampled, if any."""
         track = self._hear(pack)
         shown = looks_of(track, pack, self.request.recipe.guidance.words)
-        look = shown.by_frame[track.strength.argmax()]
+        look = shown.looks[shown.main_look(track.strength)]
         return look.treatment if blazes(look) else ""
 
     def _hear(self, pack: Pack) -> SoundTrack:

@@ -15,7 +15,7 @@ from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import ShownLooks, blazes, treatments_of
-from soundini.hearing.table import SAMPLED, Look
+from soundini.hearing.table import SAMPLED, Look, SoundClass
 from soundini.legacy.staging import stage_as_before
 from soundini.masks.clip import NothingFoundError
 from soundini.masks.objects import SUBJECT
@@ -171,7 +171,8 @@ def regions_for(
         is_sampled = (
             treatments_of(shown.by_frame) != "drawn" if recipe.effect.has("any_sound") else True
         )
-        look = shown.looks[shown.main_look(track.strength * is_sampled)]
+        counts_talk = stager is stage_as_before  # whose samples fit the place that talk chose
+        look = shown.looks[shown.main_look(track.strength * is_sampled, counts_talk=counts_talk)]
         treatments = {look.treatment for look in shown.by_frame if look.kind != NO_EFFECT}
         may_surround = recipe.window.is_pipeline and recipe.effect.has("close_ups")
         if may_surround and treatments == {"underwater"} and not any(x.is_card for x in shots):
@@ -253,6 +254,8 @@ def _suited(
         leasts = {"person,animal": LEAST_FIGURE, "vehicle": LEAST_FIGURE, "ground,water": SCRAP}
         return next((x for x in leasts if framing.share(*x.split(",")) >= leasts[x]), BACKGROUND)
     heard = None if recipe.guidance.words else track.main_class
+    if heard and heard.effect == NO_EFFECT and isinstance(look, SoundClass):
+        heard = look
     spares_subject = recipe.window.is_pipeline and recipe.effect.has("any_sound")
     has_subject = framing.share(*GROUND) < ROOM and max(map(framing.share, FOREGROUND)) >= SCRAP
     if has_subject and not spares_subject and heard and heard.effect == SAMPLED:

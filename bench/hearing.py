@@ -1,11 +1,17 @@
-"""Measure the ear on held-out recordings, beside the tagger and the second ear of release 0.25.1.
+"""Measure the ear on held-out recordings, and if you like that of an earlier commit beside it.
 
-    python bench/hearing.py RUN DATA [--split test] [--ears new old]
+    python bench/hearing.py RUN DATA [--split test] [--beside COMMIT]
 
 RUN and DATA are the folders of `soundini train ear`. No file name helps. Choose between weights by the development split only.
-The old ears need: soundini weights fetch whisper_tiny
 """
 
+import inspect
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -16,6 +22,7 @@ from typing import Literal
 import numpy as np
 import torch
 import tyro
+from measuring import old_and_new
 from tyro.conf import Positional
 
 from soundini.config.sound import SoundConfig
@@ -26,20 +33,26 @@ from soundini.hearing.mel import MelConfig, mel_spectrogram
 from soundini.hearing.spectra import RATE
 from soundini.hearing.table import SAMPLED, read_table
 from soundini.hearing.tagger import Tagger
-from soundini.legacy.hearing.releases import BothEars
 from soundini.media.sound import Sound
 from soundini.soundtrack.hearing import SoundTrack, hear
 from soundini_lab.ear.copies import ESC_FOLD, TEXTURES, labelled
 from soundini_lab.ear.corpus import Recording
-from soundini_lab.ear.head import NATURE
 from soundini_lab.ear.labels import same_picture
 from soundini_lab.ear.splices import STEADY, evenness, splices, with_event
-from soundini_lab.field import as_by_phone, mixed, normalised
+from soundini_lab.field import (
+    as_by_phone,
+    mixed,
+    narrowed,
+    normalised,
+    with_automatic_gain,
+    with_wind,
+)
 from soundini_lab.recordings import rains_throughout
 from soundini_lab.report import markdown_table
 
 TABLE = read_table()
 EFFECTS = np.array([row.effect for row in TABLE.values()])
+NATURE = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
 OTHERS = tuple(sorted({*EFFECTS} - {*NATURE, SAMPLED, NO_EFFECT}))
 AMBIENCES = ("fire", "rain", "sea", "river", "gust", "birds", "night")
 WATERY = {"Drip", "Pour", "Toilet flush", "Splash, splatter", "Boiling", "Whale vocalization"}
@@ -118,9 +131,20 @@ def effects(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
     rains, claps = (
         [x for x in nature if right_effects(x) == [n]] for n in ("rain", "thunderstorm")
     )
-    storms = (with_event(rain, clap, 20, 7) for rain, clap in zip(rains, cycle(claps)))
+    pairs = list(zip(rains, cycle(claps)))
+    storms = {
+        "rain with a clap is a storm": (with_event(*pair, 20, 7) for pair in pairs),
+        "the same in 9 s, with gain control and a narrow band": (
+            normalised(narrowed(with_automatic_gain(with_event(*pair, 9, 10), rng), rng))
+            for pair in pairs
+        ),
+    }
+    for title, sounds in storms.items():
+        yield share(title, [heard_effect(ear, x) == "thunderstorm" for x in sounds])
+    windy = (normalised(with_wind(x.waveform(0, ALTERED), rng)) for x in rains)
     yield share(
-        "rain with a clap is a storm", [heard_effect(ear, x) == "thunderstorm" for x in storms]
+        "rain with wind on the microphone is no storm",
+        [heard_effect(ear, x) != "thunderstorm" for x in windy],
     )
     unrelated = [
         taken[x]
@@ -159,16 +183,44 @@ def ambiences(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
     cost = (time.process_time() - began) / sum(each.seconds for each in long)
     yield share("steady recordings of 20 to 30 s with a false change", changed)
     yield "processor seconds for a second of sound", len(long), cost
-    both, named = [], []
-    pairs = zip(having(steady, *AMBIENCES), cycle(having(shuffled, "explosion", "impact")))
-    for bed, bang in islice(pairs, 20):
-        track = track_of(ear, with_event(bed, bang, 8, 10))
-        numbers, during = shown(track), np.abs(track.aligned.times - 4.4) < 0.5
-        is_bang = np.isin(EFFECTS[numbers], BANGS)
-        both.append(is_bang[during].any() and numbers[0] == numbers[-1] and not is_bang[0])
-        named.append(both[-1] and bed.right[numbers[0]])
+    yield from bangs(ear, having(steady, *AMBIENCES), having(shuffled, "explosion", "impact"))
+    yield from near_voices(ear, having(steady, *AMBIENCES[:5]), having(shuffled, NO_EFFECT))
+
+
+def bangs(ear: Tagger, beds: Sequence[Recording], events: Sequence[Recording]) -> Figures:
+    def are_heard(moments: Iterable[float]) -> tuple[list[bool], list[bool]]:
+        both, named = [], []
+        for bed, bang, moment in islice(zip(beds, cycle(events), moments), 20):
+            track = track_of(ear, with_event(bed, bang, 8, 10, moment))
+            numbers, since = shown(track), track.aligned.times - moment
+            is_bang = np.isin(EFFECTS[numbers], BANGS)
+            first, last = numbers[(since < -1) | (since > 3.5)][[0, -1]]
+            goes_on = first == last and EFFECTS[first] not in BANGS
+            both.append(goes_on and is_bang[np.abs(since - 0.4) < 0.5].any())
+            named.append(both[-1] and bed.right[first])
+        return both, named
+
+    both, named = are_heard(cycle([4]))
     yield share("a bang 10 dB over an ambience: a bang is heard, and the ambience goes on", both)
     yield share("the same, and the ambience is named rightly", named)
+    yield share(
+        "the same bangs, two thirds in the first or last second", are_heard(cycle([0.4, 4, 7.2]))[0]
+    )
+
+
+def near_voices(ear: Tagger, beds: Sequence[Recording], voices: Sequence[Recording]) -> Figures:
+    """Let somebody talk through the middle of a steady sound, or through all of it."""
+    kept, changes = [], []
+    talks = cycle(x for x in voices if x.seconds >= 4)
+    spoken = cycle([slice(2 * RATE, 6 * RATE), slice(None)])
+    for decibels, bed, talk, during in zip(np.linspace(6, 18, 40), cycle(beds), talks, spoken):
+        plain, waveform = bed.waveform(0, ALTERED), bed.waveform(0, ALTERED)
+        waveform[during] = mixed(plain[during], talk.waveform(), decibels)
+        without, under = (track_of(ear, normalised(x)) for x in (plain, waveform))
+        kept.append({*shown(under)} == {np.bincount(shown(without)).argmax()})
+        changes.append(np.abs(under.strength - without.strength).mean())
+    yield share("a voice 6 to 18 dB above a steady sound: one passage, named as without it", kept)
+    yield "the mean change of its level, from 0 to 1", len(changes), float(np.mean(changes))
 
 
 def measure(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
@@ -181,22 +233,33 @@ def measure(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
     yield from ambiences(ear, recordings)
 
 
+def measured_at(commit: str, *arguments: object) -> list[tuple[str, int, float]]:
+    """Measure the product of a commit since 0.26, with today's mixtures."""
+    with tempfile.TemporaryDirectory() as folder:
+        old, _ = old_and_new(commit, Path(folder))
+        shutil.copy(inspect.getfile(with_event), Path(old["PYTHONPATH"]) / "soundini_lab" / "ear")
+        command = [sys.executable, __file__, *map(str, arguments), "--as-json"]
+        return json.loads(subprocess.check_output(command, env=os.environ | old))
+
+
 def main(
     run: Positional[Path],
     data: Positional[Path],
     split: Literal["dev", "test"] = "dev",
-    ears: tuple[Literal["new", "old"], ...] = ("new",),
+    beside: str = "",
+    as_json: bool = False,
 ) -> None:
-    recordings, rows = labelled(run, data, split), {}
-    for name in ears:
-        ear = (
-            embedded_ear()
-            if name == "new"
-            else BothEars("0.25.1").for_sound(SoundConfig(second_ear=True))
-        )
-        for title, count, figure in measure(ear, recordings):
-            rows.setdefault(title, [title, str(count)]).append(f"{figure:.3f}")
-    print(markdown_table([["", "cases", *ears], *rows.values()]))
+    figures = list(measure(embedded_ear(), labelled(run, data, split)))
+    if as_json:
+        print(json.dumps(figures))
+        return
+    columns = {beside: measured_at(beside, run, data, "--split", split)} if beside else {}
+    columns["today"] = figures
+    rows = (
+        [row[0][0], str(row[0][1]), *(f"{figure:.3f}" for *_, figure in row)]
+        for row in zip(*columns.values(), strict=True)
+    )
+    print(markdown_table([["", "cases", *columns], *rows]))
 
 
 if __name__ == "__main__":

@@ -97,7 +97,7 @@ def test_the_middle_of_a_crossfade_is_no_new_sound():
 def test_a_chirp_before_a_bang_is_not_taken_for_its_beginning():
     spectra = np.ones((160, 20))
     spectra[50:57, 10], spectra[60:72] = 150, 200
-    ((first, _),) = _bursts(Windows(*[np.zeros(1)] * 5, spectra))
+    ((first, _),) = _bursts(Windows(*[np.zeros(1)] * 5, spectra, np.ones((800, 80))))
     assert first == pytest.approx(60, abs=2)
 
 

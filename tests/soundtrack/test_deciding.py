@@ -63,9 +63,8 @@ def tags_of(guesses, tilts):
     scores, count = np.stack([12 * row_of({name: 1}) - 10 for name in guesses]), len(guesses)
     slopes = tilts[:, None] * np.linspace(-2, 2, 20)
     levels = np.random.default_rng(0).normal(np.repeat(slopes, 5, 0), 0.1)
-    return Windows(
-        (np.arange(count) + 0.5) / 4, scores, np.ones(count), slopes, scores, np.exp(levels)
-    )
+    times, columns = (np.arange(count) + 0.5) / 4, np.exp(levels / 2).repeat(5, 0).repeat(4, 1)
+    return Windows(times, scores, np.ones(count), slopes, scores, np.exp(levels), columns)
 
 
 @pytest.mark.parametrize(("first", "then"), [("Ocean", "Thunder"), ("Dog", "Frog")])

@@ -1,7 +1,7 @@
 """The ear: one small network that names sounds second by second. ``soundini train ear`` trains it."""
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 
@@ -23,6 +23,7 @@ from soundini.hearing.spectra import (
 )
 from soundini.hearing.table import Kinds
 from soundini.hearing.tagger import Tagger
+from soundini.hearing.talk import goes_on_under_talk, with_both_guesses, without_words
 from soundini.hearing.windows import (
     HOP,
     HOP_COLUMNS,
@@ -38,6 +39,8 @@ OUTPUTS = ("logits", "features", "scores")
 """The linear layers that read the hidden one, named after the fields of :class:`~soundini.hearing.windows.Windows`."""
 _CHUNK_COLUMNS = 40 * HOP_COLUMNS
 """Columns that are analysed at once, which limits the memory."""
+_BATCH = 40
+"""Windows that are heard at once, for the same reason."""
 _MARGIN = 2
 """Columns at the ends of a chunk that would hear its padding."""
 _FADE = 0.2
@@ -60,8 +63,17 @@ class Ear(Tagger[Windows]):
         return len(self._layers["features"][1])
 
     def tag_waveform(self, waveform: np.ndarray) -> Windows:
-        chunks = list(self._tag_chunks(waveform))
-        return Windows(**{name: np.concatenate([x[name] for x in chunks]) for name in chunks[0]})
+        """Hear a sound. Where another goes on under a voice, only the logit of ``Speech`` is that of the words."""
+        mixed, speech = self._tag_columns(_spectrogram(waveform)), self.classes.index("Speech")
+        if not (speaks := mixed.logits[:, speech] > self.speech_logit).any():
+            return mixed
+        beneath = self._tag_columns(without_words(mixed.columns, mixed.in_columns(speaks)), mixed)
+        goes_on = mixed.in_columns(goes_on_under_talk(mixed, beneath, speaks))[:, None]
+        if not goes_on.any():
+            return mixed
+        heard = self._tag_columns(np.where(goes_on, beneath.columns, mixed.columns), beneath)
+        heard.logits[:, speech] = mixed.logits[:, speech]
+        return with_both_guesses(mixed, heard)
 
     def divide(self, tags: Windows) -> Division:
         return divide(tags, Kinds.of(self.table))
@@ -105,26 +117,38 @@ class Ear(Tagger[Windows]):
         hidden = self._network(network_input(windows))
         return {name: hidden @ weight + bias for name, (weight, bias) in self._layers.items()}
 
-    def _tag_chunks(self, waveform: np.ndarray) -> Iterator[dict[str, np.ndarray]]:
-        """Yield the fields of :class:`Windows` in parts. A sound that is shorter than a window is followed by silence."""
-        if (missing := WINDOW_COLUMNS * COLUMN_SAMPLES - len(waveform)) > 0:
-            waveform = np.pad(waveform, (0, missing))
-        last = len(waveform) // COLUMN_SAMPLES - WINDOW_COLUMNS
+    def _tag_columns(self, columns: np.ndarray, known: Windows | None = None) -> Windows:
+        """Hear a spectrogram. Windows that are the same in a known one of its length are not heard again."""
+        last = len(columns) - WINDOW_COLUMNS
         starts = np.append(np.arange(0, last - HOP_COLUMNS // 2, HOP_COLUMNS), last)
-        for first in range(0, last + 1, _CHUNK_COLUMNS):
-            stop, before = first + _CHUNK_COLUMNS, min(first, _MARGIN)
-            begin, end = np.multiply(
-                (first - before, stop + WINDOW_COLUMNS + _MARGIN), COLUMN_SAMPLES
-            )
-            columns = band_magnitudes(waveform[begin:end])[before:]
-            own = starts[(starts >= first) & (starts < stop)]
-            windows = sliding_window_view(columns, (WINDOW_COLUMNS, BANDS))[own - first, 0]
-            yield {
-                "times": (own + WINDOW_COLUMNS / 2) / COLUMN_RATE,
-                "power": np.square(windows).mean((1, 2)),
-                "spectra": pooled_spectra(columns if stop > last else columns[:_CHUNK_COLUMNS]),
-                **self._listen(windows),
-            }
+        windows = sliding_window_view(columns, (WINDOW_COLUMNS, BANDS))[:, 0]
+        widths = {name: (len(starts), len(bias)) for name, (_, bias) in self._layers.items()}
+        heard = {n: np.empty(x, np.float32) for n, x in (widths | {"power": starts.shape}).items()}
+        rows = np.arange(len(starts))
+        if known:
+            heard = {name: getattr(known, name).copy() for name in heard}
+            differs = sliding_window_view((columns != known.columns).any(1), WINDOW_COLUMNS)
+            rows = rows[differs[starts].any(1)]
+        for first in range(0, len(rows), _BATCH):
+            own = rows[first : first + _BATCH]
+            batch = windows[starts[own]].astype(np.float32)
+            for name, x in (self._listen(batch) | {"power": np.square(batch).mean((1, 2))}).items():
+                heard[name][own] = x
+        times = (starts + WINDOW_COLUMNS / 2) / COLUMN_RATE
+        return Windows(times=times, spectra=pooled_spectra(columns), columns=columns, **heard)
+
+
+def _spectrogram(waveform: np.ndarray) -> np.ndarray:
+    """Compute :attr:`Windows.columns`. A sound that is shorter than a window is followed by silence."""
+    if (missing := WINDOW_COLUMNS * COLUMN_SAMPLES - len(waveform)) > 0:
+        waveform = np.pad(waveform, (0, missing))
+    peak = max(waveform.max(), -waveform.min(), 1e-9)
+    columns = np.empty((len(waveform) // COLUMN_SAMPLES, BANDS), np.float16)
+    for first in range(0, len(columns), _CHUNK_COLUMNS):
+        before, own = min(first, _MARGIN), columns[first : first + _CHUNK_COLUMNS]
+        begin, end = np.multiply((first - before, first + len(own) + _MARGIN), COLUMN_SAMPLES)
+        own[:] = band_magnitudes(waveform[begin:end])[before:][: len(own)] / peak
+    return columns
 
 
 def _numbers_at(spans: Sequence[Span], times: np.ndarray) -> np.ndarray:

@@ -13,6 +13,7 @@ import numpy as np
 
 from soundini.base.runs import runs
 from soundini.hearing.bands import STEP, apply_gains, band_powers
+from soundini.hearing.ear import Ear
 from soundini.hearing.tagger import Tagger
 
 STEADY = ("fire", "rain", "river", "sea", "applause")
@@ -45,6 +46,8 @@ DECAY_STEPS = 16
 """Steps in which a bump dies away: 0.37 s. A bang reverberates for longer."""
 BUMPY = 0.15
 """Fraction of a passage that bumps fill at most."""
+SHARP = 3.0
+"""Factor by which the treble of a bang exceeds nearly all the rest."""
 DROWNED = 0.7
 """Gain below which the noise is louder than the sound."""
 
@@ -63,7 +66,12 @@ class MicrophoneNoise:
 
 
 def find_microphone_noise(
-    tagger: Tagger, waveform: np.ndarray, named: Collection[str] = (), *, is_said: bool = False
+    tagger: Tagger,
+    waveform: np.ndarray,
+    named: Collection[str] = (),
+    *,
+    is_said: bool = False,
+    of_speech: np.ndarray | None = None,
 ) -> MicrophoneNoise:
     """Find noise in each passage that may be a steady sound.
 
@@ -71,12 +79,17 @@ def find_microphone_noise(
         waveform: mono, at the tagger's rate.
         named: the effects that the user or the sound's name mentions.
         is_said: whether the user has named them. A file that is merely called rain may well hold thunder.
+        of_speech: the gains that turn words down. A voice raises the bass too.
     """
     if not set(named) <= set(STEADY):
         return MicrophoneNoise()
     tags, effects = tagger.cached_tags(waveform), np.array(tagger.effects)
     shares = tagger.shares(tags) @ (effects[:, None] == STEADY)
-    if shares.max() < PLAUSIBLE or _noise_gains(bands := band_powers(waveform)) is None:
+    if shares.max() < PLAUSIBLE:
+        return MicrophoneNoise()
+    is_older = not isinstance(tagger, Ear)  # its job has samples that fit the noise as it was found
+    bands = band_powers(waveform) * (1 if of_speech is None or is_older else of_speech**2)
+    if _noise_gains(bands) is None:
         return MicrophoneNoise()
     gains, suspected_over = np.ones(bands.shape[1], np.float32), ""
     moments = np.searchsorted(tags.times, STEP * np.arange(len(gains)), "right").clip(1) - 1
@@ -90,8 +103,9 @@ def find_microphone_noise(
             continue
         named_share = steady @ [each in named for each in STEADY]
         is_suspect = named_share >= PLAUSIBLE or steady.sum() >= SUSPECT
-        if named_share >= (PLAUSIBLE if is_said else LIKELY) or _is_brief(passage, found):
-            gains[begin:end] = found
+        is_named = named_share >= (PLAUSIBLE if is_said else LIKELY)
+        if is_named or _is_brief(passage, found):
+            gains[begin:end] = found if is_named or is_older or _is_dull(passage, found) else 1
         elif is_suspect and _noise_gains(passage, DISTURBING) is not None:
             suspected_over = STEADY[steady.argmax()]
     return MicrophoneNoise(gains if gains.min() < 1 else None, suspected_over)
@@ -114,6 +128,13 @@ def _is_brief(bands: np.ndarray, gains: np.ndarray) -> bool:
     noise = bands.sum(0) * (1 - gains**2)
     is_loud = noise > DECAYED * noise.max()
     return is_loud.mean() < BUMPY and np.diff(runs(is_loud)).max() <= DECAY_STEPS
+
+
+def _is_dull(bands: np.ndarray, gains: np.ndarray) -> bool:
+    """Return whether the treble stays as it is elsewhere, which it does under no knock or shot."""
+    treble, is_drowned = bands[TREBLE].sum(0), gains < DROWNED
+    is_near = cv2.dilate(is_drowned[None].astype(np.uint8), np.ones((1, 5), np.uint8))[0] > 0
+    return treble[is_near].max(initial=0) < SHARP * np.quantile(treble, 0.95)
 
 
 def _noise_gains(bands: np.ndarray, least: float = NOTICED) -> np.ndarray | None:

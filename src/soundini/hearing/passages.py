@@ -15,7 +15,8 @@ import numpy as np
 from soundini.base.dnn import softmax
 from soundini.base.runs import runs
 from soundini.hearing.borders import evidence_of_change, is_crossfade
-from soundini.hearing.events import BANGS, STORM, Event, find_events
+from soundini.hearing.course import named_by_course
+from soundini.hearing.events import BANGS, RUSHING, STORM, Event, find_events
 from soundini.hearing.segments import segment_steps, sharpen
 from soundini.hearing.table import Kinds, read_table
 from soundini.hearing.windows import HOP, STEP, WINDOW, Span, Windows
@@ -28,8 +29,12 @@ _REACH = round(0.6 / STEP)
 """Steps by which a proposed border may move."""
 _AROUND, _AUDIBLE = round(4 / HOP) + 1, 0.1
 """Windows among which the loudest is found, and the fraction of its amplitude below which a window counts less."""
-_CLAP, _FAINT_CLAP, _RUMBLE = 0.5, 0.02, 6.0
+_CLAP, _FAINT_CLAP, _RUMBLE = 0.5, 0.02, 4.5
 """Shares of thunder from which a second of rain holds a clap: in any case, and if its bass rises by this factor."""
+_GUSTY = 1.15
+"""Factor by which the bass varies even in its calmest third if there is wind on the microphone."""
+_TREBLE, _DUCKED = slice(7, 13), 0.1
+"""The pooled bands from about 1.4 to 4 kHz, which every phone keeps, and the least that its gain control leaves of them."""
 _SILENT, _PAUSE = 1e-7, round(1.5 / STEP)
 """Fraction of the highest power below which there is silence, and the steps of it that belong to the sound beside it."""
 _STORM_STEPS = round(10 / STEP)
@@ -59,7 +64,8 @@ def divide(windows: Windows, kinds: Kinds) -> Division:
     calm = _without_bangs(windows, events)
     one_storm = with_one_storm(kinds)
     joined = _joined(calm, one_storm, propose_passages(calm, one_storm))
-    passages = [part for each in joined for part in _with_storms(calm, kinds, each)]
+    named = (named_by_course(calm, each) for each in joined)
+    passages = [part for each in named for part in _with_storms(calm, kinds, each)]
     foreground, background = passages, []
     for event in events:
         sound = event.sound
@@ -135,21 +141,41 @@ def _joined(windows: Windows, kinds: Kinds, spans: list[Span]) -> list[Span]:
     return spans
 
 
+def _claps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
+    """Yield the steps at which it thunders in rain, or in what may be taken for it.
+
+    A phone turns the rain down during a clap, so the bass is measured as if the treble had stayed. In what is rather another
+    water, it has to rise alone, as it does in no wave, and from a calm that wind on the microphone does not leave.
+    """
+    kind, is_thunder = kinds.likeliest(passage.shares), np.equal(kinds.of_class, STORM[1])
+    if kind not in RUSHING:
+        return
+    is_rain, second = kind in STORM, round(1 / STEP)
+    steps = np.arange(passage.first, passage.stop)
+    steps = steps[np.interp(steps * STEP, windows.times, windows.power) > 0]  # without bangs
+    firsts = range(0, len(steps), second // 2)
+    if not firsts:
+        return
+    spectra = np.array([windows.spectra[steps[n : n + second]].mean(0) for n in firsts]) + 1e-20
+    treble = spectra[:, _TREBLE].sum(1)
+    gains = (treble / np.median(treble)).clip(_DUCKED, 1 if is_rain else None)
+    bass = spectra[:, :3].sum(1) / gains
+    calm = bass + 0.1 * np.median(spectra.sum(1))
+    is_gusty = np.quantile(calm, 0.35) > _GUSTY * np.quantile(calm, 0.05)
+    rumbles = (bass > _RUMBLE * np.median(calm)) & (is_rain or not is_gusty)
+    for first, is_deep in zip(steps[firsts].tolist(), rumbles, strict=True):
+        thunder = windows.span(first, min(first + second, passage.stop)).shares @ is_thunder
+        if thunder > (_FAINT_CLAP if is_deep else _CLAP if is_rain else 1):
+            yield first - passage.first
+
+
 def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span]:
     """Count the rain around a clap of thunder as a thunderstorm. In a mean over time, a few claps would be lost."""
-    is_rain, is_thunder = (np.equal(kinds.of_class, kind) for kind in STORM)
-    if kinds.likeliest(passage.shares) not in STORM:
-        yield passage
-        return
-    length, second = passage.stop - passage.first, round(1 / STEP)
-    is_stormy = np.zeros(length, bool)
-    bass = windows.spectra[passage.steps, :3].sum(1)
-    usual = np.median(bass + 0.1 * windows.spectra[passage.steps].sum(1))
-    for step in range(0, length, second // 2):
-        first, rumbles = passage.first + step, bass[step : step + second].mean() > _RUMBLE * usual
-        thunder = windows.span(first, min(first + second, passage.stop)).shares @ is_thunder
-        if thunder > (_FAINT_CLAP if rumbles else _CLAP):
-            is_stormy[max(0, step - _STORM_STEPS) : step + _STORM_STEPS] = True
+    water, length = kinds.likeliest(passage.shares), passage.stop - passage.first
+    is_rain = np.isin(kinds.of_class, [*{STORM[0], water} - {STORM[1]}])
+    is_thunder, is_stormy = np.equal(kinds.of_class, STORM[1]), np.zeros(length, bool)
+    for step in _claps(windows, kinds, passage):
+        is_stormy[max(0, step - _STORM_STEPS) : step + _STORM_STEPS] = True
     if not is_stormy.any():
         yield passage
         return
@@ -159,7 +185,7 @@ def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span
             stop - first < _STORM_STEPS or kinds.likeliest(lull.shares) != STORM[0]
         )
     for first, stop in pairwise([0, *(np.flatnonzero(np.diff(is_stormy)) + 1).tolist(), length]):
-        part = windows.span(passage.first + first, passage.first + stop)
+        part = named_by_course(windows, windows.span(passage.first + first, passage.first + stop))
         moved, thunder = (
             _STORM_SHARE * is_stormy[first] * is_rain * part.shares,
             is_thunder * (part.shares + 1e-9),

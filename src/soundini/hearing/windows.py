@@ -36,7 +36,7 @@ def _same_kind() -> np.ndarray:
 def pooled_spectra(columns: np.ndarray) -> np.ndarray:
     """Reduce a spectrogram to :attr:`Windows.spectra`."""
     steps = len(columns) // STEP_COLUMNS
-    power = band_power(columns[: steps * STEP_COLUMNS])
+    power = band_power(columns[: steps * STEP_COLUMNS].astype(np.float32))
     return power.reshape(steps, STEP_COLUMNS, -1, _POOLED_BANDS).mean((1, 3))
 
 
@@ -48,16 +48,25 @@ class Windows(Tags):
         features: centred, and independent of the gain, ``[windows, F]``.
         scores: logits of a softmax that chooses the main sound, ``[windows, classes]``.
         spectra: power of a few bands at every :data:`STEP`, ``[steps, bands]``.
+        columns: the spectrogram of the sound at a peak of 1, ``float16 [columns, BANDS]``.
     """
 
     features: np.ndarray
     scores: np.ndarray
     spectra: np.ndarray
+    columns: np.ndarray
 
     @cached_property
     def decibels(self) -> np.ndarray:
         """The spectra, down to 60 dB below their peak."""
         return 10 * np.log10(self.spectra + 1e-6 * self.spectra.max() + 1e-20)
+
+    def in_columns(self, marks: np.ndarray) -> np.ndarray:
+        """Mark the columns that any of some marked windows hears."""
+        columns = np.zeros(len(self.columns), bool)
+        for first in np.rint((self.times[marks] - WINDOW / 2) * COLUMN_RATE).astype(int):
+            columns[first : first + WINDOW_COLUMNS] = True
+        return columns
 
     def weights_in(self, first: int, stop: int) -> tuple[slice, np.ndarray]:
         """Return the windows that describe some steps, and weights that add up to 1.

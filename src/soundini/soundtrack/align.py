@@ -229,7 +229,10 @@ class AlignedSound:
         if self.shows_hits:
             return of_speech, MicrophoneNoise()
         named = named_classes(said or self.called, all_effects())
-        return of_speech, find_microphone_noise(tagger, waveform, named, is_said=bool(said))
+        noise = find_microphone_noise(
+            tagger, waveform, named, is_said=bool(said), of_speech=of_speech
+        )
+        return of_speech, noise
 
     @property
     def microphone_noise(self) -> MicrophoneNoise:

@@ -5,6 +5,8 @@ import numpy as np
 
 from soundini.config.sound import SoundConfig
 from soundini.hearing.bands import STEP, band_powers
+from soundini.hearing.course import NATURE
+from soundini.hearing.ear import Ear
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED
 from soundini.hearing.tagger import Tagger
@@ -43,7 +45,9 @@ def speech_gains(tagger: Tagger, waveform: np.ndarray, config: SoundConfig) -> n
     power, floor = _power_and_floor(waveform)
     times = STEP * np.arange(len(power))
     is_spoken = np.interp(times, tags.times, speaks & (lasts | (effects == NO_EFFECT))) > 0
-    if floor[is_spoken].sum() < FAINTEST * power[is_spoken].sum():
+    # The ear has listened between the words. The floor of a fire lies far below its crackles.
+    is_no_room = isinstance(tagger, Ear) and np.isin(effects[speaks], NATURE).any()
+    if not is_no_room and floor[is_spoken].sum() < FAINTEST * power[is_spoken].sum():
         return None
     # A fire crackles far above its floor, and rain hardly. Where nobody speaks, that can be measured.
     is_free = ~is_spoken & (np.interp(times, tags.times, lasts) > 0)

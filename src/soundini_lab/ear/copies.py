@@ -23,10 +23,14 @@ _BAND_EDGES = (2, 4, 7, 10, 14, 19, 26, 35, 47, 63, 85)
 """Bins of a fingerprint's bands. They end below 4 kHz, which every copy keeps."""
 
 
-def labelled(run: Path, own: Path, split: str) -> list[Recording]:
-    """Load the labelled recordings of a split from the folder of a training with the shipped sources."""
+def of_split(run: Path, own: Path, split: str) -> list[Recording]:
+    """Load the recordings of a split from the folder of a training with the shipped sources."""
     recordings = without_copies(load_recordings(run / CACHE, read_sources(), own), run / CACHE)
-    return [each for each in recordings if each.split == split and each.labels]
+    return [each for each in recordings if each.split == split]
+
+
+def labelled(run: Path, own: Path, split: str) -> list[Recording]:
+    return [each for each in of_split(run, own, split) if each.labels]
 
 
 def without_copies(recordings: Sequence[Recording], cache: Path) -> list[Recording]:

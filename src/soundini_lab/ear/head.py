@@ -10,6 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from soundini.hearing.course import NATURE
 from soundini.hearing.spectra import RATE
 from soundini.hearing.table import read_table
 from soundini.legacy.hearing.tagger import OldTagger
@@ -29,7 +30,6 @@ _TEMPERATURE = 1.33
 """Divides the scores, which are too sure of recordings from other origins."""
 _PRIOR, _RAREST = 0.5, 0.002
 """How far the head forgets how often each picture was labelled, and the share that the rarest is taken to have."""
-NATURE = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
 _OFFSETS = {"music": 0.3, **dict.fromkeys(NATURE, 0.9)}
 """Added to the logits of the effects that users bring most often."""
 VOICED = 0.5

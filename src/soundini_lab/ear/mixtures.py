@@ -76,7 +76,7 @@ class Mixtures:
         for fault, share in _FAULTS.items():
             if rng.random() < share:
                 waveform = fault(waveform, rng)
-        magnitudes = _recorded(band_magnitudes(waveform)[2 : 2 + WINDOW_COLUMNS], rng)
+        magnitudes = recorded(band_magnitudes(waveform)[2 : 2 + WINDOW_COLUMNS], rng)
         return network_input(magnitudes).astype(np.float32), right
 
     def _choose(self, cumulated: np.ndarray, rng: np.random.Generator) -> Recording:
@@ -110,7 +110,7 @@ def _second(recording: Recording, rng: np.random.Generator) -> np.ndarray:
     return (part if speed == 1 else soxr.resample(part, RATE * speed, RATE, "QQ"))[:RATE]
 
 
-def _recorded(magnitudes: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+def recorded(magnitudes: np.ndarray, rng: np.random.Generator) -> np.ndarray:
     """Imitate a room and a recorder: reverberation, noise, a frequency response and a bandwidth."""
     bands = np.arange(BANDS)
 
@@ -119,7 +119,7 @@ def _recorded(magnitudes: np.ndarray, rng: np.random.Generator) -> np.ndarray:
         return np.exp(rng.standard_normal(magnitudes.shape) * np.linspace(0.5, 0.2, BANDS))
 
     if rng.random() < 0.15:
-        lags = np.subtract.outer(np.arange(WINDOW_COLUMNS), np.arange(WINDOW_COLUMNS))
+        lags = np.subtract.outer(np.arange(len(magnitudes)), np.arange(len(magnitudes)))
         decay = rng.uniform(2, 14)
         tail = np.exp(-np.abs(lags) / decay) * (lags > 0) * rng.uniform(0.05, 0.6) / decay
         magnitudes = np.hypot(magnitudes, np.sqrt(tail @ magnitudes**2) * grain())

@@ -73,14 +73,19 @@ def splices(
 
 
 def with_event(
-    ambience: Recording, event: Recording, seconds: float, decibels: float
+    ambience: Recording, event: Recording, seconds: float, decibels: float, at: float | None = None
 ) -> np.ndarray:
-    """Repeat an ambience for some seconds, and add an event in the middle whose loudest half second is some decibels louder."""
+    """Repeat an ambience for some seconds, and add an event whose loudest half second is some decibels louder.
+
+    Args:
+        at: the second at which the event begins, by default the middle.
+    """
     sound = np.resize(ambience.waveform(), round(seconds * RATE))
     first = max(0, int(np.argmax(event.levels > event.levels.max() / 2)) - 1) * RATE // 10
     added = event.waveform(first, first + min(4 * RATE, len(sound) // 3))
     gain = 10 ** (decibels / 20) * rms(sound) / rms(loudest(added, 0.5))
-    sound[len(sound) // 2 :][: len(added)] += gain * added
+    beneath = sound[len(sound) // 2 if at is None else round(at * RATE) :][: len(added)]
+    beneath += gain * added[: len(beneath)]
     return normalised(sound)
 
 

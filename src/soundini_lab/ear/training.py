@@ -51,7 +51,7 @@ class Lessons(Dataset[tuple[Tensor, Tensor, Lesson]]):
 
     def __getitem__(self, index: int) -> tuple[Tensor, Tensor, Lesson]:
         windows, right = self._draw(index)
-        with _fast_arithmetic():
+        with fast_arithmetic():
             lesson = self._teacher(windows)
         *said, logits = (each.float() for each in lesson)
         fine, coarse, features = (f(x) for f, x in zip(self._components, said, strict=True))
@@ -63,7 +63,7 @@ class Lessons(Dataset[tuple[Tensor, Tensor, Lesson]]):
         return torch.from_numpy(windows), torch.from_numpy(right)
 
 
-def _fast_arithmetic() -> torch.autocast:
+def fast_arithmetic() -> torch.autocast:
     return torch.autocast("cpu", torch.bfloat16, enabled=multiplies_bfloat16(torch.device("cpu")))
 
 
@@ -86,7 +86,7 @@ def distil(
         factor = lr_factor(step, recipe.steps, warmup=40, decay=0.85)
         for kernel in kernels:
             kernel.mul_(1 - _WEIGHT_DECAY * recipe.lr * factor)
-        with _fast_arithmetic():
+        with fast_arithmetic():
             features, said = network(windows)
         features, said = features.float(), Lesson(*(each.float() for each in said))
         odds, wanted = ((each.logits / _TEMPERATURE).log_softmax(1) for each in (said, taught))

@@ -1,0 +1,117 @@
+"""Train the network that names a sound by its course. ``soundini.hearing.course`` runs its weights without torch."""
+
+from collections import Counter
+from collections.abc import Sequence
+
+import numpy as np
+import soxr
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+from tqdm import trange
+
+from soundini.hearing.course import LONGEST, NATURE, SHORTEST, describe_course
+from soundini.hearing.spectra import COLUMN_SAMPLES, RATE, band_magnitudes
+from soundini.hearing.table import read_table
+from soundini.hearing.talk import without_words
+from soundini_lab import field
+from soundini_lab.ear.corpus import Recording
+from soundini_lab.ear.mixtures import recorded
+from soundini_lab.ear.splices import STEADY, evenness, with_event
+from soundini_lab.ear.training import label_loss
+from soundini_lab.ear.voices import clean_voices
+
+_OTHER = len(NATURE)
+_CHANCES = {"explosion": 0.05, "underwater": 0.05, "rain": 0.12, "gust": 0.11, "thunderstorm": 0.1}
+"""Of a kind, to be drawn. The others have 0.09, and what is left goes to all other sounds."""
+_FAULTS = {field.with_wind: 0.12, field.with_automatic_gain: 0.15, field.clipped: 0.1}
+_ALTERED, _VOICED, _MADE_STORMS = 0.7, 0.3, 0.4
+"""Shares of the examples with another microphone and with a voice, and of the storms that are made of rain and a clap."""
+_WIDTH, _STEPS, _BATCH, _RATE, _DECAY = 256, 2000, 256, 0.003, 3.0
+_OFFSETS = {"gust": 1.0, "explosion": -0.8, "": 0.4}
+"""Added to the logits, as the development split asked. The last is for any other sound."""
+
+
+class Courses:
+    """Draws altered parts of labelled recordings. A large origin counts less than its size."""
+
+    def __init__(self, recordings: Sequence[Recording]) -> None:
+        self._voices = clean_voices(recordings)
+        long = [x for x in recordings if x.labels and len(x.samples) >= SHORTEST * COLUMN_SAMPLES]
+        self._kinds = [[x for x in long if _answers(x)[0] == n] for n in range(_OTHER + 1)]
+        self._chances = []
+        for kind in self._kinds:
+            sizes = Counter(each.source for each in kind)
+            chances = np.array([min(x.seconds, 8) / sizes[x.source] ** 0.4 for x in kind])
+            self._chances.append(chances / chances.sum())
+
+    def draw(self, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
+        """Return the description of a course, and which answers are right."""
+        chances = [_CHANCES.get(name, 0.09) for name in NATURE]
+        main = self._choose(rng.choice(_OTHER + 1, p=[*chances, 1 - sum(chances)]), rng)
+        right, waveform = _answers(main), main.waveform()
+        length = int(min(rng.uniform(SHORTEST, 1.4 * LONGEST), LONGEST) * COLUMN_SAMPLES)
+        is_clap = NATURE.index("thunderstorm") in right and evenness(main) < STEADY
+        if is_clap and rng.random() < _MADE_STORMS:
+            rain = self._choose(NATURE.index("rain"), rng)
+            seconds = length / RATE
+            waveform = with_event(
+                rain, main, seconds, rng.uniform(3, 14), rng.uniform(0, 0.6 * seconds)
+            )
+        lasts = evenness(main) > STEADY / 3  # otherwise only its tail may be cut out
+        first = rng.integers(max(1, len(waveform) - length)) * lasts
+        columns = self._altered(waveform[first : first + length], rng)
+        return describe_course(columns), np.isin(range(_OTHER + 1), right)
+
+    def _choose(self, answer: int, rng: np.random.Generator) -> Recording:
+        return self._kinds[answer][rng.choice(len(self._kinds[answer]), p=self._chances[answer])]
+
+    def _altered(self, waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+        if is_altered := rng.random() < _ALTERED:
+            waveform = soxr.resample(waveform, RATE * 2 ** rng.normal(0, 0.12), RATE, "QQ")
+            for fault, share in _FAULTS.items():
+                if rng.random() < share:
+                    waveform = fault(waveform, rng)
+        if is_voiced := rng.random() < _VOICED:
+            voice = self._voices[rng.integers(len(self._voices))]
+            waveform = field.mixed(waveform, voice.waveform(), rng.uniform(-5, 18))
+        columns = band_magnitudes(field.normalised(waveform))
+        columns = recorded(columns, rng).astype(np.float32) if is_altered else columns
+        return without_words(columns, np.full(len(columns), is_voiced))
+
+
+def _answers(recording: Recording) -> list[int]:
+    effects = (read_table()[name].effect for name in recording.labels)
+    return [NATURE.index(each) if each in NATURE else _OTHER for each in effects]
+
+
+def train_course(
+    recordings: Sequence[Recording], examples: int = 24_000, seed: int = 0
+) -> dict[str, Tensor]:
+    """Return the weights, which do not know how often each answer was right. Voices are taken out by the shipped network."""
+    courses, numbers = Courses(recordings), trange(examples, desc="course", disable=None)
+    drawn = zip(*(courses.draw(np.random.default_rng([seed, n])) for n in numbers), strict=True)
+    described, right = (torch.from_numpy(np.stack(each)) for each in drawn)
+    mean, spread = described.mean(0), described.std(0) + 1e-3
+    x, prior = (described - mean) / spread, (right.float().mean(0) + 1e-3).log()
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(seed)
+        hidden, logits = nn.Linear(x.shape[1], _WIDTH), nn.Linear(_WIDTH, right.shape[1])
+        optimizer = torch.optim.AdamW(
+            [*hidden.parameters(), *logits.parameters()], weight_decay=_DECAY
+        )
+        for step in range(_STEPS):
+            optimizer.param_groups[0]["lr"] = _RATE * (1 - step / _STEPS)
+            rows = torch.randint(len(x), [_BATCH])
+            said = logits(F.dropout(hidden(F.dropout(x[rows], 0.2)).relu(), 0.4))
+            optimizer.zero_grad()
+            label_loss(said + prior, right[rows]).backward()
+            optimizer.step()
+    kernel = hidden.weight.detach() / spread
+    offsets = torch.tensor([_OFFSETS.get(name, 0.0) for name in (*NATURE, "")])
+    return {
+        "hidden.weight": kernel,
+        "hidden.bias": hidden.bias.detach() - kernel @ mean,
+        "logits.weight": logits.weight.detach(),
+        "logits.bias": logits.bias.detach() + offsets,
+    }

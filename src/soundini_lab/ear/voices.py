@@ -1,0 +1,138 @@
+"""Train the network that takes a voice out of a spectrogram. ``soundini.hearing.voices`` runs its weights without torch."""
+
+from collections.abc import Sequence
+from functools import cache
+
+import numpy as np
+import soxr
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+from tqdm import trange
+
+from soundini.hearing.spectra import BANDS, RATE, band_magnitudes, band_power
+from soundini.hearing.table import read_table
+from soundini.hearing.voices import DEEPEST, DILATIONS, voice_input
+from soundini_lab.ear.corpus import KIND_CLASS, Recording
+from soundini_lab.ear.mixtures import recorded
+from soundini_lab.ear.training import fast_arithmetic
+from soundini_lab.loop import lr_factor
+from soundini_lab.muon import Muon
+
+_WIDTH, _COLUMNS = 128, 300
+_BATCH, _RATE = 16, 0.003
+_SPOKEN, _UNSPOKEN = 0.0, -4.0
+"""The teacher's logits of speech above which a recording is a voice, and below which it holds none."""
+_CLEAN = 0.08
+"""Amplitude of the pauses of a clean voice, as a fraction of its mean."""
+_SPEEDS = (0.85, 1.0, 1.0, 1.15, 1.35, 1.6)
+"""At which voices are played. The fastest stand in for children and for people who are excited."""
+_VOCAL = ("Singing", "Screaming", "Laughter", "Crying, sobbing", "Baby cry, infant cry", "Groan")
+"""Sounds that need not be told from speech here, because the ear does that."""
+
+
+class VoiceNetwork(nn.Module):
+    """Dilated convolutions over time, which take the bands as channels."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.first, self.last = nn.Conv2d(3 * BANDS, _WIDTH, 1), nn.Conv2d(_WIDTH, 2 * BANDS, 1)
+        self.layers = nn.ModuleList(
+            nn.Conv2d(_WIDTH, _WIDTH, (1, 3), padding=(0, gap), dilation=(1, gap))
+            for gap in DILATIONS
+        )
+
+    def forward(self, given: Tensor) -> Tensor:
+        """Map inputs ``[N, columns, 3 * BANDS]`` to the nepers by which a voice raises each cell."""
+        x = self.first(given[:, None].movedim(3, 1))
+        for layer in self.layers:
+            x = x + layer(x.relu())
+        gate, rise = self.last(x.relu())[:, :, 0].mT.float().chunk(2, 2)
+        return gate.sigmoid() * (given[..., :BANDS] + rise).relu()
+
+
+def clean_voices(recordings: Sequence[Recording]) -> list[Recording]:
+    """Return the recordings that hold only speech, and more than a word."""
+
+    def has_pauses(recording: Recording) -> bool:
+        levels = np.linalg.norm(_columns(recording, 1.0).astype(np.float32), axis=1)
+        return np.quantile(levels, 0.08) < _CLEAN * levels.mean()
+
+    speech = [*read_table()].index("Speech")
+    spoken = (x for x in recordings if x.logits[speech] > _SPOKEN and x.seconds >= 1.5)
+    return [each for each in spoken if each.labels in ((), ("Speech",)) and has_pauses(each)]
+
+
+class Talks:
+    """Draws spectrograms of any sound, over most of which somebody talks."""
+
+    def __init__(self, recordings: Sequence[Recording]) -> None:
+        is_vocal = np.isin([*read_table()], ("Speech", *_VOCAL))
+        self._voices = clean_voices(recordings)
+        self._others = [
+            x
+            for x in recordings
+            if x.seconds >= 1
+            and not x.right[is_vocal].any()
+            and x.logits[is_vocal].max() < _UNSPOKEN
+        ]
+        self._beds = [x for x in self._others if {*x.labels} & {*KIND_CLASS.values()}]
+
+    def draw(self, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
+        """Return an input of the network, and what it should answer."""
+        among = self._beds if rng.random() < 0.6 else self._others
+        bed = _cut(among[rng.integers(len(among))], 1.0, rng)
+        if rng.random() < 0.25:
+            event = _cut(self._others[rng.integers(len(self._others))], 1.0, rng)
+            bed = np.hypot(bed, _in_part(event, rng) * 10 ** rng.uniform(-0.5, 0.7))
+        bed, voice = recorded(bed, rng), np.zeros_like(bed)
+        if rng.random() < 0.8:
+            voice = _cut(self._voices[rng.integers(len(self._voices))], rng.choice(_SPEEDS), rng)
+            voice = recorded((voice - 2 * np.quantile(voice[::4], 0.08, 0)).clip(0), rng)
+            voice = _in_part(voice, rng) if rng.random() < 0.3 else voice
+            voice *= 10 ** (rng.uniform(-8, 22 if rng.random() < 0.95 else 50) / 20)
+        both = np.hypot(bed, voice)
+        return voice_input(both), np.log((both + 1e-9) / (bed + 1e-9)).astype(np.float32)
+
+
+@cache
+def _columns(recording: Recording, speed: float) -> np.ndarray:
+    waveform = recording.waveform(0, 10 * RATE)
+    played = waveform if speed == 1 else soxr.resample(waveform, RATE * speed, RATE, "QQ")
+    return band_magnitudes(played).astype(np.float16)
+
+
+def _cut(recording: Recording, speed: float, rng: np.random.Generator) -> np.ndarray:
+    """Cut a part of a recording that repeats, and whose mean power is 1."""
+    columns = _columns(recording, speed).astype(np.float32)
+    first = rng.integers(max(len(columns) - _COLUMNS, len(columns) // 3))
+    part = columns.take(first + np.arange(_COLUMNS), 0, mode="wrap")
+    return part / np.sqrt(band_power(columns).mean())
+
+
+def _in_part(columns: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """Silence a sound before or after some moment."""
+    is_later = np.arange(_COLUMNS) > rng.uniform(0.2, 0.8) * _COLUMNS
+    return columns * (is_later == rng.integers(2))[:, None]
+
+
+def train_voices(recordings: Sequence[Recording], steps: int = 6000, seed: int = 0) -> VoiceNetwork:
+    talks, rng = Talks(recordings), np.random.default_rng(seed)
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(seed)
+        network = VoiceNetwork()
+    optimizer = Muon([(network, _RATE)], beta2=0.99)
+    for step in trange(steps, desc="voices", disable=None):
+        drawn = zip(*(talks.draw(rng) for _ in range(_BATCH)), strict=True)
+        given, wanted = (torch.from_numpy(np.stack(each)) for each in drawn)
+        optimizer.param_groups[0]["lr"] = _RATE * lr_factor(step, steps, warmup=40, decay=0.85)
+        optimizer.zero_grad()
+        with fast_arithmetic():
+            found = network(given)
+        # Beyond the deepest, only too little is wrong.
+        wanted = torch.where(wanted > DEEPEST, found.detach().clamp(min=DEEPEST), wanted)
+        loss = F.smooth_l1_loss(found, wanted, beta=0.3)
+        loss.backward()
+        nn.utils.clip_grad_norm_(network.parameters(), 1.0)
+        optimizer.step()
+    return network

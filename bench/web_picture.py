@@ -43,7 +43,6 @@ def generate(page: Page, clip: Path, sound: Path) -> None:
     page.get_by_label("Frame", exact=True).fill("1")
     page.get_by_label("Frame", exact=True).blur()
     page.wait_for_function("!document.querySelector('.stage-status').textContent")
-    page.wait_for_function("!document.querySelector('.tile[data-effect=fire] .is-plain')")
     page.mouse.move(0, 0)
 
 

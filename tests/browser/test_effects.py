@@ -5,16 +5,16 @@ import json
 from web_visitor import DRAFT
 
 PICTURE_ARRIVES = """() => addEventListener("mousedown", ({ target }) => {
-    const picture = target.closest(".tile").querySelector("img");
-    picture.replaceWith(picture.cloneNode()); })"""
+    const picture = target.closest(".tile")?.querySelector("img");
+    picture?.replaceWith(picture.cloneNode()); })"""
 """The picture of a tile arrives while the tile is pressed."""
 
 
 def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_path):
     visitor = visit(viewport={"width": 1440, "height": 1000}).bring(media)
     page = visitor.page
-    visitor.click("pollen cloud", within=".tiles")
-    page.get_by_text("Edited as pollen cloud").wait_for()
+    visitor.pick("pollen")
+    page.locator(".card").get_by_text("pollen cloud").wait_for()
     page.get_by_text("Settings of pollen cloud").wait_for()
     page.get_by_label("Color", exact=True).fill("#0000ff")
     page.get_by_label("Density").fill("2.5")
@@ -36,7 +36,7 @@ def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_p
     other.until(f"'side' in {DRAFT}.effectSettings")
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == chosen
     other.page.evaluate(PICTURE_ARRIVES)
-    other.click("비", within=".tiles")
+    other.pick("rain")
     other.until(f"{DRAFT}.heardAs === 'rain'")
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == {}
     assert other.trouble == []

@@ -34,11 +34,11 @@ def test_a_file_that_is_none_is_told_beside_where_it_was_chosen(visit, media, tm
         if kind == "video":
             visitor.frame(0)  # it moves the place of the sound
     visitor.heard()
-    for button in ("Close", "rain"):
+    for go_on in (lambda: visitor.click("Close"), lambda: visitor.pick("rain")):
         visitor.drop(notes)
         problem = visitor.page.locator(".problem[data-about=video]")
         problem.wait_for()
-        visitor.click(button)
+        go_on()
         problem.wait_for(state="hidden")
 
 

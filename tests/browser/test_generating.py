@@ -11,7 +11,6 @@ import paper_factory
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, SHADED, TINY
 
 PIXELS = """name => { const canvas = document.querySelector(`.stage .${name}`);
@@ -76,7 +75,7 @@ def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe,
     page.evaluate(WATCH_PROGRESS)
     visitor.generate()
     name, film = downloaded(visitor)
-    assert (visitor.clicks, name) == (4, "field-fire-paper.mp4")
+    assert (visitor.clicks, name) == (4, "field-Take-1-blazing-fire.mp4")
     assert make.psnr(film[-1], make.field()) < 35
     assert [job["form"]["preset"] for job in visitor.jobs()] == ["pipeline"]
     shares, words = zip(*(each for each in page.evaluate("told") if each[0]), strict=True)
@@ -86,7 +85,7 @@ def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe,
     assert visitor.trouble == []
 
 
-@pytest.mark.parametrize("screen", ["desktop", extra("phone")])
+@pytest.mark.parametrize("screen", ["desktop", "phone"])
 def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     arrive, server, field, media, axe, screen
 ):
@@ -110,9 +109,9 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
         status(visitor, "Generated")
         early = pixels(visitor, "edited")
         page.locator(".generate").get_by_text("Another try").click()
-        takes.get_by_text("Take 2 · waiting").wait_for()
+        takes.get_by_text("Take 2 · blazing fire · waiting").wait_for()
         assert [job["state"] for job in visitor.jobs()] == ["queued", "running"]
-    takes.get_by_text("Take 2", exact=True).wait_for(timeout=LONG)
+    takes.get_by_text("Take 2 · blazing fire", exact=True).wait_for(timeout=LONG)
     visitor.click("Pause")
     visitor.go_to(2)
     visitor.until("document.querySelector('.stage .edited').dataset.frame === '2'")
@@ -120,7 +119,11 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     first = downloaded(visitor)[1]
     takes.last.click()
     page.locator(".takes [aria-pressed=true]").get_by_text("Take 2").wait_for()
-    assert make.psnr(downloaded(visitor)[1], first) < 45
+    name, second = downloaded(visitor)
+    assert (name, make.psnr(second, first) < 45) == ("field-Take-2-blazing-fire.mp4", True)
+    assert page.locator(".job-name").all_inner_texts() == [
+        f"Take {number} · blazing fire · field" for number in (2, 1)
+    ]
     assert visitor.faults(axe) == []
     with server.holding():
         page.locator(".generate").click()
@@ -140,8 +143,8 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
 
     visitor.set()
     page.reload()
-    visitor.click("sea", within=".tiles")
-    status(visitor, "A drawn effect")
+    visitor.pick("sea")
+    page.locator(".card").get_by_text("instant").wait_for()
     page.locator("[data-state=done] .job-open").first.click()
     assert "Losses that actedsound" in page.locator(".figures").text_content()
     assert visitor.trouble == []
@@ -151,7 +154,7 @@ def test_generate_goes_on_with_a_take_that_was_cancelled(arrive, server, field, 
     visitor = arrive().bring((field, media[1])).set(*TINY, "effect.amount=0.6")
     visitor.page.get_by_text("How it differs").click()
     visitor.page.get_by_text("our small U-Net").wait_for()
-    visitor.page.locator(".plan button").click()
+    visitor.page.locator(".card").click()
     visitor.page.keyboard.type("lava")
     visitor.click("Paint my words: “lava”")
     with server.holding():
@@ -160,10 +163,11 @@ def test_generate_goes_on_with_a_take_that_was_cancelled(arrive, server, field, 
         visitor.click("Cancel", within=".download")
         visitor.state("cancelled")
     status(visitor, "Not generated yet")
+    assert visitor.page.locator(".save:disabled").inner_text() == "Download\nafter generating"
     visitor.page.locator(".generate").get_by_text("Generate").wait_for()
     visitor.generate()
     name, whole = downloaded(visitor)
-    assert (name, len(visitor.jobs())) == ("field-fire-lava-paper.mp4", 1)
+    assert (name, len(visitor.jobs())) == ("field-Take-1-lava.mp4", 1)
     visitor.go_to(8)
     visitor.page.keyboard.press("o")
     shorter = downloaded(visitor)[1]
@@ -357,7 +361,8 @@ def test_a_stored_project_of_keyframes_opens_and_runs(arrive, field, media):
     page.reload()
     page.locator(".bar-name").get_by_text("fire · Keyframes").wait_for()
     visitor.generate()
-    assert downloaded(visitor)[0] == "field-fire-keyframes.mp4"
+    assert downloaded(visitor)[0] == "field-Take-1-blazing-fire.mp4"
+    assert visitor.jobs()[0]["form"]["preset"] == "fast"
     assert visitor.trouble == []
 
 

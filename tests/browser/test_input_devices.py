@@ -14,14 +14,15 @@ FOCUSED = "document.activeElement.getAttribute('aria-label') ?? document.activeE
 def test_everything_can_be_done_with_the_keyboard(visit, media, axe):
     visitor = visit(**SCREENS["desktop"]).bring(media)
     page = visitor.page
-    page.locator(".tile[tabindex='0']").first.focus()
-    page.locator(".tile[data-effect=fire]").press("ArrowDown")
+    page.locator(".card").press("Enter")
+    page.keyboard.press("Tab")
+    assert page.evaluate(FOCUSED) == "fire"
+    page.keyboard.press("ArrowDown")
     page.keyboard.press("ArrowUp")
     page.keyboard.press("ArrowRight")
     page.keyboard.press("Enter")
     visitor.until(f"{DRAFT}.heardAs === 'explosion'")
-    page.keyboard.press("Tab")
-    assert page.evaluate(FOCUSED) == "Strength"
+    assert page.locator(".card:focus b").inner_text() == "explosion"
     page.get_by_label("End of the bar").press("ArrowLeft")
     page.get_by_role("slider", name="explosion").press("ArrowRight")
     visitor.until(f"String({DRAFT}.span) === '0.1,1' && {DRAFT}.offset === 0")

@@ -14,14 +14,13 @@ def test_gold_plays_at_once_and_gleams_in_a_painted_shape(visit, tmp_path):
     page.route("**/api/v1/clip", lambda route: route.fulfill(json={"state": "installing"}))
     visitor.choose("video", make.write_video(tmp_path / "wall.mp4", [grey] * 4, fps=4))
     visitor.frame(0)
-    assert page.locator(".tile[data-material=gold]").bounding_box()["x"] < 350
     visitor.take("fire")
     visitor.paint((0.2, 0.2), (0.8, 0.8), tool="Ellipse")
-    visitor.click("gold")
+    visitor.pick("gold", "materials")
     visitor.until(PLAYS)
     visitor.drawn()
     visitor.click("Pause")
-    assert not page.locator(".job, .describe :is(.asking, button):visible").count()
+    assert not page.locator(".job, .side .asking:visible").count()
     assert page.evaluate(BEYOND) == []
     with page.expect_download(timeout=LONG) as download:
         visitor.save("film")
@@ -32,15 +31,17 @@ def test_gold_plays_at_once_and_gleams_in_a_painted_shape(visit, tmp_path):
     assert red.mean() > 1.5 * blue.mean()
     assert np.ptp(red.mean(1)) > 80  # it mirrors a horizon; a tile is evenly mottled
 
-    page.get_by_label("What should appear?").fill("Honey")
-    visitor.click("Make it")
+    page.locator(".card").get_by_text("gold").click()
+    page.keyboard.type("Honey")
+    page.keyboard.press("Enter")
+    page.keyboard.press("Enter")
     visitor.until(f"{DRAFT}.description === 'honey' && {PLAYS}")
     visitor.drawn()
     assert page.locator(".job").count() == 1
     assert visitor.trouble == []
 
 
-def test_the_example_plays_and_the_tile_shows_its_frame(visit):
+def test_the_example_plays_and_the_card_shows_its_frame(visit):
     visitor = visit(has_examples=True, has_thumbnails=True, **SCREENS["phone"])
     page = visitor.page
     page.route("**/effects/*.jpg", lambda route: route.abort())
@@ -48,4 +49,4 @@ def test_the_example_plays_and_the_tile_shows_its_frame(visit):
     visitor.until(PLAYS)
     visitor.drawn()
     visitor.click("Pause")
-    page.locator(".tile[aria-pressed=true] img[src$='/materials/gold.jpg']").wait_for(timeout=LONG)
+    page.locator(".card img[src$='/materials/gold.jpg']").wait_for(timeout=LONG)

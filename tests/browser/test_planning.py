@@ -13,8 +13,9 @@ from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, SHADED, TINY
 pytestmark = pytest.mark.parametrize("screen", ["desktop", "phone"])
 
 MEADOW = "a meadow of colourful wild flowers"
-MOST_CONTROLS = {"desktop": 59, "phone": 29}
-"""In view in 0.28.0, with the same clip and sound."""
+WAVES = "deep blue ocean waves"
+MOST_CONTROLS = {"desktop": 41, "phone": 21}
+"""Three quarters of those that were in view beside a row of effects."""
 CONTROLS = """[...document.querySelectorAll("button, a, select, input, summary, [role=slider]")].filter(one => {
     const { x, y, width, height } = one.getBoundingClientRect();
     return one.checkVisibility() && one.contains(document.elementFromPoint(x + width / 2, y + height / 2)); }).length"""
@@ -51,7 +52,7 @@ def status(visitor, words):
 
 def search(visitor, frame, words):
     visitor.go_to(frame)
-    visitor.page.locator(".plan [aria-current=true]").click()
+    visitor.page.locator(".card").click()
     visitor.page.keyboard.type(words)
 
 
@@ -68,6 +69,8 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     visitor.go_to(6)
     plan(visitor, "sea → deep blue ocean waves with white foam, on the ground")
     assert page.evaluate(CONTROLS) <= MOST_CONTROLS[screen]
+    assert page.locator(".card").count() == 1
+    assert not page.get_by_role("radiogroup", name="Quality").count(), "a take has only one"
     search(visitor, 6, "")
     first, second, *_ = page.locator(".picker .tile").all_inner_texts()
     assert ("ocean" in first, "waterfall" in second) == (True, True), "the guesses come first"
@@ -95,6 +98,52 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     assert page.evaluate(BEYOND) == visitor.faults(axe) == []
 
 
+def offered(visitor):
+    tiles = visitor.page.locator(".picker .tile")
+    return [" ".join(each.split()) for each in tiles.all_inner_texts()]
+
+
+def test_one_picker_has_pictures_effects_and_materials(visitor, axe):
+    page = visitor.page
+    assert not page.locator(".tile:visible").count()
+    search(visitor, 1, "sea")
+    found = offered(visitor)
+    assert {f"{WAVES} with white foam", "sea instant"} <= set(found[:4])
+    assert found[-1] == "blue denim with seams"
+    page.locator(".picker input").fill("lava")
+    assert offered(visitor) == ["lava instant", "glowing lava with a black crust"]
+    page.locator(".picker input").fill("")
+    assert len(set(offered(visitor))) == len(offered(visitor)) > 150
+    visitor.click("Only instant")
+    assert all(each.endswith(" instant") for each in offered(visitor))
+    assert page.evaluate(BEYOND) == visitor.faults(axe) == []
+    visitor.pick("gold", "materials")
+    plan(visitor, "gold, instant")
+    assert not page.locator(".generate").is_visible()
+    page.locator(".card").click()
+    assert page.locator(".picker .tile[aria-pressed=true]").get_attribute("value") == "gold"
+    visitor.click("As heard")
+    plan(visitor, "→")
+    assert page.locator(".generate").is_visible()
+
+
+def test_an_instant_effect_is_the_same_in_the_card_the_sketch_and_the_take(visitor):
+    page = visitor.set(*TINY).page
+    visitor.go_to(6)
+    with page.expect_request(
+        lambda one: "/plays" in one.url and one.post_data_json["also"]
+    ) as sketch:
+        visitor.pick("rain")
+    plan(visitor, "rain, instant")
+    assert sketch.value.post_data_json["also"][0]["heard_as"] == "rain"
+    visitor.generate()
+    (job,) = visitor.jobs()
+    (rain,) = job["form"]["also"]
+    assert (rain["heard_as"], rain["generate"]) == ("rain", False)
+    assert job["form"]["heard_as"].endswith(":none")
+    assert job["label"] == "field.mp4 + Take 1 · blazing fire"
+
+
 def test_words_paint_one_passage(visitor):
     page = visitor.set(*TINY).page
     search(visitor, 6, "blue tulips")
@@ -108,15 +157,11 @@ def test_words_paint_one_passage(visitor):
     assert "sound.volume=0" in words["settings"]
 
 
-def test_a_frame_is_tried_and_its_take_is_repaired_without_sampling(visitor, server):
+def test_a_take_is_repaired_without_sampling_and_keeps_its_name(visitor, server):
     page = visitor.set(*TINY, "sound.envelope=off").page
     search(visitor, 1, "ocean foam")
     page.locator(".picker .tile").first.click()
     plan(visitor, "→ deep blue ocean")
-    visitor.click("Try one frame")
-    status(visitor, "One frame, tried")
-    page.locator(".forming").wait_for()
-    assert not page.locator(".takes").is_visible()
 
     page.locator(".generate").focus()
     with server.holding():
@@ -125,7 +170,7 @@ def test_a_frame_is_tried_and_its_take_is_repaired_without_sampling(visitor, ser
         assert not page.locator(".generate small").inner_text(), "one time is promised, not two"
         assert page.locator(".generate:focus").count() == 1
         page.locator(".generate").click()
-        page.locator(".takes").get_by_text("Take 2 · waiting").wait_for()
+        page.locator(".takes").get_by_text(f"Take 2 · {WAVES} · waiting").wait_for()
         page.evaluate(f"fetch('/api/v1/jobs/{visitor.jobs()[0]['id']}/cancel', {{method: 'POST'}})")
     page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
     assert not page.get_by_text("Resume continues").is_visible()
@@ -138,10 +183,15 @@ def test_a_frame_is_tried_and_its_take_is_repaired_without_sampling(visitor, ser
     visitor.paint((0.2, 0.8), (0.4, 0.8), tool="Eraser").click("Done")
     status(visitor, "your change")
     page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
-    kept, weaker, _, first, _ = visitor.jobs()
+    kept, weaker, _, first = visitor.jobs()
     assert [bool(job["losses"]) for job in (first, weaker, kept)] == [True, False, False]
     assert (len(kept["form"]["keep"]), kept["form"]["strength"]) == (1, 0.5)
-    assert page.locator(".takes button").all_inner_texts() == ["Take 1", "Take 2 · stopped"]
+    assert page.locator(".takes button").all_inner_texts() == [
+        f"Take 1 · {WAVES}",
+        f"Take 2 · {WAVES} · stopped",
+    ]
+    assert {job["label"] for job in (first, weaker, kept)} == {f"field.mp4 + Take 1 · {WAVES}"}
+    assert "repaired" in page.locator(".job-facts").first.inner_text()
 
 
 def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):

@@ -30,7 +30,7 @@ def film(visit, tmp_path):
     visitor.choose("video", clip)
     visitor.choose("sound", sound)
     visitor.heard()
-    visitor.click("fire", within=".tiles")
+    visitor.pick("fire")
     visitor.page.reload()  # so that no earlier picture is shown
     visitor.drawn()
     visitor.heard()
@@ -142,7 +142,7 @@ def test_a_long_video_is_used_whole_and_plays_while_it_is_read(visit, tmp_path):
     page.route("**/api/v1/readings?*", lambda route: readings.append(route))
     visitor.choose("video", clip)
     visitor.frame(0)
-    visitor.click("rain", within=".tiles")
+    visitor.pick("rain")
     visitor.drawn()
     visitor.until(PLAYS)
     assert page.evaluate(f"[{DRAFT}.start, {DRAFT}.end]") == [None, None]

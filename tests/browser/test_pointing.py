@@ -1,4 +1,6 @@
-"""A photograph gets a fire at the place, and lightning at the times, that one points at. And a description becomes a picture."""
+"""A photograph gets a fire at the place, and lightning at the times, that one points at. Other sounds get a material."""
+
+import json
 
 import pytest
 from PIL import Image
@@ -8,6 +10,8 @@ import paper_factory
 from web_visitor import BEYOND, DRAFT, LONG, SCREENS
 
 BRIEF = ("region.size=64", "guidance.augment.views=1")
+SUBMIT = """form => fetch("/api/v1/jobs", { method: "POST", headers: { "content-type": "application/json" },
+    body: JSON.stringify(form) }).then(answer => answer.json())"""
 
 
 @pytest.mark.parametrize("screen", SCREENS)
@@ -18,7 +22,7 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
     page = visitor.page
     visitor.drop(tmp_path / "field.png", media[1], onto="#page")
     page.get_by_text("1.0 s, as long as the sound").wait_for()
-    visitor.click("fire", within=".tiles")
+    visitor.pick("fire")
     visitor.until(f"{DRAFT}.heardAs === 'fire'")
 
     def place():
@@ -45,7 +49,7 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
     page.get_by_role("slider", name="Strength", exact=True).fill("2")
     visitor.until(f"{DRAFT}.effectSettings.size > 1")
 
-    visitor.click("thunderstorm", within=".tiles")
+    visitor.pick("thunderstorm")
     markers = page.locator(".hit")
     visitor.settled()
     for _ in range(markers.count()):
@@ -73,12 +77,9 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
     assert visitor.trouble == []
 
 
-def test_a_description_becomes_a_picture(visit, server, media, axe):
-    """The server may not use the network, so its download fails, and a tiny CLIP is put in its place."""
+def test_a_sound_that_no_effect_draws_leads_to_the_picker(visit, media):
     visitor = visit(**SCREENS["phone"])
     page = visitor.page
-    downloads = []
-    page.on("request", lambda asked: asked.url.endswith("/clip/download") and downloads.append(1))
 
     def as_hooves(route):
         heard = route.fetch().json()
@@ -86,37 +87,31 @@ def test_a_description_becomes_a_picture(visit, server, media, axe):
 
     page.route("**/api/v1/heard?*", as_hooves)
     visitor.bring(media)
-    visitor.click("Describe it", within=".stage-question")
+    visitor.click("Choose", within=".stage-question")
     page.unroute_all(behavior="ignoreErrors")
-    visitor.set("sampling.steps=3", *BRIEF)
-    page.get_by_text("Takes about").wait_for()
-    page.get_by_label("What should appear?").fill("a meadow")
-    if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
-        visitor.click("Make it")
-        page.get_by_text("605 MB from huggingface.co").wait_for()
-        assert downloads == []
-        visitor.click("Download CLIP")
-        page.get_by_text("The model could not be downloaded").wait_for()
-        paper_factory.import_tiny_clip(server.folder)
-    server.forget_samples()
-    with server.holding():
-        visitor.click("Make it")
-        page.locator(".stage .forming").wait_for(timeout=LONG)
-        assert visitor.in_sight(".stage")
-        visitor.click("Cancel", within=".describe")
-        visitor.state("cancelled")
-    visitor.set("sampling.steps=2", *BRIEF)
-    visitor.click("Make it")
-    visitor.until("!document.querySelector('.stage .source').paused")
+    page.keyboard.type("cobbles")
+    page.get_by_text("Nothing here has this name").wait_for()
+    assert not page.get_by_text("Paint my words").is_visible(), "that needs PyTorch"
+    page.locator(".picker input").fill("stone")
+    visitor.pick("cracked stone", "materials")
     visitor.drawn()
-    with page.expect_response(
-        lambda answer: "/plays" in answer.url and '"strength":0.5' in answer.request.post_data
-    ) as played:
-        page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
-    assert played.value.ok
-    assert played.value.request.post_data_json["description"] == "a meadow"
-    visitor.click("Pause")
-    assert visitor.faults(axe) == []
-    assert page.locator(".job").count() == 2
-    assert page.evaluate(BEYOND) == []
+    assert not page.locator(".stage-question").is_visible()
+    assert visitor.trouble == []
+
+
+def test_a_stored_project_plays_the_material_that_was_sampled_for_it(visit, server, media):
+    visitor = visit().bring(media).set("sampling.steps=2", *BRIEF)
+    page, draft = visitor.page, visitor.page.evaluate(DRAFT)
+    if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
+        paper_factory.import_tiny_clip(server.folder)
+    form = {name: draft[name]["id"] for name in ("video", "sound")}
+    form |= {"description": "a meadow", "scope": "eight", "settings": draft["settings"].split()}
+    job = page.evaluate(SUBMIT, form)
+    draft |= {"description": "a meadow", "material": job["id"]}
+    page.evaluate("old => sessionStorage.setItem('soundini-draft', old)", json.dumps(draft))
+    with page.expect_response("**/plays?*", timeout=LONG) as played:
+        page.reload()
+    assert (played.value.ok, played.value.request.post_data_json["material"]) == (True, job["id"])
+    visitor.drawn()
+    assert page.locator(".card b").inner_text() == "“a meadow”"
     assert visitor.trouble == []

@@ -92,13 +92,14 @@ def open_way(visitor, server, way, effect="sea"):
     if way == "effect":
         visitor.take(effect)
     elif way == "material":
-        visitor.click("gold")
+        visitor.pick("gold", "materials")
         visitor.click("Pause")
     else:
         if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
             paper_factory.import_tiny_clip(server.folder)
         server.forget_samples()
         visitor.take("sea")
+        visitor.pick("deep blue ocean waves with white foam", "pictures")
         visitor.set(*TINY, "window.rate=2")
     visitor.go_to(3)
 
@@ -200,7 +201,7 @@ def test_fine_mattes_are_offered_and_a_click_keeps_from_every_bar(visit, clip):
     visitor = visit()
     visitor.choose("video", path)
     visitor.frame(0)
-    visitor.click("gold")
+    visitor.pick("gold", "materials")
     visitor.click("Pause")
     visitor.click("Get finer edges…")
     visitor.click("Not now")
@@ -251,7 +252,7 @@ def test_long_first_waits_are_explained_and_space_pauses_after_a_click(visit, cl
     visitor.frame(0)
     for unanswered in ("**/plays?*", "**/picks"):
         page.route(unanswered, lambda _: None)
-    visitor.click("rain", within=".tiles")
+    visitor.pick("rain")
     visitor.until(PLAYS)
     page.get_by_text("The first preview can take").wait_for()
     page.keyboard.press("Space")

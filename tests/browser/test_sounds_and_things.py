@@ -17,14 +17,14 @@ def test_a_new_sound_is_not_repeated_unless_one_says_so(visit, media):
     visitor = visit()
     visitor.choose("video", media[0])
     visitor.frame(0)
-    visitor.click("fire", within=".tiles")
+    visitor.pick("fire")
     visitor.until(f"{DRAFT}.loop && {DRAFT}.audio === 'mix'")  # the clip's own sound is kept
-    visitor.click("rain", within=".tiles")
+    visitor.pick("rain")
     visitor.page.locator(".pill-name").get_by_text("rain (synthetic).wav").wait_for()
     visitor.choose("sound", media[1])
     visitor.page.locator(".pill-name").get_by_text("fire.wav").wait_for()
     visitor.until(f"{DRAFT}.sound.label === 'fire.wav' && !{DRAFT}.loop")
-    visitor.click("sea", within=".tiles")
+    visitor.pick("sea")
     visitor.until(f"{DRAFT}.sound.label === 'fire.wav' && {DRAFT}.heardAs === 'sea'")
     assert visitor.trouble == []
 
@@ -79,7 +79,7 @@ def test_two_sounds_have_two_places(visit, media, tmp_path):
     visitor.go_to(6)
     visitor.click("Effect")
     chip.wait_for(state="detached")
-    visitor.click("rain", within=".tiles")
+    visitor.pick("rain")
     visitor.until(f"{DRAFT}.heardAs === 'rain' && {DRAFT}.others.length === 1")
     page.get_by_role("slider", name="· sky").click()
     chip.wait_for()
@@ -171,8 +171,8 @@ def test_the_preview_is_as_loud_as_the_download(visit, tmp_path):
     visitor = visit().bring(files)
     page = visitor.page
     page.evaluate(LISTENS)
-    visitor.click("rain", within=".tiles")
-    page.get_by_role("slider", name="Volume").fill("12")
+    visitor.pick("rain")
+    visitor.more("[aria-label=Volume]").fill("12")
     visitor.drawn()
     visitor.click("Play the edit")
     due = 20 * np.log10(hum.std()) + 12

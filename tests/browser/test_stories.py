@@ -60,7 +60,7 @@ def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor.until(f"!({PLAYS})")
     visitor.until_painted((0.8, 0.6))
     assert visitor.painted((0.2, 0.5)) == [0]
-    for selector in (".stage", ".tile[data-effect=fire]", ".bar", ".download"):
+    for selector in (".stage", ".card", ".bar", ".download"):
         assert visitor.in_sight(selector), selector
     visitor.go_to(5)
     visitor.page.keyboard.press("o")
@@ -91,7 +91,7 @@ def the_generated_example_is_finished_and_survives_muting_and_a_stored_trim(visi
     whole = downloaded(visitor, folder / "whole.mp4")
     red, _, blue = whole[:, 60:200, 300:480].transpose(3, 0, 1, 2)
     assert (red > blue + 100).mean((1, 2)).min() > 0.2
-    page.get_by_role("slider", name="Volume").fill("-20")
+    visitor.more("[aria-label=Volume]").fill("-20")
     visitor.trim(start=0.4, end=0.84, span=[0, None], frame=10)
     visitor.drawn()
     assert np.abs(downloaded(visitor, folder / "part.mp4") - whole[10:21]).mean() < 3
@@ -117,10 +117,13 @@ def test_rain_stops_and_then_a_bang_comes_with_its_fireball(visit, screen, axe, 
     second = page.locator(".track").bounding_box()["width"] / 4
     visitor.drag(".is-open .bar-end", -3 * second)
     visitor.go_to(15)
+    visitor.click("Effect")
     visitor.take("explosion")
-    visitor.click("Undo")
+    for _ in ("the effect", "its bar"):
+        visitor.click("Undo")
     assert page.evaluate(f"[{DRAFT}.heardAs, {DRAFT}.others]") == ["rain", []]
-    visitor.click("Redo")
+    for _ in ("the bar", "its effect"):
+        visitor.click("Redo")
     visitor.go_to(0)
     visitor.settled()
     assert float(page.locator(".hit").get_attribute("aria-valuenow")) == pytest.approx(
@@ -240,7 +243,7 @@ def test_a_song_gets_a_style_and_begins_where_it_is_chosen(visit, screen, axe, t
     song = make.write_sound(tmp_path / "song.wav", music(12.0).samples, 44_100)
     visitor = visit(**screen).bring((clip, song))
     page = visitor.page
-    visitor.click("music", within=".effect-panel")
+    visitor.pick("music")
     visitor.drawn()
     visitor.go_to(6)
     visitor.drawn()

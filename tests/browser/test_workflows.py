@@ -54,8 +54,8 @@ def open_a_part(visitor):
     visitor.page.locator(".menu summary").click()
     visitor.page.locator(".price").get_by_text("0.5 s · about").first.wait_for()
     visitor.page.keyboard.press("Escape")
-    visitor.page.get_by_role("button", name="rain", exact=True).click()
-    visitor.page.get_by_text("Edited as rain").wait_for()
+    visitor.pick("rain")
+    visitor.page.locator(".card").get_by_text("rain").wait_for()
 
 
 def interrupt(visitor):
@@ -67,7 +67,7 @@ def interrupt(visitor):
     assert SAMPLED[0] in visitor.more("textarea").input_value()
     visitor.until_painted((0.5, 0.55))
     assert visitor.painted((0.1, 0.1)) == [0]
-    visitor.page.get_by_text("Edited as rain").wait_for()
+    visitor.page.locator(".card").get_by_text("rain").wait_for()
     visitor.click("Cancel", within=".making")
     visitor.state("cancelled")
 
@@ -106,7 +106,7 @@ def restore(other, recipe, media, setting):
     other.choose("recipe", recipe)
     other.page.get_by_text(f"Now add {media[0].name}: the rest").wait_for()
     other.bring(media)
-    other.page.get_by_text("Edited as rain").wait_for()
+    other.page.locator(".card").get_by_text("rain").wait_for()
     other.until("document.querySelector('.notice').hidden")
     other.until_painted((0.5, 0.55))
     assert other.painted((0.1, 0.1)) == [0]

@@ -153,9 +153,17 @@ class Visitor:
             button.click()
             self.page.locator(".regions .asking").wait_for()  # it moves the picture
 
+    def pick(self, value: str, kind: str = "effects") -> None:
+        """Choose one of the ``effects``, ``materials`` or ``pictures`` in the picker, which is opened if it is not."""
+        if not self.page.locator(".picker").is_visible():
+            self.page.locator(".card").click()
+            self.clicks += 1
+        self.page.locator(f".picker .tile[data-kind={kind}][value='{value}']").click()
+        self.clicks += 1
+
     def take(self, effect: str) -> None:
-        """Click an effect for a bar without a recording, and pause once it plays."""
-        self.page.locator(f".tile[data-effect={effect}]").click()
+        """Choose an effect for a bar without a recording, and pause once it plays."""
+        self.pick(effect)
         self.until(f"{DRAFT}.heardAs === '{effect}'")
         self.click("Pause")
 

@@ -16,7 +16,7 @@ from starlette.requests import ClientDisconnect
 from soundini.config.presets import preset_names
 from soundini.drawing.catalog import EffectEntry
 from soundini.hearing.pictures import table_pictures
-from soundini.models.ready import ready_names
+from soundini.models.ready import ready_materials, ready_names
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError
@@ -106,15 +106,18 @@ def make_router(service: EditService) -> APIRouter:
         return service.effects
 
     @router.get("/materials", tags=["settings"])
-    def materials() -> list[str]:
-        """List the names of the ready materials."""
-        return ready_names()
+    def materials(aliases: bool = True) -> list[str]:
+        """List the names of the ready materials. With ``aliases=false``, each has only its first name."""
+        return ready_names() if aliases else [each.name for each in ready_materials().values()]
 
     @router.get("/pictures", tags=["settings"])
     def pictures() -> list[PictureView]:
         """List the pictures of the table of sounds, which the paper's method can paint."""
         each = table_pictures()
-        return [PictureView(picture=x.phrase, word=x.word, classes=x.classes) for x in each]
+        return [
+            PictureView(picture=x.phrase, word=x.word, classes=x.classes, effect=x.row.effect)
+            for x in each
+        ]
 
     @router.get("/limits", tags=["settings"])
     def limits() -> Limits:

@@ -204,6 +204,8 @@ class PictureView(JsonRecord):
     """The value of ``heard_as`` that asks for it."""
     classes: tuple[str, ...]
     """The classes of sound that bring it."""
+    effect: str = "sampled"
+    """The drawn effect of its sound, or ``sampled`` if that has none."""
 
 
 class Price(JsonRecord):

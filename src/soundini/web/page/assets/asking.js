@@ -5,7 +5,7 @@ import { debounce, make, makeButton, makeProgress, sentence, text } from "./dom.
 const LOOK_AGAIN = 500; // milliseconds between two looks at the download
 const INSTALLING = 2000; // and at the installation
 
-// Return an element, `look`, which says in it what is missing, and `need`, which also asks. `arrived` is called after a download.
+// Return an element, and `need`, which asks in it for a model that is missing. `arrived` is called after a download.
 export const askingFor = (name, arrived) => {
   const button = (key, look, onclick) => makeButton({ class: look, onclick }, text(key));
   const words = make("p", { role: "status" });
@@ -34,28 +34,26 @@ export const askingFor = (name, arrived) => {
     return model.state === "ready" ? arrived() : undefined;
   };
   // Look until PyTorch is installed, and then go on with what was asked.
-  let isWanted = false;
   const lookLater = debounce(async () => {
     const model = await get(`/${name}`).catch(() => null);
     if (model?.state === "installing") return lookLater();
     say("");
-    return (await look(isWanted)) && isWanted && arrived();
+    return (await need()) && arrived();
   }, INSTALLING);
-  // Both return whether the model is there.
-  const look = (asks = false) =>
+  // Return whether the model is there.
+  const need = () =>
     attempt(async () => {
       const model = await get(`/${name}`);
       if (model.state === "installing") {
-        isWanted ||= asks;
         say(text("model.installing"), decline);
         lookLater();
       } else if (model.state === "forbidden") say(text(`model.forbidden_${name}`), decline);
-      else if (model.state === "downloading" && asks && bar.hidden) wait();
-      else if (asks && ["missing", "failed"].includes(model.state))
+      else if (model.state === "downloading" && bar.hidden) wait();
+      else if (["missing", "failed"].includes(model.state))
         say(text(`model.ask_${name}`, { ...model, size: megabytes(model) }), agree, decline);
       else if (model.state === "ready") say("");
       return model.state === "ready";
     });
   say("");
-  return { element, look, need: () => look(true), agree };
+  return { element, need };
 };

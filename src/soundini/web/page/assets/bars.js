@@ -1,7 +1,7 @@
 // Each effect is a bar below the pictures of the video, to move and to trim. Its sound and its hits move with it.
-import { addBar } from "./adding.js";
 import { atPlayhead } from "./corrections.js";
 import {
+  addRow,
   barOf,
   change,
   draft,
@@ -29,12 +29,14 @@ import { namesIn } from "./layers.js";
 import { refit } from "./synthetic.js";
 import { repair } from "./objects.js";
 import { newPassages, passagesOf } from "./passages.js";
+import * as picker from "./picker.js";
 import { arrowOf } from "./pictures.js";
 import { placeAt, watchPlan } from "./plan.js";
 import { goTo, now } from "./playback.js";
 import { layOut, secondsIn, timeAt, watchView } from "./view.js";
 
 const SHORTEST = 0.2; // seconds
+const NEW_SECONDS = [0.5, 3]; // least and most of a bar that is added
 const DRAGGED = 3; // pixels from which a press moves a bar
 const SNAP = 8; // pixels within which an edge goes to the playhead, or to the edge of another bar
 const EDGES = ["begin", "end"];
@@ -138,7 +140,7 @@ const nameOf = (row, heard) => {
   if (!row.sound) return text("bar.empty");
   const effect = /^[\w ]+$/.test(row.heardAs) ? row.heardAs : heard?.undrawn || likeliest(heard)[0];
   const isMaterial = row.description !== null && !row.generate;
-  const what = row.description || (isMaterial ? text("describe.title") : effect && soundName(effect));
+  const what = row.description || (isMaterial ? text("bar.material") : effect && soundName(effect));
   const parts = namesIn(row.layers[0]).map((name) => text(`part.${name}`));
   const where = row.object ? text("object.this") : parts.join(", ") || (row.layers.length ? text("bar.painted") : "");
   return [what || row.sound.label, row.generate && text(`diffusion.${draft.diffusion}`), where]
@@ -216,6 +218,12 @@ const show = () => {
 const drop = () => {
   dropRow();
   lanes[draft.row].body.focus({ preventScroll: true });
+};
+// A new bar begins at the playhead, or early enough to be seen.
+const addBar = () => {
+  const begin = Math.max(partStart(), Math.min(now(), partEnd() - NEW_SECONDS[0]));
+  addRow([begin, begin + NEW_SECONDS[1]].map((time) => Number(time.toFixed(3))));
+  picker.open();
 };
 export const addButton = makeButton(
   { class: "small add", title: text("bar.add_info"), onclick: addBar },

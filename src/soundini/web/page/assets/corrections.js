@@ -1,46 +1,93 @@
-// Change one passage of the open row. The others keep their pictures and their borders.
-import { change, diffusionNow, draft, isFull, MOST_ROWS, originOf, placed, splitRow, timeOf } from "./draft.js";
+// Change what one passage of the open row shows. The others keep their pictures and their borders.
+import { allowSounds } from "./audios.js";
+import { choose, choosing } from "./choosing.js";
+import {
+  change,
+  diffusionNow,
+  draft,
+  isFull,
+  MOST_ROWS,
+  NO_EFFECT,
+  originOf,
+  placed,
+  splitRow,
+  timeOf,
+} from "./draft.js";
 import { text } from "./dom.js";
-import { isRecording, NO_SOUND } from "./effects.js";
+import { effectOf, isRecording, NO_SOUND, READY } from "./effects.js";
 import { needsShortBar, shortBar } from "./first-bar.js";
+import { isPlanned } from "./generated.js";
+import { heardOf, likeliest } from "./heard.js";
+import { takeSynthetic } from "./media.js";
+import { pictures } from "./pictures.js";
 import { placeAt, planOf, timelineOf } from "./plan.js";
+import { playBar } from "./playback.js";
 import { complain } from "./problems.js";
 
 const SHORTEST = 0.3; // seconds of a passage
 
+// Return the {kind, name} of the drawn effect or the ready material that a row shows without generating, or null.
+export const instantOf = (row) => {
+  if (!row.sound || isPlanned(row)) return null;
+  if (row.description !== null) return row.material === READY ? { kind: "materials", name: row.description } : null;
+  const name = effectOf(row.heardAs) ? row.heardAs : likeliest(heardOf(row))[0];
+  return effectOf(name) ? { kind: "effects", name } : null;
+};
 // Return the passages of the open row, and the place of the one at the playhead.
 export const atPlayhead = () => {
-  const passages = planOf(draft, true) ?? [];
+  const passages = (isPlanned(draft) && planOf(draft, true)) || [];
   return [passages, placeAt(draft, passages, timeOf(draft.frame + 0.5))];
 };
 // Mark the open row as one for the paper's method.
 export const toGenerate = (fields = {}) =>
-  change({ diffusion: diffusionNow(), description: draft.description ?? "", generate: true, ...fields });
+  change({ diffusion: diffusionNow(), description: draft.description ?? "", material: "", generate: true, ...fields });
 const wordsOf = (passages) => passages.map(({ shown }) => shown.word);
 const withWord = (word) => {
   const [passages, place] = atPlayhead();
   return passages.length > 1 ? timelineOf(draft, passages, wordsOf(passages).with(place, word)) : word;
 };
-// Words take the place of a whole sound. So one passage of several gets a silent bar of its own.
-export const chooseWords = (description) => {
-  const [passages, place] = atPlayhead();
-  if (passages.length < 2 || draft.description)
-    return toGenerate({
-      description,
-      sound: draft.sound ?? NO_SOUND,
-      ...(isRecording(draft.sound) && { heardAs: "" }),
-      ...(!draft.sound && !draft.span && needsShortBar() && shortBar(draft, timeOf(draft.frame))),
-    });
+const isOneOfSeveral = () => atPlayhead()[0].length > 1 && !draft.description;
+// Words and effects take the place of a whole sound. So one passage of several gets a silent bar of its own.
+const splitOff = (fields) => {
   if (isFull()) return complain("download", text("bar.full", { most: MOST_ROWS }));
+  const [passages, place] = atPlayhead();
   const bar = placed(draft, passages[place].begin, passages[place].end, originOf(draft));
   toGenerate({ heardAs: withWord("none") });
-  return splitRow([{}, { ...bar, description, heardAs: "", volume: 0 }], 1);
+  return splitRow([{}, { ...bar, ...NO_EFFECT, ...fields, volume: 0 }], 1);
+};
+export const chooseWords = (description) => {
+  if (isOneOfSeveral()) return splitOff({ description, generate: true });
+  return toGenerate({
+    description,
+    ...(isRecording(draft.sound) && { heardAs: "" }),
+    sound: draft.sound ?? NO_SOUND,
+    ...(!draft.sound && !draft.span && needsShortBar() && shortBar(draft, timeOf(draft.frame))),
+  });
 };
 export const choosePicture = ({ word, picture }) => {
   const [passages, place] = atPlayhead();
   if (!isRecording(draft.sound)) return chooseWords(picture);
-  const isShown = draft.generate || !draft.heardAs ? passages[place]?.shown.picture === picture : false;
-  return isShown || toGenerate({ heardAs: withWord(word), description: "" });
+  if (passages[place]?.shown.picture === picture) return undefined;
+  return toGenerate({ heardAs: withWord(word), description: "", ...(!isPlanned(draft) && { effectSettings: {} }) });
+};
+// Without a recording, an effect brings a synthetic sound.
+export const chooseEffect = (name) => {
+  const isOther = name !== draft.heardAs || draft.generate;
+  if (!isRecording(draft.sound)) {
+    if (!choosing) playBar(); // within the click, or Safari would refuse the sound
+    return (!draft.sound || isOther) && takeSynthetic(name);
+  }
+  if (!isOneOfSeveral()) return isOther && change({ ...NO_EFFECT, heardAs: name });
+  const inTable = pictures.find(({ picture }) => picture === name);
+  return inTable ? choosePicture(inTable) : splitOff({ heardAs: name });
+};
+// A material takes the whole bar, since it cannot be combined with a take. A synthetic sound goes with the effect that brought it.
+export const chooseMaterial = (description) => {
+  allowSounds();
+  const silent = isRecording(draft.sound) ? {} : { sound: NO_SOUND, loop: false, offset: 0, points: [] };
+  change({ ...NO_EFFECT, ...silent, description, material: READY });
+  choose(false);
+  playBar();
 };
 // Return the second nearest to one at which a passage may begin.
 export const borderAt = (passages, place, time) =>

@@ -1,8 +1,8 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
 import { orElse, post, Problem, url } from "./api.js";
+import * as card from "./card.js";
 import { diffusionOf, draft, facts, fieldsOf, framesBefore, partOf, partSeconds, soundRows, watch } from "./draft.js";
 import { brief, debounce, duration, make, makeButton, makeProgress, sentence, text } from "./dom.js";
-import { beginRow } from "./describe.js";
 import { bell } from "./done.js";
 import { mattes } from "./edit.js";
 import {
@@ -30,9 +30,7 @@ import {
   outdatedFilm,
   shownFilm,
   sketched,
-  triedJob,
 } from "./generated.js";
-import * as guesses from "./guesses.js";
 import { watchHeard } from "./heard.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { offer } from "./toast.js";
@@ -70,7 +68,7 @@ const menu = make(
   make("summary", { class: "button", "aria-label": text("save.more") }, "⋯"),
   make("div", { class: "menu-items" }, ...Object.keys(KINDS).map(item)),
 );
-const sketch = make("small", {}, text("save.sketch"));
+const sketch = make("small");
 const button = makeButton({ class: "save", onclick: () => take("film") }, text("result.download"), sketch);
 const bar = makeProgress();
 const words = make("span", { role: "status" });
@@ -79,8 +77,8 @@ const notify = bell();
 const progress = make("div", { class: "making", hidden: true }, bar, words, notify, stop);
 const silent = make("p", { class: "warning", role: "status", hidden: true }, text("wrong.away"));
 const problem = problemOf("download", null);
-const actions = make("div", { class: "actions" }, generate.button, generate.tryButton, button, menu);
-export const element = make("div", { class: "download" }, silent, problem, guesses.all, actions);
+const actions = make("div", { class: "actions" }, generate.button, button, menu);
+export const element = make("div", { class: "download" }, silent, problem, card.element, actions, progress);
 const refuse = (message) => complain("download", message);
 addEventListener("pointerdown", (event) => !menu.contains(event.target) && (menu.open = false));
 menu.addEventListener("keydown", (event) => {
@@ -107,12 +105,13 @@ const saveGenerated = (film, kind) => {
   save(film, kind, Math.min(Math.max(0, index), film.summary.frames - 1));
 };
 const isBlank = () => soundRows().every((row) => isPlanned(row) && sketched(row).heardAs === "none");
+const needsTake = () =>
+  Boolean(outdatedFilm()) || isBlank() || soundRows().some((row) => row.generate && !isReady(sketched(row)));
 const missing = ({ layer }) => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
-  const unmade = soundRows().find((row) => !isReady(sketched(row)));
-  if (unmade) return ["download", text(unmade.generate ? "need.generated" : "need.picture")];
-  if (outdatedFilm() || isBlank()) return ["download", text("need.generated")];
+  if (needsTake()) return ["download", text("need.generated")];
+  if (!soundRows().map(sketched).every(isReady)) return ["download", text("need.picture")];
   if (!soundRows().some(layer ? isWanted : isPlayed)) return ["timeline", text("need.bar")];
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
@@ -148,7 +147,7 @@ const take = async (kind) => {
     const isAsSeen = ({ summary }) => mattes === "quick" || summary.mattes === "fine"; // their model may have come since
     const made = jobs.find((job) => job.state === "done" && isAsSeen(job) && isSame(job.form, form));
     if (made) return save(made, kind);
-    const [id] = await submit([form]);
+    const [id] = await submit([form], generatedFilm()?.label);
     awaited.set(id, kind);
     return show();
   } catch (error) {
@@ -162,10 +161,13 @@ const take = async (kind) => {
   }
 };
 
-// Show the progress of what is being made, also after the page was reloaded. It stands by the button that began it.
+// Show the progress of what is being made, also after the page was reloaded.
 const show = () => {
-  const isSketch = isPlanned(draft) && !generatedFilm();
-  sketch.hidden = !isSketch || isBlank() || Boolean(draft.description || shownFilm());
+  const isSketch = soundRows().some(isPlanned) && !generatedFilm();
+  const isRepairing = outdatedFilm() && BUSY.includes(generatedJob()?.state); // its film is saved once it is there
+  button.disabled = menu.inert = isSketch && !isRepairing && needsTake();
+  sketch.hidden = !isSketch || Boolean(isRepairing);
+  sketch.textContent = text(button.disabled ? "save.later" : "save.sketch");
   button.classList.toggle("strong", soundRows().length > 0 && !isSketch);
   element.hidden = !facts();
   silent.hidden = !away;
@@ -183,15 +185,13 @@ const show = () => {
       complain(job.field, job.error) || refuse(text("job.failed", { error: sentence(job.error) }));
   }
   const made = jobs.filter(({ id, scope }) => scope === "all" || awaited.has(id));
-  const own = [triedJob(), jobOf(draft)].find((job) => BUSY.includes(job?.state));
+  const own = [generatedJob(), jobOf(draft)].find((job) => BUSY.includes(job?.state));
   const busy = own ?? made.find(({ state }) => state === "running") ?? made.find(({ state }) => state === "queued");
   const isOtherTake = made[0] && shownFilm() && made[0] !== generatedJob() && diffusionOf(made[0].form);
   const stopped = ["cancelled", "interrupted"].includes(made[0]?.state) && !isOtherTake ? made[0] : null;
   const job = busy ?? (generate.isStarting ? null : stopped);
   progress.hidden = !job && !generate.isStarting;
   if (progress.hidden) return;
-  const before = own && !draft.generate ? beginRow : actions;
-  if (before.nextSibling !== progress) before.after(progress);
   words.textContent = busy ? phase(job) : text(job ? `job.${job.state}` : "job.starting");
   if (job?.share) bar.value = job.share;
   else bar.removeAttribute("value");

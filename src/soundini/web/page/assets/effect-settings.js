@@ -2,7 +2,10 @@
 import { change, draft, watch } from "./draft.js";
 import { make, makeButton, sentence, text, textOr } from "./dom.js";
 import { effectOf, soundName, tinted } from "./effects.js";
-import { effectTile, markChosen, tileGroup } from "./tiles.js";
+import { sketched } from "./generated.js";
+import { heardOf, likeliest, watchHeard } from "./heard.js";
+import { watchPlan } from "./plan.js";
+import { lookOf, markChosen, tile, tileGroup } from "./tiles.js";
 
 const GROWTH = { density: 1, size: 0.6 }; // powers of a strength above 1
 const SLIDER_STEPS = 50; // at least so many, each a power of ten
@@ -56,12 +59,13 @@ const stylesFor = (effect, { choices, default: usual }) => {
   };
   const shown = choices.filter((style) => style !== "auto");
   if (!styles.has(effect)) {
-    const tile = (style) => effectTile(textOr(`style.${style}`, style), () => choose(style), effect, `style=${style}`);
+    const tileOf = (style) =>
+      tile(textOr(`style.${style}`, style), lookOf("effects", effect, `style=${style}`), () => choose(style));
     styles.set(effect, tileGroup(text("effect.styles")));
-    styles.get(effect).append(...shown.map(tile));
+    styles.get(effect).append(...shown.map(tileOf));
   }
   const group = styles.get(effect);
-  const isChosen = (tile) => shown[[...group.children].indexOf(tile)] === (draft.effectSettings.style ?? usual);
+  const isChosen = (one) => shown[[...group.children].indexOf(one)] === (draft.effectSettings.style ?? usual);
   return [group, () => markChosen(group, isChosen)];
 };
 
@@ -96,7 +100,7 @@ strength.addEventListener("input", () => {
 strength.addEventListener("change", () => (isSlid = false));
 const volume = make("input", { type: "range", min: "-40", max: "30", step: "1", "aria-label": text("look.volume") });
 const decibels = make("span", { class: "hint" });
-const volumeField = make(
+export const volumeField = make(
   "label",
   { class: "field" },
   make("span", { class: "field-name" }, text("look.volume"), decibels),
@@ -138,7 +142,9 @@ const showValues = () => {
   reset.hidden = !Object.keys(draft.effectSettings).length && !draft.place;
   element.hidden = styleTiles.hidden = !draft.video || !draft.sound;
 };
-export const showSettingsOf = (name) => {
+// A sketch has the settings of its effect.
+export const start = () => {
+  const name = draft.sound && draft.description === null ? sketched(draft).heardAs || likeliest(heardOf(draft))[0] : "";
   if (name !== shown) {
     shown = name;
     const isStyle = (setting) => setting.name === "style" && setting.kind === "choice";
@@ -151,9 +157,11 @@ export const showSettingsOf = (name) => {
     const [tiles, others] = own.map((some) => some.map(([field]) => field));
     title.textContent = effectOf(name) ? text("effect.settings", { name: soundName(name) }) : text("step_effect");
     styleTiles.replaceChildren(...tiles);
-    fields.replaceChildren(strengthField, volumeField, ...others);
+    fields.replaceChildren(strengthField, ...others);
     tinted(element, name);
   }
   showValues();
 };
-watch(["effectSettings", "place", "strength", "volume", "sound"], showValues);
+watch(null, (names) => String(names) !== "frame" && start());
+watchHeard(start);
+watchPlan(start);

@@ -1,10 +1,10 @@
 // The effects that the server can draw, as they are declared. Other packages may add some. And the ready materials,
 // and whether it has the paper's method.
 import { get, orElse } from "./api.js";
-import { language, text } from "./dom.js";
+import { language, text, textOr } from "./dom.js";
 
 export const [effects, materials, generates] = await Promise.all(
-  Object.entries({ effects: [], materials: [], generates: false }).map(([name, none]) =>
+  Object.entries({ effects: [], "materials?aliases=false": [], generates: false }).map(([name, none]) =>
     get(`/${name}`).catch(orElse(none)),
   ),
 );
@@ -16,6 +16,8 @@ export const soundName = (name) => {
   const labels = effectOf(name)?.labels;
   return labels?.[language] ?? labels?.en ?? (name === "none" ? text("heard.other") : name);
 };
+
+export const materialName = (name) => textOr(`material.${name}`, name);
 
 // Give an element the colour of an effect, and return it.
 export const tinted = (element, name) => {

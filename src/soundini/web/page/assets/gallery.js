@@ -3,7 +3,20 @@ import { get, url } from "./api.js";
 import { brief, ICONS, language, make, makeButton, makeTool, text } from "./dom.js";
 import { spansIn } from "./draft.js";
 import { soundName } from "./effects.js";
-import { BUSY, cancel, hide, jobs, rename, sheetKey, show, shown, stopping, titleOf, watchJobs } from "./jobs.js";
+import {
+  BUSY,
+  cancel,
+  hide,
+  jobs,
+  rename,
+  sheetKey,
+  show,
+  shown,
+  stopping,
+  takeNameOf,
+  titleOf,
+  watchJobs,
+} from "./jobs.js";
 import { openDraft } from "./media.js";
 import { discard, shelve, shelved, watchShelf } from "./shelf.js";
 import { offer } from "./toast.js";
@@ -163,9 +176,11 @@ const fill = async (shownCard, sheet) => {
   }
   const facts = await factsOf(job.form.video);
   const strengths = [job.form, ...(job.form.also ?? [])].map(({ strength }) => `× ${strength}`);
+  const isRepaired = [job.form, ...(job.form.also ?? [])].some(({ keep, add }) => keep?.length || add?.length);
+  const variant = takeNameOf(job) ? isRepaired && text("jobs.repaired") : text("jobs.seed", { seed: job.form.seed });
   const one =
     sheet.length === 1
-      ? [job.form.layer && text("result.layer"), strengths.join(", "), text("jobs.seed", { seed: job.form.seed })]
+      ? [job.form.layer && text("result.layer"), strengths.join(", "), variant]
       : [text("jobs.pictures", { count: sheet.length })];
   const details = [part(job, facts), ...one, clock.format(new Date(job.created))];
   shownCard.facts.textContent = details.filter(Boolean).join(" · ");

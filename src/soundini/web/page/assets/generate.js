@@ -4,31 +4,27 @@ import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { toGenerate } from "./corrections.js";
-import { barOf, change, changeRows, draft, facts, frameAt, isOwn, watch } from "./draft.js";
+import { change, changeRows, draft, facts, openRow, rows, watch } from "./draft.js";
 import { debounce, duration, make, makeButton, sentence, text } from "./dom.js";
-import { isRecording } from "./effects.js";
 import {
   asGenerated,
   fingerprints,
   generatedFilm,
   generatedJob,
   isPlanned,
-  mayGenerate,
   noteGenerated,
   outdatedFilm,
-  shownFilm,
-  triedJob,
+  sameTake,
 } from "./generated.js";
 import { answerFor, isSilent } from "./heard.js";
 import { BUSY, cancel, find, resume, submit, watchJobs } from "./jobs.js";
-import { seenFrame } from "./lane.js";
-import { isWanted, wholeForm } from "./layers.js";
+import { formOfRows, isWanted } from "./layers.js";
 import { arrived } from "./media.js";
 import * as picker from "./picker.js";
 import * as planning from "./planning.js";
 import { goTo, playBar } from "./playback.js";
 import { complain } from "./problems.js";
-import { takes } from "./takes.js";
+import { newTakeLabel, takes } from "./takes.js";
 
 const SETTLE = 200; // milliseconds after a change, in which another may follow
 const DOUBLE_CLICK = 500; // and in which a second click would queue another try unasked
@@ -44,36 +40,26 @@ export const watchStarting = (work) => listeners.push(work);
 
 const [action, time] = [make("span"), make("small")];
 export const button = makeButton(
-  { class: "generate", title: text("paper.key"), "aria-keyshortcuts": "G", onclick: () => press(generate) },
+  { class: "generate", title: text("paper.key"), "aria-keyshortcuts": "G", onclick: () => press() },
   action,
   time,
 );
-export const tryButton = makeButton(
-  { class: "trial", title: text("paper.try_info"), onclick: () => press(tryFrame) },
-  text("paper.try"),
-);
 const hint = make("p", { class: "hint" });
 export const warnings = make("ul", { class: "warnings", "aria-live": "polite", hidden: true });
-let wish = null; // what is done once the models are there
 const models = askingFor("recommended", () => {
   planning.start();
-  attempt(wish);
+  attempt(generate);
 });
-export const element = make(
-  "section",
-  { class: "describe is-paper", "aria-label": text("paper.title") },
-  hint,
-  models.element,
-  make(
-    "details",
-    { class: "hint" },
-    make("summary", {}, text("paper.more")),
-    make("p", {}, text("paper.differences")),
-    make("a", { href: text("paper.address"), target: "_blank", rel: "noreferrer" }, text("paper.name")),
-  ),
+export const element = make("section", { class: "is-paper", "aria-label": text("paper.title") }, hint, models.element);
+export const differences = make(
+  "details",
+  { class: "hint differences" },
+  make("summary", {}, text("paper.more")),
+  make("p", {}, text("paper.differences")),
+  make("a", { href: text("paper.address"), target: "_blank", rel: "noreferrer" }, text("paper.name")),
 );
 
-const formToGenerate = () => wholeForm("all", asGenerated(draft), isWanted);
+const formToGenerate = () => formOfRows("all", rows().filter(isWanted).map(asGenerated));
 const isTried = () => [...BUSY, "done"].includes(generatedJob()?.state);
 const nextSeed = () => 1 + Math.max(draft.seed, ...takes().map(({ form }) => form.seed));
 // While a take is being made, the next one waits behind it, and the picture goes on showing the first.
@@ -81,35 +67,23 @@ const generate = async () => {
   const job = generatedJob();
   if (job && !isTried() && job.state !== "failed") return resume((awaited = job.id));
   const seed = isTried() ? nextSeed() : draft.seed;
-  if (BUSY.includes(job?.state)) return submit([{ ...(await formToGenerate()), seed }]);
+  if (BUSY.includes(job?.state)) return submit([{ ...(await formToGenerate()), seed }], newTakeLabel());
   before = generatedFilm();
   prepareRows();
   change({ seed }, true);
-  const from = fingerprints();
-  [awaited] = await submit([await formToGenerate()]);
+  const [from, form] = [fingerprints(), await formToGenerate()];
+  [awaited] = await submit([form], sameTake()?.label ?? newTakeLabel());
   return noteGenerated(awaited, from);
 };
-// Other recordings join, unless an effect was chosen for them.
+// A bar for which an instant effect was chosen keeps that.
 const prepareRows = () => {
-  toGenerate();
-  const joins = (row) => row.description === null && isRecording(row.sound) && (!row.heardAs || isOwn(row));
-  changeRows((row) => (joins(row) ? asGenerated(row) : row));
+  if (isPlanned(draft)) toGenerate();
+  changeRows(asGenerated);
   choose(false);
   goTo(draft.frame);
   isChanged = false;
 };
-// Following the figures would take longer than sampling the frame, so that is left to the film.
-const tryFrame = async () => {
-  prepareRows();
-  const [first, stop] = barOf(draft).map((time) => frameAt(time));
-  if (draft.span && (draft.frame <= first || draft.frame >= stop)) goTo(seenFrame());
-  if (triedJob()) return undefined;
-  const from = fingerprints();
-  const form = await formToGenerate();
-  [awaited] = await submit([{ ...form, scope: "frame", settings: [...form.settings, "effect.figures=parsed"] }]);
-  return noteGenerated(awaited, from);
-};
-// The buttons are not disabled meanwhile, since they would lose the focus.
+// The button is not disabled meanwhile, since it would lose the focus.
 const attempt = async (work) => {
   const start = (on) => {
     isStarting = on;
@@ -121,29 +95,29 @@ const attempt = async (work) => {
   start(false);
   setTimeout(() => (isPressed = false), DOUBLE_CLICK);
 };
-const press = (work) =>
+const press = () =>
   isPressed ||
   attempt(async () => {
     allowSounds(); // within the click, so that Safari plays them afterwards
     complain("download", "");
     await arrived(); // a new sound may still be finding its bar
+    await planning.planned(); // the take is named after its pictures
+    if (!isPlanned(draft)) openRow(rows().findIndex(isPlanned));
     if (needsWords && !draft.description) return picker.open();
     if (!isWanted(draft)) return complain("download", text("need.bar"));
     const heard = answerFor(draft);
     if (heard?.envelope && isSilent(heard) && !draft.points.length)
       return complain("download", text("heard.silent", { moment: heard.loudest.toFixed(1) }));
-    wish = work;
     const isThere = (await get("/clip")).state === "ready" || (await models.need());
-    return isThere ? work() : models.element.scrollIntoView({ block: "center" });
+    return isThere ? generate() : models.element.scrollIntoView({ block: "center" });
   });
 
 const show = () => {
   const isBusy = BUSY.includes(generatedJob()?.state);
-  element.hidden = button.hidden = !facts() || !mayGenerate(draft);
-  tryButton.hidden = button.hidden || !isPlanned(draft) || isTried() || Boolean(shownFilm());
+  element.hidden = button.hidden = differences.hidden = !facts() || !rows().some(isPlanned);
   action.textContent = text(isTried() ? "paper.again" : outdatedFilm() ? "paper.update" : "paper.make");
   time.textContent = price.seconds && !isBusy ? duration(price.seconds) : "";
-  button.classList.toggle("strong", isPlanned(draft) && !isTried());
+  button.classList.toggle("strong", !isTried());
   hint.textContent = text(generatedFilm() ? "paper.made" : "paper.about");
   const warned = (generatedFilm()?.summary.warnings ?? []).map(sentence);
   warnings.hidden = !warned.length;
@@ -158,7 +132,8 @@ const repair = () => {
 let asking = null;
 const prepare = debounce(async () => {
   const mine = (asking = {});
-  const form = !element.hidden && isWanted(draft) && (await formToGenerate().catch(orElse(null)));
+  const form =
+    !element.hidden && rows().filter(isPlanned).some(isWanted) && (await formToGenerate().catch(orElse(null)));
   const seed = isTried() ? nextSeed() : draft.seed;
   const answer = form && (await post("/price", { ...form, seed }).catch(orElse(null)));
   if (asking !== mine) return;

@@ -1,7 +1,7 @@
 // Diffusion makes the whole film in one job. Remember which job was made from which draft, so that undoing finds it again.
 import { draft, madeFrom, partEnd, partOf, partStart, soundRows, timeOf } from "./draft.js";
 import { generates, isRecording, READY } from "./effects.js";
-import { BUSY, find, notify } from "./jobs.js";
+import { find, notify } from "./jobs.js";
 import { passageAt, planOf, timelineOf } from "./plan.js";
 
 const STORE = "soundini-generated";
@@ -40,12 +40,9 @@ export const generatedFilm = () => (generatedJob()?.state === "done" ? generated
 // Return the take that has been repaired or given another strength since. It plays until the new film is there.
 export const outdatedFilm = () =>
   generatedFilm() ? null : lastJob(({ scope, state }) => scope === "all" && state === "done", true);
+// Return the latest job of the take that the draft is, or is a repair of.
+export const sameTake = () => lastJob(({ scope }) => scope === "all", true);
 export const shownFilm = () => generatedFilm() ?? outdatedFilm();
-// Return the job that tries the frame at the playhead, unless it has stopped.
-export const triedJob = () =>
-  lastJob(
-    ({ scope, form, state }) => scope === "frame" && form.at === draft.frame && [...BUSY, "done"].includes(state),
-  );
 // Return the job that samples the description of a row, or null.
 export const jobOf = (row) => (row.generate ? generatedJob() : find(row.material));
 // Return whether a row can be played: its effect is drawn, or the picture of its description is made.
@@ -60,9 +57,8 @@ export const sketched = (row) => {
   const effects = passages.map(({ sketch }) => sketch || "none");
   return { ...row, description: null, generate: false, heardAs: timelineOf(row, passages, effects) };
 };
-export const asGenerated = (row) => ({ ...row, description: row.description ?? "", generate: true });
-// Return whether a row is one for the paper's method, and no material.
-export const mayGenerate = (row) => row.generate || (generates && row.description === null);
+export const asGenerated = (row) =>
+  isPlanned(row) ? { ...row, description: row.description ?? "", generate: true } : row;
 // Return whether a row has nothing to show in a frame until it is generated.
 export const lacksSketch = (row, frame = draft.frame) =>
   isPlanned(row) && !shownFilm() && Boolean(row.description || !passageAt(row, timeOf(frame + 0.5))?.sketch);

@@ -1,5 +1,6 @@
 // Say what the models hear in the open bar.
 import { get } from "./api.js";
+import { chooseEffect } from "./corrections.js";
 import {
   barOf,
   change,
@@ -14,15 +15,14 @@ import {
   watch,
 } from "./draft.js";
 import { debounce, make, makeButton, text } from "./dom.js";
-import * as describe from "./describe.js";
-import * as panel from "./effect-panel.js";
 import { effectOf, generates, isSynthetic, soundName } from "./effects.js";
 import * as generate from "./generate.js";
-import { isPlanned, mayGenerate } from "./generated.js";
+import { isPlanned } from "./generated.js";
 import { answerFor, heardOf, isSilent, likeliest, watchHeard } from "./heard.js";
 import { seenFrame, toLoudest } from "./lane.js";
 import * as marks from "./marks.js";
 import { noteLength } from "./photograph.js";
+import * as picker from "./picker.js";
 import { complain, problemOf } from "./problems.js";
 import { ask } from "./stage.js";
 import { lacking } from "./suits.js";
@@ -51,7 +51,7 @@ const words = make("input", { type: "text", maxlength: "500", placeholder: text(
 words.addEventListener("change", () => change({ words: words.value.trim() }));
 const inWords = make("label", { class: "in-words", hidden: true }, make("span", {}, text("heard.text")), words);
 // A button that takes one of the guesses. It stays the same element, so that it keeps the focus while the page changes.
-const guessButton = () => makeButton({ class: "small", onclick: ({ target }) => panel.chooseEffect(target.value) });
+const guessButton = () => makeButton({ class: "small", onclick: ({ target }) => chooseEffect(target.value) });
 const answers = [guessButton(), guessButton()];
 const instead = guessButton();
 const offer = (button, name, label) => Object.assign(button, { hidden: !name, value: name ?? "", textContent: label });
@@ -66,35 +66,26 @@ export const element = make(
   inWords,
   problem,
 );
-const toDescribe = makeButton({ class: "small strong", onclick: () => describe.choose() }, text("describe.title"));
+const toPicker = makeButton({ class: "small strong", onclick: () => picker.open() }, text("plan.open"));
 
 const say = (heard) => {
   const [name, share] = likeliest(heard);
-  const meant = draft.description || ((draft.generate || classes.includes(draft.heardAs)) && soundName(draft.heardAs));
+  const isOpen = !generates && draft.description === null; // otherwise the card says it
   const named = (key, words, share) => text(key, { name: words, share: Math.round(100 * share) });
   const others = Object.entries(heard?.mean ?? {}).filter(([one, share], i) => i && share >= NOTICED && effectOf(one));
   const more = others.map(([one, share]) => named("heard.also", soundName(one), share)).join("");
   const undrawn = heard?.undrawn && Object.entries(heard.guesses).find(([one]) => !effectOf(one));
   const is = name && named("heard.is", ...(undrawn || [soundName(name), share])) + more;
-  const line = mayGenerate(draft)
-    ? ""
-    : meant
-      ? text("heard.now", { name: meant })
-      : heard
-        ? is
-        : draft.sound?.id
-          ? text("heard.listening")
-          : "";
+  const line = !isOpen || draft.heardAs ? "" : heard ? is : draft.sound?.id ? text("heard.listening") : "";
   if (said.textContent !== line) said.textContent = line;
   const offered = Object.keys(heard?.mean ?? {}).filter((one) => effectOf(one) && heard.mean[one] >= LEAST);
-  const isOpen = draft.description === null && !mayGenerate(draft); // whose plan would say the same
   const next = isOpen ? offered.find((one) => one !== (draft.heardAs || name)) : undefined;
   offer(instead, next, next && text("heard.instead", { name: soundName(next) }));
   answers.forEach((button, i) => offer(button, offered[i], offered[i] && soundName(offered[i])));
   if (!heard || draft.heardAs || !isOpen) ask("");
-  else if (heard.undrawn) ask(text("heard.undrawn", { name: heard.undrawn }), toDescribe);
+  else if (heard.undrawn) ask(text("heard.undrawn", { name: heard.undrawn }), toPicker);
   else if (heard.sure) ask("");
-  else if (name === "none") ask(text("heard.unsure"));
+  else if (name === "none") ask(text("heard.unsure"), toPicker);
   else ask(text("guess.unsure"), make("span", { class: "answers" }, ...answers));
 };
 const warn = (heard) => {
@@ -135,11 +126,8 @@ const show = () => {
   const heard = heardOf(draft);
   element.hidden = !draft.video;
   element.ariaBusy = String(Boolean(draft.sound?.id) && !answer);
-  panel.markHeard(likeliest(heard)[0], mayGenerate(draft) || (heard?.sure ?? true), Boolean(heard?.undrawn));
   const isSpeech = likeliest(heard)[0] === "none" && !heard.undrawn;
-  const needsWords = (isSpeech && !draft.heardAs) || !draft.sound?.id;
-  describe.setNeedsWords(needsWords);
-  generate.setNeedsWords(needsWords);
+  generate.setNeedsWords((isSpeech && !draft.heardAs) || !draft.sound?.id);
   say(heard);
   warn(answer && heard);
   advise();
@@ -161,7 +149,7 @@ export const start = async () => {
   inWords.hidden = classes.length > 0;
   words.value = draft.words;
   isFresh = !draft.sound;
-  panel.start(classes);
+  picker.start(classes);
   marks.start();
   show();
 };

@@ -1,6 +1,8 @@
 // The settings of the whole film. The most important ones are always visible.
 import { change, draft, presetOf, rows, watch } from "./draft.js";
 import { make, text } from "./dom.js";
+import { volumeField } from "./effect-settings.js";
+import { asGenerated } from "./generated.js";
 import { videoPill } from "./media.js";
 import { problemOf } from "./problems.js";
 
@@ -86,6 +88,7 @@ const more = make(
       true,
     ),
     field("dilate", plain("dilate", { type: "number", min: "-512", max: "512", step: "1" }, number(0, -512, 512))),
+    volumeField,
     make("label", { class: "field check" }, loop, make("span", {}, text("look.loop"))),
   ),
   field(
@@ -109,7 +112,7 @@ export const element = make(
 for (const [name, show] of shows) watch([name], show);
 const appear = () => {
   element.hidden = !draft.video;
-  quality.hidden = presetOf(rows()) !== draft.preset; // the paper's method has only one
+  quality.hidden = presetOf(rows().map(asGenerated)) !== draft.preset; // the paper's method has only one
 };
 watch(null, appear);
 export const start = () => {

@@ -27,9 +27,12 @@ export const sheetKey = (job) => (job.scope === "frame" ? `${job.form.video} ${j
 export const sheetOf = (job) => jobs.filter((other) => sheetKey(other) === sheetKey(job));
 
 const stem = (name) => name.replace(/\.\w{2,5}$/, "");
-// Name a job by its sound, its form of diffusion and its video, unless the visitor renamed it.
+// The label of a take is that of its video, and then its name, such as "Take 2 · glowing lava".
+export const takeNameOf = ({ label }) => label.match(/ \+ ([^+]+ · [^+]+)$/)?.[1];
+// Name any other job by its sound, its form of diffusion and its video, unless the visitor renamed it.
 export const titleOf = ({ label, form }) => {
   const [video, ...sounds] = label.split(" + ");
+  if (takeNameOf({ label })) return `${takeNameOf({ label })} · ${stem(video)}`;
   if (!sounds.length) return label;
   const called = [form, ...(form.also ?? [])]
     .filter(({ sound, description }) => sound || description)
@@ -126,12 +129,15 @@ export const phase = (job) => {
   return [text(`phase.${name ?? "loading"}`), job.share && `${percentOf(job)} %`, left].filter(Boolean).join(" · ");
 };
 
-// Submit one edit, or several that are shown side by side, and return their ids.
-export const submit = async (forms) => {
+// Submit one edit, or several that are shown side by side, and return their ids. Without a label, the server names them.
+export const submit = async (forms, label = "") => {
   const asked = [];
-  for (const form of forms) asked.unshift(await post("/jobs", form));
+  for (const form of forms) {
+    const job = await post("/jobs", form);
+    asked.unshift(label ? await patch(`/jobs/${job.id}`, { label }) : job);
+  }
   const ids = asked.map(({ id }) => id); // an empty answer fails here, before it gets into the list
-  jobs = [...asked, ...jobs];
+  jobs = [...asked, ...jobs.filter(({ id }) => !ids.includes(id))];
   if (forms.length > 1 && asked.length) show(asked[0].id, true);
   others();
   await refresh();

@@ -213,9 +213,11 @@ export const isPlayed = (row) =>
   isReady(sketched(row)) && (isWanted(row) || Boolean(row.sound && isInPart(row) && generatedFilm()));
 const withoutSound = (row) => (isMute(row) ? { sound: "", effect: row.heardAs, heard_as: "" } : {});
 // Return the form of the edit as it is played, or of the rows that count. `changes` apply to the open row.
-export const wholeForm = async (scope, changes = {}, counts = null) => {
+export const wholeForm = (scope, changes = {}, counts = null) => {
   const all = rows().map((row, i) => (i === draft.row ? { ...row, ...changes } : row));
-  const [first = draft, ...others] = counts ? all.filter(counts) : all.filter(isPlayed).map(sketched);
+  return formOfRows(scope, counts ? all.filter(counts) : all.filter(isPlayed).map(sketched));
+};
+export const formOfRows = async (scope, [first = draft, ...others]) => {
   const preset = presetOf([first, ...others]);
   const form = { ...formOf(scope, {}, first), ...withoutSound(first), preset }; // the draft may be gone once its masks are uploaded
   const also = [];

@@ -2,7 +2,7 @@
 import { orElse, streamFrames, url } from "./api.js";
 import { draft, watch } from "./draft.js";
 import { make, text } from "./dom.js";
-import { generatedJob, jobOf, triedJob } from "./generated.js";
+import { generatedJob, jobOf } from "./generated.js";
 import { watchJobs } from "./jobs.js";
 import { narrowed } from "./stretch.js";
 
@@ -16,13 +16,10 @@ const load = (source) =>
     image.src = source;
   });
 
-// Draw a running job on a canvas: the source frame, and the edit over it. Of a finished one, draw the result.
+// Draw a running job on a canvas: the source frame, and the edit over it.
 export const drawLive = async (canvas, job) => {
   const source = url.frame(job.form.video, job.preview_frame ?? job.form.at, SIDE);
-  const [frame, preview] = await Promise.all([
-    load(job.state === "done" ? url.picture(job.id) : source),
-    job.preview_box ? load(url.preview(job)) : null,
-  ]);
+  const [frame, preview] = await Promise.all([load(source), job.preview_box ? load(url.preview(job)) : null]);
   if (!frame) return;
   const { width, height } = Object.assign(canvas, { width: frame.width, height: frame.height });
   const pen = canvas.getContext("2d");
@@ -36,7 +33,6 @@ export const drawLive = async (canvas, job) => {
 };
 
 // The job of the open row forms on the picture, unless the visitor has gone to a frame that it has finished.
-// A tried frame stays there until the film is asked for.
 export const forming = make("canvas", {
   class: "forming",
   role: "img",
@@ -53,9 +49,8 @@ const loadFinished = async (job, mine) => {
   mine.isLoading = false;
 };
 const follow = async () => {
-  const job =
-    [generatedJob(), jobOf(draft)].find((one) => one?.state === "running") ?? (generatedJob() ? null : triedJob());
-  const picture = job?.state === "done" ? url.picture(job.id) : job?.preview_box && url.preview(job);
+  const job = [generatedJob(), jobOf(draft)].find((one) => one?.state === "running");
+  const picture = job?.preview_box && url.preview(job);
   if (job?.id !== shown.id) {
     shown = { id: job?.id, frame: draft.frame };
     finished.clear();

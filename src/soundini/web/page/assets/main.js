@@ -1,20 +1,19 @@
 // Build the page.
 import * as audios from "./audios.js";
 import * as bars from "./bars.js";
+import * as card from "./card.js";
 import * as compare from "./compare.js";
 import { spoken } from "./done.js";
 import { make, makeButton, text } from "./dom.js";
 import * as download from "./download.js";
 import { draft } from "./draft.js";
 import * as edit from "./edit.js";
-import * as effectPanel from "./effect-panel.js";
 import * as effectSettings from "./effect-settings.js";
 import * as following from "./following.js";
 import { loadTimes } from "./frames.js";
 import * as heard from "./heard.js";
 import * as gallery from "./gallery.js";
 import * as generate from "./generate.js";
-import * as guesses from "./guesses.js";
 import * as hearing from "./hearing.js";
 import * as how from "./how.js";
 import { redoButton, undoButton } from "./history.js";
@@ -56,11 +55,11 @@ page.replaceChildren(
     download.element,
     generate.warnings,
     media.element,
-    effectPanel.element,
     effectSettings.styleTiles,
     effectSettings.element,
     generate.element,
     how.element,
+    generate.differences,
     compare.element,
     gallery.element,
   ),
@@ -82,7 +81,8 @@ for (const part of [
   tiles,
   how,
   download,
-  guesses,
+  card,
+  effectSettings,
   compare,
 ])
   part.start();

@@ -214,13 +214,13 @@ const setSound = ({ id, label }, joined) => {
 };
 const lacksSound = () => !draft.sound || (!draft.sound.id && (draft.generate || !draft.description));
 // Take a sound that the server synthesises for an effect.
-export const takeSynthetic = async (name, joined) => {
+export const takeSynthetic = async (name) => {
   const signal = claim("sound");
   const { row } = draft;
   try {
     const fields = await synthetic(name, { ...draft, times: null, span: spanFor(name, draft) }, signal);
     pills.sound.complain("");
-    if (draft.row === row) change({ ...NEW_SOUND, ...fields, heardAs: name }, joined);
+    if (draft.row === row) change({ ...NEW_SOUND, ...fields, heardAs: name });
   } catch (problem) {
     if (!signal.aborted) pills.sound.complain(problem.message);
   }
@@ -483,7 +483,7 @@ const dropHere = makeButton(
 );
 export const first = make("div", { class: "first" }, dropHere);
 export const recipeButton = makeButton(
-  { class: "link", title: text("recipe.hint"), onclick: () => choose("recipe") },
+  { class: "link opens-recipe", title: text("recipe.hint"), onclick: () => choose("recipe") },
   icon(ICONS.recipe),
   make("span", {}, text("recipe.title")),
 );

@@ -1,6 +1,7 @@
 // Click an object, and choose what happens to it. It becomes the region of its bar, joins that, or is kept from it.
 import { orElse, outline, post, roughOutline } from "./api.js";
 import { askingFor } from "./asking.js";
+import { chooseEffect } from "./corrections.js";
 import {
   change,
   draft,
@@ -15,14 +16,13 @@ import {
   watch,
 } from "./draft.js";
 import { debounce, make, makeButton, text } from "./dom.js";
-import * as describe from "./describe.js";
 import { isStarting, mattes, redraw as drawAgain, watchEdit } from "./edit.js";
-import { chooseEffect } from "./effect-panel.js";
 import * as following from "./following.js";
 import { isPlanned } from "./generated.js";
 import { addPart, dropPart, isPlayed, isWanted, namesIn, wholeForm } from "./layers.js";
 import { SURFACES, surfacesOf } from "./parts.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
+import * as picker from "./picker.js";
 import { passageAt } from "./plan.js";
 import { goTo } from "./playback.js";
 import { complain } from "./problems.js";
@@ -149,7 +149,7 @@ const group = (...buttons) =>
 export const fates = group(
   fate("burns", () => chooseEffect("fire")),
   fate("glows", () => chooseEffect("music")),
-  fate("turns", () => describe.choose()),
+  fate("turns", () => picker.open()),
 );
 const mend =
   (field) =>

@@ -1,23 +1,27 @@
-// Choose what a passage shows: any picture of the table, or one in the visitor's own words.
-import { atPlayhead, choosePicture, chooseWords } from "./corrections.js";
-import { draft } from "./draft.js";
+// Choose what a passage shows: a picture of the table, a drawn effect, a material, or something in the visitor's own words.
+import { atPlayhead, chooseEffect, chooseMaterial, choosePicture, chooseWords, instantOf } from "./corrections.js";
+import { change, draft, NO_EFFECT } from "./draft.js";
 import { brief, ICONS, make, makeButton, makeTool, text } from "./dom.js";
-import { isRecording } from "./effects.js";
+import { effectOf, effects, generates, isRecording, materialName, materials, soundName } from "./effects.js";
 import { pictureName, pictures, sampleOf } from "./pictures.js";
-import { markChosen, tile, tileGroup } from "./tiles.js";
+import { lookOf, markChosen, tile, tileGroup } from "./tiles.js";
 
-const NOTHING = { picture: "", word: "none", classes: [] };
+const NOTHING = { picture: "", word: "none", effect: "", classes: [] };
+const entries = []; // {button, value, kind, names, words}; the kind is "pictures", "effects" or "materials"
 const title = make("h2", { id: "picker-title" });
+const asks = text(generates ? "picker.search" : "picker.search_instant");
 const search = make("input", {
   type: "text",
   maxlength: "500",
   autofocus: true,
-  placeholder: text("picker.search"),
-  "aria-label": text("picker.search"),
-  oninput: () => list(),
+  placeholder: asks,
+  "aria-label": asks,
 });
+const onlyInstant = makeButton({ class: "chip", hidden: !generates }, text("picker.only_instant"));
+const asHeard = makeButton({ class: "chip", onclick: () => take(change, NO_EFFECT) }, text("heard.as_heard"));
 const own = makeButton({ class: "strong", onclick: () => take(chooseWords, search.value.trim()) });
 const grid = tileGroup(text("picker.pictures"));
+const about = make("p", { class: "hint", role: "status" });
 export const element = make(
   "dialog",
   { class: "picker", "aria-labelledby": title.id, onclick: ({ target }) => target === element && element.close() },
@@ -30,10 +34,10 @@ export const element = make(
       title,
       makeTool("action.close", ICONS.close, { onclick: () => element.close() }),
     ),
-    search,
+    make("div", { class: "row" }, search, onlyInstant, asHeard),
     own,
     grid,
-    make("p", { class: "hint" }, text("picker.about")),
+    about,
   ),
 );
 
@@ -41,39 +45,84 @@ const take = (choose, what) => {
   element.close();
   choose(what);
 };
-const tileOf = (one) => {
-  const button = tile(pictureName(one.picture), sampleOf(one.picture), () => take(choosePicture, one));
-  return Object.assign(button, { value: one.picture, title: one.classes.join("; ") });
+const wordsOf = (typed) => typed.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
+// The first of its names is shown. It is also found by the others, and by the classes of sound that bring it.
+const add = (kind, value, names, classes, choose) => {
+  const isInstant = kind !== "pictures";
+  const button = tile(names[0], isInstant ? lookOf(kind, value) : sampleOf(value), choose);
+  if (isInstant && generates) button.append(make("span", { class: "instant" }, text("picker.instant")));
+  Object.assign(button, { value, title: classes.join("; ") }).dataset.kind = kind;
+  entries.push({ button, value, kind, names, words: wordsOf([...names, ...classes].join()) });
 };
-// Each typed word has to begin a word of the picture, or of a sound that brings it. The likeliest guesses come first.
-const list = () => {
-  const wordsOf = (typed) => typed.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
-  const fits = ({ picture, classes }) => {
-    const known = wordsOf([picture, pictureName(picture), ...classes].join());
-    return wordsOf(search.value).every((word) => known.some((one) => one.startsWith(word.replace(/(?<=...)s$/, ""))));
-  };
+// Each typed word has to begin a word of an entry. Whole words count more, and a whole name most.
+const fitOf = ({ names, words }) => {
+  const typed = wordsOf(search.value);
+  const stems = typed.map((word) => word.replace(/(?<=...)s$/, ""));
+  if (!stems.every((stem) => words.some((word) => word.startsWith(stem)))) return 0;
+  const isWhole = typed.every((word, i) => words.includes(word) || words.includes(stems[i]));
+  return 1 + isWhole + names.includes(typed.join(" "));
+};
+const isChosen = ({ kind, value }) => {
   const [passages, place] = atPlayhead();
-  const shareOf = ({ picture }) => passages[place]?.guesses.find((guess) => guess.picture === picture)?.share ?? 0;
-  const found = [...pictures, ...(isRecording(draft.sound) ? [NOTHING] : [])].filter(fits);
-  grid.replaceChildren(...found.sort((a, b) => shareOf(b) - shareOf(a)).map(tileOf));
-  markChosen(grid, ({ value }) => value === passages[place]?.shown.picture);
-  own.hidden = !search.value.trim();
-  own.classList.toggle("strong", !grid.children.length);
-  own.textContent = text("picker.own", { words: search.value.trim() });
+  const instant = instantOf(draft);
+  if (instant) return kind === instant.kind && value === instant.name;
+  return kind !== "materials" && value === passages[place]?.shown.picture;
 };
+// The likeliest guesses come first. Without a recording the effects do, since they bring a sound.
+const list = () => {
+  const [passages, place] = atPlayhead();
+  const hasRecording = isRecording(draft.sound);
+  const isOffered = ({ kind, value }) =>
+    kind !== "pictures" || (onlyInstant.ariaPressed === "false" && Boolean(value || hasRecording));
+  const shareOf = ({ kind, value }) =>
+    hasRecording
+      ? (kind !== "materials" && passages[place]?.guesses.find(({ picture }) => picture === value)?.share) || 0
+      : Number(kind === "effects");
+  const found = entries.filter((one) => isOffered(one) && fitOf(one));
+  found.sort((a, b) => fitOf(b) - fitOf(a) || shareOf(b) - shareOf(a));
+  grid.replaceChildren(...found.map(({ button }) => button));
+  markChosen(grid, (button) => isChosen({ kind: button.dataset.kind, value: button.value }));
+  own.hidden = !generates || !search.value.trim();
+  own.classList.toggle("strong", !found.length);
+  own.textContent = text("picker.own", { words: search.value.trim() });
+  about.textContent = text(!found.length ? "picker.none" : generates ? "picker.about" : "picker.about_instant");
+};
+search.addEventListener("input", list);
 search.addEventListener("keydown", (event) => {
-  if (event.key !== "Enter" || own.hidden) return;
+  if (event.key !== "Enter" || !search.value.trim()) return;
   event.preventDefault(); // it would press the button that gets the focus
   if (grid.children.length) grid.firstChild.focus();
-  else own.click();
+  else if (generates) own.click();
+});
+onlyInstant.addEventListener("click", () => {
+  onlyInstant.ariaPressed = String(onlyInstant.ariaPressed === "false");
+  list();
 });
 export const open = () => {
   const [passages, place] = atPlayhead();
   const { begin, end } = passages[place] ?? {};
   title.textContent =
-    passages.length > 1 ? text("picker.passage", { from: brief(begin), to: brief(end) }) : text("describe.words");
-  search.value = draft.description ?? "";
+    passages.length > 1 ? text("picker.passage", { from: brief(begin), to: brief(end) }) : text("picker.title");
+  search.value = (!instantOf(draft) && !entries.some(isChosen) && draft.description) || "";
+  onlyInstant.ariaPressed = "false";
+  asHeard.hidden = !isRecording(draft.sound) || !(draft.heardAs || draft.description);
   list();
   element.showModal();
+  grid.scrollTop = 0;
   search.select();
+};
+// Offer the effects that these classes of sound name. A picture of the table that is drawn is offered once, as its effect.
+export const start = (classes) => {
+  const drawn = effects.map(({ name }) => name).filter((name) => classes.includes(name));
+  for (const one of generates ? [...pictures, NOTHING] : []) {
+    const names = [pictureName(one.picture), one.word, ...(effectOf(one.effect) ? [soundName(one.effect)] : [])];
+    if (!drawn.includes(one.picture)) add("pictures", one.picture, names, one.classes, () => take(choosePicture, one));
+  }
+  for (const name of drawn) {
+    const brought = pictures.find(({ picture }) => picture === name)?.classes ?? [];
+    add("effects", name, [soundName(name), name], brought, () => take(chooseEffect, name));
+  }
+  for (const name of materials)
+    add("materials", name, [materialName(name), name], [], () => take(chooseMaterial, name));
+  if (element.open) list();
 };

@@ -2,7 +2,7 @@
 import { orElse, post } from "./api.js";
 import { draft, formOf, isInPart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
-import { mayGenerate } from "./generated.js";
+import { isPlanned } from "./generated.js";
 import { place } from "./layers.js";
 import { keyOf, notePlan } from "./plan.js";
 import * as reading from "./reading.js";
@@ -27,9 +27,7 @@ const ask = (row, isDraft) => {
   return asked.get(name);
 };
 const wanted = () =>
-  draft.video
-    ? soundRows().filter((row) => mayGenerate(row) && isInPart(row) && (row.sound.id || row.description))
-    : [];
+  draft.video ? soundRows().filter((row) => isPlanned(row) && isInPart(row) && (row.sound.id || row.description)) : [];
 // Wait until the pictures of all rows are known.
 export const planned = () => Promise.all(wanted().map((row) => ask(row, true)));
 export const start = debounce(async () => {

@@ -12,11 +12,9 @@ import {
   isReady,
   jobOf,
   lacksSketch,
-  mayGenerate,
   outdatedFilm,
   shownFilm,
   sketched,
-  triedJob,
 } from "./generated.js";
 import { watchHeard } from "./heard.js";
 import { BUSY, phase, watchJobs } from "./jobs.js";
@@ -46,7 +44,6 @@ const difference = () => {
   if (!soundRows().length || generatedFilm()) return "";
   if (isSampled && soundRows().every((row) => sketched(row).description === null)) return text("time.sampled");
   if (isPlanned(draft)) return text(BUSY.includes(generatedJob()?.state) ? "time.meanwhile" : "time.sketch");
-  if (mayGenerate(draft)) return text("time.effect");
   if (takesFine && mattes !== "fine" && !choosing)
     return text(isRefined() && mattes === "quick" ? "mattes.coming" : "mattes.later");
   if (draft.preset === "quality") return text("time.finer");
@@ -54,8 +51,7 @@ const difference = () => {
 };
 const lacking = () => {
   const percent = (done) => ({ percent: Math.floor(100 * done) });
-  const job = draft.generate && !plays && !choosing && (generatedJob() ?? triedJob());
-  if (job?.scope === "frame" && job.state === "done") return text("time.tried");
+  const job = draft.generate && !plays && !choosing && generatedJob();
   if (job?.preview_box && !forming.hidden) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
   if (isConverting(source)) return text("time.converting");
   if (!isInStretch(frameNow())) return "";

@@ -1,12 +1,16 @@
 // The films that were generated from this video, under the player. A click brings one back with its settings.
 import { url } from "./api.js";
-import { diffusionOf, draft, watch } from "./draft.js";
+import { diffusionOf, draft, soundRows, watch } from "./draft.js";
 import { make, makeButton, text } from "./dom.js";
-import { generatedJob } from "./generated.js";
-import { jobs, percentOf, titleOf, watchJobs } from "./jobs.js";
+import { generatedJob, isPlanned } from "./generated.js";
+import { jobs, percentOf, takeNameOf, titleOf, watchJobs } from "./jobs.js";
 import { restoreForm } from "./media.js";
+import { pictureName } from "./pictures.js";
+import { planOf } from "./plan.js";
 import { playBar } from "./playback.js";
 import { complain } from "./problems.js";
+
+const LONGEST = 60; // characters of the pictures in a name
 
 export const element = make("div", { class: "takes", role: "group", "aria-label": text("take.title"), hidden: true });
 const isTake = ({ form }) =>
@@ -27,6 +31,24 @@ export const takes = () => {
   }
   return [...found.values()];
 };
+// Takes that were stored without a name are counted, unless the visitor has renamed them.
+const nameOf = (job, place) =>
+  takeNameOf(job) ?? (job.label.includes(" + ") ? text("take.one", { number: place + 1 }) : job.label);
+// Name the next take by its number and its pictures. Of "a meadow with daisies", the name has "meadow".
+export const newTakeLabel = () => {
+  const numbers = takes().map((job) => Number(takeNameOf(job)?.match(/\d+/) ?? 0));
+  const phrases = soundRows()
+    .filter(isPlanned)
+    .flatMap((row) => row.description || (planOf(row) ?? []).flatMap(({ shown }) => shown.picture || []));
+  const short = phrases.map((phrase) => pictureName(phrase).replace(/^(an?|the) |(,| with ).*/g, ""));
+  const shown = [...new Set(short)]
+    .join(", ")
+    .replace(/[+/\\]/g, " ")
+    .slice(0, LONGEST)
+    .trim();
+  const number = 1 + Math.max(numbers.length, ...numbers);
+  return `${draft.video.label} + ${text("take.one", { number })} · ${shown || text("diffusion.pipeline")}`;
+};
 
 const open = (job) => restoreForm(job.form).then(playBar, (error) => complain("download", error.message));
 const buttonOf = (job) =>
@@ -38,7 +60,7 @@ const show = () => {
     const picture = job.state === "done" ? url.thumbnail(job.id) : url.frame(job.form.video, job.form.at, 160);
     if (button.firstChild.getAttribute("src") !== picture) button.firstChild.src = picture;
     const state = job.state === "running" ? `${percentOf(job)} %` : job.state !== "done" && text(`state.${job.state}`);
-    button.lastChild.textContent = [text("take.one", { number: i + 1 }), state].filter(Boolean).join(" · ");
+    button.lastChild.textContent = [nameOf(job, i), state].filter(Boolean).join(" · ");
     return Object.assign(button, { title: titleOf(job), ariaPressed: String(job === generatedJob()) });
   });
   if (buttons.length !== element.children.length || buttons.some(({ isConnected }) => !isConnected))

@@ -1,4 +1,4 @@
-// Buttons that show a look on a frame of the visitor's video.
+// Buttons with a picture, and pictures that show a look on a frame of the visitor's video.
 import { url } from "./api.js";
 import { draft, facts, frameAt, partSeconds, partStart, watch } from "./draft.js";
 import { debounce, make, makeButton } from "./dom.js";
@@ -6,7 +6,7 @@ import { isBehind, watchEdit } from "./edit.js";
 
 const SIDE = 256; // pixels of the plain frame that a tile shows at first
 const IDLE = 200; // milliseconds after which pictures are asked for
-const tiles = new Map(); // {kind, name, setting, inSight, shows} by their buttons
+const tiles = new Map(); // {kind, name, setting, inSight, shows} by the elements that hold their pictures
 let frame = null; // that they show
 let loading = false;
 
@@ -15,15 +15,15 @@ const loadNext = () => {
   if (loading || frame === null) return undefined;
   const addressOf = ({ kind, name, setting }) => url.tilePicture(draft.video.id, frame, `${kind}/${name}`, setting);
   const wanted = [...tiles].filter(([, one]) => one.inSight && one.shows !== addressOf(one));
-  const [button, tile] = wanted.find(([, one]) => one.setting) ?? wanted[0] ?? [];
-  if (!button) return undefined;
+  const [holder, tile] = wanted.find(([, one]) => one.setting) ?? wanted[0] ?? [];
+  if (!holder) return undefined;
   if (isBehind()) return loadSoon();
   const address = (tile.shows = addressOf(tile));
   const picture = make("img", { alt: "", draggable: "false" });
   loading = true;
   picture.onload = picture.onerror = () => {
     loading = false;
-    if (picture.naturalWidth && tile.shows === address) button.querySelector("img").replaceWith(picture);
+    if (picture.naturalWidth && tile.shows === address) holder.firstChild.replaceWith(picture);
     loadNext();
   };
   picture.src = address;
@@ -34,21 +34,24 @@ const sight = new IntersectionObserver((entries) => {
   for (const { target, isIntersecting } of entries) tiles.get(target).inSight = isIntersecting;
   loadSoon();
 });
-const showPlain = (button) => {
-  tiles.get(button).shows = "";
+const showPlain = (holder) => {
+  tiles.get(holder).shows = "";
   if (frame === null) return;
-  Object.assign(button.querySelector("img"), { className: "is-plain", src: url.frame(draft.video.id, frame, SIDE) });
+  Object.assign(holder.firstChild, { className: "is-plain", src: url.frame(draft.video.id, frame, SIDE) });
 };
 
 export const tile = (name, picture, onclick) =>
   makeButton({ class: "tile", onclick }, picture, make("span", { class: "tile-name" }, name));
-// Return a tile that shows an effect, perhaps with one of its settings, such as `style=neon`, or a material.
-export const effectTile = (name, onclick, effect, setting = "", kind = "effects") => {
-  const button = tile(name, make("img", { alt: "", draggable: "false" }), onclick);
-  tiles.set(button, { kind, name: effect, setting, inSight: false, shows: "" });
-  showPlain(button);
-  sight.observe(button);
-  return button;
+export const newLook = () => make("span", { class: "look" }, make("img", { alt: "", draggable: "false" }));
+// Show one of the "effects", perhaps with a setting such as `style=neon`, or one of the "materials" in an element, and return that.
+export const lookOf = (kind, name, setting = "", holder = newLook()) => {
+  const before = tiles.get(holder);
+  if (before?.kind === kind && before.name === name) return holder;
+  tiles.set(holder, Object.assign(before ?? {}, { kind, name, setting }));
+  showPlain(holder);
+  sight.observe(holder);
+  loadSoon();
+  return holder;
 };
 // Return a place for tiles. It is one stop of the tab key, and arrows move within it.
 export const tileGroup = (label) => {
@@ -78,7 +81,7 @@ export const markChosen = (group, isChosen) => {
 export const start = () => {
   frame = facts() ? frameAt(partStart() + partSeconds() / 2) : null;
   document.body.classList.toggle("is-upright", facts()?.height > facts()?.width);
-  for (const button of tiles.keys()) showPlain(button);
+  for (const holder of tiles.keys()) showPlain(holder);
   loadSoon();
 };
 watch(["video"], start);

@@ -144,6 +144,19 @@ def test_an_instant_effect_is_the_same_in_the_card_the_sketch_and_the_take(visit
     assert job["label"] == "field.mp4 + Take 1 · blazing fire"
 
 
+def test_the_outline_of_a_background_leaves_out_animals_by_the_mattes_of_the_take(visitor):
+    def as_backdrop(route):
+        route.fulfill(json=[x | {"region": "background"} for x in route.fetch().json()])
+
+    page = visitor.page
+    page.route("**/api/v1/plan?*", as_backdrop)
+    page.route("**/mattes", lambda route: route.fulfill(json="fine"))
+    with page.expect_request("**/outlines?fine=true") as outline:
+        visitor.pick("white cumulus clouds in a blue sky", "pictures")
+    assert outline.value.post_data_json["keep"] == ["animal"]
+    page.unroute_all(behavior="ignoreErrors")
+
+
 def test_words_paint_one_passage(visitor):
     page = visitor.set(*TINY).page
     search(visitor, 6, "blue tulips")

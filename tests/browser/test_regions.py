@@ -7,12 +7,16 @@ import media_factory as make
 import paper_factory
 from soundini.media.video import Video
 from thinning import crossed
-from web_visitor import DRAFT, LONG, PLAYS
+from web_visitor import DRAFT, LONG, PLAYS, SCREENS
 
 TINY = ("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1")
 BALL, GROUND, NEAR, SKY = (0.3, 0.72), (0.75, 0.85), (0.52, 0.92), (0.75, 0.12)
 CHANGED = 12
 """Levels of 255. Encoding changes less."""
+SPARED = """([x, y]) => { const spared = document.querySelector(".stage .spared");
+    const pen = document.createElement("canvas").getContext("2d");
+    pen.drawImage(spared, -x * spared.width, -y * spared.height);
+    return [...pen.getImageData(0, 0, 1, 1).data]; }"""
 
 
 @pytest.fixture(scope="module")
@@ -132,8 +136,6 @@ def test_the_download_changes_the_region(visit, server, clip, way, region):
     if way == "paper":
         visitor.generate()
     visitor.drawn()
-    if way == "effect" and region is kept:
-        visitor.page.get_by_text("A kept figure wades").wait_for()
     frames = downloaded(visitor)
     assert len(frames) == 6
     changes = [change_at(point, frames[3], source) for point in (*changed, *unchanged)]
@@ -165,6 +167,41 @@ def test_a_generated_surface_is_repaired_and_then_shortened_without_sampling(vis
     visitor.until(f"!{DRAFT}.repairs.length")
     visitor.click("Undo", within=".top")
     visitor.until(f"{DRAFT}.repairs.length === 1")
+    assert visitor.trouble == []
+
+
+@pytest.mark.parametrize("screen", SCREENS)
+def test_a_repair_shows_at_once_and_changes_only_what_it_protects(visit, server, clip, screen):
+    path, source = clip
+    visitor, held, followed = visit(has_torch=True, **SCREENS[screen]), [], []
+    page = visitor.page
+    visitor.choose("video", path)
+    visitor.frame(0)
+    open_way(visitor, server, "paper")
+    part(visitor)
+    visitor.generate()
+    take = downloaded(visitor)[3]
+    visitor.go_to(3)
+    page.on("request", lambda one: "/followings" in one.url and followed.append(one))
+    page.route("**/api/v1/price", lambda route: held.append(route))  # the repair waits for it
+    click(visitor, BALL, "stays as it is")
+    page.locator(".stage .spared").wait_for()
+    red, green, _, alpha = page.evaluate(SPARED, BALL)
+    assert (red > 3 * green, alpha, page.evaluate(SPARED, GROUND)[3]) == (True, 255, 0)
+    page.wait_for_timeout(300)
+    assert followed == [], "the job follows it"
+    visitor.paint((0.7, GROUND[1]), (0.8, GROUND[1]), tool="Eraser").click("Done")
+    visitor.until(f"({SPARED})({list(GROUND)})[3] === 255")
+    while not held:
+        page.wait_for_timeout(50)
+    for route in held:
+        route.continue_()
+    page.unroute_all()
+    page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
+    assert not page.locator(".stage .spared").is_visible()
+    repaired = downloaded(visitor)[3]
+    assert change_at(GROUND, take, source) > CHANGED > change_at(GROUND, repaired, source)
+    assert max(change_at(point, repaired, take) for point in (BALL, NEAR, SKY)) < CHANGED / 2
     assert visitor.trouble == []
 
 

@@ -93,22 +93,31 @@ def test_a_protected_mask_is_only_composited_and_gives_the_frames_of_a_fresh_edi
     assert np.array_equal(repaired, fresh)
 
 
-def test_scenery_that_grows_up_to_a_protected_object_keeps_its_samples(edit, monkeypatch):
+@pytest.mark.parametrize("way", ["clicked", "painted"])
+def test_a_protected_thing_stays_whole_in_water_and_nothing_else_changes(
+    edit, monkeypatch, tmp_path, way
+):
+    body, lead, ball = np.s_[28:44, 26:38], np.s_[44:60, 30:34], np.s_[30:32, 24:26]
+    dog, ground = np.zeros((2, 64, 64), np.float32)
+    dog[body] = dog[lead] = ground[24:] = 1
+    ground[body] = ground[ball] = 0
+    dogs = [np.roll(dog, i, 1) for i in range(6)]
+
     def found(self, request, *_):
         yield from self.clip.reading()
-        mask = np.zeros((64, 64), np.float32)
-        if request.object:
-            mask[36:48, 26:38] = 1
-        else:
-            mask[24:], mask[35:49, 25:39] = 1, 0
-        return iter([mask] * 6)
+        return (np.roll(dog if request.object else ground, i, 1) for i in range(6))
 
     monkeypatch.setattr(requested.MaskMaker, "_found", found)
     monkeypatch.setattr(requested.MaskMaker, "sketches", lambda *_: False)
+    keep = "0.5,0.55" if way == "clicked" else f"0={make.write_image(tmp_path / 'dog.png', dog)}"
     first, _ = edit(mask={"region": "ground"})
-    repaired, steps = edit(mask={"region": "ground", "keep": ["0.5,0.65"]})
+    repaired, steps = edit(mask={"region": "ground", "keep": [keep]})
     assert steps == 0
-    assert not np.array_equal(repaired[:, 35, 28:36], first[:, 35, 28:36])
+    filmed = make.texture(64, 64, 0)[lead].astype(int)
+    assert np.abs(repaired[0][lead] - filmed).mean() < 12 < np.abs(first[0][lead] - filmed).mean()
+    rows = slice(None if way == "clicked" else 1)  # the flow gives a stroke a soft edge
+    beside = np.array(dogs)[rows] == 0
+    assert np.array_equal(repaired[rows][beside], first[rows][beside])
 
 
 @pytest.mark.parametrize("heard_as", ["sea", "birdsong"])

@@ -48,7 +48,6 @@ class Frame:
         waders: the alpha of each kept thing that stands in water, between the bars. ``front`` lacks their feet.
         overlay: what is kept and is no part of the scene, if anything is. ``front`` includes its solid part.
         added: the matte of what the user has added to the region, between the bars.
-        sampled_mask: ``mask`` as it is without what is kept, if that differs.
 
     Shape:
         ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``: ``float32 [H, W]`` in [0, 1].
@@ -62,7 +61,6 @@ class Frame:
     waders: Sequence[np.ndarray] = field(default=(), kw_only=True)
     overlay: Overlay | None = field(default=None, kw_only=True)
     added: np.ndarray | None = field(default=None, kw_only=True)
-    sampled_mask: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
 
     def passed_on(self, mask: np.ndarray) -> "Frame":

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
+from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
 from soundini.cues.hits import fades_along
@@ -254,7 +255,7 @@ class Pass:
             yield self._add_mattes(item, next(rows)) if isinstance(item, Frame) else item
 
     def _add_mattes(self, frame: Frame, row: int) -> Frame:
-        mask, own, kept = self.region.of_frame(row, frame.seen)
+        mask, _, kept = self.region.of_frame(row, frame.seen)
         stage, mattes = frame.seen.stage, frame.seen.mattes
         added = None if self.region.added is None else stage.inside(self.region.added[row])
         waders, overlay = [], None
@@ -263,12 +264,20 @@ class Pass:
             divided = self.placements.of_frame(number).kept.of_frame(number, self.region.frame_size)
             kept, overlay = divided.in_scene, divided.overlay
             if mattes is not None and self.shows_water:
-                waders = find_waders(stage.inside(divided.may_wade))
+                waders = find_waders(stage.inside(self._without_whole(divided.may_wade, number)))
                 kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
             kept = kept if overlay is None else np.maximum(kept, overlay.is_solid)
         added = added if added is not None and self.takes_added and added.any() else None
         frame = replace(frame.passed_on(mask), front=kept, waders=waders, overlay=overlay)
-        return replace(frame, added=added, sampled_mask=own if self.region.has_slivers else None)
+        return replace(frame, added=added)
+
+    def _without_whole(self, alpha: np.ndarray, number: int) -> np.ndarray:
+        """Take all that is kept whole in a frame of the video out of an alpha."""
+        row = number - self.footage.frames.start
+        for each in self.region.each_kept:
+            if each.is_whole:
+                alpha = alpha * (shrink(each.alpha[row], alpha.shape[::-1]) == 0)
+        return alpha
 
     def run(self, stream: Stream, progress: Progress, first_window: int) -> Stream:
         frames = self.frames(stream)

@@ -113,9 +113,8 @@ class RegionSource:
             made.kept,
             made.added,
             by_frame,
-            made.has_slivers,
-            made.each_kept,
-            is_sketch,
+            each_kept=made.each_kept,
+            is_sketch=is_sketch,
         )
 
 

@@ -27,6 +27,7 @@ from soundini.masks.parts import (
 from soundini.masks.shapes import dilate, feather, shape_mask
 from soundini.masks.spool import MaskSpool
 from soundini.request.edit import MaskRequest
+from soundini.request.paths import keyed_path
 from soundini.scene.footage import seen_along, seen_roughly
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.tracking import FLOW_SIDE
@@ -51,15 +52,22 @@ Spooling = Generator[MaskMade, None, MaskSpool]
 
 @dataclass(frozen=True, eq=False)
 class KeptMatte:
-    """The alpha of one thing that is kept, and the way in which it was named."""
+    """The alpha of one thing that is kept, and the way in which it was named.
+
+    Args:
+        is_whole: whether it was pointed at, or painted in one frame. Water then covers none of it, not even its feet.
+    """
 
     alpha: MaskSpool
     way: Literal["file", "object", "parts"]
+    is_whole: bool
 
     @classmethod
     def of(cls, text: str, alpha: MaskSpool) -> "KeptMatte":
         request = MaskRequest.of_correction(text)
-        return cls(alpha, "file" if request.paths else "object" if request.object else "parts")
+        if request.paths:
+            return cls(alpha, "file", keyed_path(text)[0] is not None)
+        return cls(alpha, "object", True) if request.object else cls(alpha, "parts", False)
 
 
 @dataclass(frozen=True, eq=False)
@@ -70,21 +78,19 @@ class ClipMasks:
         region: where the sound acts, with what is added. It may overlap what is kept.
         kept: alpha of what stays in front; None if nothing does.
         added: alpha of what was added; None if nothing was.
-        has_slivers: whether the region has yet to be extended by :func:`up_to_kept`. Its samples do not depend on that.
         each_kept: the mattes that ``kept`` unites.
     """
 
     region: Iterator[np.ndarray]
     kept: MaskSpool | None
     added: MaskSpool | None
-    has_slivers: bool = False
     each_kept: Sequence[KeptMatte] = ()
 
     def edited(self) -> Iterator[np.ndarray]:
         if self.kept is None:
             return self.region
         pairs = zip(self.region, self.kept, strict=True)
-        return ((up_to_kept(m, kept) if self.has_slivers else m) * (1 - kept) for m, kept in pairs)
+        return (mask * (1 - kept) for mask, kept in pairs)
 
 
 @dataclass(frozen=True)
@@ -154,11 +160,13 @@ class MaskMaker:
         each += [replace(matte, alpha=reduce(_release, own, matte.alpha)) for matte in shared]
         kept = _unite([matte.alpha for matte in each])
         keeps_object = any(MaskRequest.of_correction(text).object for text in request.keep)
-        if kept is None or not keeps_object or not (request.object or request.region):
-            return ClipMasks(masks, kept, added, each_kept=each)
-        if request.object or has_alpha(request.region or ""):
-            return ClipMasks(map(_without_kept, masks, kept), kept, added, each_kept=each)
-        return ClipMasks(masks, kept, added, has_slivers=True, each_kept=each)
+        if (
+            kept is not None
+            and keeps_object
+            and (request.object or has_alpha(request.region or ""))
+        ):
+            masks = map(_without_kept, masks, kept)
+        return ClipMasks(masks, kept, added, each_kept=each)
 
     def sketches(self, request: MaskRequest, by_frame: Sequence[str]) -> bool:
         """Return whether :meth:`making` gives rough masks."""

@@ -260,7 +260,7 @@ class FramePlayer:
             is_movable=is_movable,
             handle=handle and HandleView.model_validate(vars(handle)),
             is_hidden=is_hidden,
-            wades=one.shows_water and one.region.kept is not None,
+            wades=one.shows_water and any(not each.is_whole for each in one.region.each_kept),
         )
 
     def wants_fine_mattes(self, played: Played) -> bool:

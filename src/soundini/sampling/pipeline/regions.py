@@ -80,7 +80,7 @@ class RegionWindow(PipelineWindow):
         source = to_model(
             [*map(self.scene_of, frames)], self.box, self.batch.window.size, device=pack.device
         )
-        mask = self._cropped(x.mask if x.sampled_mask is None else x.sampled_mask for x in frames)
+        mask = self._cropped(frame.mask for frame in frames)
         motion = region_motion(estimate_pairs(source, pack.flow), source, binary(mask))
         return self.start_from(source, mask), motion
 

@@ -1,5 +1,6 @@
 // Let the server follow the objects of each bar, one after the other, while the visitor goes on working.
 import { Problem, streamLines } from "./api.js";
+import { choosing, watchChoosing } from "./choosing.js";
 import {
   draft,
   facts,
@@ -15,6 +16,7 @@ import {
   watch,
 } from "./draft.js";
 import { debounce } from "./dom.js";
+import { shownFilm } from "./generated.js";
 import { complain } from "./problems.js";
 import { narrowed } from "./stretch.js";
 
@@ -28,7 +30,10 @@ const requestOf = (object) => {
   const { video, start, end } = narrowed(formOf("all"));
   return JSON.stringify({ video, start, end, object });
 };
-const objectsOf = (row) => [objectOf(row), ...repairsOf(row).map(({ mark }) => isClick(mark) && mark)].filter(Boolean);
+// The repair of a take follows its objects itself. Doing so here as well would double that work.
+const repairsToShow = (row) => (row.repairs.length && (choosing || !shownFilm()) ? repairsOf(row) : []);
+const objectsOf = (row) =>
+  [objectOf(row), ...repairsToShow(row).map(({ mark }) => isClick(mark) && mark)].filter(Boolean);
 const unfinished = () =>
   [draft, ...draft.others].flatMap(objectsOf).filter((object) => known.get(requestOf(object))?.share !== 1);
 // Return the share of the following that is done, or null if there is nothing to do.
@@ -82,4 +87,5 @@ export const again = () => {
   known.clear();
   start();
 };
+watchChoosing(start);
 watch(null, (names) => String(names) !== "frame" && start());

@@ -88,7 +88,7 @@ element.addEventListener("keydown", (event) => {
 export const show = (marks) => {
   if (!held) shown = marks.handle;
   if (marks.is_movable) advice = marks.is_hidden ? "spot.hidden" : "spot.hint";
-  else advice = marks.wades ? "object.wades" : "object.tip";
+  else advice = "object.tip";
   draw();
 };
 watch(["frame"], draw);

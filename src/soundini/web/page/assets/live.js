@@ -8,7 +8,7 @@ import { narrowed } from "./stretch.js";
 
 const INSET = 0.45; // share of the frame
 const SIDE = 800; // pixels
-const load = (source) =>
+export const load = (source) =>
   new Promise((resolve) => {
     const image = new Image();
     image.onload = () => resolve(image);

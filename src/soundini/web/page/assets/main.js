@@ -28,6 +28,7 @@ import * as reading from "./reading.js";
 import * as result from "./result.js";
 import * as regions from "./regions.js";
 import * as tiles from "./tiles.js";
+import * as spared from "./spared.js";
 import * as stage from "./stage.js";
 import * as status from "./status.js";
 import * as timeline from "./timeline.js";
@@ -86,6 +87,6 @@ for (const part of [
   compare,
 ])
   part.start();
-for (const work of [live, hearing, heard, reading, planning, following, edit, status]) work.start();
+for (const work of [live, spared, hearing, heard, reading, planning, following, edit, status]) work.start();
 refresh();
 media.lookAfter();

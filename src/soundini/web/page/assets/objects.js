@@ -35,7 +35,7 @@ export let isRepaired = false; // whether the next click ends the choice
 export let picked = null; // {numbers, mark, frame, picture}: what was clicked, until its fate is chosen
 
 // Return the picture of an object in a frame, opaque inside. Null if it is not seen there.
-const outlineOf = (object, at) => {
+export const outlineOf = (object, at) => {
   const { video, start, end } = narrowed(formOf("all"));
   const request = JSON.stringify({ video, start, end, object, at });
   if (!outlines.has(request)) outlines.set(request, outline(JSON.parse(request)).then(read));
@@ -62,7 +62,9 @@ const read = (bitmap) => {
 export const pictureAt = async (frame) =>
   objectOf(draft) ? outlineOf(objectOf(draft), frame).catch(orElse(null)) : null;
 // Return the fields of a form by which a drawn effect has the region of a passage, or its site. That needs no models.
-const asDrawn = ({ region, place, sketch }, { settings }) => ({
+// The region "background" leaves out only people, while a take is painted behind animals too.
+const asDrawn = ({ region, place, sketch }, { settings, keep }) => ({
+  keep: region === "background" ? [...keep, "animal"] : keep,
   effect: sketch || "fire",
   settings: [...settings.filter((line) => sketch || !line.startsWith("effect.settings.")), "region.tight=true"],
   ...(region
@@ -75,10 +77,10 @@ export const regionAt = async (at) => {
   const passage = isPlanned(draft) && passageAt(draft, timeOf(at + 0.5));
   if ((isPlanned(draft) && !passage?.place) || !isInStretch(at)) return null;
   const form = await wholeForm("all", passage ? { description: null, generate: false, heardAs: "" } : {}, isOpen);
-  return outline({ ...narrowed(form), ...(passage && asDrawn(passage, form)), at }, mattes === "fine").then(
-    read,
-    orElse(null),
-  );
+  return outline(
+    { ...narrowed(form), ...(passage && asDrawn(passage, form)), at },
+    passage ? takesFine : mattes === "fine",
+  ).then(read, orElse(null));
 };
 // Guess the object at a point by its colours. The network takes a while, above all the first time.
 export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));
@@ -192,8 +194,9 @@ const askForMattes = async (isEarly = false) => {
   const asked = draft.video && soundRows().some(counts) && wholeForm("all", {}, counts);
   const taken = asked && (await asked.then((form) => post("/mattes", narrowed(form))).catch(orElse()));
   if (edit !== askedFor) return;
+  const before = takesFine;
   [finer.hidden, takesFine] = [taken !== "missing", taken === "fine"];
-  listeners.forEach((work) => work());
+  if (takesFine !== before) listeners.forEach((work) => work());
 };
 const askSoon = debounce(askForMattes, SETTLE);
 watchEdit((frame) => (frame === null ? askSoon() : askForMattes()));

@@ -356,6 +356,7 @@ watch(null, followEdit);
 watchJobs(followEdit);
 watchHeard(followEdit);
 watchPlan(look);
+objects.watchMattes(look);
 following.watchFollowing(
   () => isShaded() && (!isOutlined || draft.repairs.length) && following.knownNow()(draft.frame) && lookSoon(),
 );

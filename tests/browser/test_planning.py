@@ -70,6 +70,8 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     plan(visitor, "sea → deep blue ocean waves with white foam, on the ground")
     assert page.evaluate(CONTROLS) <= MOST_CONTROLS[screen]
     assert page.locator(".card").count() == 1
+    visitor.settled()
+    assert not page.locator(".spot").is_visible(), "the fire is over"
     assert not page.get_by_role("radiogroup", name="Quality").count(), "a take has only one"
     search(visitor, 6, "")
     first, second, *_ = page.locator(".picker .tile").all_inner_texts()
@@ -142,6 +144,13 @@ def test_an_instant_effect_is_the_same_in_the_card_the_sketch_and_the_take(visit
     assert (rain["heard_as"], rain["generate"]) == ("rain", False)
     assert job["form"]["heard_as"].endswith(":none")
     assert job["label"] == "field.mp4 + Take 1 · blazing fire"
+    visitor.go_to(1)
+    page.locator(".bar-body").first.focus()
+    plan(visitor, "fire →")
+    visitor.pick("smoke")
+    plan(visitor, "smoke, instant")
+    assert not page.locator(".generate").is_visible(), "nothing is left to generate"
+    visitor.drawn()
 
 
 def test_the_outline_of_a_background_leaves_out_animals_by_the_mattes_of_the_take(visitor):

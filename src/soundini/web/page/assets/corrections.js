@@ -28,7 +28,7 @@ const SHORTEST = 0.3; // seconds of a passage
 
 // Return the {kind, name} of the drawn effect or the ready material that a row shows without generating, or null.
 export const instantOf = (row) => {
-  if (!row.sound || isPlanned(row)) return null;
+  if (!row.sound || isPlanned(row) || row.heardAs === "none") return null;
   if (row.description !== null) return row.material === READY ? { kind: "materials", name: row.description } : null;
   const name = effectOf(row.heardAs) ? row.heardAs : likeliest(heardOf(row))[0];
   return effectOf(name) ? { kind: "effects", name } : null;
@@ -52,8 +52,10 @@ const splitOff = (fields) => {
   if (isFull()) return complain("download", text("bar.full", { most: MOST_ROWS }));
   const [passages, place] = atPlayhead();
   const bar = placed(draft, passages[place].begin, passages[place].end, originOf(draft));
-  toGenerate({ heardAs: withWord("none") });
-  return splitRow([{}, { ...bar, ...NO_EFFECT, ...fields, volume: 0 }], 1);
+  const heardAs = withWord("none");
+  toGenerate({ heardAs });
+  const rest = heardAs === "none" && !fields.generate ? { ...NO_EFFECT, heardAs } : {}; // nothing is left to generate
+  return splitRow([rest, { ...bar, ...NO_EFFECT, ...fields, volume: 0 }], 1);
 };
 export const chooseWords = (description) => {
   if (isOneOfSeveral()) return splitOff({ description, generate: true });

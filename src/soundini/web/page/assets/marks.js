@@ -1,15 +1,15 @@
 // Ask the server when the open row's effect hits and where it stands, for the markers on the timeline and the handle on the picture.
 import { orElse, post } from "./api.js";
-import { draft, facts, watch } from "./draft.js";
+import { draft, facts, timeOf, watch } from "./draft.js";
 import { debounce, make } from "./dom.js";
 import { isStarting } from "./edit.js";
 import * as following from "./following.js";
-import { sketched } from "./generated.js";
+import { isPlanned, sketched } from "./generated.js";
 import * as handle from "./handle.js";
 import * as hits from "./hits.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { finer } from "./objects.js";
-import { watchPlan } from "./plan.js";
+import { passageAt, planOf, watchPlan } from "./plan.js";
 import { watchReading } from "./reading.js";
 import { source } from "./stage.js";
 import { narrowed } from "./stretch.js";
@@ -22,7 +22,9 @@ let shownOf = ""; // the effect whose marks are shown
 
 const show = (marks) => {
   hits.show(marks);
-  handle.show(marks);
+  // A fire has no handle in a passage that shows something else.
+  const passage = isPlanned(draft) && planOf(draft)?.length > 1 && passageAt(draft, timeOf(draft.frame + 0.5));
+  handle.show(passage && passage.sketch !== marks.handle?.effect ? NONE : marks);
 };
 const ask = debounce(async (mine) => {
   if (asking !== mine) return;

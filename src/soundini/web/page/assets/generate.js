@@ -102,6 +102,7 @@ const press = () =>
     complain("download", "");
     await arrived(); // a new sound may still be finding its bar
     await planning.planned(); // the take is named after its pictures
+    if (button.hidden) return undefined; // something instant was chosen meanwhile
     if (!isPlanned(draft)) openRow(rows().findIndex(isPlanned));
     if (needsWords && !draft.description) return picker.open();
     if (!isWanted(draft)) return complain("download", text("need.bar"));

@@ -1,20 +1,19 @@
 // Build the page.
 import * as audios from "./audios.js";
 import * as bars from "./bars.js";
+import * as card from "./card.js";
 import * as compare from "./compare.js";
 import { spoken } from "./done.js";
 import { make, makeButton, text } from "./dom.js";
 import * as download from "./download.js";
 import { draft } from "./draft.js";
 import * as edit from "./edit.js";
-import * as effectPanel from "./effect-panel.js";
 import * as effectSettings from "./effect-settings.js";
 import * as following from "./following.js";
 import { loadTimes } from "./frames.js";
 import * as heard from "./heard.js";
 import * as gallery from "./gallery.js";
 import * as generate from "./generate.js";
-import * as guesses from "./guesses.js";
 import * as hearing from "./hearing.js";
 import * as how from "./how.js";
 import { redoButton, undoButton } from "./history.js";
@@ -29,6 +28,7 @@ import * as reading from "./reading.js";
 import * as result from "./result.js";
 import * as regions from "./regions.js";
 import * as tiles from "./tiles.js";
+import * as spared from "./spared.js";
 import * as stage from "./stage.js";
 import * as status from "./status.js";
 import * as timeline from "./timeline.js";
@@ -56,11 +56,11 @@ page.replaceChildren(
     download.element,
     generate.warnings,
     media.element,
-    effectPanel.element,
     effectSettings.styleTiles,
     effectSettings.element,
     generate.element,
     how.element,
+    generate.differences,
     compare.element,
     gallery.element,
   ),
@@ -82,10 +82,11 @@ for (const part of [
   tiles,
   how,
   download,
-  guesses,
+  card,
+  effectSettings,
   compare,
 ])
   part.start();
-for (const work of [live, hearing, heard, reading, planning, following, edit, status]) work.start();
+for (const work of [live, spared, hearing, heard, reading, planning, following, edit, status]) work.start();
 refresh();
 media.lookAfter();

@@ -255,7 +255,7 @@ class Pass:
             yield self._add_mattes(item, next(rows)) if isinstance(item, Frame) else item
 
     def _add_mattes(self, frame: Frame, row: int) -> Frame:
-        mask, _, kept = self.region.of_frame(row, frame.seen)
+        mask, kept = self.region.of_frame(row, frame.seen)
         stage, mattes = frame.seen.stage, frame.seen.mattes
         added = None if self.region.added is None else stage.inside(self.region.added[row])
         waders, overlay = [], None

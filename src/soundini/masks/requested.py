@@ -330,11 +330,6 @@ def _without_kept(matte: np.ndarray, kept: np.ndarray) -> np.ndarray:
     return matte * (1 - kept) * (1 - _slivers(matte, kept))
 
 
-def up_to_kept(mask: np.ndarray, kept: np.ndarray) -> np.ndarray:
-    """Let scenery meet a kept object at its own outline."""
-    return np.maximum(mask, _slivers(1 - mask, kept) - cv2.erode(kept, _sliver(kept)))
-
-
 def takes_outlines(recipe: Recipe) -> bool:
     """Return whether a mask from a file or an array is an object, provided that it :func:`is_thing`."""
     region = recipe.region

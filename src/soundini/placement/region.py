@@ -11,7 +11,7 @@ from soundini.base.boxes import Box
 from soundini.base.indexed import Indexed, Picked
 from soundini.base.resize import shrink
 from soundini.masks.parts import mask_of_parts
-from soundini.masks.requested import KeptMatte, up_to_kept
+from soundini.masks.requested import KeptMatte
 from soundini.masks.spool import MaskSpool
 from soundini.scene.footage import Seen
 
@@ -30,8 +30,7 @@ class Region:
         kept: the alpha of what stays in front in each frame, if anything does.
         added: the matte of what was added to the region, if anything was. The masks include it.
         suited: those of ``chosen`` that each frame has.
-        has_slivers: see :class:`~soundini.masks.requested.ClipMasks`.
-        each_kept: likewise. These always have all frames of the footage.
+        each_kept: see :class:`~soundini.masks.requested.ClipMasks`. These always have all frames of the footage.
         is_sketch: whether the masks are rough, and only serve to plan. A frame with mattes then gets its own.
     """
 
@@ -44,7 +43,6 @@ class Region:
     kept: Indexed[np.ndarray] | None = None
     added: Indexed[np.ndarray] | None = None
     suited: Sequence[str] = ()
-    has_slivers: bool = False
     each_kept: Sequence[KeptMatte] = ()
     is_sketch: bool = False
 
@@ -71,14 +69,12 @@ class Region:
             suited=suited,
         )
 
-    def of_frame(
-        self, row: int, seen: Seen | None = None
-    ) -> tuple[np.ndarray, np.ndarray, np.ndarray | None]:
-        """Return the mask of a frame, the same as it is without what is kept, and what is kept."""
+    def of_frame(self, row: int, seen: Seen | None = None) -> tuple[np.ndarray, np.ndarray | None]:
+        """Return the mask of a frame, and what is kept."""
         height, width = self.frame_size
         kept = None if self.kept is None else shrink(self.kept[row], (width, height))
         if self.is_sketch and seen and seen.mattes and self.bounds[row]:
             own = mask_of_parts(self.suited[row] if self.suited else self.named, seen)
         else:
             own = self.masks[row]
-        return up_to_kept(own, kept) if kept is not None and self.has_slivers else own, own, kept
+        return own, kept

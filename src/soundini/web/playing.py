@@ -280,7 +280,7 @@ class FramePlayer:
             handle = None if has_mask else handle_of(edit, shown.start)
             edit = edit.cut([shown.start - edit.frames[0]], neighbours=False)
             if has_mask or handle:
-                mask, _, kept = edit.passes[0].region.of_frame(0)
+                mask, kept = edit.passes[0].region.of_frame(0)
                 if handle:  # its glow and sparks would be specks all over the picture
                     mask = np.zeros_like(mask)
                     mask[within(np.clip(handle.box, 0, 1).tolist(), mask.shape)] = 1

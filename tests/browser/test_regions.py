@@ -36,7 +36,7 @@ def click(visitor, point, fate):
 
 def outlined(visitor):
     visitor.choose_where()
-    visitor.page.get_by_text("The outlined region changes").wait_for(timeout=LONG)
+    visitor.page.get_by_text("The dimmed part stays").wait_for(timeout=LONG)
 
 
 def automatic(visitor):
@@ -212,7 +212,7 @@ def test_the_paused_picture_says_what_to_do_and_a_click_always_asks(visit, clip)
     visitor.choose("video", clip[0])
     visitor.frame(0)
     visitor.take("sea")
-    page.locator(".stage-place").get_by_text("Click what is wrong").wait_for()
+    page.locator(".stage-place").get_by_text("Click a thing to keep or change it").wait_for()
     page.get_by_text("Rough preview").wait_for()
     outlined(visitor)
     assert not page.locator(".stage-tip").is_visible()

@@ -10,6 +10,7 @@ from PIL import ExifTags, Image
 import media_factory as make
 from soundini.cli import main
 from soundini.editing.plan import PlannedPassage
+from soundini.hearing.ear import Ear
 from soundini.hearing.pictures import table_pictures
 from soundini.hearing.table import read_table
 from soundini.media.synthetic.sounds import crackle, surf
@@ -102,6 +103,22 @@ def test_the_word_of_each_picture_asks_for_it():
     for picture in table_pictures():
         shares = said_shares(picture.word, [0.0], table, [], ())
         assert [*table][shares.argmax()] in picture.classes
+
+
+def test_a_longer_talk_hides_no_sound_that_has_to_be_sampled(files, tmp_path, monkeypatch):
+    def shares(ear, _, times, __):
+        return np.float32(np.where(times < 1.5, "Frog", "Speech")[:, None] == ear.classes)
+
+    monkeypatch.setattr(Ear, "__call__", shares)
+    with closing(EditService(tmp_path / "own", OWN_MACHINE)) as service:
+        ids = {n: service.uploads.keep(ME, n, x.read_bytes(), x.name) for n, x in files.items()}
+        assert service.hear(ME, EditForm(**ids)).undrawn == "Frog"
+
+
+def test_choosing_blossom_brings_no_birds():
+    (blossom,) = (each for each in table_pictures() if each.phrase == "pink cherry blossom")
+    shares = said_shares(blossom.word, [0.0], read_table(), [], ())
+    assert [*read_table().values()][shares.argmax()].effect == "sampled"
 
 
 def test_the_sheet_shows_the_pictures_of_todays_table():

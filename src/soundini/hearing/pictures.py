@@ -9,7 +9,7 @@ from soundini.hearing.table import SoundClass, read_table
 
 @dataclass(frozen=True)
 class Picture:
-    """A picture, the first row that shows it, and the names of all classes that do."""
+    """A picture, the first row that shows it, if possible without birds, and the names of all classes that do."""
 
     phrase: str
     row: SoundClass
@@ -33,7 +33,9 @@ def table_pictures() -> list[Picture]:
     for row in read_table().values():
         rows.setdefault(phrase_of(row), []).append(row)
     return [
-        Picture(phrase, own[0], tuple(row.name for row in own))
+        Picture(
+            phrase, min(own, key=lambda row: row.effect == "birds"), tuple(row.name for row in own)
+        )
         for phrase, own in rows.items()
         if phrase
     ]

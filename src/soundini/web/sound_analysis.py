@@ -96,7 +96,10 @@ def analyse_sound(
         mean = _drawable(track.mean_predicted)
         likely = [(short_name(n), share) for n, share in track.summary.items() if n != NO_EFFECT]
         guesses = dict(likely[:_GUESSES])
-        if (heard := track.main_class) is not None and heard.effect == SAMPLED:
+        heard = track.main_class
+        if heard and heard.effect == NO_EFFECT:  # talk hides no shorter sound
+            heard = next((x.track.main_class for x in passages(track) if x.is_sampled), None)
+        if heard and heard.effect == SAMPLED:
             undrawn = heard.name
         sure = next(iter(mean), None) != NO_EFFECT and not any(sound_doubts(track))
         clear = (each for each in passages(track) if each.weight >= NOTICED and each.is_clear)

@@ -114,6 +114,14 @@ def test_claps_make_a_storm_although_a_phone_turns_the_rain_down(effect):
     assert heard(narrowed(with_automatic_gain(waveform, rng), rng)) == ["thunderstorm"]
 
 
+@pytest.mark.long
+def test_a_river_is_a_storm_only_around_its_clap():
+    waveform, clap = steady("river", 30), thunder(2.0, hits=[0.0]).samples[0]
+    rolls_in = np.linspace(0, 6, len(clap)).clip(max=1)
+    waveform[3 * RATE :][: len(clap)] += 3 * rolls_in * clap / clap.std()
+    assert heard(waveform) == ["thunderstorm", "river"]
+
+
 @pytest.mark.parametrize("effect", ["sea", "river"])
 def test_wind_on_the_microphone_makes_no_storm_of_other_waters(effect):
     assert heard(with_wind(steady(effect, 9), np.random.default_rng(1))) == [effect]

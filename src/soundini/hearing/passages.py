@@ -171,8 +171,8 @@ def _claps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
 
 def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span]:
     """Count the rain around a clap of thunder as a thunderstorm. In a mean over time, a few claps would be lost."""
-    water, length = kinds.likeliest(passage.shares), passage.stop - passage.first
-    is_rain = np.isin(kinds.of_class, [*{STORM[0], water} - {STORM[1]}])
+    waters = [*{STORM[0], kinds.likeliest(passage.shares)} - {STORM[1]}]
+    is_rain, length = np.isin(kinds.of_class, waters), passage.stop - passage.first
     is_thunder, is_stormy = np.equal(kinds.of_class, STORM[1]), np.zeros(length, bool)
     for step in _claps(windows, kinds, passage):
         is_stormy[max(0, step - _STORM_STEPS) : step + _STORM_STEPS] = True
@@ -182,7 +182,7 @@ def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span
     for first, stop in runs(~is_stormy):
         lull = windows.span(passage.first + first, passage.first + stop)
         is_stormy[first:stop] = (
-            stop - first < _STORM_STEPS or kinds.likeliest(lull.shares) != STORM[0]
+            stop - first < _STORM_STEPS or kinds.likeliest(lull.shares) not in waters
         )
     for first, stop in pairwise([0, *(np.flatnonzero(np.diff(is_stormy)) + 1).tolist(), length]):
         part = named_by_course(windows, windows.span(passage.first + first, passage.first + stop))

@@ -74,8 +74,10 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     assert not page.locator(".spot").is_visible(), "the fire is over"
     assert not page.get_by_role("radiogroup", name="Quality").count(), "a take has only one"
     search(visitor, 6, "")
-    first, second, *_ = page.locator(".picker .tile").all_inner_texts()
-    assert ("ocean" in first, "waterfall" in second) == (True, True), "the guesses come first"
+    guesses = page.locator(".guess-chips .chip").evaluate_all("all => all.map(x => x.title)")
+    tiles = [each.strip() for each in page.locator(".picker .tile").all_inner_texts()]
+    assert len(guesses) > 1
+    assert tiles[: len(guesses)] == guesses, "the guesses come first"
     page.locator(".picker .tile").first.click()
     assert page.evaluate(DRAFT)["heardAs"] == "", "what is chosen already changes nothing"
     visitor.go_to(1)

@@ -36,7 +36,7 @@ def click(visitor, point, fate):
 
 def outlined(visitor):
     visitor.choose_where()
-    visitor.page.get_by_text("The edit goes where it is bright").wait_for(timeout=LONG)
+    visitor.page.get_by_text("What is bright changes").wait_for(timeout=LONG)
 
 
 def automatic(visitor):

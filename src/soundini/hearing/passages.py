@@ -31,6 +31,8 @@ _AROUND, _AUDIBLE = round(4 / HOP) + 1, 0.1
 """Windows among which the loudest is found, and the fraction of its amplitude below which a window counts less."""
 _CLAP, _FAINT_CLAP, _RUMBLE = 0.5, 0.02, 4.5
 """Shares of thunder from which a second of rain holds a clap: in any case, and if its bass rises by this factor."""
+_RISE = 1.5
+"""Factor by which the bass of a clap rises in spite of a gain control."""
 _GUSTY = 1.15
 """Factor by which the bass varies even in its calmest third if there is wind on the microphone."""
 _TREBLE, _DUCKED = slice(7, 13), 0.1
@@ -159,10 +161,11 @@ def _claps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
     spectra = np.array([windows.spectra[steps[n : n + second]].mean(0) for n in firsts]) + 1e-20
     treble = spectra[:, _TREBLE].sum(1)
     gains = (treble / np.median(treble)).clip(_DUCKED, 1 if is_rain else None)
-    bass = spectra[:, :3].sum(1) / gains
+    bass = spectra[:, :3].sum(1)
+    rises, bass = bass > _RISE * np.median(bass), bass / gains  # in an ebb, only the treble falls
     calm = bass + 0.1 * np.median(spectra.sum(1))
     is_gusty = np.quantile(calm, 0.35) > _GUSTY * np.quantile(calm, 0.05)
-    rumbles = (bass > _RUMBLE * np.median(calm)) & (is_rain or not is_gusty)
+    rumbles = rises & (bass > _RUMBLE * np.median(calm)) & (is_rain or not is_gusty)
     for first, is_deep in zip(steps[firsts].tolist(), rumbles, strict=True):
         thunder = windows.span(first, min(first + second, passage.stop)).shares @ is_thunder
         if thunder > (_FAINT_CLAP if is_deep else _CLAP if is_rain else 1):

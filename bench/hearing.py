@@ -1,4 +1,4 @@
-"""Measure the ear on held-out recordings, and if you like that of an earlier commit beside it.
+"""Measure the ear on held-out recordings. With --beside, also measure the ear of an earlier commit.
 
     python bench/hearing.py RUN DATA [--split test] [--beside COMMIT]
 

@@ -41,7 +41,7 @@ def describe_course(columns: np.ndarray) -> np.ndarray:
 
 
 def _moments(motion: np.ndarray) -> list[np.ndarray]:
-    """Describe what each group of bands does together, as under a drop, and each band on its own, as under a bubble."""
+    """Compute the moments of the motion that neighbouring bands share (a raindrop), and of each band's own (a bubble)."""
     common = cv2.resize(motion, None, fx=1 / _GROUP, fy=1, interpolation=cv2.INTER_AREA)
     own = motion - cv2.blur(motion, (_GROUP - 1, 1))
     overall = common[:, 1:-2].mean(1, keepdims=True)

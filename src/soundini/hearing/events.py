@@ -43,7 +43,7 @@ _ALIKE, _GAIN = 0.6, 0.1
 """An event whose features have a higher cosine, and whose kind gains a smaller share, is a part of its ambience."""
 _SURE = 0.4
 _BANG_ODDS, _SWELL_ODDS, _MASKED_ODDS = 25.0, 8.0, 400.0
-"""Factors by which a bang is likelier than among all sounds: among bursts, swells of surf or wind, and masked abrupt ones."""
+"""Factors on the share of bangs: in any burst, in a slow rise of surf or wind, and in an abrupt burst that is masked."""
 _OWN = 0.005
 """Share in the ambience from which a class counts less in the event, where the ambience is heard too."""
 _TAPS = ("Tick-tock", "Clicking", "Drip", "Walk, footsteps")

@@ -34,7 +34,7 @@ _CLAP, _FAINT_CLAP, _RUMBLE = 0.5, 0.02, 4.5
 _RISE = 1.5
 """Factor by which the bass of a clap rises in spite of a gain control."""
 _GUSTY = 1.15
-"""Factor by which the bass varies even in its calmest third if there is wind on the microphone."""
+"""Spread of the bass within its calmest third, as a ratio, above which there may be wind on the microphone."""
 _TREBLE, _DUCKED = slice(7, 13), 0.1
 """The pooled bands from about 1.4 to 4 kHz, which every phone keeps, and the least that its gain control leaves of them."""
 _SILENT, _PAUSE = 1e-7, round(1.5 / STEP)

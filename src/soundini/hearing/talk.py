@@ -28,7 +28,7 @@ _SURE, _POSSIBLE = 0.7, 0.2
 _AROUND, _BREATH = round(3 / HOP) + 1, round(1.5 / HOP) + 1
 """Windows over which a voice and the sound beneath it are compared, and those of the longest pause within a talk."""
 _BESIDE, _ALIKE = round(1.5 / STEP), 0.5
-"""Steps before or after a talk in which any other sound shows that it goes on, by a cosine of the features above this."""
+"""Steps beside a talk that are compared with the sound beneath it, and the cosine from which they are the same sound."""
 
 
 def without_words(columns: np.ndarray, is_spoken: np.ndarray) -> np.ndarray:

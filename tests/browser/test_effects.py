@@ -50,8 +50,7 @@ def test_a_draft_from_before_effects_had_settings_opens(visit, media):
     draft |= {"method": "soundini", "others": [{name: draft[name] for name in own}]}
     thing = {"tool": "thing", "name": None, "point": [0.5, 0.5], "frame": 0}
     draft["others"].append({"sound": None, "layers": [{"frame": 0, "items": [thing]}]})
-    visitor.page.evaluate("old => sessionStorage.setItem('soundini-draft', old)", json.dumps(draft))
-    visitor.page.reload()
+    visitor.leave(draft).open()
     visitor.drawn()
     assert visitor.more("textarea").input_value() == ""
     visitor.go_to(1)

@@ -1,6 +1,5 @@
 """With the complete installation, the page leads to the paper's method. Its CLIP is tiny and random here."""
 
-import json
 import re
 
 import numpy as np
@@ -356,9 +355,7 @@ def test_a_stored_project_of_keyframes_opens_and_runs(arrive, field, media):
     visitor = arrive().bring((field, media[1])).set(*TINY[:4], "window.stride=11")
     page = visitor.page
     stored = {"generate": True, "description": "", "diffusion": "keyframes"}
-    draft = json.dumps(page.evaluate(DRAFT) | stored)
-    page.evaluate("draft => sessionStorage.setItem('soundini-draft', draft)", draft)
-    page.reload()
+    visitor.leave(page.evaluate(DRAFT) | stored).open()
     page.locator(".bar-name").get_by_text("fire · Keyframes").wait_for()
     visitor.generate()
     assert downloaded(visitor)[0] == "field-Take-1-blazing-fire.mp4"
@@ -370,10 +367,9 @@ def test_an_object_is_followed_only_from_its_click_to_the_bar(arrive, long_clip)
     visitor = arrive().bring(long_clip)
     bar_is_placed(visitor)
     page = visitor.page
-    draft = json.dumps(page.evaluate(DRAFT) | {"object": "0.5000,0.7000@8"})
-    page.evaluate("draft => sessionStorage.setItem('soundini-draft', draft)", draft)
+    visitor.leave(page.evaluate(DRAFT) | {"object": "0.5000,0.7000@8"})
     with page.expect_response("**/followings") as following:
-        page.reload()
+        visitor.open()
     asked = following.value.request.post_data_json
     assert (following.value.ok, asked["start"]) == (True, "8")
     assert int(asked["end"]) <= 19

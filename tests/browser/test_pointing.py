@@ -1,6 +1,5 @@
 """A photograph gets a fire at the place, and lightning at the times, that one points at. Other sounds get a material."""
 
-import json
 
 import pytest
 from PIL import Image
@@ -107,10 +106,9 @@ def test_a_stored_project_plays_the_material_that_was_sampled_for_it(visit, serv
     form = {name: draft[name]["id"] for name in ("video", "sound")}
     form |= {"description": "a meadow", "scope": "eight", "settings": draft["settings"].split()}
     job = page.evaluate(SUBMIT, form)
-    draft |= {"description": "a meadow", "material": job["id"]}
-    page.evaluate("old => sessionStorage.setItem('soundini-draft', old)", json.dumps(draft))
+    visitor.leave(draft | {"description": "a meadow", "material": job["id"]})
     with page.expect_response("**/plays?*", timeout=LONG) as played:
-        page.reload()
+        visitor.open()
     assert (played.value.ok, played.value.request.post_data_json["material"]) == (True, job["id"])
     visitor.drawn()
     assert page.locator(".card b").inner_text() == "“a meadow”"

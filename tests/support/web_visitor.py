@@ -255,11 +255,16 @@ class Visitor:
         field.blur()
         return self
 
+    def leave(self, draft: dict) -> Visitor:
+        """Leave the page, and store a draft for the next visit. An open page could overwrite it, or still ask for its own."""
+        self.page.goto(f"{self.address.rstrip('/')}/favicon.ico")
+        store = "draft => sessionStorage.setItem('soundini-draft', draft)"
+        self.page.evaluate(store, json.dumps(draft))
+        return self
+
     def trim(self, **fields: object) -> None:
         """Open the project as an earlier release stored it: with a ``start`` or an ``end``, in seconds."""
-        draft = json.dumps(self.page.evaluate(DRAFT) | fields)
-        self.page.evaluate("draft => sessionStorage.setItem('soundini-draft', draft)", draft)
-        self.page.reload()
+        self.leave(self.page.evaluate(DRAFT) | fields).open()
         self.page.get_by_role("button", name="Use the whole clip").wait_for()
 
     def more(self, selector: str):

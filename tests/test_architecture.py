@@ -191,12 +191,10 @@ def reached_from(folder, ends=()):
 
 
 def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
-    """It hears a sound as files do, and ``heard_as`` takes the words that effects declare."""
     apart = {"effects", "kit", "drawing", "materials", "cues", "placement", "editing"}
     apart |= {"baselines", "legacy", "sampling", "jobs"}
-    chains = reached_from(
-        "paper", ends=("effects/registry.py", "kit/effect.py", "legacy/hearing/second_ear.py")
-    )
+    chains = reached_from("paper", ends=("legacy/hearing/second_ear.py",))
+    chains |= reached_from("soundtrack")
     assert [way for path, way in chains.items() if package_of(path) in apart] == []
 
 

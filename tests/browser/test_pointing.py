@@ -1,6 +1,5 @@
 """A photograph gets a fire at the place, and lightning at the times, that one points at. Other sounds get a material."""
 
-
 import pytest
 from PIL import Image
 

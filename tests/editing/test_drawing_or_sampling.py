@@ -23,6 +23,7 @@ from soundini.config.presets import override, recipe_from
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.effects import registry
 from soundini.events import EditDone, FrameDone, StepDone
+from soundini.hearing import triggers
 from soundini.kit import effect
 from soundini.media.sound import Sound
 from soundini.paper.packs.networks import load_encoders
@@ -210,8 +211,7 @@ def dusk():
         canvas.grade(gain=(0.5, 0.5, 0.5))
 
     yield registry.register(dusk)
-    registry._registered.clear()
-    registry.all_effects.cache_clear()
+    triggers._registered.clear()
 
 
 @pytest.mark.long
@@ -231,7 +231,6 @@ def test_a_recipe_names_its_plugins(video, dusk, capsys):
     assert main(["edit", "in.mp4", "--effect", "dusk", "-o", "out.mp4"]) == 0
     plugins = json.loads((video.parent / "out.recipe.json").read_text())["plugins"]
     assert plugins["dusk"]["package"] == dusk.package
-    registry._registered.clear()
-    registry.all_effects.cache_clear()
+    triggers._registered.clear()
     assert main(["edit", "--recipe", "out.recipe.json", "-o", "again.mp4"]) == 2
     assert f"dusk comes from the package {dusk.package}" in capsys.readouterr().err

@@ -10,6 +10,7 @@ import media_factory as make
 from soundini import MaskError, ModelError, SoundEditor, edit_file, load_preset
 from soundini.base.boxes import bounds
 from soundini.effects import registry
+from soundini.hearing import triggers
 from soundini.kit import effect
 from soundini.models.config import embedded_folder
 from soundini.scene.parser import WEIGHTS_FILE, SceneParser
@@ -41,8 +42,7 @@ def seen():
 
     registry.register(spy)
     yield found
-    registry._registered.clear()
-    registry.all_effects.cache_clear()
+    triggers._registered.clear()
 
 
 def test_a_second_effect_sees_the_scene_as_it_does_alone(video, seen, monkeypatch):

@@ -12,15 +12,14 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.effects import registry
 from soundini.effects.registry import (
     all_effects,
-    broken_effects,
     builtin_effects,
     find_effect,
     register,
 )
 from soundini.errors import ConfigError
+from soundini.hearing import triggers
 from soundini.kit import effect
 from soundini.kit.testing import check_effect, sample_scene
 
@@ -33,17 +32,13 @@ HEAD = "import numpy as np\nfrom soundini.kit import effect\n"
 def site(tmp_path, monkeypatch):
     """An empty folder of installed packages, and a registry that has not looked for any yet."""
 
-    def forget():
-        registry._plugins.cache_clear()
-        all_effects.cache_clear()
-
     folder = tmp_path / "site"
     folder.mkdir()
     monkeypatch.syspath_prepend(folder)
-    monkeypatch.setattr(registry, "_registered", {})
-    forget()
+    monkeypatch.setattr(triggers, "_registered", {})
+    triggers._plugins.cache_clear()
     yield folder
-    forget()
+    triggers._plugins.cache_clear()
     for module in folder.glob("*.py"):
         sys.modules.pop(module.stem, None)
 
@@ -137,7 +132,7 @@ def test_a_broken_plugin_is_one_line_and_breaks_nothing_else(site, source, why):
     install(site, "sandstorm", EXAMPLE["sandstorm.py"])
     assert list(all_effects()) == [*builtin_effects(), "sandstorm"]
     assert find_effect("fire").package == ""
-    assert list(broken_effects()) == ["fog"]
+    assert list(triggers.broken_effects()) == ["fog"]
     with pytest.raises(ConfigError, match=rf"\A.*soundini-fog.*{why}.*\Z"):
         find_effect("fog")
 
@@ -146,7 +141,7 @@ def test_damaged_entry_points_break_no_effect(site):
     install(site, "fog", "")
     next(site.glob("*/entry_points.txt")).write_text("[soundini.effects]\nnonsense\n")
     assert list(all_effects()) == list(builtin_effects())
-    assert broken_effects()
+    assert triggers.broken_effects()
 
 
 @pytest.mark.parametrize(

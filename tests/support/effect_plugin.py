@@ -5,7 +5,7 @@ from importlib.metadata import EntryPoint
 from types import SimpleNamespace
 from unittest.mock import patch
 
-from soundini.effects import registry
+from soundini.hearing import triggers
 from soundini.kit import effect
 
 MISSING = "the effect dusk comes from the package evening 1.2, which is not installed; install it"
@@ -19,16 +19,11 @@ def dusk(scene, canvas):
 
 @contextmanager
 def installed():
-    entry = EntryPoint("dusk", f"{__name__}:dusk", registry.ENTRY_POINTS)
+    entry = EntryPoint("dusk", f"{__name__}:dusk", triggers.ENTRY_POINTS)
     vars(entry)["dist"] = SimpleNamespace(name="evening", version="1.2")
     try:
-        with patch.object(registry, "entry_points", return_value=[entry]):
-            _forget_effects()
+        with patch.object(triggers, "entry_points", return_value=[entry]):
+            triggers._plugins.cache_clear()
             yield
     finally:
-        _forget_effects()
-
-
-def _forget_effects():
-    registry._plugins.cache_clear()
-    registry.all_effects.cache_clear()
+        triggers._plugins.cache_clear()

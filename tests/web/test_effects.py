@@ -10,6 +10,7 @@ from pydantic import Field
 
 from soundini.config.section import Section
 from soundini.effects import registry
+from soundini.hearing import triggers
 from soundini.kit.effect import effect
 from soundini.kit.settings import Color, Factor, rgb
 from soundini.web.service import EditService
@@ -73,13 +74,11 @@ def pollen(scene, canvas):
 @pytest.fixture
 def service(tmp_path, monkeypatch):
     """A service with the embedded models and a registered effect."""
-    monkeypatch.setattr(registry, "_registered", {})
+    monkeypatch.setattr(triggers, "_registered", {})
     registry.register(pollen)
     service = EditService(tmp_path / "web")
     yield service
     service.close()
-    monkeypatch.undo()
-    registry.all_effects.cache_clear()
 
 
 def test_a_registered_effect_is_listed_with_its_controls(service, visitor):

@@ -29,7 +29,7 @@ class Effects:
         if self.sounds is not None:
             return _write_sounds(self.sounds)
         from soundini.drawing.catalog import catalog
-        from soundini.effects.registry import broken_effects
+        from soundini.hearing.triggers import broken_effects
 
         for entry in catalog():
             if self.json:

@@ -9,7 +9,7 @@ from soundini.config.recipe import Recipe
 from soundini.cues.music import music_hits
 from soundini.kit.effect import Effect
 from soundini.soundtrack.align import UNSEEN, AlignedSound
-from soundini.soundtrack.strikes import FULL_AFTER, PAUSE, has_hits, strike_times, without_flicker
+from soundini.soundtrack.strikes import FULL_AFTER, PAUSE, strike_times, without_flicker
 from soundini.soundtrack.timeline import FADE
 
 
@@ -46,7 +46,7 @@ def fades_along(
     """
     if not driver.config.during:
         return np.ones(len(times))
-    pulses = any(map(has_hits, effects))
+    pulses = any(effect.has_hits for effect in effects)
     hits = hits_along(driver, times, effects, recipe) if pulses else None
     hits = np.zeros(0) if hits is None else hits - times[0]
     ends = np.append(times[1:] - times[0], driver.duration)

@@ -55,7 +55,6 @@ from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, lis
 from soundini.soundtrack.names import described_kind
 from soundini.soundtrack.passages import times_of
 from soundini.soundtrack.showing import beside_speech, without_lingering
-from soundini.soundtrack.strikes import has_hits
 from soundini.soundtrack.timeline import presence
 
 if TYPE_CHECKING:
@@ -213,7 +212,7 @@ class Pass:
     @property
     def follows_times(self) -> bool:
         """Whether it follows hits or beats, which ``sound.times`` replaces."""
-        return self.driver.follows_beat or any(map(has_hits, self.effects))
+        return self.driver.follows_beat or any(each.has_hits for each in self.effects)
 
     @property
     def shows_hits(self) -> bool:
@@ -464,7 +463,7 @@ def track_of(
     """
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
-        track = listen(replace(sound, shows_hits=has_hits(find_effect(name))), None)
+        track = listen(replace(sound, shows_hits=find_effect(name).has_hits), None)
         meant = Classes((name,), np.ones((len(sound.times), 1), np.float32))
         return replace(track, chosen_effects=meant, is_labelled=True)
     if sound.sound is None:

@@ -39,7 +39,6 @@ class GustSettings(Settings):
 
 @effect(
     "gust",
-    words=("wind", "breeze", "gale", "gusts", "windy", "squall"),
     labels={"ko": "돌풍"},
     color="#bef264",
     velocity=(SPEED, 0.0),

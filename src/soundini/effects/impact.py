@@ -59,11 +59,8 @@ def _spot(scene: Scene[ImpactSettings]) -> Spot:
 
 @effect(
     "impact",
-    words=("impacts", "punch", "knock", "knocking", "slam", "thud", "gunshot", "shockwave"),
     labels={"ko": "충격"},
     color="#fda4af",
-    strikes=True,
-    strike_gap=0.9,  # a wave follows the flash
     spreads=True,
     takes_things=True,
     moves_picture=True,

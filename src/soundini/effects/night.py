@@ -49,7 +49,6 @@ class NightSettings(Settings):
 
 @effect(
     "night",
-    words=("cricket", "crickets", "owl", "owls", "fireflies", "moonlight"),
     labels={"ko": "밤"},
     color="#6366f1",
     lingers=4.0,

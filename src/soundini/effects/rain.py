@@ -27,7 +27,6 @@ class RainSettings(Settings):
 
 @effect(
     "rain",
-    words=("raining", "drizzle", "shower", "downpour", "rainfall"),
     labels={"ko": "비"},
     color="#60a5fa",
     velocity=DriftConfig().rain,

@@ -111,7 +111,6 @@ class Course:
 
 @effect(
     "river",
-    words=("stream", "brook", "creek", "waterfall", "rapids"),
     labels={"ko": "강"},
     color="#34d399",
     velocity=DriftConfig().river,

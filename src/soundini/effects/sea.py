@@ -87,7 +87,6 @@ class SeaSettings(Settings):
 
 @effect(
     "sea",
-    words=("ocean", "wave", "waves", "surf", "beach", "seaside"),
     labels={"ko": "바다"},
     color="#22d3ee",
     velocity=DriftConfig().sea,

@@ -38,7 +38,6 @@ class SirenSettings(Settings):
 
 @effect(
     "siren",
-    words=("sirens", "fire alarm", "car alarm", "police", "ambulance", "emergency"),
     labels={"ko": "사이렌"},
     color="#ef4444",
     needs={"layout"},

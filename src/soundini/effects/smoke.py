@@ -63,7 +63,6 @@ def _spot(scene: Scene[SmokeSettings]) -> Spot:
 
 @effect(
     "smoke",
-    words=("fog", "mist", "steam", "hiss", "foghorn", "kettle"),
     labels={"ko": "연기"},
     color="#9ca3af",
     spreads=True,

@@ -43,12 +43,10 @@ class SnowSettings(Settings):
 
 @effect(
     "snow_wind",
-    words=("snow", "blizzard", "snowstorm", "wind and snow"),
     labels={"en": "snow and wind", "ko": "눈과 바람"},
     color="#a5b4fc",
     velocity=DriftConfig().snow_wind,
     sway=(0.05, 1.9),
-    snowy_form_of="gust",
     place=portrait_sites,
     layer="cover",
     settings=SnowSettings,

@@ -60,7 +60,6 @@ class UnderwaterSettings(Settings):
 
 @effect(
     "underwater",
-    words=("bubble", "bubbles", "diving", "deep sea", "aquarium"),
     labels={"ko": "물속"},
     color="#2dd4bf",
     velocity=DriftConfig().underwater,

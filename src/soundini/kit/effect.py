@@ -12,6 +12,7 @@ import numpy as np
 
 from soundini.config.section import Section, settings_from
 from soundini.errors import ConfigError, SoundiniError
+from soundini.hearing.triggers import Trigger, builtin_triggers
 from soundini.kit.canvas import Canvas
 from soundini.kit.layout import Shot, Spot
 from soundini.kit.order import HIGHEST, LAYERS, Layer
@@ -28,24 +29,15 @@ class NoSettings(Section):
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
-class Effect:
-    """An effect, as :func:`effect` declares it.
+class Effect(Trigger):
+    """An effect, as :func:`effect` declares it."""
 
-    Args:
-        package: the distribution that brings it, or "" if it is built in.
-        version: of that distribution.
-    """
-
-    name: str
     draw: Draw
     description: str
-    words: tuple[str, ...]
     labels: Mapping[str, str]
     color: str
     velocity: tuple[float, float]
     sway: tuple[float, float] | None
-    strikes: bool
-    strike_gap: float = 0.0
     spreads: bool
     takes_things: bool = False
     flows_along: bool
@@ -54,12 +46,14 @@ class Effect:
     layer: Layer = "grade"
     needs: frozenset[str]
     lingers: float = 0.0
-    snowy_form_of: str = ""
     settings: type[Section]
     place: Place | None
     spot: Locate | None = None
-    package: str
-    version: str = ""
+
+    @property
+    def has_hits(self) -> bool:
+        """Whether it strikes, or flashes with music."""
+        return self.strikes or "music" in self.needs
 
     def __call__(self, scene: Scene) -> np.ndarray:
         """Return the scene's picture with the effect. Values can be slightly outside [0, 1]."""
@@ -225,7 +219,7 @@ def effect(
 
     def declare(draw: Draw) -> Effect:
         module = draw.__module__ or "__main__"
-        return Effect(
+        declared = Effect(
             name=name,
             draw=draw,
             description=(inspect.getdoc(draw) or "").partition("\n")[0],
@@ -248,7 +242,12 @@ def effect(
             settings=settings,
             place=place,
             spot=spot,
-            package="" if module.startswith("soundini.effects.") else module.partition(".")[0],
+            package=module.partition(".")[0],
         )
+        if module.startswith(
+            "soundini.effects."
+        ):  # its words and strikes stand in hearing/triggers.csv
+            return replace(declared, **vars(builtin_triggers()[name]))
+        return declared
 
     return declare

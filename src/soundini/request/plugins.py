@@ -3,17 +3,16 @@
 from collections.abc import Mapping
 
 from soundini.errors import ConfigError
+from soundini.hearing.triggers import all_triggers, broken_effects, find_trigger
 from soundini.request.record import Plugin
 
 
 def require_plugins(plugins: Mapping[str, Plugin]) -> None:
     """Raise a :class:`ConfigError` that names the package of the first effect that is missing or broken."""
     for name, plugin in plugins.items():
-        from soundini.effects.registry import all_effects, broken_effects, find_effect
-
         if name in broken_effects():
-            find_effect(name)  # raises an error that says why
-        if name not in all_effects():
+            find_trigger(name)  # raises an error that says why
+        if name not in all_triggers():
             raise ConfigError(
                 "the effect {name} comes from the package {package} {version}, which is not installed; install it",
                 name=name,

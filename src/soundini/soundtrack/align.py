@@ -13,12 +13,12 @@ import numpy as np
 from soundini.config.pointing import parse_during, parse_times
 from soundini.config.sound import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_points
-from soundini.effects.registry import all_effects
 from soundini.errors import UnheardError
 from soundini.hearing.bands import apply_gains
 from soundini.hearing.ear import embedded_ear
 from soundini.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
 from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger
+from soundini.hearing.triggers import all_triggers
 from soundini.media.decoding import AUDIBLE_PEAK
 from soundini.media.loudness import (
     ONSET_LEAD,
@@ -228,7 +228,7 @@ class AlignedSound:
         of_speech, said = speech_gains(tagger, waveform, self.config), self.config.heard_as
         if self.shows_hits:
             return of_speech, MicrophoneNoise()
-        named = named_classes(said or self.called, all_effects())
+        named = named_classes(said or self.called, all_triggers())
         noise = find_microphone_noise(
             tagger, waveform, named, is_said=bool(said), of_speech=of_speech
         )

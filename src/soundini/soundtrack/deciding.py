@@ -9,11 +9,11 @@ from itertools import groupby
 import numpy as np
 
 from soundini.config.written import parse_heard_as
-from soundini.effects.registry import all_effects, broken_effects
 from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.said import faded_shares, tag_of
 from soundini.hearing.table import MOTIONS, SAMPLED, SoundClass
+from soundini.hearing.triggers import all_triggers, broken_effects
 from soundini.soundtrack.names import class_of, sayable, snowy_forms, synonyms
 
 CLOSE = 0.25
@@ -39,7 +39,7 @@ def with_effects(table: Table, effects: Iterable[str]) -> dict[str, SoundClass]:
     rows = dict(table)
     known = {row.effect for row in table.values()}
     for name in effects:
-        if name not in known and (name == NO_EFFECT or name in all_effects()):
+        if name not in known and (name == NO_EFFECT or name in all_triggers()):
             words = synonyms(name) or (name.replace("_", " "),)
             motion = MOTIONS["gale" if name in snowy_forms().values() else "still"]
             rows[name] = SoundClass(words, ("ground",), motion, name, name, treatment="drawn")
@@ -83,7 +83,7 @@ def _choose(
     suits = np.array([_suits(row, parts) for row in rows])
     if kind != NO_EFFECT and not suits[kinds == kind].any():
         # An edit that only draws has no models for the others.
-        barred = {NO_EFFECT, SAMPLED} if kind in all_effects() else {NO_EFFECT}
+        barred = {NO_EFFECT, SAMPLED} if kind in all_triggers() else {NO_EFFECT}
         rivals = [row.kind for row in rows if _suits(row, parts) and row.effect not in barred]
         share = shares[kinds == kind].sum()
         totals = {kind: CLOSE * share if share >= UNSURE else min(CLOSE * share, CONCEIVABLE)}

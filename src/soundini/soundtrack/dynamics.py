@@ -10,9 +10,8 @@ import numpy as np
 from soundini.base.pixels import smoothstep
 from soundini.base.runs import runs
 from soundini.config.written import parse_envelope
-from soundini.effects.registry import builtin_effects
 from soundini.hearing.looks import ShownLooks, normalised, treatments_of
-from soundini.kit.effect import Effect
+from soundini.hearing.triggers import Trigger, builtin_triggers
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.push import Push
@@ -168,8 +167,8 @@ class Dynamics:
         return self.level * (1 + self.is_hit) - 1
 
 
-def striking_effects(shown: ShownLooks) -> list[Effect]:
-    return [builtin_effects()[name] for name in STRIKING if name in treatments_of(shown.by_frame)]
+def striking_effects(shown: ShownLooks) -> list[Trigger]:
+    return [builtin_triggers()[name] for name in STRIKING if name in treatments_of(shown.by_frame)]
 
 
 def wait_for_bangs(shown: ShownLooks, heard: np.ndarray, ages: np.ndarray) -> np.ndarray:

@@ -9,13 +9,13 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from soundini.config.sound import SoundConfig
-from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError
 from soundini.hearing.ear import Ear
 from soundini.hearing.events import BANGS
 from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.table import SAMPLED, SoundClass, check_typing, read_table
 from soundini.hearing.tagger import Tagger
+from soundini.hearing.triggers import all_triggers, find_trigger
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.deciding import Table, decided, meanings, said_shares, with_effects
@@ -263,7 +263,7 @@ def _with_ambience(effects: Classes, track: SoundTrack) -> Classes:
     beneath = _by_effect(track.also_heard, track.table, effects.names).shares
     main, second = effects.shares.argmax(1), beneath.argmax(1)
     are_both = (
-        beneath.any(1) & np.isin(names[main], BANGS) & np.isin(names[second], [*all_effects()])
+        beneath.any(1) & np.isin(names[main], BANGS) & np.isin(names[second], [*all_triggers()])
     )
     mixed = (1 - AMBIENCE_SHARE) * each[main] + AMBIENCE_SHARE * each[second]
     return Classes(effects.names, np.where(are_both[:, None], mixed, effects.shares))
@@ -304,13 +304,13 @@ def _without_guesses(
 def _effect_named(word: str) -> str:
     """Return the name of an effect. An unknown one stays, so that a stored recipe with it still runs."""
     with suppress(ConfigError):
-        return find_effect(word).name
+        return find_trigger(word).name
     return word
 
 
 def check_table(text: str) -> None:
     """Refuse a user's table that has a misspelt column, class or effect, or a class twice."""
-    read_table(text, lambda word: find_effect(word).name)
+    read_table(text, lambda word: find_trigger(word).name)
     check_typing(text)
 
 
@@ -338,4 +338,4 @@ def hear(sound: Sound, listener: Listener | None, config: SoundConfig) -> SoundT
 
 
 def is_drawn(effect: str) -> bool:
-    return effect in all_effects()
+    return effect in all_triggers()

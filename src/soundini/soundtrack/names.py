@@ -10,10 +10,10 @@ from typing import Any
 import numpy as np
 
 from soundini.config.written import parse_heard_as
-from soundini.effects.registry import all_effects, broken_effects, find_effect
 from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.said import faded_shares, plain_word, short_name
+from soundini.hearing.triggers import all_triggers, broken_effects, find_trigger
 
 NEUTRAL_WORDS = """
 a an and as at before behind below between by during from in inside into near of off on onto or outside over
@@ -64,18 +64,18 @@ _MENTIONS = {
 
 def snowy_forms() -> dict[str, str]:
     """Return the effects that others turn into in snow, by the names of those. No sound is heard as such a form."""
-    return {each.snowy_form_of: name for name, each in all_effects().items() if each.snowy_form_of}
+    return {each.snowy_form_of: name for name, each in all_triggers().items() if each.snowy_form_of}
 
 
 def synonyms(name: str) -> tuple[str, ...]:
     if name == NO_EFFECT:
         return ("nothing", "other", "silence")
-    return all_effects()[name].words if name in all_effects() else ()
+    return all_triggers()[name].words if name in all_triggers() else ()
 
 
 def sayable(classes: Sequence[str]) -> tuple[str, ...]:
     """Add the other effects to the classes of a pack that knows any effect. Users may say that a sound is one of these."""
-    effects = all_effects()
+    effects = all_triggers()
     return tuple(
         classes if effects.keys().isdisjoint(classes) else dict.fromkeys((*classes, *effects))
     )
@@ -90,7 +90,7 @@ def class_of(word: str, classes: Iterable[str], tags: Iterable[str] = ()) -> str
             words = dict.fromkeys(map(plain_word, synonyms(plain)), snowy) | words
     found = words.get(plain_word(word))
     if found is None and word in broken_effects():
-        find_effect(word)  # raises an error that says why
+        find_trigger(word)  # raises an error that says why
     if found is None:
         words = {plain_word(name): name for name in map(short_name, tags)} | words
         near = difflib.get_close_matches(plain_word(word), words, 1, 0.0)[0]
@@ -109,7 +109,7 @@ def named_classes(text: str, classes: Iterable[str]) -> list[str]:
     A word counts only where it names the sound itself. In English the last noun of a compound says what a thing is, so a word
     before an unknown one does not count: a "fire alarm" is an alarm.
     """
-    named = _named(text, {name: (name, *synonyms(name)) for name in all_effects()})
+    named = _named(text, {name: (name, *synonyms(name)) for name in all_triggers()})
     return [name for name in classes if name in named]
 
 
@@ -191,7 +191,7 @@ def described_kind(text: str, embed: Callable[[Sequence[str]], Any]) -> str:
 
     It is empty if the text describes something else. ``embed`` turns texts into a tensor with a row for each.
     """
-    effects = all_effects()
+    effects = all_triggers()
     words = [(name.replace("_", " and "), *effect.words) for name, effect in effects.items()]
     sentences = [f"a photo of {' or '.join(of_effect)}" for of_effect in words]
     embeds = embed([text, *sentences]) - embed(_SCENE).mean(0)

@@ -6,7 +6,7 @@ import numpy as np
 
 from soundini.config.pointing import SAME_TIME
 from soundini.config.recipe import Recipe
-from soundini.kit.effect import Effect
+from soundini.hearing.triggers import Trigger
 from soundini.media.loudness import onset_times, strongest
 from soundini.soundtrack.align import GIVEN_STRENGTH, UNSEEN, AlignedSound
 from soundini.soundtrack.timeline import presence
@@ -36,15 +36,10 @@ ROUNDING = 0.05
 """Seconds by which strikes that are a gap apart may come closer when they are rounded to frames."""
 
 
-def has_hits(effect: Effect) -> bool:
-    """Return whether an effect strikes, or flashes with music."""
-    return effect.strikes or "music" in effect.needs
-
-
 def strikes_along(
     driver: AlignedSound,
     times: np.ndarray,
-    effects: Sequence[Effect],
+    effects: Sequence[Trigger],
     recipe: Recipe,
     lingers: np.ndarray,
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
@@ -54,7 +49,7 @@ def strikes_along(
         lingers: seconds for which the loudness of each frame is held. What the user has asked for is applied after that.
     """
     starts = times - times[0]
-    pulses = any(has_hits(effect) for effect in effects)
+    pulses = any(effect.has_hits for effect in effects)
     least = least_strength(driver) * (pulses and not driver.follows_beat)
     loudness = driver.loudness[1]
     if driver.follows_loudness:
@@ -80,7 +75,7 @@ def strikes_along(
 
 
 def strike_times(
-    driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
+    driver: AlignedSound, times: np.ndarray, effects: Sequence[Trigger], recipe: Recipe
 ) -> np.ndarray:
     """Return the seconds at which effects strike. They count from the first frame, as the starts of frames in ``times`` do."""
     gaps = [max(effect.strike_gap, FLASH_GAP) for effect in effects if effect.strikes]

@@ -36,7 +36,6 @@ class ApplauseSettings(Settings):
 
 @effect(
     "applause",
-    words=("clapping", "cheering", "cheers", "ovation", "confetti"),
     labels={"ko": "박수"},
     color="#f472b6",
     needs={"layout"},

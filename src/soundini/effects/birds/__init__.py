@@ -51,10 +51,8 @@ def _plumage(shot: Shot) -> list[tuple[float, float, float]]:
 
 @effect(
     "birds",
-    words=("bird", "birdsong", "chirping", "crow", "crows", "seagulls", "dawn chorus"),
     labels={"ko": "새"},
     color="#facc15",
-    strikes=True,
     lingers=3.0,
     settings=BirdSettings,
     place=_plumage,

@@ -77,13 +77,10 @@ def _spot(scene: Scene[ExplosionSettings]) -> Spot:
 
 @effect(
     "explosion",
-    words=("explosions", "blast", "boom", "bang", "bomb", "detonation"),
     labels={"ko": "폭발"},
     color="#f87171",
     velocity=DriftConfig().explosion,
-    strikes=True,
     spot=_spot,
-    strike_gap=0.9,  # a fireball follows the flash
     spreads=True,
     takes_things=True,
     needs={"layout"},

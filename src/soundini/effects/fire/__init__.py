@@ -119,7 +119,6 @@ def _spot(scene: Scene[FireSettings]) -> Spot:
 
 @effect(
     "fire",
-    words=("flame", "flames", "burning", "bonfire", "campfire", "fireplace", "crackling"),
     labels={"ko": "불"},
     color="#fb923c",
     velocity=DriftConfig().fire,

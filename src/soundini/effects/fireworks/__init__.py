@@ -66,10 +66,8 @@ def _spot(scene: Scene[FireworksSettings]) -> Spot:
 
 @effect(
     "fireworks",
-    words=("firework", "firecracker", "firecrackers", "pyrotechnics"),
     labels={"ko": "불꽃놀이"},
     color="#e879f9",
-    strikes=True,
     needs={"layout"},
     lingers=3.0,
     takes_things=True,

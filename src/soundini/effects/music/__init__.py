@@ -45,7 +45,6 @@ class MusicSettings(Settings):
 @effect(
     "music",
     moves_picture=True,
-    words=("disco", "concert", "stage lights", "light show"),
     labels={"ko": "음악"},
     color="#e879f9",
     edge="none",

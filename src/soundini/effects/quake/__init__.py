@@ -40,7 +40,6 @@ class QuakeSettings(Settings):
 
 @effect(
     "quake",
-    words=("earthquake", "tremor", "rumble", "rumbling", "collapse", "landslide"),
     labels={"ko": "지진"},
     color="#b08968",
     velocity=(0.0, 1.1),

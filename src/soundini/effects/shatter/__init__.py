@@ -47,10 +47,8 @@ def _spot(scene: Scene[ShatterSettings]) -> Spot:
 
 @effect(
     "shatter",
-    words=("shattering", "glass", "breaking glass", "smash", "shards"),
     labels={"ko": "유리 깨짐"},
     color="#bae6fd",
-    strikes=True,
     moves_picture=True,
     edge="none",
     takes_things=True,

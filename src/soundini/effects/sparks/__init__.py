@@ -41,7 +41,6 @@ def _spot(scene: Scene[SparksSettings]) -> Spot:
 
 @effect(
     "sparks",
-    words=("spark", "welding", "grinding", "grinder", "electric", "electricity", "zap"),
     labels={"ko": "불똥"},
     color="#fcd34d",
     spreads=True,

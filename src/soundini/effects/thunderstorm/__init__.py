@@ -93,11 +93,9 @@ def _spot(scene: Scene[StormSettings]) -> Spot:
 
 @effect(
     "thunderstorm",
-    words=("storm", "thunder", "lightning"),
     labels={"ko": "천둥"},
     color="#a78bfa",
     velocity=DriftConfig().thunderstorm,
-    strikes=True,
     place=_place,
     spot=_spot,
     needs={"layout", "sky"},

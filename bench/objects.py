@@ -4,9 +4,8 @@
 
 DAVIS is as for bench/mattes.py, which also explains "lost" and "rim". Clips are enlarged to 960 x 540. The box is that of the
 first mask, and the point is where that mask is thickest. With --later, the frames begin in the middle of each clip: in its first
-frames the object is usually whole and apart from others. "Flicker" is the change of the matte from frame to frame along the
-optical flow, as a share of the mask's area; the published masks' own is beside it. Processor time is that of following and of
-every matte, on one thread and without loading the network, over that of x264 with its default settings on the same frames.
+frames the object is usually whole and apart from others. Processor time is that of following and of every matte, on one thread
+and without loading the network.
 --memory measures the peak of a process that follows the first clip, played back and forth, for N and for 10 N frames.
 """
 
@@ -20,12 +19,9 @@ import tempfile
 import time
 from pathlib import Path
 
-import av
 import cv2
 import numpy as np
 from mattes import errors
-from speed import FRAME_RATE, SIZE
-from steadiness import changes, sources_of
 
 from soundini.base.boxes import bounds
 from soundini.base.files import HOME_VARIABLE
@@ -36,6 +32,7 @@ from soundini.scene.objects.logits import overlap
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.parser import load_parser
 
+SIZE = (960, 540)
 HELD_OUT = (
     *("bmx-trees", "camel", "car-shadow", "dance-twirl", "drift-chicane"),
     *("goat", "kite-surf", "motocross-jump", "parkour", "soapbox"),
@@ -67,17 +64,6 @@ def prompt_for(kind: str, mask: np.ndarray) -> Prompt:
     return Prompt(0, column / width, row / height)
 
 
-def x264_seconds(pictures: list[np.ndarray]) -> float:
-    frames = [av.VideoFrame.from_ndarray(p, "rgb24").reformat(format="yuv420p") for p in pictures]
-    begun = time.process_time()
-    with av.open(os.devnull, "w", "h264") as out:
-        stream = out.add_stream("libx264", rate=FRAME_RATE, options={"threads": "1"})
-        stream.codec_context.width, stream.codec_context.height = SIZE
-        for frame in (*frames, None):
-            stream.encode(frame)
-    return time.process_time() - begun
-
-
 def measure(paths: list[Path], kind: str, network: ObjectNetwork | None) -> list[float]:
     pictures, masks = list(map(picture_at, paths)), list(map(mask_at, paths))
     begun = time.process_time()
@@ -85,15 +71,11 @@ def measure(paths: list[Path], kind: str, network: ObjectNetwork | None) -> list
     followed = finish(follow(lambda: pictures, prompts, load_parser(), network))
     mattes = [followed.matte(frame, picture) for frame, picture in enumerate(pictures)]
     seconds = time.process_time() - begun
-    flow = list(sources_of(pictures))
-    flicker = [np.mean([each.sum() for each in changes(film, flow)]) for film in (mattes, masks)]
     pairs = list(zip(mattes, masks, strict=True))
     return [
         np.mean([overlap(matte > 0.5, mask) for matte, mask in pairs]),
         *np.mean([errors(matte, mask) for matte, mask in pairs if mask.any()], 0),
-        *np.array(flicker) / np.mean([mask.sum() for mask in masks]),
         seconds / len(paths),
-        seconds / x264_seconds(pictures),
     ]
 
 
@@ -108,8 +90,8 @@ def peak_gb(paths: list[Path], count: int, network: ObjectNetwork | None) -> flo
 
 
 def print_table(given: argparse.Namespace, kind: str, network: ObjectNetwork | None) -> None:
-    print(f"\n| from a {kind} | IoU | lost | rim | flicker | the masks' | s a frame | times x264 |")
-    print("|---|" + "---:|" * 7)
+    print(f"\n| from a {kind} | IoU | lost | rim | s a frame |")
+    print("|---|" + "---:|" * 4)
     rows = []
     for clip in given.clips:
         paths = frames_of(given.davis, clip)
@@ -117,7 +99,7 @@ def print_table(given: argparse.Namespace, kind: str, network: ObjectNetwork | N
         try:
             rows.append(measure(paths, kind, network))
         except MaskError:  # no object was found there
-            rows.append([0, 1, *[np.nan] * 5])
+            rows.append([0, 1, np.nan, np.nan])
         print(f"| {clip} |", *(f"{figure:.3f} |" for figure in rows[-1]), flush=True)
     print("| mean |", *(f"{figure:.3f} |" for figure in np.nanmean(rows, 0)))
 

@@ -31,6 +31,7 @@ FIRST = (
     "checkpoints",
     "paper",
     "sampling",
+    "legacy",
     "jobs",
     "effects",
     "scene",

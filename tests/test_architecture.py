@@ -23,8 +23,7 @@ BASE = {"errors", "events", "base"}
 """What every package may import."""
 DOORS = {
     ("drawing/draw.py", "soundini.legacy.effects"),
-    ("sampling/keyframes/choice.py", "soundini.legacy.planner"),
-    ("sampling/keyframes/choice.py", "soundini.baselines.filling"),
+    ("sampling/choice.py", "soundini.legacy.keyframes.choice"),
     ("paper/joint/head.py", "soundini.legacy.hearing.second_ear"),
     ("sampling/windows/dispatch.py", "soundini.baselines.methods"),
 }
@@ -191,7 +190,16 @@ def reached_from(folder, ends=()):
 
 
 def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
-    apart = {"effects", "kit", "drawing", "materials", "cues", "placement", "editing"}
+    apart = {
+        "effects",
+        "kit",
+        "compositing",
+        "drawing",
+        "materials",
+        "cues",
+        "placement",
+        "editing",
+    }
     apart |= {"baselines", "legacy", "sampling", "jobs"}
     chains = reached_from("paper", ends=("legacy/hearing/second_ear.py",))
     chains |= reached_from("soundtrack")
@@ -199,9 +207,15 @@ def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
 
 
 def test_the_pipeline_reaches_nothing_of_keyframes():
-    chains = reached_from("sampling/pipeline")
-    assert SOURCE / "sampling/compositing/window.py" in chains
+    chains = reached_from("sampling/pictures")
+    assert SOURCE / "sampling/windows/rendering.py" in chains
     assert [way for path, way in chains.items() if "keyframes" in path.parts] == []
+
+
+def test_one_folder_is_called_pipeline():
+    assert {path.parent for path in trees() if path.parent.name == "pipeline"} == {
+        SOURCE / "paper/pipeline"
+    }
 
 
 def test_only_its_own_section_reads_the_rendering_version():

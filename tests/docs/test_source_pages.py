@@ -7,12 +7,13 @@ from pathlib import Path
 import pytest
 
 SOURCE = Path(__file__).parents[2] / "src/soundini"
-pytestmark = pytest.mark.parametrize("package", ["paper", "sampling"])
+LEAST_LINKS = {"paper": 20, "sampling": 20, "legacy/keyframes": 10}
+pytestmark = pytest.mark.parametrize("package", LEAST_LINKS)
 
 
 def find(pattern, package):
     found = re.findall(pattern, (SOURCE / package / "README.md").read_text("utf-8"))
-    assert len(found) >= 20
+    assert len(found) >= LEAST_LINKS[package]
     return found
 
 

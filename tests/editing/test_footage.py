@@ -11,11 +11,11 @@ import pytest
 import media_factory as make
 from cue_factory import cues_of, footage, path_of, turned
 from soundini import SoundEditor
+from soundini.compositing.compositor import composited
+from soundini.compositing.stream import Frame
 from soundini.config.presets import load_preset, override
-from soundini.drawing.compositor import composited
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
-from soundini.drawing.stream import Frame
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.effects import registry
 from soundini.events import FrameDone

@@ -11,7 +11,7 @@ import media_factory as make
 from soundini import SoundEditor, edit_file, load_preset
 from soundini.batch.file import read_batch
 from soundini.cli import main
-from soundini.drawing.compositor import _behind
+from soundini.compositing.compositor import _behind
 from soundini.editing.files import prepare_edit
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record

@@ -6,7 +6,7 @@ import torch
 
 import media_factory as make
 from soundini.base.boxes import Box, edit_size, roi_box
-from soundini.drawing.compositor import _blend
+from soundini.compositing.compositor import _blend
 from soundini.errors import ModelError
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.loop.paste import paste_change

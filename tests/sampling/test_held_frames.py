@@ -2,7 +2,7 @@ import weakref
 
 import numpy as np
 
-from soundini.drawing.stream import Frame
+from soundini.compositing.stream import Frame
 from soundini.masks.spool import MaskSpool
 from soundini.sampling.windows.held import HeldFrames
 from soundini.scene.footage import Seen

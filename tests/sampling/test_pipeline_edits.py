@@ -33,6 +33,7 @@ from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, l
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cli import job, main
+from soundini.compositing.sprites import _with_riders
 from soundini.editing import files
 from soundini.editing.inputs import Reading
 from soundini.editing.overview import Overview
@@ -61,13 +62,12 @@ from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.request.edit import AddedSound, EditRequest, preset_for
-from soundini.sampling.compositing.sprites import _with_riders
 from soundini.sampling.packs import load_pack
-from soundini.sampling.pipeline import regions
-from soundini.sampling.pipeline.billboards import Billboards
-from soundini.sampling.pipeline.burning import _faded_out
-from soundini.sampling.pipeline.regions import SurfaceWindow
-from soundini.sampling.pipeline.sampler import PipelineSampler
+from soundini.sampling.pictures import regions
+from soundini.sampling.pictures.billboards import Billboards
+from soundini.sampling.pictures.burning import _faded_out
+from soundini.sampling.pictures.regions import SurfaceWindow
+from soundini.sampling.pictures.sampler import PipelineSampler
 from soundini.scene.figures import THING, Figure
 from soundini.scene.framing import Framing
 from soundini.scene.layers import Layers
@@ -213,7 +213,7 @@ def test_a_seam_is_as_steady_as_the_other_steps_only_because_it_is_replayed(
         return steps[3] / steps.median()
 
     assert jump() < 1.3
-    monkeypatch.setattr("soundini.sampling.pipeline.window.Seam", lambda *_: Seam())
+    monkeypatch.setattr("soundini.sampling.pictures.window.Seam", lambda *_: Seam())
     assert jump() > 2
 
 
@@ -592,7 +592,7 @@ def test_under_water_a_head_shows_although_its_matte_is_missing(on_lawn, prepare
 def test_flames_reach_down_into_the_upper_edge_of_a_thing(on_lawn, prepare, monkeypatch):
     frames = [with_person(view(), 20, 64, np.s_[24:68])] * 3
     rooted = change_of(prepare(frames, "fire", {"region": "person"}))
-    monkeypatch.setattr("soundini.sampling.pipeline.burning._roots", lambda *_: 0)
+    monkeypatch.setattr("soundini.sampling.pictures.burning._roots", lambda *_: 0)
     more = (rooted - change_of(prepare(frames, "fire", {"region": "person"})))[:, :, 36:68, 1]
     assert more[:, 24:27].mean() > 3 > abs(more[:, 46:58].mean())
 
@@ -1182,7 +1182,7 @@ def test_a_job_that_began_without_a_push_ends_without_one(
     prepared = partial(prepare, [view()] * 8, said, {}, sound__envelope="loudness")
     pushed = change_of(prepared())
     with monkeypatch.context() as earlier:
-        earlier.setattr("soundini.sampling.pipeline.plan.Push.of", lambda *_: None)
+        earlier.setattr("soundini.sampling.pictures.plan.Push.of", lambda *_: None)
         with prepared() as edit, Job.create(edit, tmp_path / "job") as job:
             whole = frames_in(edit.run(sources(edit)))
             assert (whole - sources(edit) != pushed).any()
@@ -1404,7 +1404,7 @@ def test_a_job_ends_as_it_began_although_the_ear_and_the_choices_have_changed(
             next(x for x in events if isinstance(x, FrameDone))
         let_hear("Thunder", "Thunder")
         monkeypatch.setattr("soundini.editing.regions._suited", lambda *_: "sky")
-        monkeypatch.setattr("soundini.sampling.pipeline.plan.as_targets", lambda _, z, __: -z)
+        monkeypatch.setattr("soundini.sampling.pictures.plan.as_targets", lambda _, z, __: -z)
         monkeypatch.setattr("soundini.soundtrack.dynamics.without_attack", lambda x, *_: x / 3)
         rest = list(job.run(finish(job.preparing(pack=edit.pack))))
     assert 0 < sum(isinstance(x, StepDone) for x in rest) < edit.steps

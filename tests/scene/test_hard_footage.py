@@ -7,8 +7,8 @@ import pytest
 import media_factory as make
 from cue_factory import path_of
 from lawn import parse_by_colour, view
+from soundini.compositing.stream import Frame
 from soundini.drawing.flash_guard import FlashGuard
-from soundini.drawing.stream import Frame
 from soundini.materials.body import Body, Follower
 from soundini.placement.wading import bare_feet
 from soundini.scene.footage import Seen

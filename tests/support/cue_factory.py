@@ -7,10 +7,10 @@ from functools import cache
 import cv2
 import numpy as np
 
+from soundini.compositing.stream import Frame
 from soundini.config.recipe import Recipe
 from soundini.config.sound import SoundConfig
 from soundini.cues.sheet import write_cues
-from soundini.drawing.stream import Frame
 from soundini.placement.placement import Placements
 from soundini.scene.camera import CameraPath
 from soundini.scene.footage import Footage, Seen

@@ -145,7 +145,7 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
         return Palette(colours, torch.zeros(len(embeds), dtype=torch.bool))
 
     monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", paint)
-    monkeypatch.setattr("soundini.sampling.pipeline.sampler.PipelineSampler.denoise", ripple)
+    monkeypatch.setattr("soundini.sampling.pictures.sampler.PipelineSampler.denoise", ripple)
     monkeypatch.setattr(StoredSample, "save_window", lambda *_: None)
     monkeypatch.setattr(Palette, "of", orange)
     return windows

@@ -157,14 +157,14 @@ def write_cues(
     classes: Classes,
     driver: AlignedSound,
     recipe: Recipe,
-    imitated: Sequence[Effect] = (),
+    placement_effects: Sequence[Effect] = (),
 ) -> Cues:
     """Write the cue sheet of one sound.
 
     Args:
         classes: what the sound is at each frame.
         driver: the sound that says how strong effects are, and when they strike.
-        imitated: effects that are sampled in place of being drawn. The sheet has their hits.
+        placement_effects: effects that are sampled in place of being drawn. The sheet has their hits.
     """
     footage = placements.footage
     names, shares = shown_classes(classes, recipe.sound.typical)
@@ -173,7 +173,7 @@ def write_cues(
     times = edges[:-1]
     lingers = [all_effects()[name].lingers if name in all_effects() else 0 for name in names]
     strength, onsets, struck = strikes_along(
-        driver, times, [*effects, *imitated], recipe, shares @ np.array(lingers)
+        driver, times, [*effects, *placement_effects], recipe, shares @ np.array(lingers)
     )
     velocities, positions = _motion(names, times, recipe.sampling.drift)
     frames = np.array(footage.frames)

@@ -11,12 +11,12 @@ import numpy as np
 from soundini.base.boxes import Box, roi_box
 from soundini.base.resize import shrink
 from soundini.base.threads import thread_count
+from soundini.compositing.compositor import Compositor, EditLayer, Staged
+from soundini.compositing.stream import Drawn, Frame, Stream, edit_in_threads
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.cues.sheet import Cues
-from soundini.drawing.compositor import Compositor, EditLayer, Staged
 from soundini.drawing.flash_guard import FlashGuard
-from soundini.drawing.stream import Drawn, Frame, Stream, edit_in_threads
 from soundini.kit.compose import Composition, Take, covered_part
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import grey, smoothstep
-from soundini.drawing.stream import Frame
+from soundini.compositing.stream import Frame
 from soundini.kit.flashes import (
     FLASH_STEP,
     HALVES,

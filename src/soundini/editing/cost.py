@@ -10,9 +10,9 @@ import numpy as np
 from soundini.base.memory import FREE_FRACTION, free_bytes, used_bytes
 from soundini.base.pace import slowness
 from soundini.base.threads import thread_count
+from soundini.compositing.stream import Frame
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
-from soundini.drawing.stream import Frame
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option

@@ -9,8 +9,8 @@ from itertools import accumulate, count
 
 import numpy as np
 
+from soundini.compositing.stream import Frame, Stream
 from soundini.drawing.change import change_in, loudness_correlation
-from soundini.drawing.stream import Frame, Stream
 from soundini.editing.depth import by_depth
 from soundini.editing.passes import Pass
 from soundini.editing.plan import PlannedPassage, plan_of

@@ -211,7 +211,7 @@ def planning(
         is_older = request.recipe.mattes == "fine" and load().is_for_unstaged_job
         yield from _refining(request, clip, with_things=has_site, prefers_floor=is_older)
         if covers_ground:
-            yield from clip.outlining(request.recipe)
+            yield from clip.segment_ground(request.recipe)
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}
     own = (each.mask for each in (request, *request.also))

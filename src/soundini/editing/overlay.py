@@ -7,11 +7,11 @@ from dataclasses import replace
 
 import numpy as np
 
+from soundini.compositing.stream import Stream
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues, shown_classes, write_cues
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
-from soundini.drawing.stream import Stream
 from soundini.effects.birds import BirdSettings, birds, draw_flying_birds
 from soundini.effects.gust import GustSettings, draw_flying_leaves, gust
 from soundini.effects.night import draw_fireflies, night

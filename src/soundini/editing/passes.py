@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, cast
 import numpy as np
 
 from soundini.base.resize import shrink
+from soundini.compositing.compositor import composited
+from soundini.compositing.stream import Frame, Stream
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
 from soundini.cues.hits import fades_along
 from soundini.cues.sheet import Cues, write_cues
 from soundini.cues.wind import with_wind
-from soundini.drawing.compositor import composited
 from soundini.drawing.draw import Drawing, region_size, velocities_of
 from soundini.drawing.settings import effect_settings
-from soundini.drawing.stream import Frame, Stream
 from soundini.editing.method import PassMethod, choose_method
 from soundini.editing.overlay import (
     as_only_drawn,
@@ -60,8 +60,8 @@ from soundini.soundtrack.timeline import presence
 if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
     from soundini.paper.packs.pack import Encoders
-    from soundini.sampling.compositing.sampler import SceneSampler
     from soundini.sampling.windows.sampler import Sampler
+    from soundini.sampling.windows.scene_sampler import SceneSampler
 
 SHORTER_BY = 0.5
 """Seconds by which a sound must be too short for a warning."""
@@ -116,7 +116,7 @@ class Pass:
         """Its sampler, if that is the pipeline's or that of keyframes."""
         if self.sampler is None:
             return None
-        from soundini.sampling.compositing.sampler import SceneSampler  # which imports torch
+        from soundini.sampling.windows.scene_sampler import SceneSampler  # which imports torch
 
         return self.sampler if isinstance(self.sampler, SceneSampler) else None
 
@@ -124,8 +124,10 @@ class Pass:
     def effects(self) -> list[Effect]:
         """The effects that are drawn, or else those whose sites and hits a sampler takes."""
         samplers = filter(None, (each.scene_sampler for each in self.stems))
-        imitated = {effect.name: effect for each in samplers for effect in each.imitated}
-        return [*(self.cues.effects or imitated).values()]
+        placement_effects = {
+            effect.name: effect for each in samplers for effect in each.placement_effects
+        }
+        return [*(self.cues.effects or placement_effects).values()]
 
     @property
     def steps(self) -> int:
@@ -168,7 +170,9 @@ class Pass:
     def has_place(self) -> bool:
         """Whether it shows an effect that can be put at a place."""
         is_placed = (
-            self.drawing or (self.scene_sampler and self.scene_sampler.imitated) or self.others
+            self.drawing
+            or (self.scene_sampler and self.scene_sampler.placement_effects)
+            or self.others
         )
         return bool(is_placed) and any(each.spot for each in self.effects)
 
@@ -389,8 +393,8 @@ def plan_pass(
             is_heard = is_heard * beside_speech(track)
             driving = driving if pack.is_for_older_job else without_lingering(driving, track)
 
-    def write(imitated: Sequence[Effect] = ()) -> Cues:
-        cues = write_cues(placements, classes, driving, recipe, imitated)
+    def write(placement_effects: Sequence[Effect] = ()) -> Cues:
+        cues = write_cues(placements, classes, driving, recipe, placement_effects)
         return replace(cues, strength=cues.strength * is_heard)
 
     sampler = drawing = painting = None

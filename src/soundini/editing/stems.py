@@ -53,7 +53,7 @@ def dividing(
     """Divide a pass into stems. Those with the same region share its masks. Stop iterating to cancel."""
     if not stems:
         return one
-    from soundini.sampling.pipeline.plan import plan_stem  # which imports torch
+    from soundini.sampling.pictures.plan import plan_stem  # which imports torch
 
     places, passes = {tuple(one.region.suited): one.placements}, []
     for stem, suited in stems:

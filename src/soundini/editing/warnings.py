@@ -6,11 +6,11 @@ from itertools import islice
 
 import numpy as np
 
+from soundini.compositing.film import keeps_tones
 from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_during, parse_place
 from soundini.config.presets import PIPELINE, differing, load_preset
 from soundini.config.recipe import Recipe
 from soundini.cues.hits import hits_along
-from soundini.drawing.film import keeps_tones
 from soundini.editing.overlay import note_drawn
 from soundini.editing.passes import SHORTER_BY, Pass
 from soundini.effects.registry import all_effects

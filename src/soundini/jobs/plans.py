@@ -40,7 +40,7 @@ def with_stored_plan(one: Pass, folder: Path, number: str, release: str) -> Pass
         sites[name] = layouts
         _write(path, plan, sites)
 
-    for effect in one.scene_sampler.imitated if one.scene_sampler else ():
+    for effect in one.scene_sampler.placement_effects if one.scene_sampler else ():
         for shot in one.placements.shots:
             name = f"{effect.name} {shot.frames.start} {shot.frames.stop}"
             shot.keep_layouts(effect, sites.get(name), partial(add, name))

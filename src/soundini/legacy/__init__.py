@@ -1,4 +1,1 @@
-"""What only stored recipes and jobs need: the effects of release 0.4, and the sampling plans of 0.9 to 0.13.
-
-``drawing.draw`` and ``sampling.choice`` choose them by ``effect.look``. No new edit reaches them.
-"""
+"""Frozen code, which keeps working and gets no new work: keyframes, and what only stored recipes and jobs need."""

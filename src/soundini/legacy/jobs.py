@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from soundini.config.recipe import Recipe
+from soundini.legacy.keyframes.chain import KeyframeSampler
 from soundini.masks.parts import BACKGROUND
 from soundini.placement.region import Region
-from soundini.sampling.keyframes.chain import KeyframeSampler
 from soundini.sampling.windows.plan import SHAPE_NOISE, PlanEntry
 from soundini.sampling.windows.sampler import Sampler
 

@@ -68,14 +68,14 @@ class ClipToMask:
                     yield MaskMade(0, self.length)
         return self.reader.read(FLOW_SIDE)
 
-    def outlining(self, recipe: Recipe) -> Generator[MaskMade, None, Footage]:
+    def segment_ground(self, recipe: Recipe) -> Generator[MaskMade, None, Footage]:
         """Read the shots, and let SAM outline their ground if the mattes are fine."""
         yield from self.reading()
         if recipe.mattes == "fine" and not self.is_rough:
             outline_ground(self.reader, recipe.compute.device)
         return self.reader.read(FLOW_SIDE)
 
-    def reaching(self, marks: Sequence[Point]) -> Generator[MaskMade, None, ClipToMask]:
+    def extend_to_marks(self, marks: Sequence[Point]) -> Generator[MaskMade, None, ClipToMask]:
         """Extend the frames to those of the video in which something was marked, and read them."""
         footage, video = (yield from self.reading()), self.video
         timed = [mark for mark in marks if mark.moment is not None]

@@ -149,7 +149,7 @@ class GivenMasks:
         *,
         warns_of_cuts: bool = True,
     ) -> Making:
-        clip = yield from self.clip.reaching([Point(0, 0, frame) for frame in keyframes])
+        clip = yield from self.clip.extend_to_marks([Point(0, 0, frame) for frame in keyframes])
         footage, part = clip.reader.read(FLOW_SIDE), self.clip.reader.read(FLOW_SIDE).frames
         if outside := [frame for frame in keyframes if frame not in footage.frames]:
             raise MaskError(

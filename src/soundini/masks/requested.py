@@ -246,7 +246,7 @@ class MaskMaker:
         footage = yield from clip.reading()
         if request.object is not None:
             marks, _ = parse_marks(request.object, clip.given_size)
-            longer = yield from clip.reaching([mark.point for mark in marks])
+            longer = yield from clip.extend_to_marks([mark.point for mark in marks])
             objects = yield from following_marks(
                 request.object,
                 longer.reader,
@@ -262,7 +262,7 @@ class MaskMaker:
         else:
             is_shown = self.outlines or not by_frame
             if is_shown and any(map(shows_ground, {request.region or "", *by_frame})):
-                footage = yield from clip.outlining(self.recipe)
+                footage = yield from clip.segment_ground(self.recipe)
             if option == "object" and self.sketches(request, by_frame):
                 seen = seen_roughly(footage)
             else:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from soundini.compositing.fronts import COVERED
 from soundini.cues.sheet import Cues
 from soundini.hearing.looks import ShownLooks
 from soundini.soundtrack.align import AlignedSound
@@ -20,9 +21,6 @@ from soundini.soundtrack.dynamics import (
 )
 from soundini.soundtrack.push import Push
 from soundini.soundtrack.strikes import hit_ages
-
-COVERED = 0.7
-"""Strength at which a material covers all of a thing."""
 
 
 class Turn(NamedTuple):

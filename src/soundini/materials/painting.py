@@ -11,17 +11,17 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import lerp
+from soundini.compositing.backdrop import Backdrop
+from soundini.compositing.stream import Frame, Stream, edit_in_threads
+from soundini.compositing.surface import Tiling, begin_surface
+from soundini.compositing.tiles import Tile
 from soundini.cues.sheet import Cues
-from soundini.drawing.backdrop import Backdrop
-from soundini.drawing.stream import Frame, Stream, edit_in_threads
 from soundini.hearing.looks import is_sky, is_water
 from soundini.hearing.table import Look
 from soundini.materials.body import Body, Follower, Pose, outlines_thing
-from soundini.materials.canvas import Tile
 from soundini.materials.coat import coated, lit, ripple
 from soundini.materials.course import MaterialCourse
 from soundini.materials.shader import Material, shade
-from soundini.materials.surface import Tiling, begin_surface
 from soundini.placement.placement import Placement, Placements, RegionTest
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.stock import exposure_of

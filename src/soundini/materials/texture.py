@@ -10,11 +10,11 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property, lru_cache
 from pathlib import Path
 
-import cv2
 import numpy as np
 from PIL import Image
 
 from soundini.base.dnn import sigmoid
+from soundini.compositing.tiles import averaged, doubled
 from soundini.errors import ModelError
 from soundini.materials.patterns import channels, closed, shrunk, slopes
 
@@ -124,15 +124,3 @@ class Texture:
     def _relief(self, side: int) -> np.ndarray:
         """Return a closed tile of at most so many texels: the logarithm of the ratio to the mean light, and its slope."""
         return closed(shrunk(self._finest_relief, side))
-
-
-def averaged(tile: np.ndarray, block: int) -> np.ndarray:
-    """Average square blocks of texels."""
-    count = tile.shape[-1] // block
-    return tile.reshape(-1, count, block, count, block).mean((2, 4))
-
-
-def doubled(tile: np.ndarray) -> np.ndarray:
-    """Enlarge a tile so that it still repeats without a seam."""
-    padded = np.pad(tile, ((0, 0), (1, 1), (1, 1)), mode="wrap")
-    return np.stack([cv2.resize(plane, None, fx=2, fy=2)[2:-2, 2:-2] for plane in padded])

@@ -18,9 +18,8 @@ from soundini.paper.pipeline.targets import (
 from soundini.placement.placement import Placements
 from soundini.sampling.finishing import FinishingSampler
 from soundini.sampling.frames import FrameSampler
-from soundini.sampling.keyframes.choice import plan_chain
 from soundini.sampling.phrases import phrases_of
-from soundini.sampling.pipeline.plan import check_pipeline, plan_pipeline
+from soundini.sampling.pictures.plan import check_pipeline, plan_pipeline
 from soundini.sampling.textures.sampler import plan_textures
 from soundini.sampling.windows.dispatch import refines
 from soundini.sampling.windows.sampler import Sampler
@@ -79,4 +78,6 @@ def plan_sampling(
     if pack.samples_materials:
         embeds = pack.looks.targets(embed_passages(track, pack, words))
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
+    from soundini.legacy.keyframes.choice import plan_chain
+
     return plan_chain(track, placements, driver, write_cues, **common).planned(recipe, bounds), None

@@ -12,9 +12,9 @@ import torch
 
 from soundini.base.boxes import round_side
 from soundini.base.memory import FREE_FRACTION, free_bytes
+from soundini.compositing.stream import Frame
 from soundini.config.presets import override, setting
 from soundini.config.recipe import ComputeConfig, Recipe
-from soundini.drawing.stream import Frame
 from soundini.events import FitStepDone, StepDone
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.loop.footprint import Footprint, footprint

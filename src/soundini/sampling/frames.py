@@ -9,8 +9,8 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box
+from soundini.compositing.stream import Frame
 from soundini.drawing.draw import FADE_IN
-from soundini.drawing.stream import Frame
 from soundini.kit.compose import FULL_MASK
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs, smooth_along
 from soundini.paper.flow.protocol import FlowEstimator

@@ -17,7 +17,7 @@ _MOSTLY = 0.65
 """Share of the parsed frames of a shot that must show a portrait."""
 _LEAST_SUBJECT, _FILLING = 0.07, 0.3
 """Share of the frame that the subject of a portrait fills, and from which it is one even with the floor all around it."""
-_STOUT, _CUT = 0.1, 0.2
+_LEAST_RADIUS, _CUT = 0.1, 0.2
 """Radius of a disc that fits into it, and the width at which the frame's bottom cuts it, in shorter sides. Legs are thinner."""
 _LEDGE = 0.85
 """Row down to which a large subject is at least twice that wide, if grass or a cushion hides the rest, in frame heights."""
@@ -91,7 +91,7 @@ def _shows_portrait(parts: np.ndarray) -> bool:
     subject, floor_above = cut[0], total_share(parts, *GROUND)[: len(living) // 4].mean()
     if floor_above > 0.4 and subject.mean() < _FILLING:
         return False
-    is_near = subject.mean() > _LEAST_SUBJECT and depths_in(subject).max() > _STOUT * side
+    is_near = subject.mean() > _LEAST_SUBJECT and depths_in(subject).max() > _LEAST_RADIUS * side
     is_cut = subject[-2].sum() > _CUT * side and 2 * np.sum(cut) > living.sum()
     heights = np.maximum.accumulate(living, 0).mean(0)
     stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > _PROMINENT

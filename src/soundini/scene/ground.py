@@ -44,7 +44,7 @@ _THICK = np.ones((9, 9), np.uint8)
 """The parser overrules SAM where it is sure of a whole such square of its cells."""
 _SPECK = 3e-4
 """Fraction of the picture below which a piece is a speck."""
-_STOUT = np.ones((7, 7), np.uint8)
+_OPENING_KERNEL = np.ones((7, 7), np.uint8)
 """A thing is thin where this does not fit in, in pixels."""
 _AGREED = (0.3, 0.5)
 """Overlaps with the parser's ground between which SAM's comes to be trusted."""
@@ -141,7 +141,7 @@ def _without_specks(alpha: np.ndarray) -> np.ndarray:
 
 def _without_fringes(alpha: np.ndarray) -> np.ndarray:
     """Give the ground the outermost pixel of all but thin things. It has some of the ground's colour, and would outline them."""
-    thick = cv2.morphologyEx(1 - alpha, cv2.MORPH_OPEN, _STOUT)
+    thick = cv2.morphologyEx(1 - alpha, cv2.MORPH_OPEN, _OPENING_KERNEL)
     return cv2.min(alpha + blur(thick - cv2.erode(thick, np.ones((3, 3), np.uint8)), 0.6), 1)
 
 

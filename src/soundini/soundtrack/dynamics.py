@@ -161,11 +161,6 @@ class Dynamics:
         """The seconds for which the picture has moved."""
         return self.push.clock if self.push else self.times
 
-    @property
-    def intensity(self) -> np.ndarray:
-        """From -1 in silence to 0 at full strength, and up to 1 at a hit."""
-        return self.level * (1 + self.is_hit) - 1
-
 
 def striking_effects(shown: ShownLooks) -> list[Trigger]:
     return [builtin_triggers()[name] for name in STRIKING if name in treatments_of(shown.by_frame)]

@@ -3,6 +3,7 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
+from soundini.legacy.keyframes.losses import EmberGuidance, StructureGuidance
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
 from soundini.paper.guidance.losses import (
@@ -14,7 +15,6 @@ from soundini.paper.guidance.losses import (
 )
 from soundini.paper.guidance.views import AugmentConfig, RegionEmbeddings, affine_views, mask_region
 from soundini.paper.perceptual.distances import TapDistance
-from soundini.sampling.keyframes.losses import EmberGuidance, StructureGuidance
 
 
 class MeanColour:

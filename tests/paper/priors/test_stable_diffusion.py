@@ -11,6 +11,7 @@ import torch
 import hub_factory as hub
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ModelError
+from soundini.legacy.keyframes.planner import LATENT_OVERLAY
 from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.loop.stages import FULL_NOISE
@@ -19,7 +20,6 @@ from soundini.paper.packs.networks import load_encoders
 from soundini.paper.packs.priors import load_denoiser
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.sampling import trial
-from soundini.sampling.keyframes.planner import LATENT_OVERLAY
 from soundini.sampling.packs import with_own_prior
 from soundini.sampling.windows import sampler
 from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE

@@ -9,9 +9,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.compositing.stream import Frame
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
-from soundini.drawing.stream import Frame
 from soundini.materials.body import outlines_thing
 from soundini.materials.course import MaterialCourse
 from soundini.materials.finishes import FINISHES

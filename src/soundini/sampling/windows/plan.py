@@ -85,7 +85,7 @@ class PlanEntry:
         predecessor: the position in the plan of the entry that it continues, which is the one before.
         depth: the number of its predecessors. It seeds the noise of a tile, which can then serve any video.
         noise_level: at which sampling starts from the predecessor, or 1 to start from noise.
-        target: what guidance aims at, see :meth:`~soundini.sampling.keyframes.chain.KeyframeSampler.embed`.
+        target: what guidance aims at, see :meth:`~soundini.legacy.keyframes.chain.KeyframeSampler.embed`.
         extra: the phrase of one more picture that is sampled with it, such as the bolt of a storm.
         settings: those that differ from the recipe, as arguments of its ``replace``.
         is_draft: whether it is not shown, and only starts the next entry.

@@ -16,9 +16,9 @@ from torch import Tensor
 
 from soundini.base.boxes import Box, round_side
 from soundini.base.memory import return_memory
+from soundini.compositing.stream import Frame, Stream, take
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
-from soundini.drawing.stream import Frame, Stream, take
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.loop.window import OwnTerm, WindowInputs, count_steps

@@ -1,0 +1,141 @@
+"""The stream of frames that passes through an edit, with the events of earlier stages between them."""
+
+import time
+from collections import deque
+from collections.abc import Callable, Generator, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from functools import reduce
+
+import numpy as np
+
+from soundini.base.memory import return_memory
+from soundini.base.threads import one_thread
+from soundini.events import EditEvent
+from soundini.kit.order import Work
+from soundini.scene.footage import Seen
+from soundini.scene.mattes import Mattes
+from soundini.scene.overlay import Overlay
+from soundini.scene.parts import FOREGROUND, total_share
+
+TIDY_STEP = 16
+"""Frames after which free memory goes back to the system. Each thread has a heap, and their gaps add up."""
+
+
+@dataclass(frozen=True, eq=False)
+class Drawn:
+    """How passes have drawn a picture, so that a later one can draw below their light.
+
+    Args:
+        base: what they drew into.
+        passes: each begins its work again.
+        top: the highest layer that they drew.
+    """
+
+    base: np.ndarray
+    passes: tuple[Callable[[], Work], ...]
+    top: int
+    result: np.ndarray
+
+
+@dataclass(frozen=True, eq=False)
+class Frame:
+    """A frame on its way through the pass of one sound.
+
+    Args:
+        source: what the pass was given, which is the result of the one before.
+        seen: the frame as it was filmed. Whatever is measured is measured in this one.
+        front: alpha of what stands in front of the whole edit, if anything does.
+        waders: the alpha of each kept thing that stands in water, between the bars. ``front`` lacks their feet.
+        overlay: what is kept and is no part of the scene, if anything is. ``front`` includes its solid part.
+        added: the matte of what the user has added to the region, between the bars.
+
+    Shape:
+        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``: ``float32 [H, W]`` in [0, 1].
+    """
+
+    source: np.ndarray
+    mask: np.ndarray
+    edited: np.ndarray
+    seen: Seen
+    front: np.ndarray | None = field(default=None, kw_only=True)
+    waders: Sequence[np.ndarray] = field(default=(), kw_only=True)
+    overlay: Overlay | None = field(default=None, kw_only=True)
+    added: np.ndarray | None = field(default=None, kw_only=True)
+    history: Drawn | None = field(default=None, kw_only=True)
+
+    def passed_on(self, mask: np.ndarray) -> "Frame":
+        """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
+        history = self.history if self.history and self.history.result is self.edited else None
+        return Frame(self.edited, mask, self.edited, self.seen, history=history)
+
+    def without_overlay(self) -> "Frame":
+        """Return the frame as it would be without its overlay, which nothing may then mirror or wash around."""
+        if (overlay := self.overlay) is None:
+            return self
+        seen, between_bars = self.seen, Overlay(self.seen.stage.inside(overlay.alpha))
+        picture = overlay.lift_from(seen.picture)
+        source = picture if self.source is seen.picture else overlay.lift_from(self.source)
+        mattes = seen.mattes and seen.mattes.mapped(between_bars.fill)
+        seen, mask = replace(seen, picture=picture, mattes=mattes), overlay.fill(self.mask)
+        return replace(self, source=source, mask=mask, seen=seen, overlay=None)
+
+    def correct(self, part: str) -> Seen:
+        """Return ``seen`` with mattes in which what is added is some part of the scene, and each wader a figure."""
+        assert self.seen.mattes is not None
+        mattes = (
+            self.seen.mattes if self.added is None else self.seen.mattes.relabel(self.added, part)
+        )
+        return replace(self.seen, mattes=reduce(Mattes.with_figure, self.waders, mattes))
+
+
+Stream = Iterator[Frame | EditEvent]
+
+
+def take(stream: Stream, count: int) -> Generator[EditEvent, None, list[Frame]]:
+    """Take the next frames, and pass on the events between them."""
+    frames: list[Frame] = []
+    while len(frames) < count and (item := next(stream, None)) is not None:
+        if isinstance(item, Frame):
+            frames.append(item)
+        else:
+            yield item
+    return frames
+
+
+def edit_in_threads(
+    stream: Stream,
+    count: int,
+    begin: Callable[[Frame, int], Callable[[], Frame]],
+    threads: int,
+    spent: Callable[[float], None] | None = None,
+) -> Stream:
+    """Edit some frames in other threads, while the next ones are read and the last ones written.
+
+    Args:
+        begin: is called with each frame and its row, in their order, and returns the work that is left.
+        spent: called with the seconds that each frame takes.
+    """
+    begun: deque[Future[Frame]] = deque()
+    with one_thread(), ThreadPoolExecutor(threads) as pool:
+        for row in range(count + threads):
+            if row % TIDY_STEP == 0 and count > TIDY_STEP:
+                return_memory()
+            began = time.perf_counter()
+            frames = yield from take(stream, int(row < count))
+            if frames:
+                begun.append(pool.submit(begin(frames.pop(), row)))
+            if begun and row >= threads:
+                frames.append(begun.popleft().result())
+            if spent is not None:
+                spent(time.perf_counter() - began)
+            if frames:  # so that it is freed when the next stage is done with it
+                yield frames.pop()
+    yield from stream
+
+
+def figures_of(frame: Frame) -> np.ndarray:
+    """Return the coarse share of people, animals and vehicles at the size of a frame, or zeros if it was not parsed."""
+    if frame.seen.mattes is None:
+        return np.zeros_like(frame.mask)
+    return frame.seen.in_frame(total_share(frame.seen.mattes.parts, *FOREGROUND))

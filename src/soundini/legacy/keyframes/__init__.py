@@ -1,0 +1,1 @@
+"""Keyframes, with their tiles and plates. ``README.md`` in this folder explains them."""

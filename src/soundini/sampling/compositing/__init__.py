@@ -1,1 +1,0 @@
-"""Composite sampled pictures into their scene. The pipeline and keyframes share this."""

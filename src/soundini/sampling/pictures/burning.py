@@ -1,0 +1,189 @@
+"""Render windows of a thing that burns. Its flames are sampled in a plume that rises from its matte, and trails its motion."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.pixels import blur, lerp, smoothstep
+from soundini.compositing.fronts import FULL_FROM
+from soundini.compositing.layers import CuedFrame, lay_over
+from soundini.compositing.sprites import Element, Sprite, Sprites
+from soundini.drawing.draw import velocities_of
+from soundini.kit.layout import Spot
+from soundini.kit.thing import Thing
+from soundini.materials.body import Follower
+from soundini.paper.pipeline.heat import heat_of_plumes
+from soundini.placement.sites import SMALLEST_PIECE, Site
+from soundini.sampling.pictures.elements import add_sparks, flame_size
+from soundini.sampling.pictures.fires import Crop, FireWindow
+from soundini.sampling.windows.rendering import cue_frame
+from soundini.scene.figures import lowest_row, pieces
+
+LINGERING = 0.6
+"""Seconds in which flames die down where the matte of their thing was last seen."""
+_REACH = 2.7
+"""Sides of a thing's site, in halves of the sides that its moments give. Limbs reach beyond those."""
+_FLAMES = (0.1, 0.5, 0.45)
+"""Height of its flames in frame heights: the least, more by the size of its site, and the most."""
+_TRAIL = 0.8
+"""Distance by which the flames of the fastest thing trail, for each unit that they rise."""
+_RIM = 0.1
+"""Share of the way from the edge of their crop to its middle in which they fade in."""
+_EMBERS = (0.02, 0.28)
+"""Levels of green between which flames appear beside it. Dull red ones would outline it."""
+_SINGED, _FACE = 0.2, 0.9
+"""Share of its light that a thing loses, and the share of the flames that its face is spared."""
+_LARGEST_FACE, _ROOTS = 0.15, 0.22
+"""Share of a thing that its face fills at most, and the depth of flames in its upper edge, in its shorter sides."""
+
+
+@dataclass
+class _Burning:
+    """The flames of a thing.
+
+    Attributes:
+        seen: the last frame with a matte.
+        lost: for the number of each frame without one, what ``seen`` was then.
+    """
+
+    velocities: Mapping[int, tuple[float, float]]
+    follower: Follower = field(default_factory=Follower)
+    seen: CuedFrame | None = None
+    lost: dict[int, CuedFrame] = field(default_factory=dict)
+
+    def lean(self, at: CuedFrame) -> float:
+        at = self.lost.get(at.number, at)
+        return _TRAIL * Thing(at.frame.mask, self.velocities.get(at.number, (0, 0))).lean
+
+    def update(self, at: CuedFrame, sprites: Sprites) -> None:
+        if self.seen and not at.frame.mask.any():
+            self.lost[at.number] = self.seen
+            lost_for = float(at.cue.times[0] - self.seen.cue.times[0])
+            sprites.active[0].opacity = max(0, 1 - (lost_for / LINGERING) ** 2)
+            return
+        self.seen = replace(at)  # the copy drops its cached scene, which is large
+        site = _site_of(at.frame.mask)
+        if not sprites.active:
+            sprites.spawn(site, at.age, 1)
+        flames = sprites.active[0]
+        flames.site, flames.opacity = flames.site.approach(site), 1
+
+    def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
+        spot, rise, lean = sprite.spot_at(at), _rise(at, sprite), self.lean(at)
+        width = spot.width + rise * (0.6 + abs(lean))
+        return Spot(spot.row + 0.1 * rise, spot.column + lean * rise / 2, spot.height + rise, width)
+
+    def plume(self, at: CuedFrame, crop: Crop, flare: float) -> np.ndarray:
+        """Return a field in a crop that is 1 on the thing, and falls to 0 at the tips of its flames."""
+        height, width = crop.picture.shape[2:]
+        extent, lean = self.extent(at, crop.sprite), self.lean(at)
+        rise = _rise(at, crop.sprite) * min(flare * (0.3 + 0.35 * (at.level + at.held)), 1.05)
+        matte = at.stage.inside(self.lost.get(at.number, at).frame.mask)
+        matte = np.maximum(matte, _around_strays(matte, 0.08 * rise))
+        fuel = smoothstep(blur(matte / max(matte.max(), 1e-6), 0.1 * rise * len(matte)), 0, 0.65)
+        plume = np.zeros((height, width), np.float32)
+        for share in np.linspace(0, 1, 16, endpoint=False).tolist():
+            left = extent.column - extent.width / 2 - lean * rise * share
+            top = extent.row - extent.height + rise * (0.08 + share)
+            to_scene = len(matte) * np.array(
+                [(extent.width / width, 0, left), (0, extent.height / height, top)]
+            )
+            risen = cv2.warpAffine(fuel, to_scene, (width, height), flags=cv2.WARP_INVERSE_MAP)
+            plume = np.maximum(plume, risen - share)
+        return plume
+
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
+        """Leave only the brightest tongues in front of the thing, so that it can be recognised."""
+        frame, matte = at.frame, at.scene.matte
+        layer = np.zeros((*matte.shape, 4), np.float32)
+        lay_over(layer, _faded_out(picture), self.extent(at, sprite))
+        add_sparks(layer, at, self.extent(at, sprite))
+        light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
+        if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
+            return layer * (opacity * smoothstep(light, *_EMBERS))[..., None]
+        matte = matte * (1 - _around_strays(matte, 0.02))  # they are too small to show through
+        face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
+        dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
+        tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE * face)
+        # Sunlit fur passes for a face too, but is larger than one.
+        is_face = min(1, (_LARGEST_FACE * matte.sum() / ((face * matte).sum() + 1)) ** 2)
+        body = matte * (1 - _roots(at, sprite, light) * (1 - is_face * face))
+        layer *= lerp(smoothstep(light, *_EMBERS), tongues, body)[..., None]
+        layer[..., 3] += _SINGED * matte * (1 - face) * (1 - layer[..., 3])
+        return layer * opacity
+
+
+def _faded_out(picture: np.ndarray) -> np.ndarray:
+    """Fade a premultiplied crop towards its edges, beyond which a limb may reach."""
+    down, across = (smoothstep(1 - abs(np.linspace(-1, 1, n)), 0, _RIM) for n in picture.shape[:2])
+    return picture * np.outer(down, across)[..., None]
+
+
+def _corners(matte: np.ndarray) -> np.ndarray:
+    """Return the upper left and the lower right corner of a thing by its moments, as shares of the height and the width."""
+    thing = Thing(matte)
+    return (thing.centre + np.outer((-0.5, 0.5), thing.reach) * _REACH) / matte.shape
+
+
+def _strays(matte: np.ndarray) -> list[np.ndarray]:
+    """Return the small pieces of a matte that lie too far out to burn with the rest."""
+    box, found = _corners(matte), pieces(matte > 0.5 * matte.max(), SMALLEST_PIECE)[1:]
+    middle, reach = box.mean(0), 0.4 * np.ptp(box, axis=0)
+    return [
+        x
+        for x in (piece * matte for piece in found)
+        if (abs(_corners(x).mean(0) - middle) > reach).any()
+    ]
+
+
+def _around_strays(matte: np.ndarray, margin: float) -> np.ndarray | float:
+    """Dilate the outlying pieces of a matte by a margin in frame heights. A narrow plume is sampled as a dull smudge."""
+    if not (strays := _strays(matte)):
+        return 0.0
+    side = round(2 * margin * len(matte)) | 1
+    return cv2.dilate(np.max(strays, 0), np.ones((side, side), np.uint8))
+
+
+def _site_of(matte: np.ndarray) -> Site:
+    points = np.vstack([*map(_corners, (matte, *_strays(matte)))])
+    (top, left), (foot, right) = points.min(0).tolist(), points.max(0).tolist()
+    foot = max(foot, lowest_row(matte))  # the legs of a near animal are too thin for its moments
+    return Site((left + right) / 2, foot, right - left, foot - top, 1, occluders=())
+
+
+def _roots(at: CuedFrame, sprite: Sprite, light: np.ndarray) -> np.ndarray:
+    """Return where the flames above a thing reach down into it. They would otherwise seem to burn behind it."""
+    matte, spot = at.scene.coarse(at.scene.matte), sprite.spot_at(at)
+    rows = max(2, round(_ROOTS * min(spot.height, spot.width) * len(matte)))
+    depth = at.scene.enlarged(
+        cv2.blur(matte / max(matte.max(), 1e-6), (3, rows), anchor=(1, rows - 1))
+    )
+    return smoothstep(1.2 * light - depth, -0.1, 0.3) * smoothstep(depth, 1, 0.7)
+
+
+def _rise(at: CuedFrame, sprite: Sprite) -> float:
+    spot, (least, more, most) = sprite.spot_at(at), _FLAMES
+    return flame_size(at) * min(least + more * (spot.height * spot.width) ** 0.5, most)
+
+
+class BurningWindow(FireWindow):
+    def make_element(self) -> Element:
+        return _Burning(
+            velocities_of(self.sampler.bounds, self.sampler.frame_size, self.sampler.cues)
+        )
+
+    def find_heat(self, crops: list[Crop]) -> Tensor:
+        burning = self.fire.element
+        assert isinstance(burning, _Burning)
+        plumes, leans, first = [], [], self.batch.window.start
+        for i, (crop, flare) in enumerate(zip(crops, self.timeline.flare, strict=True)):
+            at = cue_frame(self.sampler, self.batch.frames[i], first + i)
+            plumes.append(burning.plume(at, crop, flare))
+            leans.append(burning.lean(at))
+        burning.lost = {n: at for n, at in burning.lost.items() if n >= self.timeline.frames[0]}
+        fields, seed = torch.from_numpy(np.stack(plumes))[:, None], self.sampler.recipe.seed
+        return heat_of_plumes(fields, leans, self.timeline, seed, moves=self.config.natural_motion)

@@ -1,0 +1,238 @@
+"""Render windows that are sampled in a fixed crop around their region."""
+
+import math
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.boxes import Box
+from soundini.compositing.fronts import COVERED, cover_of
+from soundini.compositing.layers import BOLT_DECAY, CuedFrame
+from soundini.compositing.place import Place, free_column
+from soundini.compositing.stream import Frame, figures_of
+from soundini.compositing.surface import CALM, Tiling, begin_surface
+from soundini.compositing.tiles import Projection
+from soundini.effects.thunderstorm import thunderstorm
+from soundini.hearing.looks import Flowing
+from soundini.hearing.table import Look
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.paper.flow.smoothing import region_motion
+from soundini.paper.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
+from soundini.paper.loop.paste import paste_change
+from soundini.paper.pipeline.start import Start, prepare_start
+from soundini.paper.pipeline.timeline import per_frame
+from soundini.placement.placement import Placement
+from soundini.placement.plane import FLOOR
+from soundini.placement.staging import Staging
+from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
+from soundini.sampling.windows.rendering import cue_frame, to_array
+from soundini.soundtrack.dynamics import LASTING
+
+_MARGIN = 0.03
+"""About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
+_WAVES, _RIPPLES = (0.45, 1.1), (0.8, 1.15)
+"""Factors on their contrast in quiet and in loud water. The compositor's reflections and haze take some of it."""
+_DISTANT, _CRISP = 0.35, 1.18
+"""Further factors on large waves at the far edge of water, where they would look like hills, and on all ripples."""
+_SATURATION, _HUE_RETURN = 0.8, 0.6
+"""Share of its colour that water keeps, and the share by which it returns to the colour of its start."""
+_FOAM_RETURN, _PATCH = 0.75, 0.03
+"""That share for each patch of foaming water, and the size of a patch as a share of the crop's longer side."""
+_TROUGH, _FILL = 0.12, 0.55
+"""Depth below its surroundings from which a trough in foaming water is lightened, and by what share."""
+_UNDIMMED = 0.8
+"""Level at which a sky is as bright as it was sampled."""
+_FLASH = 0.6
+"""By how much of its level a storm is lighter at a clap."""
+
+
+@dataclass
+class _Region(TakeLayer):
+    box: Box
+
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+        """Paste a premultiplied layer, whose last channel is the share of the source that shows through it."""
+        frame, (colours, gain) = at.frame, picture[0].split(3)
+        size = gain.shape[1], gain.shape[2]
+        source = to_model([frame.source], self.box, size, device=gain.device)[0]
+        edited = colours + gain * source
+        return lambda: replace(
+            frame, edited=paste_change(frame.source, edited, source, frame.mask, self.box, gain)
+        )
+
+
+class RegionWindow(PipelineWindow):
+    """Edits smoke, a figure or a whole frame, and composites it as the pipeline does."""
+
+    @property
+    def box(self) -> Box:
+        assert self.batch.window.box is not None
+        return self.batch.window.box
+
+    def make_layer(self) -> TakeLayer:
+        return _Region(self.box)
+
+    def make_start(self) -> tuple[Start, FlowPairs]:
+        pack, frames = self.sampler.pack, self.batch.frames
+        source = to_model(
+            [*map(self.scene_of, frames)], self.box, self.batch.window.size, device=pack.device
+        )
+        mask = self._cropped(frame.mask for frame in frames)
+        motion = region_motion(estimate_pairs(source, pack.flow), source, binary(mask))
+        return self.start_from(source, mask), motion
+
+    def scene_of(self, frame: Frame) -> np.ndarray:
+        return frame.source
+
+    def start_from(self, source: Tensor, mask: Tensor) -> Start:
+        sampler, edges = self.sampler, self.box.inner_edges(self.sampler.frame_size)
+        is_overlay = bool(sampler.is_overlay(self.batch.entry))
+        aids = self.timeline, sampler.pack, self.config, sampler.recipe.seed
+        return prepare_start(source, mask, *aids, edges=edges, is_overlay=is_overlay)
+
+    def pictures(self, sampled: Tensor) -> Tensor:
+        """Interpolate only what sampling has changed, so that no other moment of the scene shows as a ghost."""
+        start, figures = self.start, None
+        if start.is_overlay and not self.sampler.placements.has_edge:
+            figures = self._cropped(map(figures_of, self.batch.frames))
+        frames = start.frames + self.interpolate(sampled - start.frames[self.rows])
+        edited, gain = start.composite(frames.clamp(-1, 1), figures)
+        return torch.cat([edited - gain * start.source, gain], 1)
+
+    def _cropped(self, masks: Iterable[np.ndarray]) -> Tensor:
+        return mask_to_model(
+            masks, self.box, self.batch.window.size, device=self.sampler.pack.device
+        )
+
+
+@dataclass
+class _Surface(TakeLayer):
+    box: Box
+    look: Look
+    staging: Staging
+    is_storm: bool
+    foams: bool
+
+    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+        # A storm is dark between claps, and a bolt lights it.
+        flash = self.is_storm * at.peak * math.exp(-at.age / BOLT_DECAY)
+        level = at.held - _FLASH * flash if self.is_storm else at.level
+        shown, cover = Projection.of(to_array(picture), self.box), cover_of(at, self.look)
+        if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
+            cover, level = min(at.held / COVERED, 1), _UNDIMMED
+        tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
+        if self.staging.mode == "place":
+            return Place(at, self.staging, tiling).render
+        return begin_surface(at, tiling)
+
+
+class SurfaceWindow(RegionWindow):
+    """Edits water or a sky. The compositor of surfaces gives it the scene's light, and lets figures wade."""
+
+    @property
+    def _look(self) -> Look:
+        return self.sampler.dynamics.look[self.batch.window.start]
+
+    @property
+    def _placement(self) -> Placement:
+        return self.sampler.placements.of_frame(int(self.timeline.frames[0]))
+
+    @property
+    def _staging(self) -> Staging:
+        return self._placement.staging(self._look)
+
+    @property
+    def shown_box(self) -> Box:
+        """Where its pictures are shown. Only in older jobs is that not their crop."""
+        return self._staging.box(self.sampler.frame_size) or self.box
+
+    def make_start(self) -> tuple[Start, FlowPairs]:
+        """Take the motion of a road from the placement, since dense flow sees a smooth one stand still. A place has none."""
+        if self._staging.mode == "place":
+            shape = len(self.batch.frames), 3, *self.batch.window.size
+            empty = torch.zeros(shape, device=self.sampler.pack.device)
+            return self.start_from(empty, 1 + empty[:, :1]), FlowPairs.still(empty[1:, :1])
+        start, motion = super().make_start()
+        placement = self._placement
+        if placement.choose_facing(self._look) is not FLOOR or self._staging.part:
+            return start, motion
+        flows, drives = torch.stack([motion.flow_fwd, motion.flow_bwd]), False
+        for i, frame in enumerate(self.timeline.frames[:-1].tolist()):
+            road = placement.find_road_flows(frame, self.box, self.batch.window.size)
+            if road is not None:
+                flows[:, i], drives = torch.from_numpy(road).float(), True
+        return start, FlowPairs.unoccluded(*flows) if drives else motion
+
+    def scene_of(self, frame: Frame) -> np.ndarray:
+        """Leave out earlier passes, so that a repair of those does not change this one's samples."""
+        return frame.seen.picture
+
+    def make_layer(self) -> TakeLayer:
+        shares = self.timeline.shares
+        return _Surface(
+            self.shown_box,
+            self._look,
+            self._staging,
+            bool(shares["thunderstorm"][0]),
+            bool(shares["water"][0]),
+        )
+
+    def start_from(self, source: Tensor, mask: Tensor) -> Start:
+        """Start all of the surface, however quiet the sound, and without what stands on it."""
+        sampler = self.sampler
+        mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
+        cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
+        bare = source.lerp(extrapolate(source, mask), cover)
+        if self._staging.mode != "surface" or self._staging.part:
+            # It is shown elsewhere or hides the scene, so the shapes of its crop mean nothing.
+            bare, cover = torch.zeros_like(source), torch.ones_like(cover)
+        loud = replace(self.timeline, levels=np.ones(len(mask)))
+        aids = loud, sampler.pack, self.config.replace(round_boxes=False), sampler.recipe.seed
+        window, box = self.batch.window, self.shown_box
+        camera = sampler.cues.camera[window.start : window.stop] * sampler.frame_size[0]
+        camera = camera * (self._staging.mode != "place")  # the compositor moves that
+        moved, bolts = torch.from_numpy(camera / (box.width, box.height)), self._aim_bolts()
+        return prepare_start(bare, cover, *aids, is_overlay=False, bolts=bolts, moved=moved)
+
+    def pictures(self, sampled: Tensor) -> Tensor:
+        start = self.start
+        frames = start.grade(self.interpolate(extrapolate(sampled, binary(start.matte[self.rows]))))
+        if not self.timeline.shares["water"][0]:
+            return frames
+        # Its hue would wander between blue and green, and foam would turn brown in patches.
+        weights, foam = start.matte + 1e-3, per_frame(self.timeline.sound.force.clip(0), frames)
+        change = weights * (frames - start.frames)
+        drift = change.mean((2, 3), keepdim=True) / weights.mean((2, 3), keepdim=True)
+        drift = _HUE_RETURN * drift
+        if foam.any():
+            patches = soften(change, _PATCH) / soften(weights, _PATCH)
+            drift = torch.lerp(drift, _FOAM_RETURN * patches, foam.sqrt())
+        frames = frames - (drift - drift.mean(1, keepdim=True))
+        frames = frames.mean(1, keepdim=True).lerp(frames, _SATURATION)
+        light = frames.mean(1, keepdim=True)
+        deep, waves = soften(light, 0.08), soften(light, 0.01)
+        # Beside white foam, guidance leaves black troughs that look like rocks.
+        frames = frames + _FILL * foam.sqrt() * (deep - light - _TROUGH).clamp_min(0)
+        rough = ramp(per_frame(self.timeline.levels, frames), *CALM)
+        near = torch.linspace(_DISTANT, 1, light.shape[2]).to(light)[:, None]
+        for band, gain, (calm, loud) in (
+            (waves - deep, near, _WAVES),
+            (light - waves, _CRISP, _RIPPLES),
+        ):
+            frames = frames + (gain * (calm + rough * (loud - calm)) - 1) * band
+        return frames
+
+    def _aim_bolts(self) -> dict[int, float]:
+        """Return where the drawn storm would strike, unless the user's region is the place."""
+        bolts, box = {}, self.box
+        for i in np.flatnonzero(self.timeline.flashes).tolist():
+            at = cue_frame(self.sampler, self.batch.frames[i], self.batch.window.start + i)
+            if self._staging.mode == "place":
+                bolts[i] = free_column(at)
+            elif not at.placement.is_given:
+                site, *_ = at.find_sites(thunderstorm)
+                bolts[i] = (site.x * self.sampler.frame_size[1] - box.x) / box.width
+        return bolts

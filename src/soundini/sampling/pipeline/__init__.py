@@ -1,1 +1,0 @@
-"""Edit a video of any length by the loop of the pipeline."""

@@ -1,0 +1,43 @@
+"""Fixtures of paper-small, with a tiny random CLIP."""
+
+from dataclasses import replace
+
+import pytest
+import torch
+
+from soundini.paper.diffusion.adm import unet_class
+from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.sampling.packs import load_pack
+
+
+@pytest.fixture
+def clip_home(installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+
+
+@pytest.fixture(scope="session")
+def pack(installed):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", str(installed))
+        return load_pack("paper-small")
+
+
+@pytest.fixture(scope="session")
+def tiny_pack(pack):
+    """The same with a tiny random U-Net, for tests that do not judge what is sampled."""
+    shipped = pack.denoiser
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(0)
+        unet = unet_class()(
+            in_channels=shipped.unet.config.in_channels,
+            out_channels=shipped.unet.config.out_channels,
+            layers_per_block=1,
+            block_out_channels=(16,),
+            down_block_types=("DownBlock2D",),
+            up_block_types=("UpBlock2D",),
+            norm_num_groups=4,
+        )
+    same = ("prediction_type", "unshuffle", "stride", "sees_source")
+    prior = UNetDenoiser(unet, shipped.schedule, **{name: getattr(shipped, name) for name in same})
+    prior.needs = shipped.needs
+    return replace(pack, denoiser=prior)

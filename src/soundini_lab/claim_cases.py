@@ -23,7 +23,7 @@ from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
 from soundini_lab.data import SOUND_CLASS, SUFFIXES
 
-Course = Literal["steady", "swelling", "changing", "pair", "whole", "other"]
+Course = Literal["steady", "swelling", "pushing", "changing", "pair", "whole", "other"]
 CHANGES = ("changing", "pair")
 """The courses with two sounds: fire and waves for every clip, or a pair of recordings of its own."""
 FRAMES = 6
@@ -35,6 +35,8 @@ RATE = 44_100
 WIDTH = 480
 SWELL = 24
 """Decibels by which a swelling sound grows."""
+STILL_FRAMES, STILL_FPS, PUSH = 16, 12, 12
+"""Under a pushing sound, a clip stands still for so many frames at this rate, and one half is louder by so many decibels."""
 KINDS = ("fire", "sea", "thunderstorm", "underwater")
 IN_SKY, ON_GROUND = ("crickets", "rooster"), ("birdsong", "sheep")
 """Sounds other than fire, water and storms, by their place. They have no synthetic stand-ins."""
@@ -113,8 +115,18 @@ class Case:
         kind = {"whole": "underwater", "other": self.other}.get(course, self.kind)
         return kind, kind
 
+    @property
+    def begins_loud(self) -> bool:
+        """Whether the first half of a pushing sound is the louder one. Cases take turns, so that the order decides nothing."""
+        return self.seed // 2 % 2 == 1
+
     def sound(self, course: Course, fps: float) -> np.ndarray:
         """Return mono samples at :data:`RATE`. The frames fall on the loudest moments of the recordings."""
+        if course == "pushing":
+            seconds = STILL_FRAMES / fps / 2
+            loud = self.excerpt(self.kind, seconds, peak_at=seconds / 2)
+            soft = loud * 10 ** (-PUSH / 20)
+            return np.concatenate([loud, soft] if self.begins_loud else [soft, loud])
         half = FRAMES / fps / 2
         if course in CHANGES:
             case = replace(self, recordings=self.pair) if course == "pair" else self
@@ -142,6 +154,9 @@ class Case:
 @lru_cache(4)
 def read_film(case: Case, course: Course) -> tuple[np.ndarray, np.ndarray, float]:
     """Return the frames of a case, the masks that suit its sound, and their frame rate."""
+    if course == "pushing":
+        frames, masks, _ = read_film(case, "steady")
+        return frames[[0] * STILL_FRAMES], masks[[0] * STILL_FRAMES], STILL_FPS
     frames = case.clip.read()
     gap = (len(frames) - 1) // (FRAMES - 1) if course in CHANGES else 1
     frames, (kind, _) = frames[::gap][:FRAMES], case.kinds(course)

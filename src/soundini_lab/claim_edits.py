@@ -92,6 +92,7 @@ VARIANTS = {
     f"{PLAIN} without L_flow": Variant(WITHOUT["L_flow"], aided=False),
     **{name: Variant(method=method, aided=False) for name, method in BASELINES.items()},
     "swelling": Variant(course="swelling"),
+    "pushing": Variant(course="pushing"),
     "changing": Variant(course="changing"),
     "changing without L_DSG": Variant(WITHOUT["L_DSG"], "changing"),
     "changing with the true classes": Variant(course="changing", told=True),
@@ -161,6 +162,7 @@ class Examiner:
             "outside": float((change * (1 - masks)).sum() / max((1 - masks).sum(), 1)),
             **self._meaning(kinds, edited, regions),
             **measure_film(edited, source, regions, fps),
+            **(_speeds(case, edited, source, regions, fps) if variant.course == "pushing" else {}),
             "shown": {"edited": edited, "region": regions > 0.5},
         }
 
@@ -184,6 +186,16 @@ class Examiner:
             "clip": float((embeds[_ENDS] * sentences).sum(1).mean()),
             "consistency": float((embeds[1:] * embeds[:-1]).sum(1).mean()),
         }
+
+
+def _speeds(
+    case: Case, edited: np.ndarray, source: np.ndarray, regions: np.ndarray, fps: float
+) -> dict[str, float]:
+    """Measure the motion in the soft and in the loud half of a pushing sound."""
+    halves = zip(*(np.split(x, 2) for x in (edited, source, regions)), strict=True)
+    speeds = [measure_film(*half, fps)["motion"] for half in halves]
+    soft, loud = speeds[::-1] if case.begins_loud else speeds
+    return {"soft_motion": soft, "loud_motion": loud}
 
 
 def _true_classes(kinds: tuple[str, str], border: float) -> str:

@@ -60,6 +60,7 @@ METRICS = {
     "warp": "warp error",
     "steadiness": "steadiness",
     "motion": "motion",
+    "loud_motion": "motion",
     "detail": "detail",
     "clip": "CLIP score",
     "consistency": "CLIP consistency",
@@ -67,6 +68,7 @@ METRICS = {
 PARTS = {
     "a steady sound": AIDED,
     "a sound that swells": "swelling",
+    "a sound that pushes": "pushing",
     "a change between fire and waves": "changing",
     "a fresh pair of sounds": "fresh pair",
     "a whole frame under water": "whole frame",
@@ -102,6 +104,9 @@ CLAIMS = (
     ),
     Claim("the plain loop shows the sound", "probability", PLAIN, "source"),
     Claim("a louder sound gives more", "last_change", "swelling", "swelling", 1, "first_change"),
+    Claim(
+        "the picture moves with its sound", "loud_motion", "pushing", "pushing", 1, "soft_motion"
+    ),
     *(
         Claim(words, "probability", variant, variant, 1, "swapped")
         for words, variant in (

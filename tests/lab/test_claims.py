@@ -26,7 +26,9 @@ from soundini_lab.claim_votes import CONTESTS, sign_test
 from soundini_lab.steadiness import measure_film
 
 CASES = [Case(DemoClip(FILE, 190), "fire", seed) for seed in range(3)]
-FIGURES = dict.fromkeys([*claims.METRICS, "swapped", "first_change", "misheard"], 0.0)
+FIGURES = dict.fromkeys(
+    [*claims.METRICS, "swapped", "first_change", "soft_motion", "misheard"], 0.0
+)
 
 
 def test_the_interval_is_students():
@@ -75,7 +77,7 @@ def test_misheard_sounds_are_counted_in_each_part():
         for name in variants_of(case)
     }
     counts = [row[1:] for row in claims.hearing_table(results)[1:]]
-    assert counts == [["3", "0"], ["3", "0"], ["3", "2"], ["3", "0"]]
+    assert counts == [["3", "0"], ["3", "0"], ["3", "0"], ["3", "2"], ["3", "0"]]
 
 
 def test_a_frozen_film_is_steady_but_has_no_motion():
@@ -98,7 +100,9 @@ def test_each_kind_of_edit_is_measured_once(davis, home, tmp_path, monkeypatch):
     examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[2]
     names = AIDED, f"{AIDED} without L_SG", PLAIN, "Blended Diffusion"
     first = [examiner.task(case, name).finish() for name in names]
-    assert all(figures.keys() >= FIGURES.keys() for figures in first)
+    assert all(
+        figures.keys() >= FIGURES.keys() - {"soft_motion", "loud_motion"} for figures in first
+    )
     assert len({figures["warp"] for figures in first}) == len(names)
     assert first[0]["outside"] > 0
     assert pipe.config is config
@@ -129,6 +133,17 @@ def test_the_frames_fall_on_the_loudest_moment_of_a_recording(tmp_path):
     )
     assert steady.min() > 0.1
     assert 20 * np.log10(steady / swelling) == pytest.approx([claim_cases.SWELL, 0], abs=0.01)
+
+
+@pytest.mark.parametrize("case", [CASES[0], CASES[2]])
+def test_the_loud_half_of_a_pushing_sound_is_the_one_that_is_measured_as_loud(case):
+    levels = case.sound("pushing", claim_cases.STILL_FPS).reshape(2, -1).std(1)
+    assert 20 * np.log10(levels.max() / levels.min()) == pytest.approx(claim_cases.PUSH, abs=0.01)
+    steps = np.repeat(np.where(levels == levels.max(), 4, 0), 3).cumsum()
+    still = np.stack([make.texture(96, 128)] * 6)
+    edited = np.stack([np.roll(still[0], step, 1) for step in steps])
+    speeds = claim_edits._speeds(case, edited, still, np.ones((6, 96, 128)), 10)
+    assert speeds == pytest.approx({"soft_motion": 0, "loud_motion": 40}, rel=0.2)
 
 
 def test_one_loss_is_turned_off_at_a_time():

@@ -11,7 +11,7 @@ from itertools import pairwise
 import cv2
 import numpy as np
 
-from soundini.base.runs import runs
+from soundini.base.runs import donors, runs
 from soundini.hearing.bands import STEP, apply_gains, band_powers
 from soundini.hearing.ear import Ear
 from soundini.hearing.tagger import Tagger
@@ -116,12 +116,8 @@ def fill_drowned(samples: np.ndarray, sample_rate: int, gains: np.ndarray) -> np
 
     Less than a second of calm is not repeated, because it would be heard as a rhythm.
     """
-    is_drowned = apply_gains(np.ones_like(samples[0:1]), sample_rate, gains)[0] < DROWNED
-    calm, filled = np.flatnonzero(~is_drowned), samples.copy()
-    for begin, end in runs(is_drowned) if len(calm) >= sample_rate else ():
-        first = max(0, np.searchsorted(calm, begin) - (end - begin))
-        filled[:, begin:end] = samples[:, np.resize(calm[first:][: end - begin], end - begin)]
-    return filled
+    is_calm = apply_gains(np.ones_like(samples[0:1]), sample_rate, gains)[0] >= DROWNED
+    return samples.take(donors(is_calm), 1) if is_calm.sum() >= sample_rate else samples.copy()
 
 
 def _is_brief(bands: np.ndarray, gains: np.ndarray) -> bool:

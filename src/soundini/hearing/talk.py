@@ -6,7 +6,7 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.base.runs import runs
+from soundini.base.runs import donors, runs
 from soundini.hearing.course import NATURE, named_by_course
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import Kinds, read_table
@@ -47,12 +47,8 @@ def _filled(columns: np.ndarray) -> np.ndarray:
     excess = voice_excess(columns)
     levels, loudness = np.log(columns + 1e-5 * columns.max() + 1e-12) - excess, excess.mean(1)
     is_free = loudness <= max(_FREE, np.quantile(loudness, _LEAST_FREE))
-    free, donors = np.flatnonzero(is_free), np.arange(len(columns))
-    for begin, end in runs(~is_free):
-        first = max(0, np.searchsorted(free, begin) - (end - begin))
-        donors[begin:end] = np.resize(free[first:][: end - begin], end - begin)
     smooth, is_covered = cv2.blur(levels, _SMOOTH), cv2.blur(excess, (5, 3)) > _COVERED
-    return np.exp(np.where(is_covered, smooth + (levels - smooth)[donors], levels))
+    return np.exp(np.where(is_covered, smooth + (levels - smooth)[donors(is_free)], levels))
 
 
 def goes_on_under_talk(mixed: Windows, beneath: Windows, speaks: np.ndarray) -> np.ndarray:

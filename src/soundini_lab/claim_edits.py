@@ -193,7 +193,7 @@ def _speeds(
 ) -> dict[str, float]:
     """Measure the motion in the soft and in the loud half of a pushing sound."""
     halves = zip(*(np.split(x, 2) for x in (edited, source, regions)), strict=True)
-    speeds = [measure_film(*half, fps)["motion"] for half in halves]
+    speeds = [measure_film(film, still, masks, fps)["motion"] for film, still, masks in halves]
     soft, loud = speeds[::-1] if case.begins_loud else speeds
     return {"soft_motion": soft, "loud_motion": loud}
 

@@ -16,6 +16,7 @@ REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
     *("models/store.py", "models/ready.py", "placement"),
     *("cues", "drawing", "effects", "kit", "scene", "paper/loop", "sampling", "hearing/table.py"),
+    *("hearing/triggers.py", "compositing", "legacy/keyframes"),
     *("base/settings_files.py", "base/files.py", "errors.py"),
     # a visitor's settings may ask for weights
     *(

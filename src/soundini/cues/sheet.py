@@ -15,6 +15,7 @@ from soundini.config.recipe import DriftConfig, Recipe
 from soundini.cues.music import music_along
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
+from soundini.hearing.triggers import Trigger
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
 from soundini.placement.placement import Placements
@@ -157,14 +158,14 @@ def write_cues(
     classes: Classes,
     driver: AlignedSound,
     recipe: Recipe,
-    placement_effects: Sequence[Effect] = (),
+    striking: Sequence[Trigger] = (),
 ) -> Cues:
     """Write the cue sheet of one sound.
 
     Args:
         classes: what the sound is at each frame.
         driver: the sound that says how strong effects are, and when they strike.
-        placement_effects: effects that are sampled in place of being drawn. The sheet has their hits.
+        striking: effects that are sampled in place of being drawn. The sheet has their hits.
     """
     footage = placements.footage
     names, shares = shown_classes(classes, recipe.sound.typical)
@@ -173,7 +174,7 @@ def write_cues(
     times = edges[:-1]
     lingers = [all_effects()[name].lingers if name in all_effects() else 0 for name in names]
     strength, onsets, struck = strikes_along(
-        driver, times, [*effects, *placement_effects], recipe, shares @ np.array(lingers)
+        driver, times, [*effects, *striking], recipe, shares @ np.array(lingers)
     )
     velocities, positions = _motion(names, times, recipe.sampling.drift)
     frames = np.array(footage.frames)

@@ -35,6 +35,7 @@ from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
 from soundini.hearing.looks import floods
+from soundini.hearing.triggers import Trigger
 from soundini.kit.compose import covered_part
 from soundini.kit.effect import Effect
 from soundini.materials.painting import Painting
@@ -393,8 +394,8 @@ def plan_pass(
             is_heard = is_heard * beside_speech(track)
             driving = driving if pack.is_for_older_job else without_lingering(driving, track)
 
-    def write(placement_effects: Sequence[Effect] = ()) -> Cues:
-        cues = write_cues(placements, classes, driving, recipe, placement_effects)
+    def write(striking: Sequence[Trigger] = ()) -> Cues:
+        cues = write_cues(placements, classes, driving, recipe, striking)
         return replace(cues, strength=cues.strength * is_heard)
 
     sampler = drawing = painting = None

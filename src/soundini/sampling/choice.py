@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
-from soundini.kit.effect import Effect
+from soundini.hearing.triggers import Trigger
 from soundini.materials.painting import Painting
 from soundini.paper.loop.setup import check_settings
 from soundini.paper.loop.window import OwnTerm
@@ -31,7 +31,7 @@ def plan_sampling(
     pack: ModelPack,
     recipe: Recipe,
     track: SoundTrack,
-    write_cues: Callable[[Sequence[Effect]], Cues],
+    write_cues: Callable[[Sequence[Trigger]], Cues],
     placements: Placements,
     *,
     driver: AlignedSound,

@@ -10,7 +10,7 @@ from torch import Tensor
 
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
-from soundini.kit.effect import Effect
+from soundini.hearing.triggers import Trigger
 from soundini.legacy.keyframes.canvases import PlateRenderer, TileRenderer
 from soundini.legacy.keyframes.chain import KeyframeSampler, Planner
 from soundini.legacy.keyframes.filling import filling_planner
@@ -58,7 +58,7 @@ def plan_chain(
     track: SoundTrack,
     placements: Placements,
     driver: AlignedSound,
-    write_cues: Callable[[Sequence[Effect]], Cues],
+    write_cues: Callable[[Sequence[Trigger]], Cues],
     *,
     pack: ModelPack,
     recipe: Recipe,

@@ -12,7 +12,7 @@ from soundini.cues.sheet import Cues
 from soundini.errors import ConfigError, Option
 from soundini.hearing.looks import ShownLooks, blazes, submerges, treatments_of
 from soundini.hearing.table import Look
-from soundini.kit.effect import Effect
+from soundini.hearing.triggers import Trigger
 from soundini.masks.parts import names_in
 from soundini.materials.body import outlines_thing
 from soundini.models.store import SMALL_PACK, UNETS
@@ -62,7 +62,7 @@ def plan_pipeline(
     track: SoundTrack,
     placements: Placements,
     driver: AlignedSound,
-    write_cues: Callable[[Sequence[Effect]], Cues],
+    write_cues: Callable[[Sequence[Trigger]], Cues],
     *,
     pack: ModelPack,
     recipe: Recipe,

@@ -49,9 +49,11 @@ class Shot(NamedTuple):
     seconds: int = 1
 
 
-FILM = Shot(JUGGLER, "soundtrack", seconds=6)
-SOUNDTRACK = (("birds", 2, 0.5), ("fireplace", 2, 0.6), ("waves", 2, 1.0))
-"""Its recordings in equal parts, each with the second at which it begins and its relative level."""
+WAVE, PORTRAIT = Shot(JUGGLER, "waves", 11.5, seconds=3), Shot(JUGGLER, "soundtrack", seconds=4)
+"""The shots of the film. The second goes on where the first ends, in the crop ``CLOSE_UP``."""
+CLOSE_UP = 480, 40, 960, 310
+SOUNDTRACK = (("birds", 2, 0.8), ("fireplace", 2, 1.0))
+"""The portrait's recordings in equal parts, each with the second at which it begins and its relative level."""
 CHANGE = Shot(PALMS, "fireplace", seconds=5)
 CROSSFADE = 1.9, 2.6
 """Seconds at which the fire of that edit begins to fade into the waves, and at which it is gone."""
@@ -71,7 +73,7 @@ RANGE = {
     "waves": (UNSELECTED[0], 12),
     "thunder": (UNSELECTED[2], 0),
     "birdsong": (UNSELECTED[6], 12),
-    "a fire": (FILM, 80),
+    "a fire": (PORTRAIT, 80),
     "crickets": (UNSELECTED[7], 12),
     "rain, which is mostly drawn": (UNSELECTED[5], 12),
 }
@@ -94,20 +96,27 @@ def fire_then_waves(media: Path) -> Sound:
 
 
 def soundtrack(media: Path) -> Sound:
-    length, parts = FILM.seconds * RATE // len(SOUNDTRACK), []
+    length, parts = PORTRAIT.seconds * RATE // len(SOUNDTRACK), []
     for recording, begin, level in SOUNDTRACK:
-        part = excerpt_of(Shot(FILM.clip, recording, begin), media).samples[:, :length]
+        part = excerpt_of(Shot(PORTRAIT.clip, recording, begin), media).samples[:, :length]
         parts.append(level * part / part.std())
     joined = np.hstack(parts)
     return Sound(0.9 * joined / np.abs(joined).max(), RATE)
 
 
+def sound_of(shot: Shot, media: Path) -> Sound:
+    return soundtrack(media) if shot == PORTRAIT else excerpt_of(shot, media)
+
+
 def write_excerpt(shot: Shot, media: Path, path: Path) -> None:
     with av.open(str(media / shot.clip)) as clip:
         step = float(clip.streams.video[0].average_rate or FRAME_RATE) / FRAME_RATE
-        wanted = {round(step * i) for i in range(shot.seconds * FRAME_RATE)}
+        first, crop = (WAVE.seconds * FRAME_RATE, CLOSE_UP) if shot == PORTRAIT else (0, None)
+        wanted = {round(step * (first + i)) for i in range(shot.seconds * FRAME_RATE)}
         frames = zip(range(max(wanted) + 1), clip.decode(video=0), strict=False)
-        pictures = [ImageOps.fit(f.to_image(), EDITED_SIZE) for i, f in frames if i in wanted]
+        pictures = [
+            ImageOps.fit(f.to_image().crop(crop), EDITED_SIZE) for i, f in frames if i in wanted
+        ]
     write_film(pictures, None, path, crf=12)
 
 
@@ -142,7 +151,7 @@ def edit(shot: Shot, media: Path, kept: Path) -> tuple[list[Image.Image], list[I
     if not edited.exists():
         folder.mkdir(parents=True, exist_ok=True)
         write_excerpt(shot, media, source)
-        write_wav(take, soundtrack(media) if shot == FILM else excerpt_of(shot, media))
+        write_wav(take, sound_of(shot, media))
         command = [sys.executable, "-m", "soundini", "edit", source, "--sound", take, "-o", edited]
         subprocess.run([*command, "--preset", "pipeline", *shot.options.split()], check=True)
     return read_film(source), read_film(edited)
@@ -171,9 +180,16 @@ def with_sound(picture: Image.Image, sound: Sound, heard: list[Passage], now: fl
 
 
 def film(media: Path, kept: Path, output: Path) -> None:
-    sound, (before, after) = soundtrack(media), edit(FILM, media, kept)
+    shots = WAVE, PORTRAIT
+    sound = Sound(
+        np.hstack([sound_of(x, media).samples[:, : x.seconds * RATE] for x in shots]), RATE
+    )
     heard = passages(hear(sound, embedded_ear(), load_preset("pipeline").sound))
-    frames = map(with_source, after, before)
+    frames = (
+        with_source(after, before)
+        for x in shots
+        for before, after in zip(*edit(x, media, kept), strict=True)
+    )
     pictures = [with_sound(frame, sound, heard, i / FRAME_RATE) for i, frame in enumerate(frames)]
     write_film(pictures, sound.samples, output / "pipeline.mp4", crf=27)
     first, *others = pictures[1::2]

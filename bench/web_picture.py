@@ -16,7 +16,7 @@ from typing import Annotated
 import httpx
 import tyro
 from PIL import Image
-from playwright.sync_api import Page, sync_playwright
+from playwright.sync_api import Page, expect, sync_playwright
 from tyro.conf import Positional, arg
 
 PORT = 7872
@@ -42,7 +42,7 @@ def generate(page: Page, clip: Path, sound: Path) -> None:
     page.get_by_role("button", name="Pause").click()
     page.get_by_label("Frame", exact=True).fill("1")
     page.get_by_label("Frame", exact=True).blur()
-    page.wait_for_function("!document.querySelector('.stage-status').textContent")
+    expect(page.locator(".stage-status")).to_be_empty(timeout=WAIT)
     page.mouse.move(0, 0)
 
 

@@ -15,10 +15,8 @@ from soundini.scene.parts import total_share
 
 FULL_FROM = 0.1
 """Level below which an edit fades out."""
-
 COVERED = 0.7
 """Strength at which a material covers all of a thing."""
-
 _SIDE = 320
 """Longer side in pixels at which a front is found."""
 _OPAQUE_CHANGE = (8, 24)

@@ -19,8 +19,6 @@ OVERLAP = 0.125
 """Share of a picture's side over which its opposite edges are joined."""
 EVENED = 0.75
 """Share of its broadest changes that a picture loses. They would show where each tile lies."""
-
-
 COARSE_SIDE = 96
 """Longer side in pixels of the grid on which smooth fields are computed."""
 NEAREST_TO_HORIZON = 0.15

@@ -44,9 +44,8 @@ def spots(monkeypatch):
             middle = round(column * width), height // 2
             cv2.circle(canvas.picture, middle, height // 8, (1, 0, 0), -1)
 
-    known = {**registry.all_effects(), "spots": draw}
-    for module in ("effects.registry", "cues.sheet", "editing.method"):
-        monkeypatch.setattr(f"soundini.{module}.all_effects", lambda: known)
+    monkeypatch.setattr("soundini.hearing.triggers._registered", {})
+    registry.register(draw)
 
 
 def seen_frames(pictures, cues):

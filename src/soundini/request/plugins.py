@@ -3,13 +3,15 @@
 from collections.abc import Mapping
 
 from soundini.errors import ConfigError
-from soundini.hearing.triggers import all_triggers, broken_effects, find_trigger
 from soundini.request.record import Plugin
 
 
 def require_plugins(plugins: Mapping[str, Plugin]) -> None:
     """Raise a :class:`ConfigError` that names the package of the first effect that is missing or broken."""
     for name, plugin in plugins.items():
+        # This loads NumPy, and --help imports this file.
+        from soundini.hearing.triggers import all_triggers, broken_effects, find_trigger
+
         if name in broken_effects():
             find_trigger(name)  # raises an error that says why
         if name not in all_triggers():

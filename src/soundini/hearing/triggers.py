@@ -15,8 +15,8 @@ from soundini.hearing.listener import NO_EFFECT
 
 ENTRY_POINTS = "soundini.effects"
 _TABLE = Path(__file__).with_name("triggers.csv")
-"""Has the built-in effects, in the order of all lists. One with a ``strike_gap`` strikes, and one with a gap above 0 flashes
-twice, as an explosion does with its fireball."""
+"""A row for each built-in effect, in the order in which users see them. An empty ``strike_gap`` means that it does not strike.
+The gap is above 0 where a second flash follows the first, such as an explosion's fireball."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -90,7 +90,7 @@ def find_trigger(word: str) -> Trigger:
 
 
 def add_trigger(effect: Trigger) -> None:
-    """Raise a :class:`ConfigError` if a built-in effect or a plug-in has its name."""
+    """Register an effect of the program. Raise a :class:`ConfigError` if a built-in effect or a plug-in has its name."""
     if effect.name in {NO_EFFECT, *builtin_triggers(), *_plugins()[0]}:
         raise ConfigError(_taken(effect))
     _registered[effect.name] = effect

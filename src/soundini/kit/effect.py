@@ -244,9 +244,8 @@ def effect(
             spot=spot,
             package=module.partition(".")[0],
         )
-        if module.startswith(
-            "soundini.effects."
-        ):  # its words and strikes stand in hearing/triggers.csv
+        if module.startswith("soundini.effects."):
+            # The words and strikes of a built-in effect stand in hearing/triggers.csv.
             return replace(declared, **vars(builtin_triggers()[name]))
         return declared
 

@@ -12,10 +12,10 @@ from soundini import SoundEditor, load_preset
 from soundini.compositing.tiles import remove_seam
 from soundini.legacy.keyframes.chain import CALM_WATER
 from soundini.legacy.keyframes.planner import FLAME_NOISE
+from soundini.legacy.keyframes.warm_start import DETAIL_NOISE
 from soundini.media.sound import Sound
 from soundini.paper.joint.looks import BOLT
 from soundini.paper.loop.stages import FULL_NOISE
-from soundini.sampling.windows.plan import DETAIL_NOISE
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
 from thinning import crossed, extra

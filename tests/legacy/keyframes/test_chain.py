@@ -18,7 +18,7 @@ from soundini.jobs.window_files import WindowFiles
 from soundini.legacy.keyframes.blending import Standing
 from soundini.legacy.keyframes.planner import at_hits
 from soundini.legacy.keyframes.regions import flow_between_boxes
-from soundini.legacy.keyframes.warm_start import match_colours, refill
+from soundini.legacy.keyframes.warm_start import DETAIL_NOISE, LAYOUT_NOISE, match_colours, refill
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
@@ -29,7 +29,7 @@ from soundini.paper.loop.stages import FULL_NOISE, stages_of
 from soundini.paper.loop.window import WindowInputs, count_steps, sample_window
 from soundini.paper.pipeline.targets import LAND, OPEN_SKY, without_land
 from soundini.request.edit import EditRequest, MaskRequest
-from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
+from soundini.sampling.windows.plan import SHAPE_NOISE
 from soundini.scene.store import clear as clear_store
 from thinning import extra
 

@@ -12,6 +12,7 @@ import hub_factory as hub
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ModelError
 from soundini.legacy.keyframes.planner import LATENT_OVERLAY
+from soundini.legacy.keyframes.warm_start import DETAIL_NOISE, LAYOUT_NOISE
 from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.loop.stages import FULL_NOISE
@@ -22,7 +23,7 @@ from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.sampling import trial
 from soundini.sampling.packs import with_own_prior
 from soundini.sampling.windows import sampler
-from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
+from soundini.sampling.windows.plan import SHAPE_NOISE
 
 CPU = torch.device("cpu")
 SIDE = hub.SIDE

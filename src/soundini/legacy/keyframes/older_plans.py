@@ -42,11 +42,12 @@ from soundini.legacy.keyframes.planner import (
 )
 from soundini.legacy.keyframes.plates import Eddies, key_black, overexpose
 from soundini.legacy.keyframes.regions import RegionRenderer, choose_blend
+from soundini.legacy.keyframes.warm_start import DETAIL_NOISE
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.windows.plan import DETAIL_NOISE, SHAPE_NOISE, PlanEntry, Window
+from soundini.sampling.windows.plan import SHAPE_NOISE, PlanEntry, Window
 from soundini.sampling.windows.rendering import composite_layer
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow

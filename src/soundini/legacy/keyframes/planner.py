@@ -18,12 +18,11 @@ from soundini.hearing.looks import is_water, lies, stands
 from soundini.hearing.table import MOTIONS
 from soundini.legacy.keyframes.blending import surface_guidance
 from soundini.legacy.keyframes.chain import CALM_WATER, KeyframeSampler
-from soundini.legacy.keyframes.warm_start import choose_noise_levels
+from soundini.legacy.keyframes.warm_start import DETAIL_NOISE, choose_noise_levels
 from soundini.paper.joint.looks import BOLT
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.plan import (
-    DETAIL_NOISE,
     SHAPE_NOISE,
     Kind,
     PlanEntry,

@@ -21,7 +21,13 @@ from soundini.kit.compose import FULL_MASK
 from soundini.kit.scene import brightness_of
 from soundini.legacy.keyframes.blending import Blend, Crops, Overlay, Standing
 from soundini.legacy.keyframes.chain import KeyframeSampler
-from soundini.legacy.keyframes.warm_start import match_colours, outline, refill, warp_and_fill
+from soundini.legacy.keyframes.warm_start import (
+    LAYOUT_NOISE,
+    match_colours,
+    outline,
+    refill,
+    warp_and_fill,
+)
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.flow.warp import inside, warp
@@ -31,7 +37,6 @@ from soundini.paper.loop.stages import FULL_NOISE
 from soundini.paper.loop.window import WindowInputs
 from soundini.sampling.windows.coherence import warp_sums
 from soundini.sampling.windows.inbetween import SampledKeyframes, inbetween, keyframe_pairs, path
-from soundini.sampling.windows.plan import LAYOUT_NOISE
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 

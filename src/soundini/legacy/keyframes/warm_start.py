@@ -11,9 +11,12 @@ from soundini.paper.flow.warp import inside, warp
 from soundini.paper.geometry import blurred
 from soundini.paper.loop.stages import FULL_NOISE
 from soundini.sampling.windows.inbetween import bands_of, contrast_of
-from soundini.sampling.windows.plan import DETAIL_NOISE, LAYOUT_NOISE, SHAPE_NOISE, Window
+from soundini.sampling.windows.plan import SHAPE_NOISE, Window
 from soundini.soundtrack.dynamics import Dynamics
 
+DETAIL_NOISE = 0.28
+LAYOUT_NOISE = 0.72
+"""The noise levels below and above :data:`SHAPE_NOISE` at which a keyframe starts, named by what is then resampled."""
 UNCOVERED = 0.12
 """Share of a box that may come into view before shapes are resampled."""
 LONGEST_CALM = 2.0

@@ -30,10 +30,8 @@ Kind = Literal[
     "depths",
 ]
 Target = Literal["sound", "steady", "clouds", "fireball", "cooling"]
-DETAIL_NOISE = 0.28
 SHAPE_NOISE = 0.46
-LAYOUT_NOISE = 0.72
-"""Noise levels at which a keyframe starts, named by what is then resampled."""
+"""The noise level from which shapes are sampled again, while the layout stays."""
 
 
 @dataclass(frozen=True)

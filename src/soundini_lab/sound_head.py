@@ -11,9 +11,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.base.seeds import stable_seed
 from soundini.errors import ConfigError
 from soundini.hearing.ear import embedded_ear
-from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.joint.head import SoundHead
 from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.paper import ClipTowers

@@ -33,6 +33,7 @@ from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, l
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cli import job, main
+from soundini.compositing.billboards import Billboards
 from soundini.compositing.sprites import _with_riders
 from soundini.editing import files
 from soundini.editing.inputs import Reading
@@ -64,7 +65,6 @@ from soundini.paper.pipeline.seam import Seam
 from soundini.request.edit import AddedSound, EditRequest, preset_for
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pictures import regions
-from soundini.sampling.pictures.billboards import Billboards
 from soundini.sampling.pictures.burning import _faded_out
 from soundini.sampling.pictures.regions import SurfaceWindow
 from soundini.sampling.pictures.sampler import PipelineSampler

@@ -10,8 +10,8 @@ from typing import Literal
 import torch
 from torch import Tensor
 
+from soundini.base.seeds import stable_seed
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
 
 

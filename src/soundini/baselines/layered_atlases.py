@@ -12,8 +12,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from soundini.base.seeds import stable_seed
 from soundini.config.recipe import LayeredAtlasesConfig
-from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.sampling.windows.method import FitStep
 

@@ -8,6 +8,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.base.seeds import stable_seed
 from soundini.baselines.blended_diffusion import best_of, candidate, uncoupled
 from soundini.baselines.layered_atlases import (
     ClipPoints,
@@ -24,7 +25,6 @@ from soundini.models.config import embedded_folder
 from soundini.models.pack import VQGAN_FOLDER
 from soundini.models.store import PACKS, models_folder, ready_weights
 from soundini.paper.arithmetic import pick_dtype
-from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.guidance.views import AugmentConfig, affine_views, mask_region
 from soundini.paper.joint.protocol import JointSpace

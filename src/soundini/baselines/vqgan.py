@@ -14,9 +14,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from soundini.base.seeds import stable_seed
 from soundini.base.settings_files import read_json
 from soundini.config.recipe import VqganClipConfig
-from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.guidance.compose import WeightedTerm, total_loss
 from soundini.paper.guidance.context import GuidanceContext

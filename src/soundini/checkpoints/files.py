@@ -15,8 +15,8 @@ from safetensors import SafetensorError, safe_open
 from torch import Tensor
 
 from soundini.base.files import PartialFile, make_folder_of, writing
+from soundini.base.seeds import stable_seed
 from soundini.errors import ModelError
-from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.state_files import first_line, named_tensors, read_stored
 
 SUFFIXES = (".safetensors", ".pt", ".pth", ".ckpt", ".bin")

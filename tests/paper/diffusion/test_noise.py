@@ -1,7 +1,8 @@
 import pytest
 import torch
 
-from soundini.paper.diffusion.noise import FrameNoise, gaussian, stable_seed
+from soundini.base.seeds import stable_seed
+from soundini.paper.diffusion.noise import FrameNoise, gaussian
 
 
 def test_noise_depends_only_on_seed_and_frame():

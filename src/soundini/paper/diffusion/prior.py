@@ -10,9 +10,9 @@ from typing import Any, Literal, get_args
 import torch
 from torch import Tensor, nn
 
+from soundini.base.seeds import stable_seed
 from soundini.config.recipe import Recipe
 from soundini.errors import ModelError
-from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.schedule import NoiseSchedule, respace
 
 PredictionType = Literal["epsilon", "v_prediction", "sample"]

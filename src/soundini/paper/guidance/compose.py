@@ -11,7 +11,7 @@ import torch
 from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 
-from soundini.paper.diffusion.noise import stable_seed
+from soundini.base.seeds import stable_seed
 from soundini.paper.diffusion.prior import ClassLabel, Prediction, Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.diffusion.transfer import send

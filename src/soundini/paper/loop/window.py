@@ -11,8 +11,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.base.seeds import stable_seed
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.noise import FrameNoise, stable_seed
+from soundini.paper.diffusion.noise import FrameNoise
 from soundini.paper.diffusion.prior import Prior, RefusedError
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, sample
 from soundini.paper.diffusion.schedule import CLEAN, NoiseSchedule, Transition, plan_transitions

@@ -15,9 +15,9 @@ from typing import Any, SupportsFloat
 import torch
 from torch import Tensor
 
+from soundini.base.seeds import stable_seed
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
 from soundini.errors import NotFiniteError
-from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, ddpm_step
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.geometry import binary

@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import blur, lerp, smoothstep
+from soundini.compositing.elements import add_sparks, flame_size
 from soundini.compositing.fronts import FULL_FROM
 from soundini.compositing.layers import CuedFrame, lay_over
 from soundini.compositing.sprites import Element, Sprite, Sprites
@@ -18,7 +19,6 @@ from soundini.kit.thing import Thing
 from soundini.materials.body import Follower
 from soundini.paper.pipeline.heat import heat_of_plumes
 from soundini.placement.sites import SMALLEST_PIECE, Site
-from soundini.sampling.pictures.elements import add_sparks, flame_size
 from soundini.sampling.pictures.fires import Crop, FireWindow
 from soundini.sampling.windows.rendering import cue_frame
 from soundini.scene.figures import lowest_row, pieces

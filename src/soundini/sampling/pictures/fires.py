@@ -10,6 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.compositing.elements import FILLED, Cloud, Flames
 from soundini.compositing.layers import GAMMA, CuedFrame
 from soundini.compositing.sites import STAND_IN
 from soundini.compositing.sprites import Element, Sprite, SpriteCompositor
@@ -21,7 +22,6 @@ from soundini.paper.pipeline.flames import key_layer, shade_billows
 from soundini.paper.pipeline.heat import heat_of, heat_of_plumes
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import per_frame
-from soundini.sampling.pictures.elements import FILLED, Cloud, Flames
 from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
 from soundini.sampling.windows.rendering import crop_around, cue_frame, to_array
 

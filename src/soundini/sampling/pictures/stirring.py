@@ -8,11 +8,11 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import blur, grey, scale, smoothstep
+from soundini.compositing.billboards import Billboards
 from soundini.compositing.tiles import NEAREST_TO_HORIZON, ripples_of
 from soundini.hearing.looks import Flowing
 from soundini.hearing.table import MOTIONS
 from soundini.paper.pipeline.heat import noise_of
-from soundini.sampling.pictures.billboards import Billboards
 from soundini.sampling.windows.rendering import to_array
 from soundini.soundtrack.dynamics import Dynamics
 

@@ -14,6 +14,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import lerp, smoothstep
+from soundini.compositing.billboards import Billboards
 from soundini.compositing.place import plane_of_place
 from soundini.compositing.stream import Frame
 from soundini.compositing.tiles import Tile, lay_tiles, remove_seam
@@ -25,7 +26,6 @@ from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL
-from soundini.sampling.pictures.billboards import Billboards
 from soundini.sampling.pictures.regions import SurfaceWindow
 from soundini.sampling.pictures.stirring import stir
 from soundini.sampling.pictures.window import PipelineInputs, Swatch, render_alone

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blur, grey, smoothstep
-from soundini.paper.diffusion.noise import stable_seed
+from soundini.base.seeds import stable_seed
 
 _SPACING, _SIDE = (0.36, 0.25), 0.8
 """Distance between billboards (across, in depth), and their side, in sides of the picture."""

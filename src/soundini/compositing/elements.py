@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from soundini.base.pixels import blur, grey, lerp, smoothstep, tint
+from soundini.base.sparks import draw_sparks
 from soundini.compositing.layers import Bend, CuedFrame, lay_over
 from soundini.compositing.sites import (
     char_ground,
@@ -22,7 +23,6 @@ from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
 from soundini.kit.layout import Spot
 from soundini.kit.scene import Moment
-from soundini.paper.pipeline.sparks import draw_sparks
 from soundini.placement.sites import Site
 from soundini.scene.stock import defocus_of
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
     from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
-__version__ = "0.34.0"
+__version__ = "0.34.1"
 
 keep_old_paths()
 

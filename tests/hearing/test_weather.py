@@ -137,6 +137,15 @@ def test_a_bang_is_heard_near_the_ends_and_in_the_surf(effect, second):
     assert [x.begin for x in found if x.effect == "explosion"] == [pytest.approx(second, abs=0.3)]
 
 
+@pytest.mark.parametrize("effect", ["rain", "river", "sea"])
+@pytest.mark.parametrize("gain", [0, 0.05])
+def test_a_recording_that_is_cut_at_its_loudest_begins_with_no_bang(effect, gain):
+    waveform, cut = steady(effect), RATE // 4
+    waveform *= np.interp(np.arange(len(waveform)), (RATE, 2 * RATE), (3.5, 1))
+    waveform[:cut] *= gain
+    assert heard(waveform) == [effect]
+
+
 def test_the_tail_of_a_bang_is_no_ambience():
     bang = SYNTHETIC["explosion"](6.0, hits=[0.3]).samples[0]
     assert not track_of(bang).also_heard.shares.any()

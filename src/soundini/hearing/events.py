@@ -23,6 +23,8 @@ _CUT_OFF = round(1.5 / STEP)
 """Steps before the end of a sound from which an event may outlast it."""
 _TAIL = 4.0
 """Factor by which the power falls from one half of a bang's own tail to the other."""
+_LEAD_IN = 0.25
+"""Fraction of the calmest power of an ambience below which it has not yet begun."""
 _ABRUPT = 5.0
 """Mean decibels by which the bands of an abrupt event rise from one column to the next."""
 _LEAD, _ATTACK = 2, 5
@@ -123,7 +125,9 @@ def _bursts(windows: Windows) -> Iterator[tuple[int, int]]:
             continue
         is_early = first < _BEFORE
         after = slice(first + _SHORTEST, first + _SHORTEST + 2 * _LONGEST)
-        if is_early and _is_only_tail(power[after]):
+        if is_early and (
+            _is_only_tail(power[after]) or _is_lead_in(power[: first + 1], power[after])
+        ):
             continue
         usual = np.quantile(power[max(0, first - 2 * _BEFORE) : max(1, first)], 0.75) + 1e-20
         usual = max(usual, np.quantile(power[after], 0.6)) if is_early else usual
@@ -146,6 +150,11 @@ def _bursts(windows: Windows) -> Iterator[tuple[int, int]]:
 def _is_only_tail(power: np.ndarray) -> bool:
     early, late = np.array_split(power, 2)
     return len(late) < _BEFORE or np.median(early) > _TAIL * np.median(late)
+
+
+def _is_lead_in(before: np.ndarray, after: np.ndarray) -> bool:
+    """Return whether the ambience itself only begins with a rise, as it does in a recording that was cut."""
+    return np.median(before) < _LEAD_IN * np.quantile(after, 0.15)
 
 
 def _end_of(power: np.ndarray, first: int, calm: float) -> int | None:

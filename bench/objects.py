@@ -2,10 +2,12 @@
 
     python bench/objects.py DAVIS [CLIP ...] [--prompts box point] [--frames N] [--later] [--without-network] [--memory]
 
-DAVIS is as for bench/mattes.py, which also explains "lost" and "rim". Clips are enlarged to 960 x 540. The box is that of the
-first mask, and the point is where that mask is thickest. With --later, the frames begin in the middle of each clip: in its first
-frames the object is usually whole and apart from others. Processor time is that of following and of every matte, on one thread
-and without loading the network.
+DAVIS has the layout of davischallenge.org: JPEGImages/480p/CLIP and Annotations/480p/CLIP. "Lost" is the share of a mask that
+the matte does not cover. "Rim" is the matte's area within 16 pixels around the mask, as a share of the mask's area.
+
+Clips are enlarged to 960 x 540. The box is that of the first mask, and the point is where that mask is thickest. With --later,
+the frames begin in the middle of each clip: in its first frames the object is usually whole and apart from others. Processor time
+is that of following and of every matte, on one thread and without loading the network.
 --memory measures the peak of a process that follows the first clip, played back and forth, for N and for 10 N frames.
 """
 
@@ -21,7 +23,6 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from mattes import errors
 
 from soundini.base.boxes import bounds
 from soundini.base.files import HOME_VARIABLE
@@ -38,6 +39,13 @@ HELD_OUT = (
     *("goat", "kite-surf", "motocross-jump", "parkour", "soapbox"),
 )
 """Every second clip of DAVIS 2016's validation set. Constants are tuned on the others."""
+RIM = 16
+
+
+def errors(matte: np.ndarray, mask: np.ndarray) -> tuple[float, float]:
+    """Return what is lost of a figure, and the rim around it."""
+    distance = cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, 3)
+    return 1 - matte[mask].mean(), matte[~mask & (distance <= RIM)].sum() / mask.sum()
 
 
 def frames_of(davis: Path, clip: str) -> list[Path]:

@@ -13,14 +13,22 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from mattes import blended_alpha
 
+from soundini.kit import Canvas, Scene
 from soundini.scene.mattes import Mattes
 from soundini.scene.parser import load_parser
 
 TOLERANCE = 0.004
 FOUND = 0.005
 """Share of an empty picture from which a false figure counts."""
+
+
+def blended_alpha(mattes: Mattes, picture: np.ndarray) -> np.ndarray:
+    """Paint white behind the figures of a frame, on black, and return how much stays black."""
+    layers = mattes.layers(picture)
+    canvas = Canvas(Scene(np.zeros_like(picture), layers, np.ones_like(picture[..., 0]), 1.0, 0))
+    canvas.paint(1.0, "white", row=0)
+    return 1 - canvas.picture[..., 0]
 
 
 def scores(matte: np.ndarray, mask: np.ndarray) -> tuple[float, float]:

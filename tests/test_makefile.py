@@ -107,6 +107,22 @@ def test_a_fresh_installation_is_bound_by_no_constraints(tmp_path):
     assert steps.count("soundini demo") == steps.count("--preset pipeline") == 2
 
 
+@pytest.mark.parametrize(
+    ("is_shallow", "variables", "is_refused"),
+    [("true", [], True), ("false", [], False), ("true", ["GIT_URL=git+file:///other"], False)],
+)
+def test_pip_never_clones_a_shallow_clone(tmp_path, is_shallow, variables, is_refused):
+    (tmp_path / "git").write_text(f"#!/bin/sh\necho {is_shallow}\n")
+    (tmp_path / "git").chmod(0o755)
+    # The path has no other program, so the next step fails.
+    command = [MAKE, "-f", MAKEFILE, "fresh", "TORCH_INDEX=", *variables]
+    ended = subprocess.run(
+        command, cwd=tmp_path, env={"PATH": str(tmp_path)}, capture_output=True, text=True
+    )
+    assert ("git fetch --unshallow" in ended.stderr) == is_refused
+    assert ("rm -rf" in ended.stdout) != is_refused
+
+
 def run_recipe(folder, recipe, *variables, path=os.defpath):
     """Run one line with the Makefile's variables, and without this machine's settings for pip or proxies."""
     (folder / "line.mk").write_text(f"line:\n\t@{recipe}\n")

@@ -24,7 +24,7 @@ FOUND = 0.005
 
 
 def blended_alpha(mattes: Mattes, picture: np.ndarray) -> np.ndarray:
-    """Paint white behind the figures of a frame, on black, and return how much stays black."""
+    """Return the alpha of the figures as an effect sees it: what stays black when white is painted behind them."""
     layers = mattes.layers(picture)
     canvas = Canvas(Scene(np.zeros_like(picture), layers, np.ones_like(picture[..., 0]), 1.0, 0))
     canvas.paint(1.0, "white", row=0)

@@ -10,7 +10,7 @@ _MOST, _LIFE = 32, 1.1
 _THROW, _DRAG, _LIFT = 2.8, 0.2, 0.3
 """Speed at which they leave in heights of the fire a second, the seconds in which the air slows them, and its updraught."""
 _SHUTTER = 0.014
-"""Seconds of its way that a spark shows as a streak."""
+"""Exposure time in seconds, which draws each spark out into a streak."""
 _COLOUR = np.array([3.0, 1.15, 0.25], np.float32)
 _SUBPIXELS = 4
 

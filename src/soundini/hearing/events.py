@@ -153,7 +153,7 @@ def _is_only_tail(power: np.ndarray) -> bool:
 
 
 def _is_lead_in(before: np.ndarray, after: np.ndarray) -> bool:
-    """Return whether the ambience itself only begins with a rise, as it does in a recording that was cut."""
+    """Return whether it is far quieter before a rise than in the ambience after it, so that the recording only begins there."""
     return np.median(before) < _LEAD_IN * np.quantile(after, 0.15)
 
 

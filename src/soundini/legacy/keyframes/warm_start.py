@@ -16,7 +16,7 @@ from soundini.soundtrack.dynamics import Dynamics
 
 DETAIL_NOISE = 0.28
 LAYOUT_NOISE = 0.72
-"""The noise levels below and above :data:`SHAPE_NOISE` at which a keyframe starts, named by what is then resampled."""
+"""Noise levels at which a keyframe starts: the first resamples only its details, and the second its whole layout."""
 UNCOVERED = 0.12
 """Share of a box that may come into view before shapes are resampled."""
 LONGEST_CALM = 2.0

@@ -84,6 +84,20 @@ def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe,
     assert visitor.trouble == []
 
 
+def test_late_events_do_not_set_the_progress_back(arrive, server, field, media):
+    visitor = arrive().bring((field, media[1])).set(*TINY)
+    page, streams = visitor.page, []
+    page.route("**/events", lambda route: streams.append(route))
+    with server.holding(window=1):
+        page.locator(".generate").click()
+        visitor.until("document.querySelector('.making progress').value > 0.5")
+        page.evaluate(WATCH_PROGRESS)
+        streams[0].continue_()  # it begins with the first event, when the job waited
+        visitor.until("told.length > 10")
+        shares = [share for share, _ in page.evaluate("told")]
+    assert min(shares) > 0.5
+
+
 @pytest.mark.parametrize("screen", ["desktop", "phone"])
 def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     arrive, server, field, media, axe, screen

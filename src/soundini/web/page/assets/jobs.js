@@ -52,8 +52,14 @@ export const fileNameOf = ({ label }) =>
     .replace(/[^\p{L}\p{N}_.-]+/gu, "-");
 const others = () => channel.postMessage("changed");
 
+// The list and the stream of events overtake each other, and a new stream begins with old events.
+const keepProgress = (job) => {
+  const known = find(job.id);
+  const isBehind = known?.share > job.share && [known, job].every(({ state }) => BUSY.includes(state));
+  return isBehind ? { ...job, share: known.share } : job;
+};
 const take = (latest) => {
-  jobs = latest.filter((job) => !hidden.has(job.id));
+  jobs = latest.filter((job) => !hidden.has(job.id)).map(keepProgress);
   for (const id of stopping) if (!BUSY.includes(find(id)?.state)) stopping.delete(id);
   if (shown && !find(shown)) show(null);
   listen();
@@ -88,7 +94,7 @@ const listen = () => {
   const events = new EventSource(url.events(wanted));
   stream = { job: wanted, events };
   events.addEventListener("job", (event) => {
-    const changed = JSON.parse(event.data);
+    const changed = keepProgress(JSON.parse(event.data));
     if (!find(changed.id)) return;
     jobs = jobs.map((known) => (known.id === changed.id ? changed : known));
     if (BUSY.includes(changed.state)) notify();

@@ -170,9 +170,9 @@ def shared_home(homes):
 @pytest.fixture(autouse=True)
 def home(homes, monkeypatch):
     """A home of soundini's own for every test: every edit leaves a job there."""
-    folder = Path(tempfile.mkdtemp(dir=homes))
-    monkeypatch.setenv("SOUNDINI_HOME", str(folder))
-    return folder
+    with tempfile.TemporaryDirectory(dir=homes, ignore_cleanup_errors=True) as folder:
+        monkeypatch.setenv("SOUNDINI_HOME", folder)
+        yield Path(folder)
 
 
 @pytest.fixture(autouse=True)

@@ -4,7 +4,8 @@
 
 CASES is as for pipeline_cases.py. The sound of its first line also gives the drawn sea, and is looped over two seconds and all of
 LARGE_CLIP, which should have twenty at 1080p. Each edit has an empty store and all cores.
-It needs Linux, an idle machine, and: soundini weights fetch recommended
+It needs Linux, an idle machine, a PyAV that both commits support (18 for release 0.30), and:
+soundini weights fetch recommended
 """
 
 import re

@@ -16,8 +16,6 @@ The figures of docs/measured.md are for ``recorded/dubstep.flac`` (16 beats) of 
     16     amen_full, compus, garzul, mika, safari, tabla
 """
 
-from __future__ import annotations
-
 import argparse
 from functools import partial
 from pathlib import Path

@@ -9,8 +9,6 @@ beforehand, by bench/camvid.py. OUT/second has a part of OUT/first, and more fur
 Only figures are labelled. The parser that the training starts from teaches the rest.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterator
 from pathlib import Path

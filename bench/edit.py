@@ -6,8 +6,6 @@ It needs an idle machine for up to fifteen minutes on two cores, and: soundini w
 With --only, it measures the rows whose way begins with one of these words, and only prints them.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

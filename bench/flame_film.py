@@ -3,8 +3,6 @@
 The film is shipped, because the simulation is chaotic: another processor would round its way to other flames.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -10,8 +10,6 @@ they are large, only DETR's boxes stay unknown, so that the parser learns from i
 DETR needs `pip install transformers`, and is downloaded from huggingface.co. Finished label maps are kept.
 """
 
-from __future__ import annotations
-
 import argparse
 from functools import cache
 from pathlib import Path

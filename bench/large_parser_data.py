@@ -1,7 +1,5 @@
 """Photographs with their authors' labels, in the classes of the large parser's head."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice

@@ -5,8 +5,6 @@
 CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property

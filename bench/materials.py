@@ -6,8 +6,6 @@ Without names, it samples the rows of the table that have no file. It needs `sou
 Look at the results with bench/things.py.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from dataclasses import dataclass, replace

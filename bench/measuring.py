@@ -1,7 +1,5 @@
 """Shared parts of the benches: statistics of a process, the machine, and a section of a page."""
 
-from __future__ import annotations
-
 import json
 import os
 import platform

@@ -11,8 +11,6 @@ is that of following and of every matte, on one thread and without loading the n
 --memory measures the peak of a process that follows the first clip, played back and forth, for N and for 10 N frames.
 """
 
-from __future__ import annotations
-
 import argparse
 import multiprocessing
 import os

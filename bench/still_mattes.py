@@ -6,8 +6,6 @@ NAME.png is the mask of NAME.jpg: 255 on the figure, 0 beside it, and any other 
 shows nobody. "Outline" is the F-measure of the boundary, within 0.4 % of the diagonal.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

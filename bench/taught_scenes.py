@@ -6,8 +6,6 @@ The arguments are those of bench/close_scenes.py, with the repositories of bench
 authors' outlines. The large parser labels rooms, and what is around pets.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Callable
 from pathlib import Path

@@ -5,8 +5,6 @@
 CLIPS is a folder with the clips that THIRD_PARTY.md lists. It needs `soundini weights fetch objects`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

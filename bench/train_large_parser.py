@@ -7,8 +7,6 @@ REPOSITORIES has clones of Adversarial-Attack, coco128_yolo, SegNet-Tutorial, Hu
 soundini_lab/recipes/data-sources.csv.
 """
 
-from __future__ import annotations
-
 import argparse
 import random
 from collections.abc import Sequence

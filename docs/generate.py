@@ -3,8 +3,6 @@
 Such a part stands between ``<!-- generated: NAME -->`` and ``<!-- end -->``. The first comment may list what it shows.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os

@@ -85,6 +85,10 @@ def pytest_collection_finish():
     gc.freeze()
 
 
+def pytest_sessionfinish():
+    gc.unfreeze()  # or nanobind reports all of triton as leaked
+
+
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers(config):
     """A process for each core, and one more for the long tests: those that drive a browser or a cluster mostly wait."""
@@ -191,14 +195,6 @@ def installed(tmp_path_factory):
 def debug():
     """The tiny random pack."""
     return load_pack("debug")
-
-
-@pytest.fixture
-def librosa(monkeypatch):
-    """Librosa, without a minute of compiling at its first use. No spectrogram calls the functions that it would compile."""
-    for decorator in ("numba.vectorize", "numba.guvectorize"):
-        monkeypatch.setattr(decorator, lambda *_, **__: lambda function: function)
-    return import_module("librosa")
 
 
 @pytest.fixture

@@ -315,13 +315,15 @@ def calls(name):
     ]
 
 
-def test_nothing_unpickles():
+def test_nothing_unpickles_an_unknown_file():
     loads = calls("torch.load")
     assert loads, "weights of others are read somewhere"
-    for path, node in loads:
-        assert {k.arg: ast.unparse(k.value) for k in node.keywords}.get("weights_only") == "True", (
-            path
-        )
+    trusting = [
+        path.name
+        for path, node in loads
+        if {k.arg: ast.unparse(k.value) for k in node.keywords}.get("weights_only") != "True"
+    ]
+    assert trusting == ["state_files.py"], "only for a file that has its published hash"
     for name in ("pickle.load", "pickle.loads", "pickle.Unpickler", "joblib.load"):
         assert calls(name) == []
     for path, tree in all_trees().items():

@@ -12,36 +12,70 @@ from functools import partial
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 from pathlib import Path
 
-import pip
 import pytest
+from uv import find_uv_bin
 
 MAKE = shutil.which("make")
 MAKEFILE = Path(__file__).parents[1] / "Makefile"
 pytestmark = pytest.mark.skipif(MAKE is None or sys.platform == "win32", reason="needs make and sh")
 
 
-def make_environment(folder, **minors):
-    """Run the first step of every target where only some Pythons exist. They claim a version, and create nothing."""
+def clone(folder):
+    """Give a folder what the Makefile reads."""
+    for name in ("Makefile", ".python-version"):
+        shutil.copy(MAKEFILE.with_name(name), folder)
+    (folder / "cat").symlink_to(shutil.which("cat"))
+    (folder / "constraints.txt").write_text("torch==2.0\ntorchvision==1.0\n")
+
+
+def pretend_python(path, minor):
+    """Write a Python that claims a version and creates nothing. Like pyenv's, it finds no other than that of .python-version."""
+    claim = f"import sys; sys.version_info = (3, {minor}, 0); sys.executable = '{path}'"
+    answer = (
+        f'test {minor} != 15 -o ! -e .python-version && exec "{sys.executable}" -S -c "{claim}; $2"'
+    )
+    path.write_text(f'#!/bin/sh\ncase "$2" in *version_info*) {answer};; esac\n')
+    path.chmod(0o755)
+
+
+def make_environment(folder, target=".venv/bin/python", **minors):
+    """Run the first step of every target where only some Pythons exist."""
+    clone(folder)
     for name, minor in minors.items():
-        claim = f"import sys; sys.version_info = (3, {minor}, 0)"
-        script = f'case "$2" in *version_info*) exec "{sys.executable}" -S -c "{claim}; $2";; esac'
-        (folder / name).write_text(f"#!/bin/sh\n{script}\n")
-        (folder / name).chmod(0o755)
-    command = [MAKE, "-f", MAKEFILE, ".venv/bin/python", "TORCH_INDEX="]
+        pretend_python(folder / name, minor)
     return subprocess.run(
-        command, cwd=folder, env={"PATH": str(folder)}, capture_output=True, text=True
+        [MAKE, target, "TORCH_INDEX="],
+        cwd=folder,
+        env={"PATH": str(folder)},
+        capture_output=True,
+        text=True,
     )
 
 
-def test_a_python_with_wheels_is_preferred(tmp_path):
-    ended = make_environment(tmp_path, **{"python3": 15, "python3.12": 12})
-    assert "python3.12 -m venv" in ended.stdout
+@pytest.mark.parametrize(
+    ("minors", "taken"),
+    [
+        ({"python3": 15, "python3.14": 14}, "python3.14"),
+        ({"python3": 11, "python3.13": 13, "python3.15": 15}, "python3.15"),
+        ({"python3": 15}, "python3"),
+    ],
+)
+def test_the_python_with_ray_is_preferred_and_a_newer_one_will_do(tmp_path, minors, taken):
+    assert f"{tmp_path / taken} -m venv" in make_environment(tmp_path, **minors).stdout
 
 
-def test_a_python_without_wheels_is_refused(tmp_path):
-    ended = make_environment(tmp_path, python3=15)
+def test_an_older_python_is_refused(tmp_path):
+    ended = make_environment(tmp_path, **{"python3": 13, "python3.11": 11})
     assert ended.returncode == 2
-    assert "soundini needs Python 3.11 to 3.13" in ended.stderr
+    assert "soundini needs Python 3.14 or newer" in ended.stderr
+
+
+def test_an_environment_of_an_older_python_is_named_and_stays(tmp_path):
+    (tmp_path / ".venv/bin").mkdir(parents=True)
+    pretend_python(tmp_path / ".venv/bin/python", 11)
+    ended = make_environment(tmp_path, ".venv/bin/uv", python3=15)
+    assert ".venv has a Python before 3.14: delete it" in ended.stderr
+    assert (tmp_path / ".venv/bin/python").exists()
 
 
 def steps_of(target, folder, index=""):
@@ -52,15 +86,16 @@ def steps_of(target, folder, index=""):
 
 
 def test_bare_make_lists_the_targets_and_installs_nothing(tmp_path):
-    listed = subprocess.check_output([MAKE, "-f", MAKEFILE], cwd=tmp_path, text=True)
+    clone(tmp_path)
+    before = set(tmp_path.iterdir())
+    listed = subprocess.check_output([MAKE], cwd=tmp_path, text=True)
     assert {"demo", "web", "test", "test-all"} <= {line.split()[1] for line in listed.splitlines()}
-    assert not list(tmp_path.iterdir())
+    assert set(tmp_path.iterdir()) == before
 
 
-@pytest.mark.parametrize(("target", "needs_npm"), [("test", False), ("test-long", True)])
-def test_only_the_long_checks_need_npm(tmp_path, target, needs_npm):
-    steps = steps_of(target, tmp_path / "venv")
-    assert ("npm" in steps.replace(str(tmp_path), "")) == ("prettier.cjs" in steps) == needs_npm
+@pytest.mark.parametrize("target", ["demo", "web", "test", "test-long"])
+def test_only_the_long_checks_need_node(tmp_path, target):
+    assert ("node_modules" in steps_of(target, tmp_path / "venv")) == (target == "test-long")
 
 
 @pytest.mark.parametrize("target", ["demo", "web"])
@@ -71,63 +106,42 @@ def test_the_first_picture_comes_before_the_big_download(tmp_path, target):
     )
     fetch = "weights fetch recommended"
     assert light < shown < steps.index(fetch) < complete < steps.rindex(fetch)
-    assert "--index-url" not in steps
+    assert "--default-index" not in steps
 
 
 @pytest.mark.parametrize(("target", "extras"), [("demo", ".[web]"), ("fuzz", ".[demo,test]")])
 def test_the_index_for_torch_is_tried_before_the_usual_one(tmp_path, target, extras):
     steps = steps_of(target, tmp_path / "venv", tmp_path.as_uri())
-    assert steps.index(f"--index-url '{tmp_path.as_uri()}'") < steps.index(extras)
+    assert steps.index(f"--default-index '{tmp_path.as_uri()}'") < steps.index(extras)
 
 
 @pytest.mark.parametrize("target", ["demo", "fuzz", "docs"])
 def test_no_dependency_is_compiled(tmp_path, target):
     installs = [
-        line for line in steps_of(target, tmp_path / "venv").splitlines() if "pip install" in line
+        line
+        for line in steps_of(target, tmp_path / "venv").splitlines()
+        if "uv pip install" in line
     ]
     assert installs
-    assert all("--only-binary :all:" in line or "--no-deps" in line for line in installs)
+    assert all("--only-binary :all:" in line for line in installs)
 
 
 def test_a_fresh_installation_is_bound_by_no_constraints(tmp_path):
-    command = [
-        MAKE,
-        "--dry-run",
-        "-f",
-        MAKEFILE,
-        "fresh",
-        f"PYTHON={sys.executable}",
-        "TORCH_INDEX=x",
-    ]
-    shutil.copy(MAKEFILE, tmp_path)
+    clone(tmp_path)
+    command = [MAKE, "--dry-run", "fresh", f"PYTHON={sys.executable}", "TORCH_INDEX=x"]
     steps = subprocess.check_output(command, cwd=tmp_path, text=True)
-    assert "--constraint" not in steps
-    assert "--editable" not in steps
-    assert f"git+file://localhost{tmp_path}" in steps
+    installs = [line for line in steps.splitlines() if "uv pip install" in line]
+    assert not any("--constraint" in line or "--editable" in line for line in installs)
+    assert f"git+file://{tmp_path}" in installs[-1]
     assert steps.count("soundini demo") == steps.count("--preset pipeline") == 2
 
 
-@pytest.mark.parametrize(
-    ("is_shallow", "variables", "is_refused"),
-    [("true", [], True), ("false", [], False), ("true", ["GIT_URL=git+file:///other"], False)],
-)
-def test_pip_never_clones_a_shallow_clone(tmp_path, is_shallow, variables, is_refused):
-    (tmp_path / "git").write_text(f"#!/bin/sh\necho {is_shallow}\n")
-    (tmp_path / "git").chmod(0o755)
-    # The path has no other program, so the next step fails.
-    command = [MAKE, "-f", MAKEFILE, "fresh", "TORCH_INDEX=", *variables]
-    ended = subprocess.run(
-        command, cwd=tmp_path, env={"PATH": str(tmp_path)}, capture_output=True, text=True
-    )
-    assert ("git fetch --unshallow" in ended.stderr) == is_refused
-    assert ("rm -rf" in ended.stdout) != is_refused
-
-
 def run_recipe(folder, recipe, *variables, path=os.defpath):
-    """Run one line with the Makefile's variables, and without this machine's settings for pip or proxies."""
+    """Run one line with the Makefile's variables, and without this machine's settings for uv or proxies."""
+    clone(folder)
     (folder / "line.mk").write_text(f"line:\n\t@{recipe}\n")
     command = [MAKE, "-f", MAKEFILE, "-f", "line.mk", "line", *variables]
-    environment = {"PATH": str(path), "PIP_CONFIG_FILE": os.devnull, "PIP_NO_CACHE_DIR": "1"}
+    environment = {"PATH": str(path), "UV_NO_CONFIG": "1", "UV_NO_CACHE": "1"}
     return subprocess.check_output(command, cwd=folder, env=environment, text=True, timeout=60)
 
 
@@ -182,8 +196,7 @@ def install_torch(folder, index):
     """Run the step for torch in an empty environment, and return its output and what it installed."""
     venv.create(folder / ".venv", symlinks=True)
     (packages,) = folder.glob(".venv/lib/*/site-packages")
-    (packages / "pip").symlink_to(Path(pip.__file__).parent)
-    (folder / "constraints.txt").write_text("torch==2.0\ntorchvision==1.0\n")
+    (folder / ".venv/bin/uv").symlink_to(find_uv_bin())
     printed = run_recipe(folder, "$(TORCH_FIRST)", f"TORCH_INDEX={index}")
     return printed, {path.stem for path in packages.glob("*.dist-info")}
 

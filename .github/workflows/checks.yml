@@ -19,8 +19,21 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
+      - uses: actions/setup-node@v6
+        with:
+          node-version-file: package.json
       - run: make test types
+
+  newest-python:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - run: make test PYTHON=python3.15
 
   # Users who install without constraints get new releases of our dependencies first.
   fresh:
@@ -33,7 +46,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: make fresh
 
   light-demo:
@@ -47,7 +60,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: "pip install --no-compile --only-binary :all: --constraint constraints.txt -r requirements-light.txt"
       - run: pip install --no-compile --no-deps . scikit-video
       - run: soundini demo

@@ -1,7 +1,5 @@
 """Edit a video so that it follows a sound."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING
 
@@ -20,7 +18,7 @@ if TYPE_CHECKING:
     from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
     from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
-__version__ = "0.34.1"
+__version__ = "0.35.0"
 
 keep_old_paths()
 

@@ -1,14 +1,12 @@
 """Convert frames, masks and sounds from the forms in which other libraries hold them. It needs no torch."""
 
-from __future__ import annotations
-
 import math
 import os
 import sys
 import warnings
 from collections.abc import Sequence
 from numbers import Real
-from typing import TYPE_CHECKING, Any, Literal, SupportsFloat, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, SupportsFloat
 
 import cv2
 import numpy as np
@@ -22,12 +20,10 @@ from soundini.media.sound import Sound, load_sound
 if TYPE_CHECKING:
     from torch import Tensor
 
-Array: TypeAlias = "np.ndarray | Tensor"
-FramesLike: TypeAlias = "Array | Sequence[Array | Image.Image]"
-MaskLike: TypeAlias = "FramesLike | Image.Image"
-SoundLike: TypeAlias = (
-    "Sound | Array | str | os.PathLike[str] | tuple[Array, int] | tuple[int, Array]"
-)
+type Array = np.ndarray | Tensor
+type FramesLike = Array | Sequence[Array | Image.Image]
+type MaskLike = FramesLike | Image.Image
+type SoundLike = Sound | Array | str | os.PathLike[str] | tuple[Array, int] | tuple[int, Array]
 OutputType = Literal["np", "pt", "pil"]
 
 _OVERSHOOT = 0.1
@@ -226,7 +222,7 @@ def as_sound(sound: SoundLike, sample_rate: SupportsFloat | None) -> Sound:
 def as_rate(rate: SupportsFloat, name: str) -> float:
     try:
         number = float(rate)
-    except (TypeError, ValueError, RuntimeError):
+    except TypeError, ValueError, RuntimeError:
         number = math.nan
     if not 0 < number < math.inf:
         raise ConfigError("{name} must be a number above 0; give it per second", name=name)

@@ -1,7 +1,5 @@
 """Errors and messages: sentences with named values, which every front end can rephrase."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

@@ -1,8 +1,5 @@
 """Training crops for the prior: photographs with and without an effect in a region."""
 
-from __future__ import annotations
-
-from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
@@ -369,17 +366,9 @@ def draw_batches(
         rng = np.random.default_rng((recipe.seed, step))
         return crops.batch(*pick_crops(recipe, step, rng, multiple), rng)
 
-    pool = ThreadPoolExecutor(1)
-    try:
-        drawn = deque(
-            pool.submit(draw, step) for step in range(done, recipe.steps)[:_PREFETCHED_BATCHES]
-        )
-        for step in range(done, recipe.steps):
-            if step + _PREFETCHED_BATCHES < recipe.steps:
-                drawn.append(pool.submit(draw, step + _PREFETCHED_BATCHES))
-            yield step, drawn.popleft().result()
-    finally:
-        pool.shutdown(cancel_futures=True)
+    steps = range(done, recipe.steps)
+    with ThreadPoolExecutor(1) as pool:
+        yield from zip(steps, pool.map(draw, steps, buffersize=_PREFETCHED_BATCHES), strict=True)
 
 
 def pick_crops(

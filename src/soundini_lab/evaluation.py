@@ -1,7 +1,5 @@
 """Evaluate a model pack on held-out material. An interrupted evaluation can be resumed."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -221,7 +219,7 @@ def adopt_results(folder: Path) -> None:
         for key, item in map(json.loads, lines):
             if short_hash(item["of"]) == key and not (folder / f"{key}.json").exists():
                 write_figures(folder / f"{key}.json", item["of"], item["figures"])
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         raise ConfigError(
             "{file} has no results of an evaluation; choose another folder with {option}",
             file=path,

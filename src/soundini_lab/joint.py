@@ -1,7 +1,5 @@
 """Train the joint space: first the sound tower, then the image tower, with rounds of adversarial training."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple, cast

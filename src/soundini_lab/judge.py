@@ -1,7 +1,5 @@
 """The judge of edits: SigLIP (Zhai et al., ICCV 2023), a public model that compares pictures with sentences."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from importlib import resources
 from pathlib import Path

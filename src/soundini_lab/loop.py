@@ -1,7 +1,5 @@
 """The training loop, with distributed processes, events, logs, checkpoints and final weights."""
 
-from __future__ import annotations
-
 import copy
 import csv
 import json
@@ -11,7 +9,7 @@ import shutil
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
@@ -158,10 +156,7 @@ def adamw(
     return torch.optim.AdamW(groups, betas=(0.9, beta2), weight_decay=weight_decay)
 
 
-ModuleT = TypeVar("ModuleT", bound=nn.Module)
-
-
-class Trainer(Generic[ModuleT]):
+class Trainer[ModuleT: nn.Module]:
     """Optimises a module, averages its weights, and resumes from the run's folder.
 
     Every step is logged in ``log.csv`` in this folder, and in TensorBoard if it is installed.
@@ -199,7 +194,7 @@ class Trainer(Generic[ModuleT]):
         try:
             if (folder / CHECKPOINT_FILE).exists():
                 self._load()
-        except (KeyError, RuntimeError, ValueError):
+        except KeyError, RuntimeError, ValueError:
             raise ConfigError(
                 "{folder} has a run of another network; choose another folder", folder=folder
             ) from None

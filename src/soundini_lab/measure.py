@@ -1,7 +1,5 @@
 """Measure an edited file: its coherence, the part outside the region, its likeness to the sound, and its timing."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
@@ -201,9 +199,7 @@ def measure_edit(
         yield meter.figures(track.strength)
 
 
-def _compare(
-    edit: FileEdit, number: int, edited: Path, meter: _Figures
-) -> Generator[PicturesSeen, None, None]:
+def _compare(edit: FileEdit, number: int, edited: Path, meter: _Figures) -> Generator[PicturesSeen]:
     with Video(edit.request.video) as before, Video(edited) as after:
         was, now = (f"{r.info.width}x{r.info.height}" for r in (before, after))
         if was != now:

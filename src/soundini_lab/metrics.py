@@ -1,7 +1,5 @@
 """Metrics of pictures, clips and curves. None of them uses a network that guides edits."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 ``torch.optim.Muon`` takes only matrices, and computes in bfloat16, which most processors have to emulate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import torch

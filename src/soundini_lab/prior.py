@@ -1,7 +1,5 @@
 """Train the diffusion prior by v-prediction, on random crops (arXiv 2304.12526) of photographs, plain and with effects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial

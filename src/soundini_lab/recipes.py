@@ -1,15 +1,13 @@
 """Settings of all trainings."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, ClassVar, Literal, TypeVar
+from typing import Any, ClassVar, Literal
 
-from pydantic import Field, PositiveInt, model_validator
+from pydantic import BaseModel, Field, PositiveInt, model_validator
 
 from soundini.base.settings_files import read_yaml
-from soundini.config.section import Section, SettingsT, Share, settings_from
+from soundini.config.section import Section, Share, settings_from
 from soundini.errors import ConfigError
 
 _SHIPPED = Path(__file__).with_name("recipes")
@@ -333,10 +331,9 @@ class EarRecipe(TrainRecipe):
     """Processes that mix windows and ask the teacher. The result does not depend on their number."""
 
 
-RecipeT = TypeVar("RecipeT", bound=TrainRecipe)
-
-
-def load_train_recipe(model: type[RecipeT], path: Path | None = None) -> RecipeT:
+def load_train_recipe[RecipeT: TrainRecipe](
+    model: type[RecipeT], path: Path | None = None
+) -> RecipeT:
     """Read a recipe from a YAML file, by default the shipped one."""
     return read_settings(_located(path) if path else _SHIPPED / model.file, model)
 
@@ -353,7 +350,9 @@ def _located(path: Path) -> Path:
     return _SHIPPED / path if not path.exists() and (_SHIPPED / path).is_file() else path
 
 
-def read_settings(path: Path, model: type[SettingsT], key: str = "") -> SettingsT:
+def read_settings[SettingsT: BaseModel](
+    path: Path, model: type[SettingsT], key: str = ""
+) -> SettingsT:
     """Read settings from a YAML file. With ``key``, the whole file is the value of that one setting."""
     try:
         content = read_yaml(path)

@@ -1,7 +1,5 @@
 """Load recordings, and draw training examples: windows, mixtures, tones and noise."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

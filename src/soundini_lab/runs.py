@@ -51,7 +51,7 @@ def read_figures(path: Path, made_by: Mapping[str, Any]) -> Figures | None:
     try:
         figures = read_json(path)
         return figures if short_hash(figures["made_by"]) == short_hash(made_by) else None
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 

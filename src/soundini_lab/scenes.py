@@ -69,7 +69,7 @@ class SceneNetwork(nn.Module):
         self.outline = _Outline(finest, parts)
 
     @classmethod
-    def load(cls, folder: Path) -> "SceneNetwork":
+    def load(cls, folder: Path) -> SceneNetwork:
         """Load the weights in a folder with ``scene.safetensors``. If they lack the last stage, it corrects nothing."""
         path = folder / WEIGHTS_FILE
         state = {name: value.float() for name, value in read_state(path).items()}

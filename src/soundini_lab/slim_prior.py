@@ -1,7 +1,5 @@
 """Train the slim prior from scratch on photographs, and partly on a larger prior's predictions."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -236,7 +236,7 @@ class ClipTargetCache:
                     keys = json.loads(notes["keys"])
                     errors = json.loads(notes["damaged"])
                     rows = file.get_tensor("embeds")
-            except (SafetensorError, OSError, KeyError, ValueError):
+            except SafetensorError, OSError, KeyError, ValueError:
                 continue
             embeds |= dict(zip(keys, rows, strict=True))
             damaged |= errors

@@ -1,7 +1,5 @@
 """Train the sound tower, which is a convolutional network and a head."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

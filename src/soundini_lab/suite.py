@@ -1,7 +1,5 @@
 """Read benchmark suites from YAML, and run their jobs, which edit and measure."""
 
-from __future__ import annotations
-
 import glob
 import re
 from collections.abc import Mapping, Sequence
@@ -306,7 +304,7 @@ class BenchmarkJob:
             try:
                 if read_json(sidecar_path(other))["versions"]["soundini"] != __version__:
                     return other
-            except (OSError, ValueError, KeyError, TypeError):
+            except OSError, ValueError, KeyError, TypeError:
                 continue
         raise ConfigError("{name} is not done; run soundini benchmark first", name=self.name)
 
@@ -457,7 +455,7 @@ def _is_whole(job: BenchmarkJob) -> bool:
     """Return whether a job has its edit, and every figure of its row."""
     try:
         return bool(job.row) and job.request.output.exists()
-    except (ValueError, AttributeError, KeyError, TypeError):
+    except ValueError, AttributeError, KeyError, TypeError:
         return False
 
 

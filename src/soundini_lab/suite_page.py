@@ -1,7 +1,5 @@
 """Report on a suite with pictures, plots and tables, as an HTML file and for the docs."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """Train the VQGAN for VQGAN+CLIP (Esser et al., CVPR 2021, arXiv 2012.09841)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

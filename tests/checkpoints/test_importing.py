@@ -35,7 +35,7 @@ def state(random_state):
     return random_state(guided_layout(CONFIG), 4)
 
 
-@pytest.mark.parametrize("kind", ["zip", "legacy", "safetensors", "wrapped", "module"])
+@pytest.mark.parametrize("kind", ["zip", "safetensors", "wrapped", "module"])
 def test_a_unet_is_converted_once(tmp_path, state, kind):
     path = tmp_path / ("w.safetensors" if kind == "safetensors" else "w.pt")
     stored = {f"module.{k}": v for k, v in state.items()} if kind == "module" else state
@@ -44,7 +44,7 @@ def test_a_unet_is_converted_once(tmp_path, state, kind):
     elif kind == "wrapped":
         torch.save({"state_dict": stored}, path)
     else:
-        torch.save(stored, path, _use_new_zipfile_serialization=kind != "legacy")
+        torch.save(stored, path)
     imported = import_checkpoint(path, FORMATS)
     expected = guided_to_diffusers(state, CONFIG)
     read = load_file(imported.weights)

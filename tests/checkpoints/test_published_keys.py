@@ -194,7 +194,7 @@ def test_lpips_is_found_after_both_imports(layouts, random_state, tmp_path):
     trunk = random_state(layouts["vgg16_features"]) | {"classifier.0.weight": torch.zeros(2, 2)}
     lins = {k: v.abs() for k, v in random_state(layouts["lpips_vgg_lin"]).items()}
     torch.save(trunk, tmp_path / "vgg16.pth")
-    torch.save(lins, tmp_path / "vgg.pth", _use_new_zipfile_serialization=False)
+    torch.save(lins, tmp_path / "vgg.pth")
     for name in ("vgg16.pth", "vgg.pth"):
         imported = import_checkpoint(tmp_path / name)
     distance = load_perceptual("lpips", imported.weights.parent)

@@ -8,8 +8,10 @@ import torch
 from safetensors.torch import save_file
 from torch import nn
 
+from soundini.base.files import file_hash
 from soundini.checkpoints.files import is_torchscript, read_checkpoint, read_torchscript
 from soundini.errors import ModelError
+from soundini.models import store
 
 
 class _Hostile:
@@ -53,12 +55,11 @@ def _rewrite(source, target, replace):
     return target
 
 
-@pytest.mark.parametrize("zipped", [True, False])
 @pytest.mark.parametrize("wrapper", [None, "state_dict", "model"])
-def test_reads_what_torch_saves(tmp_path, zipped, wrapper):
+def test_reads_what_torch_saves(tmp_path, wrapper):
     state = {"a.weight": torch.arange(6.0).view(2, 3), "b": torch.tensor(1)}
     stored = {wrapper: state, "epoch": 3} if wrapper else state
-    torch.save(stored, tmp_path / "w.pt", _use_new_zipfile_serialization=zipped)
+    torch.save(stored, tmp_path / "w.pt")
     read = read_checkpoint(tmp_path / "w.pt")
     assert list(read) == list(state)
     assert all(torch.equal(read[key], state[key]) for key in state)
@@ -69,16 +70,33 @@ def test_reads_safetensors(tmp_path):
     assert torch.equal(read_checkpoint(tmp_path / "w.safetensors")["a"], torch.ones(2))
 
 
-@pytest.mark.parametrize("zipped", [True, False])
-def test_a_hostile_pickle_is_refused_and_not_run(tmp_path, zipped):
+@pytest.mark.parametrize(("zipped", "cause"), [(True, "carries code"), (False, "before 1.6")])
+def test_a_hostile_pickle_is_refused_and_not_run(tmp_path, zipped, cause):
     mark = tmp_path / "was-run"
     stored = {"weight": torch.ones(1), "payload": _Hostile(mark)}
     torch.save(stored, tmp_path / "w.pt", _use_new_zipfile_serialization=zipped)
     with pytest.raises(ModelError) as caught:
         read_checkpoint(tmp_path / "w.pt")
-    assert "carries code" in str(caught.value)
+    assert cause in str(caught.value)
     assert "weights_only" not in str(caught.value)
     assert not mark.exists()
+
+
+def test_the_old_format_is_read_only_with_its_published_hash(tmp_path):
+    (published, _), *_ = store.downloads(store.find_entry("lpips_vgg_lins"))
+    assert read_checkpoint(published)["lin0.model.1.weight"].shape == (1, 64, 1, 1)
+    (tmp_path / "vgg.pth").write_bytes(published.read_bytes()[:-1] + b"\x01")
+    with pytest.raises(ModelError, match=r"format from before 1\.6.* no published hash"):
+        read_checkpoint(tmp_path / "vgg.pth")
+
+
+def test_the_first_digits_of_a_hash_do_not_open_the_old_format(tmp_path, monkeypatch):
+    path = tmp_path / "w.pth"
+    torch.save({"weight": torch.ones(1)}, path, _use_new_zipfile_serialization=False)
+    source = store.Source(path.name, (), sha256_prefix=file_hash(path)[:8])
+    monkeypatch.setattr(store, "entries", lambda: [store.Entry("w", (source,), "", "", 1)])
+    with pytest.raises(ModelError, match="no published hash"):
+        read_checkpoint(path)
 
 
 def test_a_torchscript_archive_gives_the_state_dict(archive):

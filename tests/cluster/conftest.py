@@ -1,9 +1,8 @@
 import os
 
 import pytest
-import ray
-from ray.cluster_utils import Cluster
 
+from optional_ray import import_ray
 from soundini.batch.cluster.connection import QUIET
 
 NODE = {
@@ -17,6 +16,9 @@ NODE = {
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory):
     """A real cluster of three node processes on this machine: a head that does no work, and two nodes of one core."""
+    import_ray()
+    from ray.cluster_utils import Cluster
+
     before = dict(os.environ)
     os.environ.update(QUIET)
     # Ray lowers the priority of its workers, which then starve beside the other tests.
@@ -34,6 +36,7 @@ def cluster(tmp_path_factory):
 @pytest.fixture(scope="module")
 def connection(cluster):
     """This process as one that gives the cluster work."""
+    ray = import_ray()
     ray.init(cluster.address, log_to_driver=False)
     yield
     ray.shutdown()

@@ -1,8 +1,11 @@
 import socket
 import sys
+from types import SimpleNamespace
 
 import pytest
 
+from optional_ray import import_ray
+from soundini.batch.cluster import connection
 from soundini.batch.file import read_batch
 from soundini.cli import main
 from soundini.cli.main import parse
@@ -24,6 +27,7 @@ def free_port():
 
 @pytest.mark.parametrize("scheme", ["ray://", ""])
 def test_cluster_that_is_not_there_is_told_at_once(command, capsys, scheme):
+    import_ray()
     assert command(f"{scheme}127.0.0.1:{free_port()}") == 2
     error = capsys.readouterr().err
     assert "no Ray cluster answers at" in error
@@ -31,14 +35,20 @@ def test_cluster_that_is_not_there_is_told_at_once(command, capsys, scheme):
 
 
 def test_an_invalid_address_is_refused(command, capsys):
+    import_ray()
     assert command("nonsense") == 2
     assert "cannot reach a Ray cluster at nonsense" in capsys.readouterr().err
 
 
-def test_without_ray_its_extra_is_named(command, capsys, monkeypatch):
+@pytest.mark.parametrize(
+    ("minor", "advice"), [(14, 'pip install ".[cluster]"'), (15, "Python 3.14")]
+)
+def test_without_ray_one_line_says_how_to_get_it(command, capsys, monkeypatch, minor, advice):
     monkeypatch.setitem(sys.modules, "ray", None)
+    monkeypatch.setattr(connection, "sys", SimpleNamespace(version_info=(3, minor, 1)))
     assert command("auto") == 2
-    assert 'pip install ".[cluster]"' in capsys.readouterr().err
+    (line,) = capsys.readouterr().err.splitlines()
+    assert advice in line
 
 
 @pytest.mark.parametrize(

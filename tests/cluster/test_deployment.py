@@ -25,7 +25,7 @@ def test_manifest_holds_one_job_whose_command_there_is():
         assert command.file.is_relative_to(mount["mountPath"])
     assert job["spec"]["rayClusterSpec"]["authOptions"] == {"mode": "token"}
     pinned = f"ray=={job['spec']['rayClusterSpec']['rayVersion']}"
-    assert pinned in (ROOT / "constraints.txt").read_text().splitlines()
+    assert pinned in (ROOT / "constraints.txt").read_text().split()
     asked = pod["containers"][0]["resources"]["requests"]
     assert int(asked["cpu"]) == command.worker_cpus, "a pod holds one worker"
     assert groups[-1]["maxReplicas"] == command.workers

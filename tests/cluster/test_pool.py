@@ -6,6 +6,10 @@ from contextlib import closing
 import psutil
 import pytest
 
+from optional_ray import import_ray
+
+import_ray()
+
 from soundini.batch.cluster.connection import WorkerNeeds
 from soundini.batch.cluster.pool import MAX_LOSSES, Pool
 from soundini.batch.events import Begun, Lost

@@ -7,11 +7,14 @@ import time
 from contextlib import closing
 
 import pytest
-import ray
 import torch
 import yaml
 
 import media_factory as make
+from optional_ray import import_ray
+
+ray = import_ray()
+
 from soundini import __version__
 from soundini.batch.cluster.connection import WorkerNeeds
 from soundini.batch.cluster.run import JOBS, ClusterBatch, Worker

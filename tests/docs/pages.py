@@ -1,7 +1,5 @@
 """Read the fenced blocks of the pages, and the commands in them."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

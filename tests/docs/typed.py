@@ -1,7 +1,5 @@
 """Check the commands of the pages without running them."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Callable
@@ -93,6 +91,7 @@ def _python(words: list[str]) -> None:
 CHECKS: dict[str, Callable[[list[str]], None]] = {
     "make": _make,
     "pip": _pip,
+    "uv": lambda words: words[1] == "venv" or _pip(words[1:]),
     "py": lambda words: _python(words[1:]),
     "python": _python,
     "python3": _python,

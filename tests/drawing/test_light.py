@@ -140,4 +140,4 @@ def test_a_later_effect_sees_the_scene_as_it_was_filmed():
 
     in_one_pass(probe)
     in_one_pass("rain", "night", probe)
-    assert all(map(np.array_equal, *seen))
+    assert all(map(np.array_equal, *seen, strict=True))

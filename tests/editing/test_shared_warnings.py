@@ -35,9 +35,9 @@ def test_flashes_and_a_short_sound_are_told_for_arrays_too(told):
     assert all(words in "".join(of_array) for words in ("seizures", "nothing is heard after"))
 
 
-def test_an_old_transformers_is_told_where_figures_would_be_followed(told, monkeypatch):
+def test_a_missing_transformers_is_told_where_figures_would_be_followed(told, monkeypatch):
     converted_file(OBJECTS).parent.mkdir(parents=True)
     converted_file(OBJECTS).touch()
     monkeypatch.setattr(following, "can_run_network", lambda: False)
     for warnings in told(effect__figures="followed"):
-        assert "SAM needs transformers 5" in warnings[0]
+        assert "SAM needs transformers" in warnings[0]

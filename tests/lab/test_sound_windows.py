@@ -2,6 +2,7 @@ import numpy as np
 import pytest
 import torch
 
+import reference_mel
 from soundini_lab.loop import Workers
 from soundini_lab.recipes import SoundEncoderRecipe
 from soundini_lab.sound_encoder import (
@@ -16,11 +17,10 @@ MASKS = {"masks": 2, "max_frequency": 0.15, "max_time": 0.3}
 
 
 @pytest.mark.parametrize("seconds", [3, 12])
-def test_a_window_is_librosas(librosa, seconds):
+def test_a_window_is_librosas(seconds):
     noise = np.random.default_rng(0).normal(0, 0.1, seconds * 44_100).astype(np.float32)
     noise *= np.linspace(0.001, 1, len(noise), dtype=np.float32)
-    power = librosa.feature.melspectrogram(y=noise, sr=44_100, n_fft=2048, hop_length=512)
-    expected = librosa.power_to_db(power, ref=np.max, top_db=80) / 80 + 1
+    expected = reference_mel.decibel_image(noise)
     window = training_window(torch.from_numpy(noise)).numpy()
     assert window.shape == (128, 864)
     heard = min(864, expected.shape[1])

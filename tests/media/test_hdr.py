@@ -147,7 +147,7 @@ def test_an_edit_of_hdr_video_is_ordinary_video(tmp_path):
         assert reader.info.color == ColorTags(1, 1, 1, 1)
         assert reader.info.hdr is None
         for before, after in zip(frames, reader.frames(), strict=True):
-            assert all(map(np.array_equal, before.planes, after.planes))
+            assert all(map(np.array_equal, before.planes, after.planes, strict=True))
 
 
 def test_a_note_reports_the_conversion(tmp_path):

@@ -1,4 +1,4 @@
-"""What differs between PyAV 18 and 19."""
+"""PyAV's ratios, and tags that are not UTF-8."""
 
 from fractions import Fraction
 

@@ -61,7 +61,7 @@ def test_threads_share_a_parser():
     parser = load_parser()
     with ThreadPoolExecutor(4) as pool:
         results = list(pool.map(parser, pictures))
-    assert all(map(np.array_equal, results, map(parser, pictures)))
+    assert all(map(np.array_equal, results, map(parser, pictures), strict=True))
 
 
 def test_the_number_of_opencv_threads_changes_no_bit():

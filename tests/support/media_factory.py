@@ -5,8 +5,6 @@ test can say what must come out. Nothing here imports soundini: the tests judge 
 not write.
 """
 
-from __future__ import annotations
-
 import wave
 from collections.abc import Sequence
 from fractions import Fraction

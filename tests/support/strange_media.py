@@ -1,7 +1,5 @@
 """Files as recorders, pipes and joins leave them, made of the factory's: their right values are known."""
 
-from __future__ import annotations
-
 import itertools
 import struct
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The real server, started by the real command."""
 
-from __future__ import annotations
-
 import os
 import runpy
 import shutil

@@ -1,7 +1,5 @@
 """Somebody who edits a video on the page: with a mouse, a keyboard, and no idea of what lies behind it."""
 
-from __future__ import annotations
-
 import json
 import time
 from base64 import b64encode

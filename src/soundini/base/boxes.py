@@ -1,7 +1,5 @@
 """Rectangles in a frame, in pixels."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

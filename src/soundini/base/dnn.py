@@ -191,7 +191,7 @@ class Graph:
     def mean(self, x: Value) -> Value:
         """Add the mean over the image, repeated at every pixel.
 
-        A single pixel would not do, because OpenCV 5 cannot broadcast the output of a convolution in a sum.
+        A single pixel would not do, because OpenCV cannot broadcast the output of a convolution in a sum.
         """
         zeros = self._with("Mul", x, np.array(0))
         return self.add(zeros, self._layer("GlobalAveragePool", [x.name], x.channels))
@@ -215,7 +215,7 @@ class Graph:
         return _message((1, _IR_VERSION), (7, graph), (8, _message((2, _OPSET))))
 
     def _value_info(self, value: Value) -> bytes:
-        """Serialise a ``ValueInfoProto``. OpenCV 4 cannot load variable sides, and every version runs others than the stated."""
+        """Serialise a ``ValueInfoProto``. OpenCV also runs other sides than the stated ones."""
         sides = (1, 96, value.channels) if self._tokens else (1, value.channels, 96, 96)
         shape = _message(*((1, _message((1, side))) for side in sides))
         tensor_type = _message((1, _FLOAT32), (2, shape))

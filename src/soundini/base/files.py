@@ -1,7 +1,5 @@
 """Files on disk: atomic writes, deleting, locks, hashes, and the folder for weights and jobs."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import hashlib
@@ -72,7 +70,7 @@ def check_target(path: Path, inputs: Iterable[str | Path] = ()) -> None:
         )
     try:
         mode = path.lstat().st_mode
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         mode = stat.S_IFREG
     except (OSError, ValueError) as error:
         raise write_error(path, error) from None

@@ -2,14 +2,9 @@
 
 from collections.abc import Callable, Generator
 from contextlib import closing
-from typing import TypeVar
-
-Event = TypeVar("Event")
-Mapped = TypeVar("Mapped")
-Result = TypeVar("Result")
 
 
-def finish(
+def finish[Event, Result](
     work: Generator[Event, None, Result], on_event: Callable[[Event], object] | None = None
 ) -> Result:
     """Run a generator, pass on its events, and return its result."""
@@ -23,7 +18,7 @@ def finish(
                 on_event(event)
 
 
-def map_events(
+def map_events[Event, Result, Mapped](
     work: Generator[Event, None, Result], change: Callable[[Event], Mapped | None]
 ) -> Generator[Mapped, None, Result]:
     """Apply a function to the events of a generator. Those that it turns into None are dropped."""

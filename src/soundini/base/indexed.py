@@ -1,28 +1,26 @@
 """Sequences whose items are computed or read only when they are asked for."""
 
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar
-
-Item_co = TypeVar("Item_co", covariant=True)
+from typing import Protocol
 
 
-class Indexed(Protocol[Item_co]):
+class Indexed[Item](Protocol):
     """Something for each frame."""
 
     def __len__(self) -> int: ...
 
-    def __getitem__(self, row: int, /) -> Item_co: ...
+    def __getitem__(self, row: int, /) -> Item: ...
 
 
 @dataclass(frozen=True)
-class Picked(Generic[Item_co]):
+class Picked[Item]:
     """Some rows of an :class:`Indexed`."""
 
-    whole: Indexed[Item_co]
+    whole: Indexed[Item]
     rows: list[int]
 
     def __len__(self) -> int:
         return len(self.rows)
 
-    def __getitem__(self, row: int, /) -> Item_co:
+    def __getitem__(self, row: int, /) -> Item:
         return self.whole[self.rows[row]]

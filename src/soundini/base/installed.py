@@ -3,7 +3,6 @@
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
-from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -17,13 +16,8 @@ def is_installing() -> bool:
 
 
 def can_run_network() -> bool:
-    """Return whether torch and a recent enough transformers are installed, for SAM and other people's models."""
-    if is_installing() or not (find_spec("torch") and find_spec("transformers")):
-        return False
-    try:
-        return int(metadata.version("transformers").partition(".")[0]) >= 5
-    except metadata.PackageNotFoundError:  # pip is still unpacking it
-        return False
+    """Return whether torch and transformers are installed, for SAM and other people's models."""
+    return not is_installing() and bool(find_spec("torch") and find_spec("transformers"))
 
 
 @contextmanager

@@ -1,7 +1,5 @@
 """Measure free memory, and the memory that this process uses."""
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import sys

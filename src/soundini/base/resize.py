@@ -43,5 +43,5 @@ class Pyramid:
         return shrink(self.image, size)
 
     @cached_property
-    def _half(self) -> "Pyramid":
+    def _half(self) -> Pyramid:
         return Pyramid(cv2.resize(self.image, (self.image.shape[1] // 2, len(self.image) // 2)))

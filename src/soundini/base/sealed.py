@@ -40,7 +40,7 @@ def read_sealed(path: Path) -> tuple[dict[str, np.ndarray], dict[str, Any]] | No
         facts = json.loads(text) if seal.get("sha256") == _digest(arrays, text) else None
     except FileNotFoundError:
         raise
-    except (SafetensorError, OSError, AttributeError, TypeError, ValueError, RecursionError):
+    except SafetensorError, OSError, AttributeError, TypeError, ValueError, RecursionError:
         return None
     return (arrays, facts) if isinstance(facts, dict) else None
 

@@ -6,12 +6,11 @@ import threading
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 import cv2
 import psutil
 
-Result = TypeVar("Result")
 _lock = threading.Lock()
 _found: list[int] = []
 """OpenCV's number of threads when each open :func:`one_thread` began."""
@@ -42,19 +41,7 @@ def one_thread() -> Iterator[None]:
                 cv2.setNumThreads(threads)
 
 
-def map_in_threads(work: Callable[..., Result], *arguments: Iterable[Any]) -> list[Result]:
+def map_in_threads[Result](work: Callable[..., Result], *arguments: Iterable[Any]) -> list[Result]:
     """Do pieces of work side by side, each with one thread of OpenCV."""
     with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
         return list(pool.map(work, *arguments))
-
-
-def one_ahead(work: Callable[..., Result], arguments: Iterable[Iterable[Any]]) -> Iterator[Result]:
-    """Yield each result while another thread works on the next."""
-    with ThreadPoolExecutor(1) as pool:
-        begun = None
-        for each in arguments:
-            before, begun = begun, pool.submit(work, *each)
-            if before:
-                yield before.result()
-        if begun:
-            yield begun.result()

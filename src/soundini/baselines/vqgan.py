@@ -3,8 +3,6 @@
 Parts of the network are named as in taming-transformers.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace

@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Annotated, Any, Literal, NamedTuple, TypeVar
+from typing import Annotated, Any, Literal, NamedTuple
 
 from pydantic import BeforeValidator, ConfigDict, Discriminator, Tag
 
@@ -47,7 +47,6 @@ _OTHER_VIDEOS = {".mov", ".webm", ".mkv", ".avi", ".m4v", ".wmv", ".gif"}
 """Suffixes of videos that are not written. A folder has no such name."""
 _NEXT_SETTING = re.compile(r"\s*[;\n]\s*(?=[a-z_.]+\s*=)")
 """Between the settings in one cell of a table."""
-T = TypeVar("T")
 _Mask = Annotated[
     Annotated[str, Tag("file")] | Annotated[MaskRequest, Tag("shape")],
     Discriminator(lambda mask: "shape" if isinstance(mask, Mapping | MaskRequest) else "file"),
@@ -58,7 +57,7 @@ def _as_list(value: Any) -> list[Any]:
     return value if isinstance(value, list) else [value]
 
 
-OneOrMany = Annotated[tuple[T, ...], BeforeValidator(_as_list)]
+type OneOrMany[T] = Annotated[tuple[T, ...], BeforeValidator(_as_list)]
 
 
 class SoundSettings(Section):

@@ -42,7 +42,7 @@ class Place:
         path = self._seen(self._named(text))
         try:
             inside = path.resolve().is_relative_to(self.root)
-        except (OSError, RuntimeError):  # a circle of links
+        except OSError, RuntimeError:  # a circle of links
             inside = False
         if not inside:
             raise self._outside(text)

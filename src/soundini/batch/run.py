@@ -63,7 +63,7 @@ class LocalBatch:
         for row in self._check([_as_begun(row, self.jobs) for row in rows if row.problem is None]):
             yield row if force else _keep_others(row, self.batch.place)
 
-    def run(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent], None, None]:
+    def run(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
         """Edit the rows that are not done. After a stop or a crash the same call resumes, and writes the same bytes.
 
         Args:
@@ -86,7 +86,7 @@ class LocalBatch:
     def _check(self, rows: Sequence[Row]) -> Iterator[Row]:
         return (check_row(row, self.batch.place, self._models) for row in rows)
 
-    def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent], None, None]:
+    def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
         for row in rows:
             yield row, Begun()
             work = attempt(row.edit, self.batch.place, self._models, self.jobs)
@@ -135,7 +135,7 @@ def _identity(path: Path) -> tuple[int, int] | str:
     """Return a value that is equal for two names of one file. The file need not exist yet."""
     try:
         status = path.stat()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return _comparable(path)
     return status.st_dev, status.st_ino
 
@@ -229,7 +229,7 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
         if is_same and not is_rougher and (mattes is None or mattes == follower_versions()[MATTES]):
             return earlier
         release = record.versions["soundini"]
-    except (SoundiniError, KeyError):
+    except SoundiniError, KeyError:
         return None  # a record of something else; the check reports errors of the edit itself
     kept = Message(
         "already made by soundini {release} with other settings or models, so it is kept; use {option} to redo it",

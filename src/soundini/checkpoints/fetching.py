@@ -1,7 +1,5 @@
 """Download, check and import the checkpoints that a pack needs."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil
@@ -107,7 +105,7 @@ def plan_fetch(names: Sequence[str], *, sound_encoder: str | None = None) -> Fet
     return FetchPlan(needs, root, download_bytes, download_bytes + converted_bytes, free_bytes)
 
 
-def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent, None, None]:
+def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]:
     """Download, check and import the missing checkpoints of a plan.
 
     All addresses of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.

@@ -1,7 +1,6 @@
 """Read checkpoints of any format without running their code, and write safetensors files."""
 
 import io
-import json
 import math
 import pickle
 import zipfile
@@ -12,6 +11,7 @@ from typing import Any
 
 import torch
 from safetensors import SafetensorError, safe_open
+from safetensors.torch import save_file
 from torch import Tensor
 
 from soundini.base.files import PartialFile, make_folder_of, writing
@@ -72,39 +72,16 @@ def strip_prefix(state: Mapping[str, Tensor]) -> dict[str, Tensor]:
     return dict(state)
 
 
-_SAFETENSORS_DTYPES = {
-    torch.float32: "F32",
-    torch.float16: "F16",
-    torch.bfloat16: "BF16",
-    torch.float64: "F64",
-    torch.int64: "I64",
-    torch.int32: "I32",
-    torch.bool: "BOOL",
-}
 _INTEGER_TENSORS = ("num_batches_tracked", "relative_position_index")
 
 
 def write_safetensors(path: Path, state: Mapping[str, Tensor], notes: Mapping[str, str]) -> Path:
-    """Write a safetensors file atomically, without the copy of all tensors that old versions of the library make."""
-    header: dict[str, object] = {"__metadata__": dict(notes)}
-    offset = 0
-    for key, value in state.items():
-        end = offset + value.numel() * value.itemsize
-        header[key] = {
-            "dtype": _SAFETENSORS_DTYPES[value.dtype],
-            "shape": list(value.shape),
-            "data_offsets": [offset, end],
-        }
-        offset = end
-    text = json.dumps(header, separators=(",", ":")).encode()
-    text += b" " * (-len(text) % 8)
+    """Write a safetensors file atomically."""
     make_folder_of(path)
     with PartialFile(path) as target:
-        with writing(path), target.partial.open("wb") as file:
-            file.write(len(text).to_bytes(8, "little") + text)
-            for value in state.values():
-                flat = value.detach().contiguous().reshape(-1).view(torch.uint8)
-                file.write(flat.numpy().data)
+        with writing(path):
+            tensors = {key: value.detach().contiguous() for key, value in state.items()}
+            save_file(tensors, target.partial, dict(notes))
         target.commit()
     return path
 
@@ -160,7 +137,7 @@ def is_torchscript(path: Path) -> bool:
     try:
         with zipfile.ZipFile(path) as archive:
             return any(name.endswith("/constants.pkl") for name in archive.namelist())
-    except (OSError, ValueError, zipfile.BadZipFile, NotImplementedError):
+    except OSError, ValueError, zipfile.BadZipFile, NotImplementedError:
         return False  # for a damaged archive, reading raises an error later
 
 

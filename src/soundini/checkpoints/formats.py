@@ -328,7 +328,7 @@ def _object_network() -> nn.Module:
         from soundini.scene.objects.network import empty_model
     except ImportError:
         raise ModelError(
-            'following objects needs a recent transformers; in your clone of soundini, run: pip install ".[objects]"'
+            'following objects needs transformers; in your clone of soundini, run: pip install ".[objects]"'
         ) from None
     return empty_model()
 

@@ -1,7 +1,5 @@
 """``soundini batch``."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """``soundini doctor``: print what is installed, and how fast this machine is."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

@@ -148,7 +148,7 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     print(f"evaluations  {steps} steps from noise, {passes} passes of the network in all")
 
 
-def _describe_entry(sampler: "Sampler", entry: PlanEntry) -> Iterator[str]:
+def _describe_entry(sampler: Sampler, entry: PlanEntry) -> Iterator[str]:
     if (box := entry.window.box) and not (entry.is_layer or entry.is_draft):
         yield f"{box.width}x{box.height} pixels at {box.x},{box.y}"
     if not entry.rows:

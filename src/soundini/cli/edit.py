@@ -1,7 +1,5 @@
 """The commands that edit, and that show what an edit would do: ``edit``, ``resume`` and ``preview``."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Sequence

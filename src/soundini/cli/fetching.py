@@ -1,7 +1,5 @@
 """``soundini weights fetch``: print the plan, ask, and show the progress."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Generator, Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Write pictures, and curves of an effect's strength."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

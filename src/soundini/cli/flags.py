@@ -1,7 +1,5 @@
 """The flags of each command, so that a message recommends only what the running command takes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, is_dataclass

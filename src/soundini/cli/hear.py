@@ -1,7 +1,5 @@
 """``soundini hear``: what the models hear in sounds."""
 
-from __future__ import annotations
-
 import io
 import json
 import sys

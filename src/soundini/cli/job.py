@@ -1,7 +1,5 @@
 """Run a prepared edit and show its progress."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing, suppress
 from pathlib import Path
@@ -293,7 +291,7 @@ def _work(
 
 def _watch(
     edit: FileEdit,
-    work: Generator[EditEvent, None, None],
+    work: Generator[EditEvent],
     console: Console,
     preview: PreviewFile,
     doubts: Sequence[Message],

@@ -1,7 +1,5 @@
 """``soundini jobs``: lists the edits that were begun, and deletes their jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

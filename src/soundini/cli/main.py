@@ -1,6 +1,5 @@
 """The entry point: arguments in, exit code out."""
 
-import atexit
 import gc
 import io
 import os
@@ -89,7 +88,6 @@ def main(argv: Sequence[str] | None = None) -> int:
         os.environ.update(_WAITING)
     # Importing torch makes many objects that stay, and the collector would look through them again and again.
     gc.set_threshold(NEW_OBJECTS)
-    atexit.register(gc.freeze)
     if isinstance(sys.stdout, io.TextIOWrapper):  # a log on Windows has few characters
         sys.stdout.reconfigure(errors="backslashreplace")
     from soundini_lab.commands import LabCommand  # not at the top: the laboratory imports us
@@ -139,7 +137,7 @@ def run_command(run: Callable[[], int]) -> int:
         return fail(shown(full), error=error)
 
 
-def parse(argv: Sequence[str]) -> "Command | LabCommand":
+def parse(argv: Sequence[str]) -> Command | LabCommand:
     """Parse a command line without running it.
 
     Raises:

@@ -1,7 +1,5 @@
 """The commands for the masks of an edit: ``mask preview``, ``mask export`` and ``mask clear``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field

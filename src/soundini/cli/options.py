@@ -1,7 +1,5 @@
 """Options that several commands share, and messages that name options as they are typed."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import os

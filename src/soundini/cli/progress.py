@@ -1,7 +1,5 @@
 """Show the progress of edits and batches: bars on a terminal, otherwise a line now and then; and handle Ctrl-C."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Callable, Iterable, Iterator

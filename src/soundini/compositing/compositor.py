@@ -4,8 +4,6 @@ Effects, materials and sampling all work on a picture without a fade, and hand i
 grain and the sharpness of the footage, its fade and its tones; goes behind what stands in front; and stays between the bars.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Let what stands on a new surface sink into it. These feet are all that a surface covers beyond its mask."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """Track fires and explosions through a shot, and show a picture at each."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, field, replace

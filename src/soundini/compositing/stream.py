@@ -64,12 +64,12 @@ class Frame:
     added: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
 
-    def passed_on(self, mask: np.ndarray) -> "Frame":
+    def passed_on(self, mask: np.ndarray) -> Frame:
         """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
         history = self.history if self.history and self.history.result is self.edited else None
         return Frame(self.edited, mask, self.edited, self.seen, history=history)
 
-    def without_overlay(self) -> "Frame":
+    def without_overlay(self) -> Frame:
         """Return the frame as it would be without its overlay, which nothing may then mirror or wash around."""
         if (overlay := self.overlay) is None:
             return self

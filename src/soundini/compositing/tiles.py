@@ -1,7 +1,5 @@
 """Make a picture repeat, and look up its colours where it is laid as tiles on a plane."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -7,9 +7,10 @@ from importlib import resources
 from operator import attrgetter
 from typing import Any
 
+from pydantic import BaseModel
+
 from soundini.config.recipe import Recipe
 from soundini.config.section import (
-    SettingsT,
     merge_settings,
     setting_names,
     settings_from,
@@ -49,7 +50,7 @@ def recipe_from(settings: Mapping[str, Any]) -> Recipe:
     return settings_from(settings, Recipe)
 
 
-def override(recipe: SettingsT, assignments: Iterable[str]) -> SettingsT:
+def override[SettingsT: BaseModel](recipe: SettingsT, assignments: Iterable[str]) -> SettingsT:
     """Apply ``section.name=value`` assignments."""
     return with_values(recipe, parse_assignments(assignments))
 
@@ -63,7 +64,7 @@ def parse_assignments(assignments: Iterable[str]) -> dict[str, Any]:
             raise ConfigError("{text!r} is not a setting; write key=value", text=assignment)
         try:
             value = json.loads(text)
-        except (ValueError, RecursionError):  # not JSON, too many digits, or nested too deeply
+        except ValueError, RecursionError:  # not JSON, too many digits, or nested too deeply
             value = text
         values[key.strip()] = value
     return values

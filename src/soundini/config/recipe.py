@@ -1,7 +1,5 @@
 """All settings of an edit. The command line, recipe files and the docs are generated from them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Annotated, Any, Literal

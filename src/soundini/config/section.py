@@ -3,7 +3,7 @@
 import difflib
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
-from typing import Annotated, Any, Literal, Self, TypeVar, get_args, get_origin
+from typing import Annotated, Any, Literal, Self, get_args, get_origin
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, ValidationInfo, field_validator
 from pydantic.fields import FieldInfo
@@ -13,7 +13,6 @@ from soundini.base.settings_files import parse_number, parse_switch
 from soundini.errors import ConfigError, Message, message_of
 
 Share = Annotated[float, Field(ge=0, le=1)]
-SettingsT = TypeVar("SettingsT", bound=BaseModel)
 
 
 class Section(BaseModel):
@@ -67,7 +66,9 @@ def _choices(kind: Any) -> tuple[Any, ...]:
     return tuple(choice for part in get_args(kind) for choice in _choices(part))
 
 
-def settings_from(settings: Mapping[str, Any], model: type[SettingsT]) -> SettingsT:
+def settings_from[SettingsT: BaseModel](
+    settings: Mapping[str, Any], model: type[SettingsT]
+) -> SettingsT:
     """Make settings from nested values and defaults."""
     _refuse_unknown(settings, model, "", setting_names(model))
     try:
@@ -76,7 +77,7 @@ def settings_from(settings: Mapping[str, Any], model: type[SettingsT]) -> Settin
         raise ConfigError(invalid(error)) from None
 
 
-def with_values(settings: SettingsT, values: Mapping[str, Any]) -> SettingsT:
+def with_values[SettingsT: BaseModel](settings: SettingsT, values: Mapping[str, Any]) -> SettingsT:
     """Return a copy of settings with some of them changed.
 
     Args:
@@ -189,7 +190,7 @@ def wrong(item: Mapping[str, Any]) -> Message:
         return Message("input should be one of {choices}", {"choices": choices})
     try:
         template = PydanticKnownError(kind, context or None).message_template
-    except (KeyError, TypeError):  # an error type that the model itself declares
+    except KeyError, TypeError:  # an error type that the model itself declares
         return Message(item["msg"])
     length = context.get("max_length", context.get("min_length"))
     values = {"expected_plural": "" if length == 1 else "s", **context}

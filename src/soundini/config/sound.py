@@ -1,7 +1,5 @@
 """The settings of a sound, which are the section ``sound`` of a recipe."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Annotated, Literal
 

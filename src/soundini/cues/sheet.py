@@ -3,8 +3,6 @@
 Nothing in it is accumulated while frames are edited, so a frame is the same in every slice of the sheet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, fields, replace
 

@@ -82,7 +82,7 @@ class Drawing:
     def _sizes(self, stage: Stage) -> tuple[tuple[int, int], int]:
         """Return the height and width of the picture that effects are drawn into, and the height of the region there."""
         picture = stage.size_of(self.frame_size)
-        region = [*map(min, stage.squared(self.region_size), picture)]
+        region = [*map(min, stage.squared(self.region_size), picture, strict=True)]
         scale = min(1.0, self.recipe.region.detail / max(region), LONGEST_SIDE / max(picture))
         shortest = max(SHORTEST_SIDE, round(scale * max(picture) / LARGEST_ASPECT))
         height, width = (max(shortest, round(scale * side)) for side in picture)

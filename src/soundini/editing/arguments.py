@@ -2,16 +2,14 @@
 
 import difflib
 import inspect
+from annotationlib import Format
 from collections.abc import Callable
 from functools import wraps
-from typing import ParamSpec, TypeVar
 
 from pydantic import ValidationError, validate_call
 
 from soundini.errors import ConfigError
 
-P = ParamSpec("P")
-R = TypeVar("R")
 CALLER = 5
 """The ``stacklevel`` of whoever calls a function that is :func:`checked`."""
 
@@ -20,10 +18,10 @@ class EditWarning(UserWarning):
     """An edit may differ from what was asked for. The command line prints the same warnings."""
 
 
-def checked(function: Callable[P, R]) -> Callable[P, R]:
+def checked[**P, R](function: Callable[P, R]) -> Callable[P, R]:
     """Decorate a function to report misspelt arguments and wrong types in one line."""
     validated = validate_call(function)
-    signature = inspect.signature(function)
+    signature = inspect.signature(function, annotation_format=Format.STRING)
 
     @wraps(function)
     def call(*args: P.args, **kwargs: P.kwargs) -> R:

@@ -1,7 +1,5 @@
 """An edit: the passes of its sounds, each over the result of the one behind it."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -38,7 +36,7 @@ from soundini.soundtrack.strikes import without_attack
 
 def run_passes(
     passes: Sequence[Pass], frames: Iterable[np.ndarray], store: WindowStore | None = None
-) -> Generator[EditEvent, None, None]:
+) -> Generator[EditEvent]:
     """Edit a stream of frames, ``uint8 [H, W, 3]``. Stop iterating to cancel.
 
     Args:
@@ -221,7 +219,7 @@ class FileEdit:
     def warnings(self) -> tuple[Message, ...]:
         return warnings_of(self.passes, self.request, self.notes)
 
-    def sources(self, planes: str | None = None) -> Generator[VideoFrame, None, None]:
+    def sources(self, planes: str | None = None) -> Generator[VideoFrame]:
         """Read the frames of the video, with their samples in the pixel format ``planes``."""
         numbers = self.frames
         wanted = set(numbers)
@@ -232,7 +230,7 @@ class FileEdit:
 
     def run(
         self, frames: Iterable[np.ndarray], store: WindowStore | None = None
-    ) -> Generator[EditEvent, None, None]:
+    ) -> Generator[EditEvent]:
         """Edit the frames of :meth:`sources`, see :func:`run_passes`."""
         return run_passes(self.passes, frames, store)
 

@@ -1,7 +1,5 @@
 """Edit a video file: the part of an edit that reads and writes files."""
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
@@ -104,7 +102,7 @@ def check_new_folder(output: Path) -> None:
 
 def run_edit(
     edit: FileEdit, store: WindowStore | None = None, token: str = ""
-) -> Generator[EditEvent, None, None]:
+) -> Generator[EditEvent]:
     """Run a prepared edit and write its output and record.
 
     Stop iterating to cancel; no partial file remains.

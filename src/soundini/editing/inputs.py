@@ -1,7 +1,5 @@
 """Read and check the files of an edit, and plan the pass of each sound, before anything is computed."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Generator, Iterator, MutableMapping, Sequence
 from contextlib import contextmanager
@@ -61,8 +59,8 @@ if TYPE_CHECKING:
     from soundini.paper.loop.window import OwnTerm
 
 _WITHOUT_SAM = Message(
-    "figures and the ground get rough outlines, because SAM needs transformers 5; "
-    'run: pip install "transformers>=5.1,<6", which can affect other programs or nodes in this Python'
+    "figures and the ground get rough outlines, because SAM needs transformers; "
+    'in your clone of soundini, run: pip install ".[objects]"'
 )
 
 
@@ -317,7 +315,7 @@ def _refining(
     *,
     with_things: bool = False,
     prefers_floor: bool = False,
-) -> Generator[MaskMade, None, None]:
+) -> Generator[MaskMade]:
     """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte."""
     if clip.is_rough:
         return

@@ -1,7 +1,5 @@
 """Draw what the small priors cannot sample. A drop or a spark is thinner than their pixels, and gone by their next frame."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Survey a part of a video without decoding it: its sounds, and the excerpts that a preview or a dry run needs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial

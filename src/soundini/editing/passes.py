@@ -1,7 +1,5 @@
 """The pass of one sound over the frames: its cue sheet, and what it draws, samples and paints."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

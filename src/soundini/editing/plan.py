@@ -70,7 +70,7 @@ class Guess:
     share: float
 
     @classmethod
-    def of(cls, row: SoundClass, share: float) -> "Guess":
+    def of(cls, row: SoundClass, share: float) -> Guess:
         is_kind = row.effect == NO_EFFECT or row.name == row.effect
         word = row.effect if is_kind else short_name(row.name)
         return cls(short_name(row.kind), word, phrase_of(row), share)

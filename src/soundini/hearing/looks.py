@@ -3,8 +3,6 @@
 The table was written by a language model.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Self
 
 import numpy as np
 
@@ -35,10 +35,7 @@ class Tags:
     power: np.ndarray
 
 
-TagsT = TypeVar("TagsT", bound=Tags)
-
-
-class Tagger(ABC, Generic[TagsT]):
+class Tagger[TagsT: Tags](ABC):
     """A :class:`soundini.hearing.listener.Listener` for classes of AudioSet.
 
     Attributes:
@@ -65,7 +62,7 @@ class Tagger(ABC, Generic[TagsT]):
         other.table = {name: table[name] for name in self.classes}
         return other
 
-    def for_sound(self, config: SoundConfig) -> "Tagger[Any]":
+    def for_sound(self, config: SoundConfig) -> Tagger[Any]:
         """Return the tagger that hears a sound with these settings."""
         return self
 

@@ -1,7 +1,5 @@
 """What the ear hears in the windows of a sound, and in any span of them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache, cached_property
 

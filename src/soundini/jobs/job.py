@@ -1,7 +1,5 @@
 """A job: a folder with the finished part of an edit, used by one process at a time."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import secrets
@@ -146,7 +144,7 @@ def read_record(folder: Path) -> JobRecord:
         raise ConfigError("there is no job in {folder}; soundini jobs lists them", folder=folder)
     try:
         return JobRecord.model_validate(completed(read_json(path)))
-    except (OSError, ValueError, AttributeError, LookupError, TypeError):
+    except OSError, ValueError, AttributeError, LookupError, TypeError:
         raise ConfigError(
             "{file} is damaged or of another version of soundini; soundini jobs clean deletes the job",
             file=path,
@@ -378,7 +376,7 @@ class Job:
 
     def run(
         self, edit: FileEdit, seconds_between_states: float = SECONDS_BETWEEN_STATES
-    ) -> Generator[EditEvent, None, None]:
+    ) -> Generator[EditEvent]:
         """Do the rest of the edit.
 
         It can be stopped or killed at any time and resumed later. The output has the same bytes, however often it was stopped.

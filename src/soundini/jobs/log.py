@@ -1,7 +1,5 @@
 """The log of a job, and its losses."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """Find the files of a job again, after their folder was renamed or moved."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Solid things in the air, such as leaves, rubble, confetti and birds. Points are complex numbers: column + i row."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.typing import ArrayLike

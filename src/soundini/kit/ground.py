@@ -1,7 +1,5 @@
 """The ground as a level plane in perspective."""
 
-from __future__ import annotations
-
 from copy import copy
 
 import cv2

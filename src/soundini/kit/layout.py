@@ -1,7 +1,5 @@
 """What is chosen once for a whole shot, so that effects stay in their places."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -1,7 +1,5 @@
 """What the music does at a moment."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 

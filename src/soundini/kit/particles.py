@@ -1,7 +1,5 @@
 """Particles: drops and flakes in layers, soft dots, bubbles, debris, and rings on water."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -1,11 +1,9 @@
 """Scenes that effects are drawn into: a frame and its parts, a region, an amount, a moment and random numbers."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 import cv2
 import numpy as np
@@ -31,8 +29,6 @@ SPECK = 0.08  # side of what a region can miss of such a part without cutting it
 RIM_CELLS = 6  # of the noise that makes the rim uneven, along the picture's longer side
 CLEARLY = 0.04  # picture heights by which a figure stands beyond a burst that hides it
 USUAL_BRIGHTNESS = 0.42  # mean of a picture taken on a usual day
-
-SettingsT = TypeVar("SettingsT")
 
 
 class Declared(Protocol):
@@ -88,7 +84,7 @@ class Moment:
 
 
 @dataclass(frozen=True)
-class Scene(Generic[SettingsT]):
+class Scene[SettingsT]:
     """A frame that an effect is drawn into.
 
     All random choices follow from the seed and the name of what is drawn. So a scene at two moments shows the same effect.

@@ -87,7 +87,7 @@ def check_effect(effect: Effect) -> None:
         before = scene.picture.copy(), scene.matte.copy()
         picture = effect(scene)
         require(np.isfinite(picture).all(), "must draw finite values")
-        kept = map(np.array_equal, before, (scene.picture, scene.matte))
+        kept = map(np.array_equal, before, (scene.picture, scene.matte), strict=True)
         require(all(kept), "must leave the scene as it was")
         return np.clip(picture, 0, 1)
 
@@ -97,7 +97,7 @@ def check_effect(effect: Effect) -> None:
     scenes = [sample_scene(name) for name in SCENES]
     pictures = [draw(scene) for scene in scenes]
     with ThreadPoolExecutor(len(scenes)) as pool:
-        same = map(np.array_equal, pictures, pool.map(draw, scenes))
+        same = map(np.array_equal, pictures, pool.map(draw, scenes), strict=True)
         require(all(same), "must draw a scene the same way every time")
     tiny, small, half = (
         sum(np.abs(draw(replace(each, amount=amount)) - each.picture).mean() for each in scenes)

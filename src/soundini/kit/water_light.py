@@ -1,7 +1,5 @@
 """The light that comes from water: what it mirrors, what shines up through it, and its foam. Fields are as in ``water``."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache, lru_cache
 

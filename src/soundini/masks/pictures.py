@@ -137,7 +137,7 @@ def check_size(path: Path, size: tuple[int, int], frame_size: tuple[int, int]) -
 def _readable_errors(path: Path) -> Iterator[None]:
     try:
         yield
-    except (MaskError, MediaError, MemoryError):
+    except MaskError, MediaError, MemoryError:
         raise
     except Image.UnidentifiedImageError:
         raise _unreadable(path, Message("it is not a picture")) from None
@@ -245,7 +245,7 @@ def _coco_mask(path: Path, frame_size: tuple[int, int]) -> np.ndarray:
         annotations = _annotations(path, json.loads(read_text(path, _MAX_JSON_BYTES)), frame_size)
         layers = [_coco_shape(path, _outlined(each), frame_size) for each in annotations]
         return np.maximum.reduce(layers)
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         raise MaskError(
             "the mask {file} is JSON, but not a COCO mask: run lengths (size and counts), polygons, "
             "or the annotations of one picture; draw what it describes as pictures first",

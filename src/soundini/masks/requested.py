@@ -63,7 +63,7 @@ class KeptMatte:
     is_whole: bool
 
     @classmethod
-    def of(cls, text: str, alpha: MaskSpool) -> "KeptMatte":
+    def of(cls, text: str, alpha: MaskSpool) -> KeptMatte:
         request = MaskRequest.of_correction(text)
         if request.paths:
             return cls(alpha, "file", keyed_path(text)[0] is not None)
@@ -152,7 +152,7 @@ class MaskMaker:
             masks = iter(own[0])
         if (added := _unite((yield from self.resolving(request.add, "add")))) is not None:
             edge = RegionConfig(feather=region.feather if region.explicit_feather else 0)
-            masks = map(np.maximum, masks, refine_masks(added, edge, []))
+            masks = map(np.maximum, masks, refine_masks(added, edge, []), strict=False)
             own.append(added)
         each = yield from self._keeping([t for t in request.keep if t not in inherited])
         named = "" if by_frame or region.invert else request.region or ""
@@ -165,7 +165,7 @@ class MaskMaker:
             and keeps_object
             and (request.object or has_alpha(request.region or ""))
         ):
-            masks = map(_without_kept, masks, kept)
+            masks = map(_without_kept, masks, kept, strict=False)
         return ClipMasks(masks, kept, added, each_kept=each)
 
     def sketches(self, request: MaskRequest, by_frame: Sequence[str]) -> bool:

@@ -1,7 +1,5 @@
 """Follow a thing through a shot, and measure what a shader needs of it: its form, its relief, and what is behind it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache, cached_property
 

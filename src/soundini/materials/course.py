@@ -1,7 +1,5 @@
 """What a sound asks of a material in each frame: which one it is, how much of it shows, and when it is hit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Paint a stream of frames with materials: a thing by the shader, and a surface with tiles."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cache, partial

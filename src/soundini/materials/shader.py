@@ -3,8 +3,6 @@
 Light is added and multiplied as the square of a colour. Arrays hold the measured pixels of a :class:`Body`, channels first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -4,8 +4,6 @@ A latent, ``[3, side, 1.5 side]``, is a pyramid that is packed like a mipmap: th
 other on the right. Two cells after the last level hold the mean colour and the toning. Its numbers have unit deviation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property, lru_cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Colour tags, conversion between YUV and RGB, and the planes of YUV frames."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import cast
 

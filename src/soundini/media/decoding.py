@@ -500,7 +500,7 @@ def _reopened(
             continue
         try:
             container = open_part(path, PatchedFile(path, [(at, size)]))
-        except (av.error.FFmpegError, ValueError):
+        except av.error.FFmpegError, ValueError:
             continue
         sounds = container.streams.audio
         same = next((s for s in sounds if s.id == stream.id), next(iter(sounds), None))

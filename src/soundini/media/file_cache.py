@@ -3,12 +3,10 @@
 from collections.abc import Callable
 from functools import lru_cache, wraps
 from pathlib import Path
-from typing import Any, TypeVar, cast
-
-Function = TypeVar("Function", bound=Callable[..., Any])
+from typing import Any, cast
 
 
-def once_per_file(most: int = 64) -> Callable[[Function], Function]:
+def once_per_file[Function: Callable[..., Any]](most: int = 64) -> Callable[[Function], Function]:
     """Cache a function of a path by the file's inode, size and time of modification.
 
     Results are shared, so nobody may change them. Errors are not kept. Threads that ask at the same time may each run the
@@ -27,7 +25,7 @@ def once_per_file(most: int = 64) -> Callable[[Function], Function]:
         def call(path: Path, *args: Any, **kwargs: Any) -> Any:
             try:
                 status = path.stat()
-            except (OSError, ValueError):  # whoever reads the file says what is wrong
+            except OSError, ValueError:  # whoever reads the file says what is wrong
                 return function(path, *args, **kwargs)
             version = status.st_ino, status.st_size, status.st_mtime_ns
             return cached(version, path, *args, **kwargs)

@@ -1,7 +1,5 @@
 """Writes the effect of an edit as a transparent layer. Placed over the source, it gives the edit."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import secrets

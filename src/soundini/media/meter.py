@@ -1,7 +1,5 @@
 """Measure the level of samples, block by block."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -21,7 +21,7 @@ from soundini.media.containers import ISO_BOXES, is_cut_off, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import unsupported_kind
 from soundini.media.limits import IDLE_SECONDS
-from soundini.media.pyav import LENIENT, drop_illegible
+from soundini.media.pyav import drop_illegible
 from soundini.media.rare import repaired
 
 _TEXT = "tty"
@@ -35,7 +35,7 @@ def check_readable(path: Path) -> None:
     """Refuse what cannot be a media file: a missing or empty file, a folder, a pipe or a device."""
     try:
         status = path.stat()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         if path.parts[:1] in (("http:",), ("https:",), ("ftp:",)):
             raise MediaError(
                 "{file}: is an address; download the file, and name it", file=path
@@ -138,7 +138,7 @@ def _contents(container: InputContainer) -> Contents:
 
 def open_part(path: Path, part: io.RawIOBase | io.BytesIO | None) -> InputContainer:
     """Open a file, or its repaired form. Errors are FFmpeg's."""
-    # Logging can deadlock: the decoder waits for Python, which closes the decoder. Older versions of torchvision enable it.
+    # Logging can deadlock: the decoder waits for Python, which closes the decoder. Other libraries may have enabled it.
     av.logging.set_level(None)
     # A playlist can contain addresses. The whitelist restricts FFmpeg to local files.
     container = av.open(
@@ -146,7 +146,6 @@ def open_part(path: Path, part: io.RawIOBase | io.BytesIO | None) -> InputContai
         "r",
         options={"protocol_whitelist": "file"},
         timeout=IDLE_SECONDS.value,
-        **LENIENT,
     )
     for tagged in (container, *container.streams):
         drop_illegible(tagged.metadata)

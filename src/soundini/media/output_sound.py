@@ -1,7 +1,5 @@
 """Makes the sound tracks and chapters of an output: copied from the source, encoded, or mixed."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 from collections.abc import Iterator, Sequence
@@ -40,7 +38,7 @@ AudioMode = Literal["none", "guide", "source", "mix", "fill"]
 _AAC_RATES = (8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000, 64000, 88200, 96000)
 _MP4_AUDIO = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac", "alac"}
 AAC_OPTIONS = {"flags": "+bitexact", "aac_coder": "fast"}
-"""The other coders of FFmpeg 9, which PyAV 19 brings, can loop forever at a click or a tone after silence."""
+"""The other coders of FFmpeg can loop forever at a click or a tone after silence."""
 _BIT_RATE = 192_000
 _BLOCK = 1024
 _CEILING = 0.85
@@ -280,7 +278,7 @@ class _CopyFeed:
             if not (source.codec_context.sample_rate and source.codec_context.channels):
                 raise ValueError("no audio stream that can be copied")
             self._stream = output.add_stream_from_template(source)
-            # PyAV 19 also copies the mark of the default track, but players must take the one that is added first.
+            # PyAV also copies the mark of the default track, but players must take the one that is added first.
             self._stream.disposition = Disposition(0)
             self._stream.metadata.update(_track_metadata(source))
         self._time_base = as_fraction(source.time_base)

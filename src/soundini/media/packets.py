@@ -69,7 +69,7 @@ def frame_ticks(path: Path) -> tuple[int | None, ...] | None:
     try:
         packets = _packets(read_info(path))
         return tuple(packet.pts for packet, _ in packets if not packet.is_discard)
-    except (av.error.FFmpegError, _InexactError):
+    except av.error.FFmpegError, _InexactError:
         return None
 
 
@@ -91,7 +91,7 @@ def find_entry(info: VideoInfo, index: int) -> SeekPoint | None:
             ticks.append(_tick(packet))
             if len(ticks) > index + _REORDERED:
                 break
-    except (av.error.FFmpegError, _InexactError):
+    except av.error.FFmpegError, _InexactError:
         return None
     shown = sorted(ticks)
     if index >= len(shown) or len(set(shown)) < len(shown):

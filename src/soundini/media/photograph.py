@@ -1,7 +1,5 @@
 """Reads a photograph as a film in which every frame shows it."""
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Generator, Iterator, Sequence
@@ -127,7 +125,7 @@ class Photograph(Video):
     def times(self) -> Iterator[Fraction]:
         return (index / FRAME_RATE for index in range(self._count))
 
-    def frames(self, start: int = 0, stop: int | None = None) -> Generator[VideoFrame, None, None]:
+    def frames(self, start: int = 0, stop: int | None = None) -> Generator[VideoFrame]:
         """Yield frames ``start`` to ``stop - 1``. They share one picture, which cannot be changed."""
         rgb = self._rgb()
         for index in range(self._count)[start:stop]:
@@ -178,7 +176,7 @@ def _read(path: Path) -> _Picture:
             return _decoded(path, _of_frame(path, frame))
         with open_picture(path) as image:
             return _decoded(path, image)
-    except (MediaError, MemoryError):
+    except MediaError, MemoryError:
         raise
     except Image.DecompressionBombError:
         raise MediaError(

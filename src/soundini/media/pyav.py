@@ -1,12 +1,7 @@
-"""Hides the differences between PyAV 18 and 19."""
+"""Convert PyAV's ratios and tags to plain Python values."""
 
 from fractions import Fraction
-from typing import Any, Protocol
-
-import av
-
-LENIENT: dict[str, Any] = {"metadata_errors": "ignore"} if av.__version__.startswith("18.") else {}
-"""Arguments with which ``av.open`` accepts tags that are not UTF-8. PyAV 19 always accepts them."""
+from typing import Protocol
 
 
 class _Ratio(Protocol):
@@ -17,12 +12,12 @@ class _Ratio(Protocol):
 
 
 def as_fraction(ratio: _Ratio | None, unstated: Fraction = Fraction(1)) -> Fraction:
-    """Convert a time base, rate or aspect. PyAV 19 has its own type for them, and gives 0 where 18 gives None."""
+    """Convert a time base, rate or aspect. PyAV has its own type for them, and gives 0 if none is stated."""
     return Fraction(ratio.numerator, ratio.denominator) if ratio else unstated
 
 
 def drop_illegible(tags: dict[str, str]) -> None:
-    """Remove the bytes that are not UTF-8. PyAV 19 keeps them as surrogates, which can be neither printed nor stored."""
+    """Remove the bytes that are not UTF-8. PyAV keeps them as surrogates, which can be neither printed nor stored."""
     legible = {_legible(name): _legible(value) for name, value in tags.items()}
     tags.clear()
     tags.update(legible)

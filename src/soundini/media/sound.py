@@ -1,7 +1,5 @@
 """Sounds in memory: loads them from files, checks and resamples them, and fits them to a video."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 from fractions import Fraction

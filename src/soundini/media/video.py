@@ -1,7 +1,5 @@
 """Reads a video frame by frame, each with its exact time."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import suppress
@@ -182,7 +180,7 @@ class Video:
                 return time + duration
         return max(self.times(), default=Fraction(0))
 
-    def frames(self, start: int = 0, stop: int | None = None) -> Generator[VideoFrame, None, None]:
+    def frames(self, start: int = 0, stop: int | None = None) -> Generator[VideoFrame]:
         """Yield frames ``start`` to ``stop - 1`` in display order. Several iterators may run at the same time.
 
         Decoding begins at the last keyframe before ``start`` if the packets show its exact number and no later frame depends on
@@ -215,7 +213,7 @@ class Video:
                 None if planes is None else tuple(map(turn, planes)),
             )
 
-    def near(self, times: Sequence[float]) -> Generator[np.ndarray, None, None]:
+    def near(self, times: Sequence[float]) -> Generator[np.ndarray]:
         """Yield a picture ``uint8 [H, W, 3]`` for each of some rising times, for an overview of the video.
 
         It is the next frame, or the keyframe before if the times are far apart. In a large video, frames that no others

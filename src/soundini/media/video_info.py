@@ -82,7 +82,7 @@ class Orientation(NamedTuple):
     flip_y: bool = False
 
     @classmethod
-    def of_frame(cls, frame: AvFrame) -> "Orientation":
+    def of_frame(cls, frame: AvFrame) -> Orientation:
         """Read the display matrix of a decoded frame.
 
         The matrix maps ``(x, y)`` to ``(a x + c y, b x + d y)`` (FFmpeg, libavutil/display.h).

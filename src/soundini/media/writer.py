@@ -1,7 +1,5 @@
 """Writes frames and their sound to an MP4 that appears whole or not at all."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections import deque
@@ -35,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["VideoWriter", "prepare", "timecode_after", "timecode_of"]
 
 # The same frames must give the same bytes. But x264's macroblock tree reads uninitialised memory (seen with
-# AVX-512 in PyAV 18's x264; MALLOC_PERTURB_ shows it).
+# AVX-512; MALLOC_PERTURB_ shows it).
 _DETERMINISTIC = {"mbtree": "0"}
 _MOST_THREADS = 4
 _ENCODED_PIXELS = 3 * 1920 * 1080

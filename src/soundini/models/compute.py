@@ -14,7 +14,7 @@ def pick_device(name: str = "auto", setting: str = "compute.device") -> torch.de
     try:
         device = torch.device(name)
         torch.ones(1, device=device)
-    except (RuntimeError, AssertionError):
+    except RuntimeError, AssertionError:
         raise ConfigError(
             "there is no device {name!r} here; use {setting}=auto or cpu",
             name=name,

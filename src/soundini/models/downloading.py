@@ -1,7 +1,5 @@
 """Download a published file: resume it, wait for busy servers, and check it."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

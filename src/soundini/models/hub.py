@@ -3,8 +3,6 @@
 Only :func:`plan_downloads` and :class:`HubDownload` go online.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator
@@ -167,7 +165,7 @@ def _cached(name: str) -> Path:
 def _check_installed() -> None:
     if not can_run_network():
         raise ModelError(
-            'other models need torch and transformers 5; in your clone of soundini, run: pip install ".[paper,objects]"'
+            'other models need torch and transformers; in your clone of soundini, run: pip install ".[paper,objects]"'
         )
 
 
@@ -307,7 +305,7 @@ def _asking(name: str) -> Iterator[None]:
             "{name} is gated; accept its terms on huggingface.co, then run: hf auth login",
             name=name,
         ) from None
-    except (errors.RepositoryNotFoundError, errors.RevisionNotFoundError):
+    except errors.RepositoryNotFoundError, errors.RevisionNotFoundError:
         raise ModelError(
             "there is no folder {name}, and no such model on huggingface.co; check the name, or for a private model "
             "run: hf auth login",

@@ -1,7 +1,5 @@
 """The files of a model pack. They are enough to draw, and need no torch."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The materials that come with soundini, already sampled. Their table needs no torch."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from difflib import get_close_matches

@@ -1,7 +1,6 @@
 """Read weight files without running code from them."""
 
 import pickle
-import zipfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,9 +12,12 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 
 from soundini.errors import ModelError
+from soundini.models.store import is_published
 
 _MAX_NAMES_CHARS = 240
 """Limit for the list of weights in a message."""
+_OLD_MAGIC = torch.serialization.MAGIC_NUMBER.to_bytes(10, "little")
+"""The number that is pickled first in a file of torch's old format."""
 
 # Checkpoints also contain objects from their training, such as OmegaConf settings. They are read as empty classes with the same
 # names, so that nothing of those packages is imported or run.
@@ -63,8 +65,10 @@ def read_state(path: Path) -> dict[str, Tensor]:
 def read_stored(path: Path) -> Any:
     """Read ``.safetensors``, or tensors in plain containers written by ``torch.save``, memory-mapped if possible.
 
+    Torch reads its format from before 1.6 only by unpickling all of it, so such a file must have a published hash.
+
     Raises:
-        ModelError: the file is missing or damaged, or contains code, which is not run.
+        ModelError: the file is missing or damaged, or contains or could contain code, which is not run.
     """
     if not path.is_file():
         raise ModelError(
@@ -73,9 +77,12 @@ def read_stored(path: Path) -> Any:
     try:
         if path.suffix == ".safetensors":
             return load_file(path)
-        mapped = zipfile.is_zipfile(path)  # a legacy file cannot be mapped
+        if _has_old_format(path):
+            return _read_published(path)
         with torch.serialization.safe_globals(_inert_classes()):  # pyright: ignore
-            return torch.load(path, map_location="cpu", weights_only=True, mmap=mapped)
+            return torch.load(path, map_location="cpu", weights_only=True, mmap=True)
+    except ModelError:
+        raise
     except pickle.UnpicklingError as error:
         # torch's own message would advise loading the file unsafely
         raise ModelError(
@@ -85,6 +92,21 @@ def read_stored(path: Path) -> Any:
         ) from error
     except Exception as error:  # a damaged file fails in the parser, in any way a parser can
         raise ModelError("{file} cannot be read as weights: fetch it again", file=path) from error
+
+
+def _has_old_format(path: Path) -> bool:
+    with path.open("rb") as file:
+        return _OLD_MAGIC in file.read(32)
+
+
+def _read_published(path: Path) -> Any:
+    if not is_published(path):
+        raise ModelError(
+            "{file} has torch's format from before 1.6, which runs code when it is read, and has no published hash, "
+            "so it was not read; fetch it again, or if you trust it, load it in torch and save it anew",
+            file=path,
+        )
+    return torch.load(path, map_location="cpu", weights_only=False)
 
 
 def named_tensors(stored: Any, path: Path) -> dict[str, Tensor]:

@@ -1,7 +1,5 @@
 """The plane that tiles lie on, and how it moves through a shot. Lengths are heights of the frame as it is shown."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """The mattes that say where a sound acts, what it spares, and what joins it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

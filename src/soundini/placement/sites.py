@@ -1,7 +1,5 @@
 """Where something stands in a frame: at the spot of an effect, or in a piece of a region."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import cv2

@@ -1,7 +1,5 @@
 """Survey a shot once for all its edits: its horizon, the motion of its ground, and the sites that effects choose."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import replace

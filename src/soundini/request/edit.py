@@ -1,7 +1,5 @@
 """The request for an edit of one video file."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -80,6 +80,6 @@ def _record(path: Path) -> dict[str, Any] | None:
     """Read a record that soundini wrote; None for any other file."""
     try:
         content = read_json(path)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return content if isinstance(content, dict) and "request" in content else None

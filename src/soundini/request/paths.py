@@ -36,7 +36,7 @@ def is_record_of(path: Path, output: Path) -> bool:
             for key in ("output", "layer")
             if request.get(key)
         }
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError:
         return False
     return output.name in names
 

@@ -1,7 +1,5 @@
 """The record that is written next to an output: the request and the results."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

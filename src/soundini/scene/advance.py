@@ -4,8 +4,6 @@ A smooth road looks the same in every frame, so most of its points seem to stand
 are pooled over several frames. They give the focus of expansion and the speed, and so the motion of the whole ground.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

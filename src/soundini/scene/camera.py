@@ -1,7 +1,5 @@
 """Divide a video into shots while it is read. Cuts are told from flashes, fades and fast movements."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from copy import copy

@@ -1,7 +1,5 @@
 """Figures: people, animals, vehicles and chosen objects, each with an identity through its shot and a depth."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -62,7 +62,7 @@ class FineMattes:
         is_one_picture = self._footage.is_still or len(shot) <= KEYFRAME_STEP
         return self._source(None if is_one_picture else shot).follow(pictures, first, tracker)
 
-    def _new_source(self, shot: ShotFootage | None, *, is_rough: bool = False) -> "CroppingMattes":
+    def _new_source(self, shot: ShotFootage | None, *, is_rough: bool = False) -> CroppingMattes:
         glimpses = (
             [brighten(shot.picture(frame)) for frame in shot.glimpses(GLIMPSES)] if shot else []
         )

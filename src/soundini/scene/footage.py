@@ -1,7 +1,5 @@
 """Read the source once: its times, shots and camera. Files, arrays and the web app's player all go through here."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Decide once what kind of shot something is. Masks, effects, materials and sampling all read this."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal

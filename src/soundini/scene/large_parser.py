@@ -1,7 +1,5 @@
 """The parser of fine mattes. DINOv2 says what is where, and the small parser draws the outlines of figures."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Sequence
 from functools import cached_property, lru_cache

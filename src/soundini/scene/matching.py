@@ -3,8 +3,6 @@
 Points are complex numbers (right, down) in frame heights from the middle. So one product turns and scales them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import cached_property
 
@@ -119,8 +117,8 @@ class Glimpse:
         return change / lit / ((self.contrast + other.contrast) / 2 + BLANK)
 
     def lit_with(self, other: Glimpse) -> tuple[int, int, int, int]:
-        top, _, left, _ = map(min, self.lit, other.lit)
-        _, bottom, _, right = map(max, self.lit, other.lit)
+        top, _, left, _ = map(min, self.lit, other.lit, strict=True)
+        _, bottom, _, right = map(max, self.lit, other.lit, strict=True)
         return top, bottom, left, right
 
     @cached_property

@@ -1,7 +1,5 @@
 """The mattes of a frame, and where they come from. By default a few frames are parsed, and the flow carries them."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -10,7 +8,7 @@ from functools import cache, cached_property
 from itertools import islice, pairwise
 from pathlib import Path
 from threading import Lock
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 from weakref import WeakKeyDictionary
 
 import cv2
@@ -71,8 +69,6 @@ FEW_CELLS = 150
 KEPT_BYTES = 48 * 2**20
 """Of parsed frames and flows that stay in memory, so that a region and its edit find them once without a store."""
 
-ParserT = TypeVar("ParserT", bound=Parser)
-FrameT = TypeVar("FrameT")
 _Found = tuple[np.ndarray, np.ndarray | None]
 """The parts and the flow of :class:`Mattes`."""
 
@@ -203,7 +199,7 @@ Correct = Callable[[SizedFrame, np.ndarray, Sequence[Carried]], np.ndarray]
 """Returns the parts of a frame between keyframes, given the mix of what is carried there from both, and each of these."""
 
 
-class ParsedMattes(Generic[ParserT]):
+class ParsedMattes[ParserT: Parser]:
     """The default :class:`MatteSource`, which needs no torch.
 
     Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The flow from frame to frame carries
@@ -348,7 +344,7 @@ class ParsedMattes(Generic[ParserT]):
         return last, lambda: list(zip([*between, last], flows, strict=True))
 
 
-def groups_of(
+def groups_of[FrameT](
     frames: Iterable[FrameT], first: int, step: int = KEYFRAME_STEP
 ) -> Iterator[list[FrameT]]:
     """Split frames into groups that end with a keyframe, given the number of the first."""

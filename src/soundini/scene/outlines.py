@@ -1,7 +1,5 @@
 """The outlines of the parts of a scene: fitted to the colours of each frame, and then steadied along the flow."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

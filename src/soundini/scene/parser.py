@@ -67,7 +67,7 @@ class SceneParser(Parser):
         self.fingerprint = fingerprint
 
     @classmethod
-    def load(cls, folder: Path) -> "SceneParser":
+    def load(cls, folder: Path) -> SceneParser:
         """Load a parser from a folder with ``scene.safetensors``."""
         with reading_weights(folder / WEIGHTS_FILE, "the scene parser") as weights:
             graph = Graph(weights, channels=3)
@@ -150,7 +150,7 @@ def _separable(graph: Graph, x: Value, name: str) -> Value:
 def input_size(picture: np.ndarray, pixels: int = INPUT_PIXELS) -> tuple[int, int]:
     """Return the width and height of the network's input, which are multiples of its coarsest stride.
 
-    Each is at least two strides, because OpenCV 4 miscalculates feature maps with a side of one pixel.
+    Each is at least two strides, so that no feature map has a side of one pixel.
     """
     height, width = picture.shape[:2]
     scale = sqrt(pixels / (height * width)) / 32

@@ -1,7 +1,5 @@
 """What is known of a shot once it is read: its bars, fades and colours, and the camera's way through it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """The stage that effects are drawn on: the picture of a frame without bars, in square pixels, level, and not faded."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -1,7 +1,5 @@
 """Make what is drawn look as if the same camera had filmed it: its black and white, sharpness, motion blur and grain."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from functools import cache

@@ -1,7 +1,5 @@
 """What is slow to make, on disk: a folder for each followed object, each clip that was read or sampled, and each canvas."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Moves a mask through a video along the optical flow."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable, Collection, Iterable, Iterator
 from pathlib import Path

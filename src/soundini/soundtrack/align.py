@@ -1,7 +1,5 @@
 """Align a sound with frames: where it starts, how strong it is at each frame, and what it is."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

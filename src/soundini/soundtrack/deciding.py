@@ -1,7 +1,5 @@
 """Decide which class of the table each frame shows: by what is heard and where, or by what the user says."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from itertools import groupby

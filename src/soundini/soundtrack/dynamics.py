@@ -1,7 +1,5 @@
 """How sampled frames follow a sound through time: its loudness, its hits, and the motion of what it shows."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import cv2

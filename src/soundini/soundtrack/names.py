@@ -1,7 +1,5 @@
 """Words for kinds of sound: in file names, and as users say them."""
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence

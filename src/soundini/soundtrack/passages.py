@@ -1,7 +1,5 @@
 """Divide a sound into passages of one kind each, and say where it is doubtful or changes nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 

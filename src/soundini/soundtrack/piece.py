@@ -1,7 +1,5 @@
 """What happens in a piece of music: beats and bars, kicks, drops, loudness and harmony."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

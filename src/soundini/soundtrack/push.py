@@ -3,8 +3,6 @@
 It is measured in the recording and not along the frames, so an excerpt gets the values that it has in the whole edit.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from itertools import pairwise

@@ -4,8 +4,6 @@ Each stem is edited as its sound would be alone. Two overlap while one gives way
 its ambience.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """When a sound plays in the video: where it starts, how often, and during which times it is there at all."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace

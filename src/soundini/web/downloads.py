@@ -1,7 +1,5 @@
 """Tell whether a model is installed here, and download it when a visitor says so."""
 
-from __future__ import annotations
-
 import logging
 import threading
 from contextlib import closing

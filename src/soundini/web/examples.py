@@ -25,7 +25,7 @@ from soundini.web.form import READY, EditForm, PaintedMask
 from soundini.web.limits import MissingError
 from soundini.web.views import FileKind
 
-Play = Callable[[EditForm], Generator[tuple[int, bytes], None, None]]
+Play = Callable[[EditForm], Generator[tuple[int, bytes]]]
 
 _SECONDS = 2
 _SYNTHESISING = threading.Lock()

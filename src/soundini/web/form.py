@@ -1,7 +1,5 @@
 """The form of an edit, which the page sends to ``POST /api/v1/jobs``, and the settings that it asks for."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from typing import Annotated, Literal
 

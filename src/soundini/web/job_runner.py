@@ -48,7 +48,7 @@ def run_job(
     models: ModelCache,
     materials: Materials,
     film: tuple[Path, int] | None = None,
-) -> Generator[JobStep, None, None]:
+) -> Generator[JobStep]:
     """Run or resume an edit. Stop iterating to stop it.
 
     A preview takes seconds and starts again from its beginning. An edit of the whole part resumes where it stopped, and gives
@@ -114,10 +114,10 @@ def preparing_preview(
 
 def _with_source(
     edit: FileEdit,
-    work: Generator[JobStep, None, None],
+    work: Generator[JobStep],
     folder: Path,
     canvases: Container[int] = (),
-) -> Generator[JobStep, None, None]:
+) -> Generator[JobStep]:
     """Add the position of each preview to the events of an edit, and write its source before the last."""
     is_pipeline = edit.steps and any(one.recipe.window.is_pipeline for one in edit.passes)
     with closing(work):

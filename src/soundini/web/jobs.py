@@ -258,7 +258,7 @@ def _read_jobs(root: Path) -> list[LiveJob]:
     for folder in root.glob("owners/*/jobs/*"):
         try:
             job = _job(folder.parent.parent.name, folder, read_json(folder / TICKET))
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             continue
         if not ID.fullmatch(folder.name):
             continue
@@ -304,7 +304,7 @@ class JobQueue:
         limits: Limits,
         keep: Keep,
         load: Callable[[], None],
-        run: Callable[[LiveJob], Generator[JobStep, None, None]],
+        run: Callable[[LiveJob], Generator[JobStep]],
     ) -> None:
         self.folder = folder
         self.limits = limits

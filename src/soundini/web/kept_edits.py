@@ -1,7 +1,5 @@
 """Plan the edits that are played. What was read for one is kept, so that a change of a setting decodes and tracks nothing."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Generator, Hashable, Sequence
 from contextlib import closing
@@ -63,7 +61,7 @@ class PlayedEdit(FileEdit):
     small_frames: SmallFrames
     is_rough: bool = False
 
-    def sources(self, planes: str | None = None) -> Generator[VideoFrame, None, None]:
+    def sources(self, planes: str | None = None) -> Generator[VideoFrame]:
         numbers = self.frames
         assert self.side is not None
         times = [float(self.began + time) for time in self.times[:-1]] if self.is_rough else ()

@@ -1,12 +1,9 @@
 """Keep the few things that were used last."""
 
 from collections.abc import Callable, Hashable, Iterator
-from typing import Generic, TypeVar
-
-Item = TypeVar("Item")
 
 
-class Latest(Generic[Item]):
+class Latest[Item]:
     def __init__(self, most: int) -> None:
         self._most = most
         self._items: dict[Hashable, Item] = {}

@@ -1,7 +1,5 @@
 """Keep the material that was sampled for a description, and paint it in other edits without sampling."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable, Sequence
 from contextlib import suppress

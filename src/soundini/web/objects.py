@@ -1,7 +1,5 @@
 """Follow the objects that visitors click, and tell what is known of them meanwhile."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing

@@ -215,7 +215,7 @@ class FramePlayer:
 
     def _frames(
         self, folder: Path, played: Played, fineness: Fineness
-    ) -> Generator[tuple[int, bytes], None, None]:
+    ) -> Generator[tuple[int, bytes]]:
         form = played.form
         listed = folder / _NUMBERS
         is_rough = played.is_draft and 1 < fineness.step <= played.frame_rate / _ROUGH_RATE

@@ -233,7 +233,7 @@ def _output_hash(path: Path) -> str:
     """Return the sha256 of a recipe's output, or an empty text."""
     try:
         content = read_json(path)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
     output = content.get("output") if isinstance(content, dict) else None
     sha256 = output.get("sha256") if isinstance(output, dict) else None

@@ -39,7 +39,7 @@ class Recut(FileEdit):
 
     def run(
         self, frames: Iterable[np.ndarray], store: WindowStore | None = None
-    ) -> Generator[EditEvent, None, None]:
+    ) -> Generator[EditEvent]:
         with Video(self.film) as reader:
             edited = reader.frames(self.kept.start, self.kept.stop)
             shown = under_bars(self)

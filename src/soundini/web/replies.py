@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Callable, Generator, Mapping
 from contextlib import suppress
 from inspect import GEN_RUNNING, getgeneratorstate
 from pathlib import Path
-from typing import Annotated, TypeVar
+from typing import Annotated
 from urllib.parse import quote
 
 import numpy as np
@@ -41,8 +41,6 @@ _MEDIA_TYPES = {
     b"fLaC": "audio/flac",
     b"ID3": "audio/mpeg",
 }
-
-Item = TypeVar("Item")
 
 
 def choose_language(asked: str | None, accepted: str) -> str:
@@ -160,8 +158,8 @@ class _BreakingStream(StreamingResponse):
             await super().stream_response(send)
 
 
-async def streamed_reply(
-    items: Generator[Item, None, None],
+async def streamed_reply[Item](
+    items: Generator[Item],
     encode: Callable[[Item], bytes],
     media_type: str,
     encode_problem: Callable[[SoundiniError], bytes] | None = None,

@@ -290,7 +290,7 @@ class EditService(JobResults):
         """Return the progress of the overlay that is being drawn for a visitor."""
         return self._overlays.get(owner) or OverlayState()
 
-    def read(self, owner: str, form: EditForm) -> Generator[float, None, None]:
+    def read(self, owner: str, form: EditForm) -> Generator[float]:
         """Read the part of a form if that takes long, so that its edits play at once, and yield the share that is done."""
         if self._is_slow_to_read(owner, form):
             with in_labels(self._labels(owner, form)):
@@ -318,7 +318,7 @@ class EditService(JobResults):
             self.warm_network()
             return self._player.objects.trace(*self._part(owner, form), form.object)
 
-    def follow(self, owner: str, form: EditForm) -> Generator[Following, None, None]:
+    def follow(self, owner: str, form: EditForm) -> Generator[Following]:
         """Follow the object of a form through its part, and yield how far that is. The form needs no sound."""
         with in_labels(self._labels(owner, form)), about("object"):
             yield from self._player.follow(self._trace(owner, form))
@@ -357,7 +357,7 @@ class EditService(JobResults):
         draft: bool = False,
         job: str = "",
         fine: bool = False,
-    ) -> Generator[tuple[int, bytes], None, None]:
+    ) -> Generator[tuple[int, bytes]]:
         """Draw the frames of an edit for playing, see :meth:`soundini.web.playing.FramePlayer.play`.
 
         Frames that were drawn before are not drawn again. A part in which the sound is silent has no frames.
@@ -542,7 +542,7 @@ class EditService(JobResults):
         self.uploads.refuse_full()
         return self.queue.enter(owner, form, label)
 
-    def _run(self, job: LiveJob) -> Generator[JobStep, None, None]:
+    def _run(self, job: LiveJob) -> Generator[JobStep]:
         """Run a job in the queue's thread. Errors use the visitor's names for files."""
         form = job.shown.form
         labels = {**self._labels(job.owner, form), job.folder: "", self.folder: ""}

@@ -51,7 +51,7 @@ class SmallFrames:
 
     def read(
         self, info: VideoInfo, numbers: Sequence[int], side: int, times: Sequence[float] = ()
-    ) -> Generator[np.ndarray, None, None]:
+    ) -> Generator[np.ndarray]:
         """Yield some frames, in rising order. From the first one that is not kept, they are decoded.
 
         Args:

@@ -1,7 +1,5 @@
 """Files that visitors upload. Each is checked, and stored whole with a record or not at all."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import math
@@ -82,7 +80,7 @@ def _read(folder: Path) -> StoredFile:
         about: dict[str, Any] = read_json(folder / _ABOUT)
         location = {"id": folder.name, "path": folder / CONTENTS[about["kind"]]}
         return StoredFile.model_validate(about | location)
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         raise ConfigError("this file is damaged here; upload it again") from None
 
 

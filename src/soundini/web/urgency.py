@@ -4,14 +4,11 @@ import threading
 import time
 from collections.abc import Generator, Iterator
 from contextlib import closing
-from typing import TypeVar
 
 _RESERVE = (1.0, 2.0)
 """Seconds by which a draft is drawn ahead of its playing before reading goes on, and at most."""
 _PATIENCE = 2.0
 """Seconds for which a step of reading waits at most, so that it ends on a slow machine too."""
-
-Item = TypeVar("Item")
 
 
 class Urgency:
@@ -26,7 +23,7 @@ class Urgency:
         with self._changed:
             self._changed.wait_for(lambda: not self._behind, _PATIENCE)
 
-    def paced(self, frames: Generator[Item, None, None], seconds: float) -> Iterator[Item]:
+    def paced[Item](self, frames: Generator[Item], seconds: float) -> Iterator[Item]:
         """Yield the frames of a draft, which last so many seconds each, no sooner than they are needed."""
         least, most = _RESERVE
         began = None

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated, Any, Generic, Literal, TypeVar
+from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, PlainSerializer
 
@@ -50,7 +50,6 @@ SavedMessage = Annotated[Message, BeforeValidator(from_json), PlainSerializer(to
 """A message as a field of a record on disk."""
 
 
-Words = TypeVar("Words")
 """The type of sentences in a record: messages, or text in one language."""
 
 
@@ -313,7 +312,7 @@ class ExampleView(JsonRecord):
     """The class of its synthetic sound, ``material`` for gold, or ``paper`` for a fire by keyframes."""
 
 
-class Summary(JsonRecord, Generic[Words]):
+class Summary[Words](JsonRecord):
     """Figures of a finished edit."""
 
     frames: int
@@ -340,7 +339,7 @@ class Summary(JsonRecord, Generic[Words]):
     """The losses that acted anywhere in the edit."""
 
 
-class JobView(JsonRecord, Generic[Words]):
+class JobView[Words](JsonRecord):
     """A job as its owner sees it."""
 
     label: str

@@ -1,7 +1,5 @@
 """The commands that train models."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,7 +20,7 @@ if TYPE_CHECKING:
     from soundini.paper.joint.embedded import EmbeddedJointSpace
     from soundini.paper.packs.pack import ModelPack
     from soundini_lab.loop import Workers
-    from soundini_lab.recipes import RecipeT, SlimRecipe, SoundEncoderRecipe, SoundHeadRecipe
+    from soundini_lab.recipes import SlimRecipe, SoundEncoderRecipe, SoundHeadRecipe, TrainRecipe
     from soundini_lab.sound_encoder import ClipTargets
 
 MANIFEST = "vggsound.csv"
@@ -39,7 +37,7 @@ class RunOptions:
     set: Annotated[UseAppendAction[tuple[str, ...]], arg(metavar="NAME=VALUE")] = ()
     """A setting of the recipe, such as steps=200."""
 
-    def settings(self, kind: type[RecipeT]) -> RecipeT:
+    def settings[RecipeT: TrainRecipe](self, kind: type[RecipeT]) -> RecipeT:
         from soundini_lab.recipes import load_train_recipe
 
         return override(load_train_recipe(kind, self.recipe), self.set)

@@ -18,7 +18,6 @@ from soundini.base.files import write_whole
 from soundini.base.settings_files import check_quotes
 from soundini.errors import ConfigError, MediaError
 from soundini.hearing.spectra import RATE, WINDOW_COLUMNS, band_magnitudes, network_input
-from soundini.media.pyav import LENIENT
 from soundini.media.sound import resample
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini_lab.data import read_manifest
@@ -72,7 +71,7 @@ def read_sources(path: Path = SOURCES) -> list[Repository]:
             sources = [Repository(**row) for row in csv.DictReader(file)]
         if all(source.split in _SECONDS for source in sources):
             return sources
-    except (OSError, TypeError, ValueError, csv.Error):
+    except OSError, TypeError, ValueError, csv.Error:
         pass
     raise ConfigError(
         "{file} is no list of sources; give it the columns repository, commit, licence and split (train, dev or test)",
@@ -172,7 +171,6 @@ def _decode(content: bytes, seconds: int) -> np.ndarray:
             "r",
             wav,
             {"probesize": "4096"} if wav else {},
-            **LENIENT,
         ) as container:
             resampler = av.AudioResampler("flt", "mono", RATE, frame_size=RATE)
             for frame in container.decode(audio=0):
@@ -181,7 +179,7 @@ def _decode(content: bytes, seconds: int) -> np.ndarray:
                 if len(parts) > seconds:
                     break
             parts += [part.to_ndarray()[0] for part in resampler.resample(None)]
-    except (av.FFmpegError, IndexError, ValueError):
+    except av.FFmpegError, IndexError, ValueError:
         pass
     return np.concatenate(parts)[: seconds * RATE]
 

@@ -52,7 +52,7 @@ class Teacher:
             with zipfile.ZipFile(path) as archive:
                 names = archive.read("yamnet_label_list.txt").decode().splitlines()
             model = importlib.import_module("ai_edge_litert.interpreter").Interpreter(str(path))
-        except (OSError, KeyError, zipfile.BadZipFile):
+        except OSError, KeyError, zipfile.BadZipFile:
             raise ConfigError(
                 "{file} is not YAMNet with its labels; name the .tflite file of tensorflow/tflite-support",
                 file=path,

@@ -221,10 +221,10 @@ def test_the_secondary_gradient_comes_from_the_small_network_only(schedule):
     )
     said = guided(x, T)
     assert (denoiser.unet.forwards, denoiser.unet.backwards) == (3, 0)
-    # the step itself is the large network's
-    plain = denoiser(x, T)
-    assert torch.allclose(said.eps, plain.eps)
-    assert torch.allclose(said.pred_xstart, plain.pred_xstart)
+    # The step itself is the large network's. Torch rounds a convolution of one frame otherwise than one of three.
+    plain = [denoiser(frame[None], T) for frame in x]
+    assert torch.equal(said.eps, torch.cat([each.eps for each in plain]))
+    assert torch.equal(said.pred_xstart, torch.cat([each.pred_xstart for each in plain]))
     # the gradient is that of the loss on the small network's estimate
     leaf = x.clone().requires_grad_()
     abar = schedule.abar(T)

@@ -1,22 +1,15 @@
-"""The front end against librosa."""
+"""The front end of the paper's encoders, which were trained on librosa's."""
 
 import numpy as np
 import pytest
 import torch
 
+import reference_mel
 from soundini.paper.joint.spectrogram import PAPER_MEL, decibel_image, mel_power
 
 
-def _librosa_mel(librosa, waveform):
-    return librosa.feature.melspectrogram(
-        y=waveform.numpy(), sr=44_100, n_mels=128, n_fft=2048, hop_length=512
-    )
-
-
-@pytest.mark.long
-def test_decibels_are_librosas_where_the_reference_is_the_clips_own(librosa, waveform):
-    power = _librosa_mel(librosa, waveform)
-    expected = librosa.power_to_db(power, ref=np.max) / 80 + 1
+def test_decibels_are_librosas_where_the_reference_is_the_clips_own(waveform):
+    expected = reference_mel.decibel_image(waveform.numpy())
     ours = decibel_image(mel_power(waveform, PAPER_MEL), None).numpy()
     assert ours.max() == pytest.approx(1.0)
     assert np.abs(ours - expected).max() < 2e-3

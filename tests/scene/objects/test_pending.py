@@ -93,7 +93,7 @@ def test_the_ground_needs_a_keyframe_only_when_enough_has_come_into_view(speed, 
     assert leap.length in lengths
     between = leap.between(truth[leap.length])
     assert len(between) == leap.length - 1
-    assert min(map(overlap, between, truth[1:])) > 0.96
+    assert min(map(overlap, between, truth[1 : leap.length], strict=True)) > 0.96
 
 
 @pytest.mark.parametrize("is_figure", [True, False])

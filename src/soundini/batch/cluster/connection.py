@@ -3,6 +3,7 @@
 import logging
 import os
 import socket
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -32,6 +33,11 @@ def connected(address: str) -> Iterator[None]:
     try:
         import ray
     except ImportError:
+        if sys.version_info >= (3, 15):
+            raise ConfigError(
+                "clusters need Ray, which has no build for Python {version}; install soundini with Python 3.14",
+                version="{}.{}".format(*sys.version_info),
+            ) from None
         raise ConfigError(
             'clusters need Ray; in your clone of soundini, run: pip install ".[cluster]"'
         ) from None

@@ -1,7 +1,5 @@
 """A pool of workers on a cluster. If a worker is lost, another one gets its task."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter, deque
 from collections.abc import Generator, Iterator, Sequence
@@ -66,7 +64,7 @@ class Pool:
         for worker in self._workers:
             ray.kill(worker.actor)
 
-    def run(self, tasks: Sequence[Any]) -> Generator[tuple[int, Any, bool], None, None]:
+    def run(self, tasks: Sequence[Any]) -> Generator[tuple[int, Any, bool]]:
         """Do all tasks, each on one worker. A task is anything that can be pickled.
 
         Yields:

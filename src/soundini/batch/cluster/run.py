@@ -1,7 +1,5 @@
 """Run a batch on a cluster. Workers load the models once, check the rows, and edit them."""
 
-from __future__ import annotations
-
 import os
 import platform
 from collections.abc import Generator, Iterator, Sequence
@@ -82,7 +80,7 @@ class ClusterBatch(LocalBatch):
             elif ended:
                 yield replace(rows[task], **result)
 
-    def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent], None, None]:
+    def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
         # if the longest row began last, all other workers would wait for it
         rows = sorted(rows, key=lambda row: -row.frames)
         for task, event, ended in self._pool.run([("edit", row.edit, row.mattes) for row in rows]):

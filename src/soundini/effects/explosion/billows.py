@@ -44,7 +44,7 @@ def billows(rng: np.random.Generator, age: float) -> Billows:
     """Look at a burst ``age`` seconds after it."""
     solid, heat = (cv2.resize(field, (COLUMNS, ROWS)) for field in _puffs(rng, age))
     shifts = [tuple(rng.integers(0, (ROWS, COLUMNS, DEPTH)).tolist()) for _ in range(2)]
-    first, second = map(_moved_noise, (0, 1), shifts)
+    first, second = map(_moved_noise, (0, 1), shifts, strict=True)
     # One field turns into the other as the cloud rolls.
     turned = np.float32(np.cos(0.5 * age))
     back = np.float32(np.sin(0.5 * age))

@@ -1,7 +1,5 @@
 """Choose what burns in a shot."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The old tagger, which classifies three seconds twice a second. The embedded joint space shares its first layers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -65,7 +65,7 @@ class TileRenderer(Renderer):
             inputs = continue_canvas(keyframe, inputs, tiles.first, tiles.last)
         return self._add_extra(inputs) if keyframe.extra else inputs
 
-    def composite(self, finished: FinishedWindow) -> tuple[Iterator[Frame], "_Tiles"]:
+    def composite(self, finished: FinishedWindow) -> tuple[Iterator[Frame], _Tiles]:
         chain, batch = self.chain, self.batch
         sampled = torch.from_numpy(finished.result).float().to(chain.pack.device)
         tiles = batch.inherit(_Tiles) or _Tiles(chain, batch.entry, sampled)

@@ -1,7 +1,5 @@
 """A chain of keyframes, each of which continues the one before: what its planner and its renderers know of the edit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

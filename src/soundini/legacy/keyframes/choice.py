@@ -86,7 +86,8 @@ def plan_chain(
     return KeyframeSampler(
         planner=planner,
         entry_kinds=[
-            _as_needed(x, needs) for x in map(choose_compositor, dynamics.look, shots, overlaid)
+            _as_needed(x, needs)
+            for x in map(choose_compositor, dynamics.look, shots, overlaid, strict=True)
         ],
         overlaid=np.array(overlaid),
         pack=pack,

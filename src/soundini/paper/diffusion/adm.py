@@ -1,7 +1,5 @@
 """The U-Net of guided-diffusion (ADM) as a diffusers ``UNet2DModel``. See docs/decisions.md."""
 
-from __future__ import annotations
-
 import importlib
 import json
 import sys

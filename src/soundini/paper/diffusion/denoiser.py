@@ -1,7 +1,5 @@
 """Pixel-space U-Nets as priors."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path

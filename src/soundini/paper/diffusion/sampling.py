@@ -4,8 +4,6 @@ Samplers know frames, timesteps and a denoiser, but nothing about sound, flow or
 ``Prediction.score_shift``. The function ``constrain`` can hold parts of the frames fixed.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Noise schedules, respacing, and the order in which a sampler visits timesteps."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The slim prior: a small, unconditional U-Net that corrects the best linear denoiser of photographs."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from functools import lru_cache

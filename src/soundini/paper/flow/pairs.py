@@ -36,11 +36,11 @@ class FlowPairs:
     visible_bwd: Tensor
 
     @classmethod
-    def unoccluded(cls, forward: Tensor, backward: Tensor) -> "FlowPairs":
+    def unoccluded(cls, forward: Tensor, backward: Tensor) -> FlowPairs:
         return cls(forward, backward, inside(forward), inside(backward))
 
     @classmethod
-    def still(cls, visible: Tensor) -> "FlowPairs":
+    def still(cls, visible: Tensor) -> FlowPairs:
         """Make pairs between which nothing moves, given what is visible in both frames of each."""
         flow = torch.zeros_like(visible).expand(-1, 2, -1, -1)
         return cls(flow, flow, visible, visible)
@@ -48,21 +48,21 @@ class FlowPairs:
     def __len__(self) -> int:
         return self.flow_fwd.shape[0]
 
-    def window(self, start: int, stop: int) -> "FlowPairs":
+    def window(self, start: int, stop: int) -> FlowPairs:
         """Return the pairs among frames ``start`` to ``stop - 1``."""
         pairs = slice(start, max(stop - 1, start))
         return FlowPairs(*(field[pairs] for field in self._fields()))
 
-    def followed_by(self, later: "FlowPairs") -> "FlowPairs":
+    def followed_by(self, later: FlowPairs) -> FlowPairs:
         fields = zip(self._fields(), later._fields(), strict=True)
         return FlowPairs(*(torch.cat(both) for both in fields))
 
     def to(
         self, device: torch.device | str | None = None, dtype: torch.dtype | None = None
-    ) -> "FlowPairs":
+    ) -> FlowPairs:
         return FlowPairs(*(field.to(device=device, dtype=dtype) for field in self._fields()))
 
-    def resized(self, size: tuple[int, int]) -> "FlowPairs":
+    def resized(self, size: tuple[int, int]) -> FlowPairs:
         return FlowPairs(
             resize_flow(self.flow_fwd, size),
             resize_flow(self.flow_bwd, size),
@@ -70,7 +70,7 @@ class FlowPairs:
             resized(self.visible_bwd, size),
         )
 
-    def cut(self, is_cut: Tensor) -> "FlowPairs":
+    def cut(self, is_cut: Tensor) -> FlowPairs:
         """Hide the frames of some pairs from each other, given a boolean for each pair."""
         kept = (~is_cut).to(self.visible_fwd).view(-1, 1, 1, 1)
         return FlowPairs(

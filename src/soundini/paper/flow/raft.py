@@ -110,9 +110,7 @@ class RAFTFlow:
         self.name = name
 
     @classmethod
-    def from_file(
-        cls, path: str | Path, variant: str = "large", iterations: int = 20
-    ) -> "RAFTFlow":
+    def from_file(cls, path: str | Path, variant: str = "large", iterations: int = 20) -> RAFTFlow:
         """Load torchvision's weights, such as ``raft_large_C_T_V2``."""
         network = empty_raft(variant)
         state = read_state(Path(path))
@@ -120,7 +118,7 @@ class RAFTFlow:
             load_weights(network, state, f"torchvision's raft_{variant}")
         return cls(network, iterations, f"raft-{variant}")
 
-    def to(self, device: torch.device | str) -> "RAFTFlow":
+    def to(self, device: torch.device | str) -> RAFTFlow:
         """Move the network to a device. Calls also move it to their frames."""
         self.network.to(device)
         return self

@@ -2,14 +2,12 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 import torch
 from torch import Tensor
 
 from soundini.paper.flow.pairs import FlowPairs
-
-Value = TypeVar("Value")
 
 
 @dataclass
@@ -46,14 +44,14 @@ class GuidanceContext:
         """Progress (T - t) / T, from 0 for noise to 1 for clean frames."""
         return (self.num_timesteps - self.t) / self.num_timesteps
 
-    def only_guided(self) -> "GuidanceContext":
+    def only_guided(self) -> GuidanceContext:
         """Return the context of the frames that the image encoder sees."""
         if (rows := self.guided) is None:
             return self
         frames = {name: getattr(self, name)[rows] for name in ("x", "pred_xstart", "x_in")}
         return replace(self, **frames)
 
-    def once(self, owner: object, compute: Callable[[], Value]) -> Value:
+    def once[Value](self, owner: object, compute: Callable[[], Value]) -> Value:
         """Compute a value that several terms share, once per step."""
         key = id(owner)
         if key not in self._memo:

@@ -1,7 +1,5 @@
 """The joint space of the embedded models: small image and sound towers, with one direction for each class of sounds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tell the colour of a target by words. Guidance alone leaves a surface grey."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

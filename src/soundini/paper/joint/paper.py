@@ -1,7 +1,5 @@
 """The joint space of the paper: CLIP for images and text, and a sound encoder for its space."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
@@ -463,7 +461,7 @@ def count_layers(state: Mapping[str, Tensor], prefix: str) -> int:
 def import_open_clip() -> Any:
     """Import open_clip, which is slow and optional."""
     try:
-        with torch.device("cpu"):  # old versions of torch compute something during the import
+        with torch.device("cpu"):  # older builds of torch compute something during the import
             import open_clip
     except ImportError:
         raise ModelError(

@@ -1,7 +1,5 @@
 """Features, levels and texture of a sound over time, and their statistics."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

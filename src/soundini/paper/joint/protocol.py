@@ -1,7 +1,5 @@
 """Interfaces of a joint space of sounds and images."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 

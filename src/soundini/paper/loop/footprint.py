@@ -1,7 +1,5 @@
 """Count the bytes that a sampling step holds, without running it at full size."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass, replace

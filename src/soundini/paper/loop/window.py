@@ -1,7 +1,5 @@
 """Sample one window of frames by guided diffusion, with any sampler and prior. Tensors in, events out."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress

@@ -1,7 +1,5 @@
 """Packs with their networks loaded."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, cast
 
 from soundini.models.pack import Pack

@@ -143,7 +143,7 @@ def _check_settings(settings: Any) -> None:
 def _load_unet(folder: Path, settings: Mapping[str, Any], layout: torch.memory_format) -> nn.Module:
     try:
         return _copied(load_unet(folder), layout)
-    except (OSError, RuntimeError):
+    except OSError, RuntimeError:
         if TIMESTEP_KEY in settings:  # an ADM U-Net, which diffusers may not be able to build
             raise
     # the weights are in several files or in half precision, or use the layer names of early checkpoints

@@ -1,7 +1,5 @@
 """Load a pipeline's networks and move them, as diffusers' ``DiffusionPipeline`` does."""
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable, Iterable
 from pathlib import Path

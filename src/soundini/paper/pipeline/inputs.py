@@ -1,7 +1,5 @@
 """Check and convert the arguments of :class:`~soundini.SoundiniPipeline`."""
 
-from __future__ import annotations
-
 import math
 import warnings
 from collections.abc import Sequence
@@ -125,7 +123,7 @@ class MaskedVideo:
         edited, detail = start.composite(sampled, figures)
         each = zip(self.frames, edited, start.source, self._masks, detail, strict=True)
         frames = [paste_change(rgb, new, old, m, self._box, g) for rgb, new, old, m, g in each]
-        if all(map(looks_same, self.frames, frames)):
+        if all(map(looks_same, self.frames, frames, strict=True)):
             warnings.warn(
                 "the edit has changed no frame; check the audio, the mask and strength",
                 stacklevel=5,

@@ -4,8 +4,6 @@ There are N frames x_i with masks m_i and sound segments s_i. x̂_i is the predi
 of images and sounds, and d_cos is 1 minus the cosine. ``paper/README.md`` says where the equations come from.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """What sampling starts from, and how its result joins the scene. Without aids, these are the source and the mask."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -100,7 +98,7 @@ class Start:
 
     def sharpen(self, sampled: Tensor) -> Tensor:
         """Make up for the few steps of a second stage, which leave its frames soft."""
-        return torch.stack(list(map(sharpened, sampled, self.source))).clamp(-1, 1)
+        return torch.stack(list(map(sharpened, sampled, self.source, strict=True))).clamp(-1, 1)
 
     def composite(self, sampled: Tensor, figures: Tensor | None) -> tuple[Tensor, Tensor]:
         """Return the edited crops, and the share of the video's fine detail that shows through them.

@@ -1,7 +1,5 @@
 """What the aids make of the sound at each frame: its target, its colour, and its tuning."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields, replace
 
 import numpy as np

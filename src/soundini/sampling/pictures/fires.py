@@ -131,7 +131,12 @@ class FireWindow(PipelineWindow):
             fire.element.explodes = dict(zip(self.timeline.frames.tolist(), shares, strict=True))
         crops = [] if fire.crop is None else [fire.crop]
         rows = count(batch.window.start + batch.shared)
-        for at in map(partial(cue_frame, sampler), islice(batch.frames, batch.shared, None), rows):
+        for at in map(
+            partial(cue_frame, sampler),
+            islice(batch.frames, batch.shared, None),
+            rows,
+            strict=False,
+        ):
             fire.compositor.track([at])
             sprite = fire.compositor.main_sprite(at) or STAND_IN
             size = (

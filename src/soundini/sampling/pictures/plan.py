@@ -121,7 +121,9 @@ def plan_stem(
     )
     dynamics = follow_stem(stem, whole, shown, driver)
     kinds, overlaid = _placed(dynamics, placements, whole.cues)
-    size = np.where([*map(flares, kinds, dynamics.look)], stem.presence, stem.presence > 0)
+    size = np.where(
+        [*map(flares, kinds, dynamics.look, strict=True)], stem.presence, stem.presence > 0
+    )
     return replace(
         whole,
         stem=stem,
@@ -140,7 +142,7 @@ def _placed(
     """Return the kind of entry of each frame, and whether it is overlaid."""
     shots = [*map(placements.of_frame, cues.frames.tolist())]
     overlaid = [each.is_a(is_overlaid) for each in shots]
-    return [*map(_choose_kind, dynamics.look, shots, overlaid)], np.array(overlaid)
+    return [*map(_choose_kind, dynamics.look, shots, overlaid, strict=True)], np.array(overlaid)
 
 
 def _as_sampled(shown: ShownLooks, recipe: Recipe, *, has_terms: bool) -> ShownLooks:

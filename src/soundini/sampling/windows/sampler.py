@@ -1,14 +1,12 @@
 """Run a plan over a stream of frames: sample or load each entry, and composite it. One window is in memory at a time."""
 
-from __future__ import annotations
-
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from itertools import chain
-from typing import Self, TypeVar
+from typing import Self
 
 import numpy as np
 import torch
@@ -42,9 +40,6 @@ class Handover:
     """The state that an entry hands on to the next. Each renderer has a subclass."""
 
 
-State = TypeVar("State", bound=Handover)
-
-
 @dataclass(frozen=True, eq=False)
 class WindowFrames:
     """An entry of the plan, with its frames and what earlier entries have left for it.
@@ -69,7 +64,7 @@ class WindowFrames:
     def window(self) -> Window:
         return self.entry.window
 
-    def inherit(self, kind: type[State]) -> State | None:
+    def inherit[State: Handover](self, kind: type[State]) -> State | None:
         assert self.inherited is None or isinstance(self.inherited, kind)
         return self.inherited
 

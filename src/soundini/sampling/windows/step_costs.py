@@ -44,7 +44,7 @@ def step_costs(
 
 
 def pipeline_step_costs(
-    stage: "PipelineStage", frames: int, guided: int, pack: "ModelPack"
+    stage: PipelineStage, frames: int, guided: int, pack: ModelPack
 ) -> np.ndarray:
     """Return the time of each step of a window, in the same unit. A pass backwards takes about as long as one forwards."""
     views, clip = stage.config.views, ROUNDED_COST if pack.rounds_guidance else 1

@@ -1,7 +1,5 @@
 """What is kept of windows, so that an edit can be resumed. This needs no torch."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,8 +1,7 @@
 """Objects that are followed through their shots: as the mask of an edit, and as figures with exact mattes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from itertools import count
@@ -13,7 +12,6 @@ import numpy as np
 from soundini.base.generators import map_events
 from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import fit_within, shrink
-from soundini.base.threads import one_ahead
 from soundini.events import MaskMade
 from soundini.scene.figures import FIGURE_SHARE, THING, Figure, FigureTracker, lowest_row
 from soundini.scene.footage import Footage, FootageReader
@@ -263,8 +261,10 @@ class FollowedMattes:
             return finish
 
         cast = self.cast_of(shot := footage.shot_of(start))
-        with following_ahead([*cast.figures, *cast.things], start - shot.first):
-            yield from (finish() for finish in one_ahead(fit, found))
+        followed = [*cast.figures, *cast.things]
+        with following_ahead(followed, start - shot.first), ThreadPoolExecutor(1) as pool:
+            for finish in pool.map(lambda each: fit(*each), found, buffersize=1):
+                yield finish()
 
 
 class Lifts:

@@ -4,8 +4,6 @@ A seeker finds it in keyframes, and the optical flow carries it to the frames be
 keyframes disagree in the middle, that frame becomes a keyframe too.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import tempfile
@@ -297,7 +295,7 @@ class _Follower:
 
     def both_ways(
         self, pictures: Iterable[np.ndarray], start: int, needed: range
-    ) -> Generator[int, None, None]:
+    ) -> Generator[int]:
         for frame, picture in enumerate(pictures):
             self._reel.append(picture)
             if frame in self._prompts:

@@ -4,8 +4,6 @@ In one frame, points are prompted until segments cover the likely ground. Each s
 Their union is then followed as one object, so that a thing does not come and go between frames.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -91,10 +91,10 @@ class Sam:
         self._building = Lock()
 
     @classmethod
-    def load(cls, weights: Path, device: str) -> "Sam":
+    def load(cls, weights: Path, device: str) -> Sam:
         try:
             tensors = load_file(weights)
-        except (SafetensorError, RuntimeError, OSError):
+        except SafetensorError, RuntimeError, OSError:
             raise ModelError(
                 "{file} is damaged; delete it, and run: soundini weights fetch objects",
                 file=weights,

@@ -1,7 +1,5 @@
 """Find an object in single frames with the network, which looks at a window around it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import reduce

@@ -120,9 +120,7 @@ def test_the_light_requirements_are_those_of_the_package_and_the_web_app_without
     wanted = map(Requirement, [*project["dependencies"], *project["optional-dependencies"]["web"]])
     listed = [line for line in LIGHT.read_text().splitlines() if line and line[0] != "#"]
     assert set(map(Requirement, listed)) == {
-        need
-        for need in wanted
-        if need.name not in {"soundini", "pillow-heif", "tqdm", *TORCH_PACKAGES}
+        need for need in wanted if need.name not in {"soundini", "pillow-heif", *TORCH_PACKAGES}
     }
 
 

@@ -13,8 +13,8 @@ from soundini.checkpoints.files import random_tensors
 from soundini.checkpoints.formats import find_format
 from soundini.models import store
 from soundini.models.downloading import AddressFailed
-from soundini.models.store import Source, downloads_folder, find_entry
-from weights_mirror import running
+from soundini.models.store import Source, find_entry
+from weights_mirror import running, skip_pauses
 
 NAME = "lpips_vgg_lins"
 FILE = "vgg.pth"
@@ -46,6 +46,7 @@ def random_state():
 @pytest.fixture
 def own_network(monkeypatch):
     """Unset proxies and other network settings of the environment."""
+    skip_pauses(monkeypatch)
     for name in (
         "HTTP_PROXY",
         "HTTPS_PROXY",
@@ -60,12 +61,11 @@ def own_network(monkeypatch):
 
 @pytest.fixture(scope="module")
 def data(tmp_path_factory):
-    """Make a file with random channel weights of LPIPS, followed by padding."""
+    """Make a file with random channel weights of LPIPS, and with something else that makes it large."""
     path = tmp_path_factory.mktemp("lins") / FILE
-    torch.save(
-        dict(random_tensors(find_format(NAME).layout())), path, _use_new_zipfile_serialization=False
-    )
-    return path.read_bytes() + bytes(BALLAST)
+    weights = dict(random_tensors(find_format(NAME).layout()))
+    torch.save({"state_dict": weights, "ballast": torch.zeros(BALLAST, dtype=torch.uint8)}, path)
+    return path.read_bytes()
 
 
 @pytest.fixture
@@ -113,8 +113,3 @@ def is_imported_from(data):
     """Return whether the weights were converted from a file with some content."""
     origin = json.loads(store.converted_file(NAME).with_suffix(store.SOURCE_SUFFIX).read_text())
     return origin["source_sha256"] == hashlib.sha256(data).hexdigest()
-
-
-def parts_in():
-    """List the remains of unfinished downloads."""
-    return [p for p in downloads_folder().iterdir() if p.suffix in (".part", ".etag")]

@@ -1,6 +1,5 @@
 """Weights that are fetched: checked, imported, once, into a disk that has room; and what a pack needs."""
 
-import sys
 from types import SimpleNamespace
 
 import pytest
@@ -11,7 +10,7 @@ from soundini.errors import ModelError, SoundiniError
 from soundini.models import store
 from soundini.models.store import downloads_folder, models_folder
 
-from .conftest import FILE, NAME, fetch, is_imported_from, parts_in, source_of
+from .conftest import FILE, NAME, fetch, is_imported_from, source_of
 
 pytestmark = pytest.mark.usefixtures("own_network")
 
@@ -22,10 +21,9 @@ def test_a_file_is_fetched_checked_and_imported(server, entry, data):
     assert isinstance(events[-1], Imported)
     assert is_imported_from(data)
     assert (models_folder() / "lpips" / "lpips_vgg_lins.safetensors").is_file()
-    assert not (downloads_folder() / FILE).exists()
-    assert not parts_in()
+    assert {path.name for path in downloads_folder().iterdir()} <= {".lock"}
     assert fetch() == []
-    assert server.asked == [("/a", None)]
+    assert server.asked == ["/a"]
 
 
 def test_a_download_that_was_damaged_is_fetched_again(server, entry, data):
@@ -73,13 +71,6 @@ def test_a_full_disk_is_told(server, entry, data, monkeypatch):
     monkeypatch.setattr("pathlib.Path.open", full)
     with pytest.raises(SoundiniError, match="the disk is full; free some space and run again"):
         list(fetching(plan))
-
-
-def test_without_httpx_the_error_says_what_to_install(entry, data, monkeypatch):
-    entry(source_of(data, "http://127.0.0.1:9/a"))
-    monkeypatch.setitem(sys.modules, "httpx", None)
-    with pytest.raises(ModelError, match=r'pip install "\.\[paper\]"$'):
-        fetch()
 
 
 def test_a_pack_is_its_needs():

@@ -6,6 +6,7 @@ import torch
 from safetensors.torch import save_file
 from torch import nn
 
+import torchscript
 from soundini.checkpoints.files import layout_of
 from soundini.checkpoints.formats import read_i3d
 from soundini.errors import ModelError
@@ -68,7 +69,7 @@ def test_tensors_of_a_torchscript_archive_are_read_and_its_code_is_not(tmp_path,
     path = tmp_path / "i3d.pt"
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
-        torch.jit.save(torch.jit.script(root), path)
+        torchscript.save(torchscript.script(root), path)
     assert same(path, state)
 
 

@@ -52,7 +52,7 @@ def test_the_file_says_that_it_is_random(tmp_path):
 
 def test_nothing_is_left_of_a_file_that_could_not_be_finished(tmp_path):
     state = {"a": torch.zeros(2), "b": torch.zeros(2, device="meta")}  # which holds nothing
-    with pytest.raises(TypeError):
+    with pytest.raises(NotImplementedError):
         write_safetensors(tmp_path / "w.safetensors", state, {})
     assert list(tmp_path.iterdir()) == []
 

@@ -2,12 +2,15 @@ import os
 import pickle
 import warnings
 import zipfile
+from importlib.util import find_spec
+from pathlib import Path
 
 import pytest
 import torch
 from safetensors.torch import save_file
 from torch import nn
 
+import torchscript
 from soundini.base.files import file_hash
 from soundini.checkpoints.files import is_torchscript, read_checkpoint, read_torchscript
 from soundini.errors import ModelError
@@ -43,7 +46,7 @@ def archive(tmp_path):
         warnings.simplefilter("ignore")
         torch.manual_seed(0)
         nn.init.normal_(network.layers[0].weight)
-        torch.jit.save(torch.jit.trace(network, torch.ones(2, 3)), tmp_path / "network.pt")
+        torchscript.save(torchscript.trace(network, torch.ones(2, 3)), tmp_path / "network.pt")
     return tmp_path / "network.pt", network.state_dict()
 
 
@@ -83,7 +86,7 @@ def test_a_hostile_pickle_is_refused_and_not_run(tmp_path, zipped, cause):
 
 
 def test_the_old_format_is_read_only_with_its_published_hash(tmp_path):
-    (published, _), *_ = store.downloads(store.find_entry("lpips_vgg_lins"))
+    published = Path(find_spec("lpips").origin).parent / "weights/v0.1/vgg.pth"
     assert read_checkpoint(published)["lin0.model.1.weight"].shape == (1, 64, 1, 1)
     (tmp_path / "vgg.pth").write_bytes(published.read_bytes()[:-1] + b"\x01")
     with pytest.raises(ModelError, match=r"format from before 1\.6.* no published hash"):

@@ -245,6 +245,8 @@ def test_lpips_equals_the_authors_package(vgg_file, monkeypatch):
     monkeypatch.setattr("torchvision.models.vgg.VGG", lambda features, **_: Mock(features=features))
     with warnings.catch_warnings(), torch.random.fork_rng(devices=[]):
         warnings.simplefilter("ignore")
+        # The package's own file is older than what torch reads by default.
+        monkeypatch.setattr(torch, "load", partial(torch.load, weights_only=False))
         theirs = package.LPIPS(net="vgg", pnet_rand=True, verbose=False)
     trunk = load_file(vgg_file)
     names = theirs.net.state_dict()  # such as slice1.0.weight for features.0.weight

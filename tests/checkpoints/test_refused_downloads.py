@@ -10,19 +10,19 @@ from .conftest import FILE, failed_addresses, fetch, is_imported_from, source_of
 
 pytestmark = pytest.mark.usefixtures("own_network")
 
+PAGE = b"<!DOCTYPE html><html><body>Too many users have downloaded this file.</body></html>"
+
 
 @pytest.mark.parametrize(
     ("how", "published", "says"),
     [
-        ({"page": "typed"}, True, "web page"),
-        ({"page": "typed"}, False, "web page"),
-        ({"page": "untyped"}, True, "bytes, not"),
-        ({"page": "untyped"}, False, "web page"),
-        ({"status": 404}, True, "HTTP 404"),
-        ({"status": 503}, False, "HTTP 503"),
+        ({"data": PAGE}, True, "web page"),
+        ({"data": PAGE}, False, "web page"),
+        ({"refusals": [404]}, True, "HTTP 404"),
+        ({"refusals": [503] * 20}, False, "HTTP 503"),
         ({"data": b"short"}, True, "5 bytes, not"),
         ({"data": b"short"}, False, "5 bytes"),
-        ({"data": b"short", "sized": False}, True, "ended at 5 of"),
+        ({"data": b"short", "sized": False}, True, "5 bytes, not"),
         ({"data": b"short", "sized": False}, False, "5 bytes"),
     ],
 )

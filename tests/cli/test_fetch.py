@@ -17,7 +17,7 @@ from soundini.models import store
 from soundini.models.store import Source
 from soundini.paper.packs import networks
 from soundini.paper.packs.networks import load_encoders
-from weights_mirror import running
+from weights_mirror import running, skip_pauses
 
 from .conftest import assert_refused
 
@@ -55,6 +55,7 @@ def mirror(published, dead, monkeypatch):
     for name in ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "HF_ENDPOINT", "HF_HUB_OFFLINE"):
         monkeypatch.delenv(name, raising=False)
         monkeypatch.delenv(name.lower(), raising=False)
+    skip_pauses(monkeypatch)
     with running() as server:
 
         def sources(entry):
@@ -77,7 +78,7 @@ def mirror(published, dead, monkeypatch):
 def test_from_nothing_to_an_edit(run, edit, mirror, dead, home, out, monkeypatch):
     assert_refused(edit("--models", "paper-256"), "soundini weights fetch paper-256")
     unet = mirror.files["/256x256_diffusion_uncond.pt"]
-    unet.cuts = [len(unet.data) // 2, 10]  # cut twice: the second time nothing came
+    unet.refusals = [403]
     code, said, err = run("weights", "fetch", "paper-256", "--yes")
     assert code == 2
     assert err.splitlines()[-1].startswith(
@@ -93,13 +94,12 @@ def test_from_nothing_to_an_edit(run, edit, mirror, dead, home, out, monkeypatch
     assert "or vipant_audio" in before
     assert "licence: none stated" in before
     assert "forbids commercial use" in before  # of the last resort but one
-    # a dead address is named, and costs nothing the second time
-    assert f"{dead}/ViT-B-32.pt: nobody answered" in err
+    assert f"{dead}/256x256_diffusion_uncond.pt: nobody answers" in err
     # the rest is here, with VIP-ANT in Swin's place
     assert "vipant_audio, " in said
     code, said, err = run("weights", "fetch", "paper-256", "--yes")
     assert code == 0
-    assert mirror.asked[-1] == ("/256x256_diffusion_uncond.pt", len(unet.data) // 2 + 10)
+    assert mirror.asked[-1] == "/256x256_diffusion_uncond.pt"
     assert "next: soundini edit" in said
     count = len(mirror.asked)
     code, said, err = run("weights", "fetch", "paper-256")  # nothing to ask

@@ -20,10 +20,8 @@ from soundini.models.downloading import (
     AddressFailed,
     Arrived,
     UnreachableError,
-    actual_address,
     arrived_bytes,
     download,
-    open_client,
 )
 from soundini.models.store import (
     OWN_ENCODERS,
@@ -39,7 +37,6 @@ from soundini.models.store import (
 )
 
 if TYPE_CHECKING:
-    import httpx
     from filelock import FileLock
 
 
@@ -98,8 +95,7 @@ def plan_fetch(names: Sequence[str], *, sound_encoder: str | None = None) -> Fet
         import_module("torch")  # which converts them; if it is missing, say so before a download
     root = home_folder()
     missing = [need.entry for need in needs if need.state == "missing"]
-    arrived = sum(arrived_bytes(entry) for entry in missing)
-    download_bytes = max(sum(entry.expected_bytes for entry in missing) - arrived, 0)
+    download_bytes = sum(entry.expected_bytes for entry in missing)
     converted_bytes = sum(4 * need.entry.numbers for need in needs if need.state != "ready")
     free_bytes = shutil.disk_usage(next(p for p in (root, *root.parents) if p.exists())).free
     return FetchPlan(needs, root, download_bytes, download_bytes + converted_bytes, free_bytes)
@@ -111,7 +107,7 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]
     All addresses of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.
     Without any other sound encoder, packs use the one in the package.
     A download is deleted once it is imported; a file that was put into the folder stays.
-    Partial downloads are kept for the next call, and another process's download is waited for. With ``offline`` or
+    Another process's download is waited for. With ``offline`` or
     ``$HF_HUB_OFFLINE``, only files in the downloads folder are imported.
     """
     offline = offline or os.environ.get(OFFLINE_VARIABLE, "").lower() in ("1", "true", "yes", "on")
@@ -119,11 +115,9 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]
     folder = downloads_folder()
     with ExitStack() as stack:
         stack.callback((yield from _locking(folder, plan)).release)
-        client = None if offline else stack.enter_context(open_client())
-        dead_hosts: set[str] = set()
         for need in plan.open_needs:
             for entry in need.candidates:
-                if (yield from _obtain(entry, client, dead_hosts)):
+                if (yield from _obtain(entry, offline=offline)):
                     break
             else:
                 if not need.has_fallback:
@@ -147,32 +141,26 @@ def _locking(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None, FileL
         if is_first:
             yield AddressFailed(entries[0], str(folder), str(busy))
         is_first = False
-        entry = max(entries, key=arrived_bytes)
-        yield Arrived(entry.file, arrived_bytes(entry), entry.expected_bytes)
+        entry = next((x for x in entries if status_of(x).state == "missing"), entries[-1])
+        yield Arrived(entry.file, arrived_bytes(), entry.expected_bytes)
 
 
-def _obtain(
-    entry: Entry, client: httpx.Client | None, dead_hosts: set[str]
-) -> Generator[FetchEvent, None, bool]:
-    """Fetch and import a checkpoint, or return False.
-
-    Without a client, only downloaded files are used. Hosts that do not answer are added to ``dead_hosts``.
-    """
+def _obtain(entry: Entry, *, offline: bool) -> Generator[FetchEvent, None, bool]:
+    """Fetch and import a checkpoint, or return False. Offline, only downloaded files are used."""
     if status_of(entry).state == "ready":  # by the process that was waited for
         return True
     for path, source in downloads(entry):
         if not mismatch(path, source, entry.least_bytes(source)):
             yield _install(path, entry)
             return True
-    if client is None:
+    if offline:
         return False
+    dead_hosts = set()
     for source, url in [(s, url) for s in entry.sources for url in s.urls]:
-        address = actual_address(url)
-        host = urlsplit(address).netloc
+        if (host := urlsplit(url).netloc) in dead_hosts:
+            continue
         try:
-            if host in dead_hosts:
-                raise UnreachableError("nobody answered at {host} before", host=host)
-            path = yield from download(client, entry, source, address)
+            path = yield from download(entry, source, url)
             try:
                 result = _install(path, entry)
             except ModelError as error:
@@ -182,8 +170,8 @@ def _obtain(
                 raise AddressError("it gives another file ({why})", why=error) from None
         except AddressError as error:
             if isinstance(error, UnreachableError):
-                dead_hosts.add(error.message.values["host"])
-            yield AddressFailed(entry, address, str(error))
+                dead_hosts.add(host)
+            yield AddressFailed(entry, url, str(error))
         except OSError as error:
             raise write_error(downloads_folder() / source.file, error) from None
         else:

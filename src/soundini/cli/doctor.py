@@ -167,7 +167,7 @@ def against_cpu(models: str, name: str) -> str:
         outputs = pack.denoiser.output(frames, 500), pack.joint.embed_images(views)
         gradients = [torch.autograd.grad(one.exp().sum(), frames)[0] for one in outputs]
         seconds, sampled = try_loop(pack)
-        results = *outputs, *gradients, *sampled, *_propose_mask(device)
+        results = *outputs, *gradients, *sampled
         return seconds, [one.detach().cpu() for one in results]
 
     usual, expected = trial("cpu")
@@ -181,24 +181,6 @@ def against_cpu(models: str, name: str) -> str:
         return "computes other results than the CPU, so use the CPU"
     advice = f"use --device {name}" if seconds < usual else "use the CPU"
     return f"agrees with the CPU and is {usual / seconds:.1f} times as fast, so {advice}"
-
-
-def _propose_mask(device: str) -> list[torch.Tensor]:
-    """Return the area of the mask that SAM proposes for a bright square, if it is installed.
-
-    Only its area counts, because SAM computes in bfloat16 on some devices.
-    """
-    import numpy as np
-    import torch
-
-    from soundini.scene.objects.following import load_network
-
-    if (network := load_network(device)) is None:
-        return []
-    picture = np.pad(np.full((32, 32, 3), 255, np.uint8), ((16, 16), (16, 16), (0, 0)))
-    corners = (0.25, 0.25, 2), (0.75, 0.75, 3)
-    (proposal,) = network.sam.propose(network.sam.encode(picture), corners)
-    return [torch.from_numpy(proposal.logits > 0).float().mean()]
 
 
 def check_cuda() -> None:

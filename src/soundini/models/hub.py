@@ -110,7 +110,9 @@ def parts_of(folder: Path) -> list[str]:
 
 def weights_in(folder: Path) -> list[Path]:
     """List the weight files of one network."""
-    return [folder / name for name in _weights(path.name for path in folder.glob("*"))]
+    return [
+        folder / name for name in _weights(path.name for path in folder.glob("*") if path.is_file())
+    ]
 
 
 def variant_in(folder: Path) -> str | None:
@@ -139,22 +141,19 @@ def _missing_parts(folder: Path) -> list[str]:
 
 def _cached(name: str) -> Path:
     """Return the complete snapshot of a revision. Without a revision, that of ``main`` or else the newest."""
-    from huggingface_hub import constants, scan_cache_dir
-    from huggingface_hub.errors import CacheNotFound
+    from huggingface_hub import constants, try_to_load_from_cache
+    from huggingface_hub.file_download import repo_folder_name
 
     model, _, revision = name.partition("@")
-    with suppress(CacheNotFound):
-        repos = scan_cache_dir(constants.HF_HUB_CACHE).repos
-        found = [
-            each
-            for repo in repos
-            if (repo.repo_type, repo.repo_id) == ("model", model)
-            for each in repo.revisions
-            if revision in ("", each.commit_hash, *each.refs)
-            and not _missing_parts(each.snapshot_path)
-        ]
-        if found:
-            return max(found, key=lambda r: ("main" in r.refs, r.last_modified)).snapshot_path
+    found = (try_to_load_from_cache(model, x, revision=revision or None) for x in _DESCRIPTIONS)
+    described = zip(found, _DESCRIPTIONS, strict=True)
+    snapshots = [Path(x).parents[file.count("/")] for x, file in described if isinstance(x, str)]
+    if not revision:  # safetensors may have come from a pull request
+        folder = Path(constants.HF_HUB_CACHE, repo_folder_name(repo_id=model, repo_type="model"))
+        snapshots += sorted(folder.glob("snapshots/*/"), key=os.path.getmtime, reverse=True)
+    for snapshot in snapshots:
+        if not _missing_parts(snapshot):
+            return snapshot
     raise NotDownloadedError(
         "{name} is no folder, and is not downloaded; run: soundini weights fetch {same}",
         name=name,
@@ -311,7 +310,7 @@ def _asking(name: str) -> Iterator[None]:
             "run: hf auth login",
             name=name,
         ) from None
-    except Exception as error:  # each release of the client has another library for HTTP
+    except Exception as error:  # of the client, of its library for HTTP, or of the disk
         raise ModelError(
             "cannot get {name} from huggingface.co ({why}); try again, or name a folder that holds it",
             name=name,

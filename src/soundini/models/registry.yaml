@@ -139,7 +139,7 @@ swin_audio:
   sources:
     - file: swin_audioencoder.pth
       urls:
-        - https://drive.google.com/uc?export=download&id=1e_-2du7KUvadAl0_BGf5VUwgpSEe0ntL
+        - https://drive.usercontent.google.com/download?export=download&confirm=t&id=1e_-2du7KUvadAl0_BGf5VUwgpSEe0ntL
 
 vipant_audio:
   purpose: sound encoder VIP-ANT, audio-text tuned, in place of swin_audio (zhaoyanpeng/vipant)

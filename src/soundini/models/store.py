@@ -144,9 +144,11 @@ class Entry:
 
     @property
     def expected_bytes(self) -> int:
-        """Published download size, or else an estimate for float32."""
-        first = self.sources[0]
-        return first.bytes or first.about_bytes or 4 * self.numbers
+        return self.expected_bytes_of(self.sources[0])
+
+    def expected_bytes_of(self, source: Source) -> int:
+        """Return the published size of a download, or else an estimate for float32."""
+        return source.bytes or source.about_bytes or 4 * self.numbers
 
 
 @functools.cache
@@ -183,19 +185,13 @@ def git_blob(path: Path) -> str:
         ).hexdigest()
 
 
-def wrong_size(size: int, source: Source, least_bytes: int = 0) -> str:
-    """Describe how a size differs from the published one, if it does."""
+def mismatch(path: Path, source: Source, least_bytes: int = 0) -> str:
+    """Describe how a file differs from the published one, if it does."""
+    size = path.stat().st_size
     if source.bytes is not None and size != source.bytes:
         return f"it has {size:,} bytes, not {source.bytes:,}"
     if size < least_bytes:
         return f"it has {size:,} bytes, and the weights have at least {least_bytes:,}"
-    return ""
-
-
-def mismatch(path: Path, source: Source, least_bytes: int = 0) -> str:
-    """Describe how a file differs from the published one, if it does."""
-    if wrong := wrong_size(path.stat().st_size, source, least_bytes):
-        return wrong
     expected = source.sha256 or source.sha256_prefix
     if expected is not None and not (actual := file_hash(path)).startswith(expected):
         return f"its sha256 is {actual}, not {expected}"

@@ -21,7 +21,7 @@ def add_model_routes(router: APIRouter, service: EditService) -> None:
 
     @router.delete("/clip/download", status_code=204, tags=["settings"])
     def stop_download() -> None:
-        """Stop that download. The next one goes on where it stopped."""
+        """Stop that download."""
         service.clip.cancel()
 
     @router.get("/sam", tags=["settings"])

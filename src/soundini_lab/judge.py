@@ -10,7 +10,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.errors import ConfigError, ModelError
-from soundini.paper.state_files import first_line, read_state
+from soundini.paper.state_files import first_line, read_state, without_weights
 from soundini_lab.data import CLASSES
 from soundini_lab.features import region_crops, resize_square
 
@@ -166,8 +166,7 @@ def _image_tower(state: Mapping[str, Tensor]) -> nn.Module:
             for published, replacement in _RENAMED.items():
                 key = key.replace(published, replacement)
             converted[key] = value
-    # building on the meta device leaves the global random state unchanged
-    with torch.device("meta"):
+    with without_weights():
         tower = timm.create_model(_TOWER, num_classes=0, act_layer="gelu_tanh")
     converted["pos_embed"] = converted["pos_embed"][None]
     for kind in ("weight", "bias"):

@@ -13,6 +13,7 @@ from torchvision.ops import FrozenBatchNorm2d
 
 from soundini.base.pixels import LUMA, box_above
 from soundini.errors import ConfigError
+from soundini.paper.state_files import without_weights
 
 _DETAIL_SIDE = 128
 """Longer side in pixels at which detail is compared."""
@@ -243,7 +244,7 @@ class I3D(nn.Module):
 
     def __init__(self) -> None:
         super().__init__()
-        with torch.device("meta"):  # leaves the global random state unchanged
+        with without_weights():
             for name, (ins, outs, kernel, stride) in _STEM.items():
                 self.add_module(name, _Unit(ins, outs, kernel, stride))
             for name, (ins, *outs) in _MIXED.items():

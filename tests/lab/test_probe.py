@@ -28,7 +28,7 @@ def test_it_is_the_logistic_regression_of_scikit_learn(clouds, l2):
     probe = fit(features, targets, l2)
     x = ((features - features.mean(0)) / features.std(0)).numpy()
     reference = LogisticRegression(
-        C=1 / (l2 * len(x)), class_weight="balanced", tol=1e-8, max_iter=1000
+        alpha=l2 * len(x), class_weight="balanced", tol=1e-8, max_iter=1000
     ).fit(x, targets.numpy())
     ours = probe.logits(features).softmax(1).numpy()
     np.testing.assert_allclose(ours, reference.predict_proba(x), atol=2e-3)

@@ -19,7 +19,7 @@ from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.guidance.compose import WeightedTerm, total_loss
 from soundini.paper.guidance.context import GuidanceContext
 from soundini.paper.loop.window import WindowInputs
-from soundini.paper.state_files import loading, read_state
+from soundini.paper.state_files import loading, read_state, without_weights
 
 _EPS = 1e-6
 
@@ -329,7 +329,7 @@ def load_vqgan(folder: Path) -> VQGAN:
         settings = read_json(folder / CONFIG_FILE)
         lists = {k: tuple(v) for k, v in settings.items() if isinstance(v, list)}
         config = VQGANConfig(**{**settings, **lists})
-        with torch.device("meta"):
+        with without_weights():
             vqgan = VQGAN(config)
         state = read_state(folder / WEIGHTS_FILE)
         vqgan.load_state_dict({k: v.float() for k, v in state.items()}, assign=True)

@@ -34,7 +34,7 @@ from soundini.paper.joint.paper import (
     clip_network,
 )
 from soundini.paper.perceptual.distances import lpips_lins, lpips_trunk
-from soundini.paper.state_files import load_weights, naming
+from soundini.paper.state_files import load_weights, naming, without_weights
 from soundini.scene.large_network import WIDTH, published_name
 
 State = Mapping[str, Tensor]
@@ -123,7 +123,7 @@ class Format:
         return weights
 
     def _empty(self) -> nn.Module:
-        with torch.device("meta"):  # needs no memory
+        with without_weights():
             return self.network()
 
 
@@ -181,7 +181,7 @@ def guided_layout(config: AdmConfig) -> dict[str, Shape]:
 
 
 def _guided_shapes(config: AdmConfig) -> dict[str, Shape]:
-    with torch.device("meta"):
+    with without_weights():
         return layout_of(build_unet(config.settings()).state_dict())
 
 

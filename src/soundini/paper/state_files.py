@@ -10,6 +10,7 @@ from typing import Any, Self
 import torch
 from safetensors.torch import load_file
 from torch import Tensor, nn
+from torch.overrides import TorchFunctionMode
 
 from soundini.errors import ModelError
 from soundini.models.store import is_published
@@ -114,6 +115,25 @@ def named_tensors(stored: Any, path: Path) -> dict[str, Tensor]:
     if not isinstance(stored, dict) or not all(isinstance(v, Tensor) for v in stored.values()):
         raise ModelError("{file} is not a state dict of tensors; save only the weights", file=path)
     return {str(key): value for key, value in stored.items()}
+
+
+class _SkipInitialisers(TorchFunctionMode):
+    """Makes the functions of ``torch.nn.init`` do nothing. Even on the meta device they are slow, because they import SymPy."""
+
+    def __torch_function__(
+        self, func: Any, types: Any, args: Any = (), kwargs: dict[str, Any] | None = None
+    ) -> Any:
+        kwargs = kwargs or {}
+        if getattr(func, "__module__", "") == nn.init.__name__:
+            return kwargs["tensor"]
+        return func(*args, **kwargs)
+
+
+@contextmanager
+def without_weights() -> Iterator[None]:
+    """Build networks on the meta device, which needs no memory and leaves the global random state unchanged."""
+    with torch.device("meta"), _SkipInitialisers():
+        yield
 
 
 def load_weights(network: nn.Module, state: Mapping[str, Tensor], what: str) -> None:

@@ -11,6 +11,7 @@ import torch
 import torch.nn.functional as F
 from safetensors.torch import load_file, save_file
 
+import torchscript
 from soundini.checkpoints.formats import clip_format
 from soundini.checkpoints.importing import import_checkpoint
 from soundini.errors import ModelError
@@ -144,8 +145,8 @@ def test_the_published_archive_is_read_without_running_it(
     tokens = open_clip.tokenize(["rain"])
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
-        traced = torch.jit.trace(network, (torch.zeros(1, 3, 32, 32), tokens), check_trace=False)
-        torch.jit.save(traced.half(), tmp_path / "traced.pt")
+        traced = torchscript.trace(network, (torch.zeros(1, 3, 32, 32), tokens), check_trace=False)
+        torchscript.save(traced.half(), tmp_path / "traced.pt")
     path = tmp_path / "ViT-tiny.pt"
     with zipfile.ZipFile(tmp_path / "traced.pt") as old, zipfile.ZipFile(path, "w") as new:
         for name in old.namelist():

@@ -134,6 +134,14 @@ def test_a_model_that_another_program_cached_gets_only_what_it_lacks(place, serv
     assert "ready" in run(f"weights fetch {hub.TURBO}")[1]
 
 
+def test_a_ref_whose_download_never_came_hides_no_complete_model(server, run):
+    assert run(f"weights fetch {hub.INPAINTING} --yes")[0] == 0
+    folder = find_model(hub.INPAINTING, PRIORS)
+    for ref in ("other", "main"):
+        (folder.parents[1] / "refs" / ref).write_text("f" * 40)
+        assert find_model(hub.INPAINTING, PRIORS) == folder
+
+
 def test_weights_in_several_files_count_once_all_are_there(tmp_path):
     (tmp_path / "model.fp16-00001-of-00002.safetensors").touch()
     assert not weights_in(tmp_path)

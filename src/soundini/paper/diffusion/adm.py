@@ -13,7 +13,7 @@ from importlib.util import module_from_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import torch
+from soundini.paper.state_files import without_weights
 
 if TYPE_CHECKING:
     from diffusers import UNet2DModel
@@ -186,8 +186,7 @@ def load_unet(folder: Path) -> UNet2DModel:
     from safetensors.torch import load_file
 
     settings = json.loads((folder / "config.json").read_text("utf-8"))
-    # on the meta device, building needs no memory and no random numbers
-    with torch.device("meta"):
+    with without_weights():
         unet = build_unet(settings)
     count = sum(parameter.numel() for parameter in unet.parameters())
     stored = sum(file.stat().st_size for file in folder.glob("*.safetensors"))

@@ -14,6 +14,7 @@ from soundini.config.recipe import Recipe
 from soundini.paper.diffusion.prior import Prediction, PredictionType, Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.transfer import send
+from soundini.paper.state_files import without_weights
 
 CONDITION_FILE = "condition.safetensors"
 
@@ -31,7 +32,7 @@ class ConditionEmbedding(nn.Module):
     def __init__(self, dim: int, time_dim: int) -> None:
         super().__init__()
         self.dim = dim
-        with torch.device("meta"):  # leaves the global random state unchanged
+        with without_weights():
             self.inner = nn.Linear(dim, time_dim)
             self.outer = nn.Linear(time_dim, time_dim)
         generator = torch.Generator().manual_seed(0)

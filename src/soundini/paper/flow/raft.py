@@ -9,7 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.paper.flow.warp import resize_flow
-from soundini.paper.state_files import load_weights, naming, read_state
+from soundini.paper.state_files import load_weights, naming, read_state, without_weights
 
 CELL = 8
 """Side in pixels of the cells for which RAFT computes one vector each."""
@@ -176,8 +176,7 @@ def empty_raft(variant: str = "large") -> nn.Module:
     """Build torchvision's network without weights, ``large`` or ``small``."""
     from torchvision.models import optical_flow  # slow to import, and only needed here
 
-    # building on the meta device leaves the global random state unchanged
-    with torch.device("meta"):
+    with without_weights():
         return getattr(optical_flow, f"raft_{variant}")(weights=None)
 
 

@@ -4,7 +4,6 @@ from pathlib import Path
 from typing import Self
 
 import numpy as np
-import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
@@ -12,7 +11,7 @@ from soundini.hearing.ear import Ear, embedded_ear
 from soundini.models.store import SOUND_HEAD, converted_file
 from soundini.paper.joint.paper import ClipTowers
 from soundini.paper.joint.phrases import PhraseSpace, sharpen_probabilities
-from soundini.paper.state_files import loading, read_state
+from soundini.paper.state_files import loading, read_state, without_weights
 
 _RESIDUAL = 0.03
 """Factor on the output of the hidden layer, so that early steps stay near the vectors of the classes."""
@@ -44,7 +43,7 @@ class SoundHead(nn.Module):
     def from_file(cls, path: Path) -> Self:
         with loading("the sound encoder", path, "delete it, or train it again"):
             state = {name: value.float() for name, value in read_state(path).items()}
-            with torch.device("meta"):
+            with without_weights():
                 head = cls(
                     state["mean"], state["projection"], state["names"], len(state["hidden.bias"])
                 )

@@ -19,7 +19,14 @@ from soundini.errors import ModelError
 from soundini.models.store import weights_hash
 from soundini.paper.joint.image_tower import RoundedTower, encode_small
 from soundini.paper.joint.spectrogram import PAPER_FRONT_END, FrontEnd, sliding_windows
-from soundini.paper.state_files import PublishedNetwork, load_weights, loading, naming, read_state
+from soundini.paper.state_files import (
+    PublishedNetwork,
+    load_weights,
+    loading,
+    naming,
+    read_state,
+    without_weights,
+)
 from soundini.paper.stored import StoredResults
 
 _MEAN = (0.48145466, 0.4578275, 0.40821073)
@@ -63,8 +70,7 @@ class ClipConfig:
 def clip_network(config: ClipConfig) -> nn.Module:
     """Build open_clip's network, with OpenAI's names, on the meta device."""
     open_clip = import_open_clip()
-    # building on the meta device needs no memory and no random numbers
-    with torch.device("meta"):
+    with without_weights():
         return open_clip.CLIP(
             config.dim,
             open_clip.CLIPVisionCfg(

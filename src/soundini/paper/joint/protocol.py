@@ -1,5 +1,7 @@
 """Interfaces of a joint space of sounds and images."""
 
+from __future__ import annotations  # so that inspect.signature works without importing torch
+
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 

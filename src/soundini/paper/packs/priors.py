@@ -21,7 +21,7 @@ from soundini.paper.diffusion.denoiser import (
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
-from soundini.paper.state_files import loading, read_state
+from soundini.paper.state_files import loading, read_state, without_weights
 
 _MAX_LAYERS = 32
 _MAX_LEVELS = 16
@@ -122,7 +122,7 @@ def _load_slim(
 ) -> SlimDenoiser:
     widths, depths = settings["widths"], settings["depths"]
     _check_settings({"block_out_channels": widths, "layers_per_block": max(depths)})
-    with torch.device("meta"):
+    with without_weights():
         unet = SlimUNet(widths, depths)
     state = read_state(folder / WEIGHTS_FILE)
     unet.load_state_dict({name: value.float() for name, value in state.items()}, assign=True)

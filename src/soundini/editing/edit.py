@@ -7,6 +7,7 @@ from itertools import accumulate, count
 
 import numpy as np
 
+from soundini.compositing.dissolves import through_dissolves
 from soundini.compositing.stream import Frame, Stream
 from soundini.drawing.change import change_in, loudness_correlation
 from soundini.editing.depth import by_depth
@@ -74,6 +75,7 @@ def run_passes(
         else:
             stream = one.run(stream, progress, firsts[stems.index(one)])
             stream = map(measure, stream) if one is measured else stream
+    stream = _dissolving(stream, stems)
     size = first.region.frame_size if first.sampler is None else first.sampler.size
     yield MasksReady(len(first.cues), windows, progress.total, size)
     index, is_unchanged = 0, True
@@ -98,6 +100,14 @@ def run_passes(
         (UNCHANGED,) if is_unchanged else (),
         tuple(progress.sample_files),
     )
+
+
+def _dissolving(stream: Stream, stems: Sequence[Pass]) -> Stream:
+    footage, numbers = stems[0].footage, stems[0].cues.frames
+    dissolved = np.concatenate([shot.dissolved for shot in footage.camera.shots])
+    is_shown = np.any([one.cues.strength > 0 for one in stems], 0)
+    rows = numbers - footage.frames.start
+    return through_dissolves(stream, numbers.tolist(), dissolved[rows], is_shown)
 
 
 def _seen(first: Pass, frames: Iterable[np.ndarray], is_wanted: np.ndarray) -> Stream:

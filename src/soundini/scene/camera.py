@@ -1,4 +1,4 @@
-"""Divide a video into shots while it is read. Cuts are told from flashes, fades and fast movements."""
+"""Divide a video into shots while it is read. Cuts and dissolves are told from flashes, fades and fast movements."""
 
 from collections import deque
 from collections.abc import Sequence
@@ -12,6 +12,7 @@ import numpy as np
 from soundini.base.resize import fit_within
 from soundini.base.runs import runs
 from soundini.base.threads import one_thread
+from soundini.scene.dissolves import dissolved_shares, find_dissolves
 from soundini.scene.matching import LEARNED, Background, Glimpse, Match, Motion
 from soundini.scene.picture import overlays
 from soundini.scene.shot import ShotFootage, shots_of
@@ -158,7 +159,9 @@ class CameraPath:
             marks = overlays(light)
             steps = _with_blanks(self._steps, marks.max((1, 2)))
             # A cut under an overlay is found only now, so a very short shot after it may have no copy.
-            spans = pairwise([*_cuts(steps), len(steps)])
+            dissolves = find_dissolves(light)
+            sudden = (n for n in _cuts(steps) if not any(x.start <= n <= x.stop for x in dissolves))
+            spans = pairwise([*sorted([*sudden, *(x[len(x) // 2] for x in dissolves)]), len(steps)])
             cuts = [cut for cut, stop in spans if any(n in self._copies for n in range(cut, stop))]
             self._shots = shots_of(
                 list(pairwise([0, *cuts, len(steps)])),
@@ -167,6 +170,7 @@ class CameraPath:
                 light,
                 marks,
                 np.array([step.is_hidden for step in steps]),
+                dissolved_shares([x for x in dissolves if x[len(x) // 2] in cuts], len(steps)),
                 self._copies,
             )
         return self._shots

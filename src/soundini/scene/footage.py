@@ -235,7 +235,7 @@ def no_frame(video: Path, start: object) -> MediaError:
 
 @dataclass(frozen=True)
 class Slate:
-    """A frame of the video before it is looked at. It is hidden if a flash spoils it, and wanted if its mattes are."""
+    """A frame of the video before it is looked at. It is hidden if something spoils it, and wanted if its mattes are."""
 
     number: int
     shot: int = 0
@@ -303,12 +303,18 @@ def _run_of(frame: tuple[int, tuple[Slate, np.ndarray]]) -> tuple[int, bool, int
 
 
 def _unspoilt(frames: Iterable[tuple[Slate, np.ndarray]]) -> Iterator[np.ndarray]:
-    """Yield each frame without its fade. Behind a flash, things are where they were."""
-    scene, shot = None, None
-    for slate, picture in frames:
-        if scene is None or slate.shot != shot or not slate.is_hidden:
-            scene, shot = slate.stage.unfaded(picture), slate.shot
-        yield scene
+    """Yield each frame without its fade. For a hidden one, yield the clear one before it in its shot, or else the one after."""
+    for _, shot in groupby(frames, lambda frame: frame[0].shot):
+        scene, leading = None, []
+        for slate, picture in shot:
+            if not slate.is_hidden:
+                scene = slate.stage.unfaded(picture)
+            if scene is None:
+                leading.append(slate.stage.unfaded(picture))
+            else:
+                yield from [scene] * (len(leading) + 1)
+                leading.clear()
+        yield from leading
 
 
 class _Parsed(NamedTuple):

@@ -45,6 +45,8 @@ STRAIGHT = 0.03
 """Movement across the direction of scrolling, as a fraction of that along it, at most. No hand holds a camera so straight."""
 MARK_LEVELS = 8
 """Grey levels that count as one brightness in the mark of a frame."""
+BY_FRAME = ("fades", "is_hidden", "dissolved", "marks")
+"""The fields of a shot that have a row for each frame."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -56,7 +58,8 @@ class ShotFootage:
         frame_aspect: width of a frame divided by its height, as it is shown.
         matches: of each frame but the last with the next.
         fades: see :func:`soundini.scene.picture.fades`.
-        is_hidden: whether a flash or something else spoils a frame.
+        is_hidden: whether a flash, a dissolve or something else spoils a frame.
+        dissolved: the share of the later shot in each frame that mixes two, and 0 in all others.
         marks: a number for each frame that differs between clips, and not between the sizes at which one is read.
         copies: small copies of frames that show the scene, as JPEG.
         is_level: whether the camera's roll is taken back.
@@ -70,6 +73,7 @@ class ShotFootage:
     matches: Sequence[Match]
     fades: np.ndarray
     is_hidden: np.ndarray
+    dissolved: np.ndarray
     marks: np.ndarray
     copies: Mapping[int, np.ndarray]
     is_level: bool = False
@@ -108,9 +112,7 @@ class ShotFootage:
             self,
             first=self.first + first,
             matches=self.matches[first : stop - 1],
-            fades=self.fades[first:stop],
-            is_hidden=self.is_hidden[first:stop],
-            marks=self.marks[first:stop],
+            **{name: getattr(self, name)[first:stop] for name in BY_FRAME},
             copies={n - first: copy for n, copy in self.copies.items() if first <= n < stop},
             idle=[] if self.is_edited[first] else [range(stop - first)],
         )
@@ -222,6 +224,7 @@ def shots_of(
     light: np.ndarray,
     overlays: np.ndarray,
     is_hidden: np.ndarray,
+    dissolved: np.ndarray,
     copies: Mapping[int, np.ndarray],
 ) -> list[ShotFootage]:
     """Look at each shot of a video.
@@ -236,7 +239,7 @@ def shots_of(
     shots: list[ShotFootage] = []
     for first, stop in spans:
         kept = [n for n in range(first, stop) if n in copies]
-        kept = [n for n in kept if not (is_hidden[n] or overlays[n].any())] or kept
+        kept = [n for n in kept if not (is_hidden[n] or dissolved[n] or overlays[n].any())] or kept
         contrasts = {n: float(light[n].std()) for n in kept}
         bright = [n for n in kept if contrasts[n] >= CLEAR * max(contrasts.values())]
         samples = [_decoded(copies[n]) for n in spread_evenly(bright, SAMPLES)]
@@ -249,6 +252,7 @@ def shots_of(
         lead = int(first > 0 and (inside[first - 1].std() < BLANK or overlays[first - 1].any()))
         is_free = ~_between_bars(overlays[first - lead : stop], edges).any(0)
         shown = fades(inside[first - lead : stop, is_free | ~is_free.any()])[lead:]
+        shown[dissolved[first:stop] > 0] = 1, 0  # into a dark shot, a dissolve looks like a fade
         clear = CLEAR * shown[np.subtract(kept, first), 0].max()
         pictures = [each[within(edges, each.shape)] for each in samples]
         own = matches[first + 1 : stop]
@@ -262,7 +266,8 @@ def shots_of(
                 monochrome_tones(pictures),
                 own,
                 shown,
-                is_hidden[first:stop],
+                is_hidden[first:stop] | (dissolved[first:stop] > 0),
+                dissolved[first:stop],
                 _marks(inside[first:stop]),
                 {n - first: copies[n] for n in kept if shown[n - first, 0] >= clear},
             )
@@ -279,7 +284,7 @@ def pack_shots(shots: Sequence[ShotFootage]) -> tuple[dict[str, np.ndarray], lis
     for shot in shots:
         motions = [(match.motion.shift, match.motion.twist) for match in shot.matches]
         own = {
-            **{name: getattr(shot, name) for name in ("tones", "fades", "is_hidden", "marks")},
+            **{name: getattr(shot, name) for name in ("tones", *BY_FRAME)},
             **{f"copy {frame}": copy for frame, copy in shot.copies.items()},
             **{f"tracks {frame}": match.tracks for frame, match in enumerate(shot.matches)},
             "motions": np.array(motions, complex).view(float),
@@ -304,6 +309,7 @@ def unpack_shots(arrays: Mapping[str, np.ndarray], facts: Sequence[Any]) -> list
             ],
             arrays[f"{first} fades"],
             arrays[f"{first} is_hidden"],
+            arrays[f"{first} dissolved"],
             arrays[f"{first} marks"],
             {frame: arrays[f"{first} copy {frame}"] for frame in copies},
         )

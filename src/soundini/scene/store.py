@@ -37,7 +37,7 @@ _OBJECT_FOLDER = re.compile("[0-9a-f]{32}")
 _PROGRESS = r"done|(for|back)wards(-\d{6})?\.npz"
 _FILES = rf"[0-9a-f]{{24}}\.safetensors|\d{{6}}\.(png|jump)|{_PROGRESS}"
 """The files in these folders. Anything else in the store is another's: it is neither counted nor deleted."""
-_METHOD = 8
+_METHOD = 9
 """Part of the name of a stored clip. Raise it when a change would find other shots, motion or parts."""
 
 

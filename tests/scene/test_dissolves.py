@@ -1,0 +1,75 @@
+"""A dissolve divides two shots, and their edits dissolve with them."""
+
+import cv2
+import numpy as np
+import pytest
+
+import media_factory as make
+from cue_factory import path_of
+from soundini import SoundEditor
+from soundini.scene.footage import Slate, _unspoilt
+
+SIZE = 108, 192
+
+
+def scene(seed):
+    """Return a picture with large shapes and a fine texture."""
+    shapes = np.random.default_rng(seed).uniform(0, 255, (9, 16, 3)).astype(np.float32)
+    return 0.6 * cv2.resize(shapes, SIZE[::-1]) + 0.4 * make.texture(*SIZE, seed)
+
+
+def film(frames):
+    return [np.clip(frame, 0, 255).astype(np.uint8) for frame in frames]
+
+
+def ramp(count):
+    """Return the share of the second shot in ten clear frames, some mixed ones, and ten more."""
+    return np.clip((np.arange(count + 20) - 9) / (count + 1), 0, 1)
+
+
+@pytest.mark.parametrize(("count", "speed"), [(3, 0), (6, 1), (12, 0), (30, 0)])
+def test_the_next_shot_begins_in_the_middle(count, speed):
+    shares, first, second = ramp(count), scene(1), scene(2)
+    mixed = ((1 - x) * np.roll(first, speed * n, 1) + x * second for n, x in enumerate(shares))
+    shots = path_of(film(mixed)).shots
+    assert [shot.first for shot in shots] == [0, 10 + count // 2]
+    assert np.concatenate([shot.dissolved for shot in shots]) == pytest.approx(shares % 1)
+    assert not any(shot.dissolved[frame] for shot in shots for frame in shot.copies)
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        lambda picture, share: picture * (1 - 0.7 * share),
+        lambda picture, share: cv2.GaussianBlur(picture, (0, 0), 0.1 + 6 * share),
+        lambda picture, share: np.roll(picture, round(96 * share), 1),
+    ],
+    ids=["light", "focus", "pan"],
+)
+def test_other_gradual_changes_are_no_dissolves(changed):
+    (shot,) = path_of(film(changed(scene(1), share) for share in ramp(12))).shots
+    assert not shot.dissolved.any()
+
+
+def test_figures_are_looked_for_in_the_nearest_frames_that_are_not_mixed():
+    frames = film((1 - x) * scene(1) + x * scene(2) for x in ramp(6))
+    slates = [
+        Slate(shot.first + frame, index, is_hidden=is_hidden)
+        for index, shot in enumerate(path_of(frames).shots)
+        for frame, is_hidden in enumerate(shot.is_hidden)
+    ]
+    looked_at = list(_unspoilt(zip(slates, frames, strict=True)))
+    assert np.array_equal(looked_at, [frames[0]] * 13 + [frames[-1]] * 13)
+
+
+@pytest.mark.long
+def test_each_shot_has_its_own_edit_and_they_cross_fade():
+    shares = ramp(7)
+    frames = np.stack(film((1 - x) * scene(1) + x * scene(2) for x in shares))
+    masks = np.zeros(frames.shape[:3], np.float32)
+    masks[shares < 0.5, :, :60] = masks[shares >= 0.5, :, -60:] = 1
+    edited = SoundEditor.from_pretrained()(frames, mask=masks, effect="night").frames
+    change = np.abs(edited.astype(float) - frames)
+    left, right = change[:, :, :50].mean((1, 2, 3)), change[:, :, -50:].mean((1, 2, 3))
+    assert left[9:18] / left[9] == pytest.approx(1 - shares[9:18], abs=0.12)
+    assert right[9:18] / right[17] == pytest.approx(shares[9:18], abs=0.12)

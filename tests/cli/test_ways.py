@@ -78,7 +78,8 @@ def test_another_sound_is_sampled(run, video, patter, moss, out, with_clip, brie
     added = []
     add = CameraPath.add
     monkeypatch.setattr(CameraPath, "add", lambda path, frame: added.append(add(path, frame)))
-    code, printed, _ = run("edit", video, "-s", patter, *moss, "--seed", 4, "-o", out)
+    where = "--whole-frame"  # what stands for rain needs ground, and the video has none
+    code, printed, _ = run("edit", video, "-s", patter, *moss, where, "--seed", 4, "-o", out)
     assert code == 0
     assert len(added) == len(frames_of(video)), "the method is chosen before a frame is read"
     assert 'it shows "wet moss"' in printed

@@ -12,7 +12,7 @@ from soundini.scene.parts import PARTS
 
 RECIPE = load_preset("pipeline")
 ROWS = {"sea": "Ocean", "fire": "Fire", "meadow": "Bird vocalization, bird call, bird song"}
-ROWS |= {"sunrise": "Crowing, cock-a-doodle-doo"}
+ROWS |= {"sunrise": "Crowing, cock-a-doodle-doo", "rain": "Rain"}
 ROWS |= {"storm": "Thunderstorm", "stars": "Cricket", "wood": "Guitar", "drops": "Rain on surface"}
 SELFIE = {"person": [np.s_[10:, 55:105]]}
 FLOOR = {"ground": [np.s_[50:]]}
@@ -89,6 +89,11 @@ def test_each_framing_stages_each_picture(places, is_tabletop, modes):
         for x, y in zip(pictures, found, strict=True)
     ]
     assert again == found
+
+
+@pytest.mark.parametrize("places", [{}, {"ground": [np.s_[84:]]}, {"plants": [np.s_[30:]]}, FLOOR])
+def test_rain_wets_whatever_ground_there_is_and_never_rises(places):
+    assert staged("rain", places).mode == "surface"
 
 
 def test_people_all_along_the_top_are_a_crowd_and_a_face_there_is_a_portrait():

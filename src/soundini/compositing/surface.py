@@ -62,12 +62,11 @@ GLOOM = (1.6, 0.85)
 AMBIENT = 0.7
 """Brightness of a quiet and of a loud sky, and the share of its darkening that the land takes."""
 PALE = 0.6
-"""Share of their colour that rainwater and low clouds lose. It would stain a room."""
+"""Share of their colour that low clouds lose. It would stain a room."""
 KEY_LIGHT = np.array([1.02, 1.03, 1.06], np.float32)
 FLASH_LIGHT = np.array([1.08, 1.12, 1.22], np.float32)
 _SPLASHED = 0.2
 """Share of its light that a wall loses just above water that rises through a room."""
-RAINWATER = np.array([0.26, 0.36, 0.46], np.float32)
 WET = 0.62
 GLINT = (0.3, 0.6)
 RIPPLE_SIDE = 25
@@ -134,7 +133,7 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
         render = partial(_render_sky, mode=staging.mode)
     elif look.treatment == "still" and tiling.is_lasting:
         render = partial(_render_things, facing, in_front=rises)
-    elif facing is FLOOR and rains and not rises:
+    elif facing is FLOOR and rains:
         render = _render_puddles
     elif facing is FLOOR and is_water(look):
         render = partial(_render_water, in_front=rises)
@@ -315,8 +314,6 @@ def _render_water(
         water, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     else:
         water, order = _lay_waves(at, tiling, tiling.calm, plane, reach, rough)
-    if in_front and is_rain(tiling.look):  # its tile shows mud and leaves too
-        water, rough = lerp(_paled(water), RAINWATER, PALE), 0.0
     basin = Basin(first, near[first:, 0], in_front=in_front)
     front = scene.layers.hiding(0, occluders)[first:]
     depth = usual[first:] * (0.85 + 0.4 * order)

@@ -9,7 +9,7 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
-from soundini.hearing.looks import blazes, is_sky, stands, submerges
+from soundini.hearing.looks import blazes, is_rain, is_sky, stands, submerges
 from soundini.hearing.table import Look
 from soundini.kit.light import SMALL_SKY
 from soundini.kit.water import HAS_GROUND
@@ -94,6 +94,8 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
         return replace(plain, mode="place", part=part, horizon=horizon, ledge=framing.ledge)
     own = GROUND if part == "ground" else ("sky",)
     if part and framing.share(*own) > _room(framing, own):
+        return replace(plain, part=part)
+    if part == "ground" and is_rain(look):  # it wets whatever ground there is
         return replace(plain, part=part)
     if part == "ground":
         return replace(plain, mode="rising", part=part)

@@ -137,6 +137,10 @@ class ConfigError(SoundiniError):
     """A recipe, a preset or an override names an unknown setting or a value out of range."""
 
 
+class NewerFormatError(ConfigError):
+    """A later release wrote a file. It is left as it is."""
+
+
 class ModelError(SoundiniError):
     """A model pack is missing, incomplete, or does not match its configuration."""
 

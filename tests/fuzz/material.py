@@ -10,6 +10,7 @@ from PIL import Image
 from safetensors.torch import save_file
 
 import media_factory as make
+import torchscript
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.files import prepare_edit, run_edit
@@ -80,7 +81,7 @@ def _write_weights(folder):
     save_file(state, folder / "a.safetensors", {"soundini": "random weights"})
     torch.save(state, folder / "b.pt")
     torch.save({"state_dict": state}, folder / "c.ckpt", _use_new_zipfile_serialization=False)
-    module = torch.jit.script(torch.nn.Linear(4, 3))
+    module = torchscript.script(torch.nn.Linear(4, 3))
     module.save(folder / "d.pt")
     with zipfile.ZipFile(folder / "e.pt", "w", zipfile.ZIP_DEFLATED) as archive:
         archive.writestr("e/data.pkl", b"\x80\x02}q\x00." + b"\0" * 1_000_000)

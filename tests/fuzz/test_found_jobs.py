@@ -10,7 +10,8 @@ from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cli import main
 from soundini.editing.files import prepare_edit
 from soundini.errors import ConfigError, MediaError
-from soundini.jobs.job import Job, list_jobs
+from soundini.jobs.job import Job
+from soundini.jobs.listing import list_jobs
 from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
 from soundini.jobs.window_files import WINDOWS, WindowFiles
 from soundini.request.edit import EditRequest, MaskRequest

@@ -278,6 +278,12 @@ def write_error(path: Path, error: Exception) -> MediaError:
     if number == errno.ENAMETOOLONG or too_long:
         return MediaError("{file}: the name is too long; choose a shorter one", file=path)
     why = getattr(error, "strerror", None) or str(error) or type(error).__name__
+    if not isinstance(error, OSError):  # an encoder or the muxer
+        return MediaError(
+            "{file}: FFmpeg refuses to write what the video holds ({why}); export the video again, and edit that",
+            file=path,
+            why=why,
+        )
     return MediaError(
         "{file}: writing failed ({why}); check the disk and run again", file=path, why=why
     )

@@ -22,16 +22,17 @@ from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways
-from soundini.errors import ConfigError, Message, Option, SoundiniError
+from soundini.errors import ConfigError, Message, NewerFormatError, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
-from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder, read_record
+from soundini.jobs.job import JOB_PATIENCE, Job, delete_job, jobs_folder, read_record
+from soundini.jobs.listing import JobStatus
 from soundini.media.layer import layer_files
 from soundini.models.store import LIGHT_PACK
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.mattes import with_mattes
 from soundini.request.own_files import keep_other_files
 from soundini.request.part import keep_earlier_layer
-from soundini.request.paths import sidecar_path
+from soundini.request.paths import is_record_of, sidecar_path
 from soundini.request.record import MATTES, Record, follower_versions, hash_inputs
 
 RowEvent = Begun | Lost | EditEvent | Outcome
@@ -212,6 +213,17 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
         return None
     try:
         record = Record.read(path)
+    except NewerFormatError:
+        raise
+    except ConfigError as error:
+        unread = Message(
+            "already made, and its recipe cannot be read ({why}), so it is kept; use {option} to redo it",
+            {"why": error.message, "option": Option("again")},
+        )
+        return (
+            Outcome("skipped", warnings=(unread,)) if is_record_of(path, request.output) else None
+        )
+    try:
         if record is None or record.output["sha256"] != file_hash(request.output):
             return None
         if record.inputs != hash_inputs(request):

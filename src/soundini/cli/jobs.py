@@ -12,11 +12,12 @@ from soundini.cli.fetching import agreed
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
-    from soundini.jobs.job import JobStatus
+    from soundini.jobs.listing import JobStatus
 
 _MINUTE = 60
 _HOUR = 3600
 _DAY = 86_400
+_STAYING = {"running": "is running", "newer": "is of a newer soundini"}
 _Folder = Annotated[Path | None, arg(name="in", metavar="FOLDER", help_behavior_hint="")]
 
 
@@ -52,9 +53,9 @@ class Clean:
                 raise ConfigError("there is no job {name!r}; soundini jobs lists them", name=name)
         chosen = [s for s in jobs if not self.names or s.folder.name in self.names]
         for status in chosen:
-            if status.state == "running":
-                print(f"{status.folder.name} is running; it stays")
-        idle = [status for status in chosen if status.state != "running"]
+            if status.state in _STAYING:
+                print(f"{status.folder.name} {_STAYING[status.state]}; it stays")
+        idle = [status for status in chosen if status.state not in _STAYING]
         if not idle:
             print("there is nothing to delete")
             return 0
@@ -89,7 +90,8 @@ class Jobs:
 
 
 def _jobs(folder: Path | None) -> list[JobStatus]:
-    from soundini.jobs.job import jobs_folder, list_jobs
+    from soundini.jobs.job import jobs_folder
+    from soundini.jobs.listing import list_jobs
 
     return list_jobs(folder if folder is not None else jobs_folder())
 

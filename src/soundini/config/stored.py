@@ -1,8 +1,11 @@
 """Defaults for settings that are missing in older files."""
 
+import re
+from pathlib import Path
 from typing import Any
 
 from soundini.config.section import merge_settings, nest
+from soundini.errors import NewerFormatError
 
 FORMAT = 3
 """Version of the files that this release writes. docs/api.md lists the versions."""
@@ -45,7 +48,7 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "window.chained", False),
     (3, "sampling.cfg_scale", 1),
     (3, "sound.volume", 1),
-    (3, "output.location", True),
+    (3, "output.location", False),
     (3, "window.warm", False),
     (3, "region.fill", False),
     (3, "mattes", "quick"),
@@ -60,10 +63,27 @@ Every new setting needs a row. Rows of ``sampling`` only apply to users' own mod
 each release and need other settings.
 """
 
+_KEPT_POSITION = re.compile(r"0\.([12]?\d|3[0-4])\.")
+"""The releases up to 0.34, whose records say ``output.location=true`` although nobody asked for it."""
+
+
+def refuse_newer(record: object, path: Path) -> None:
+    """Refuse the content of a file if its format is of a later release."""
+    version = record.get("format") if isinstance(record, dict) else None
+    if isinstance(version, int) and version > FORMAT:
+        raise NewerFormatError(
+            "{file} has format {found}, and this soundini reads up to {known}; it stays as it is, so update soundini",
+            file=path,
+            found=version,
+            known=FORMAT,
+        )
+
 
 def completed(record: dict[str, Any]) -> dict[str, Any]:
-    """Add the settings that the format of a record did not have yet."""
+    """Add the settings that the format of a record did not have yet, and drop a leak that was its release's default."""
     version = record.get("format", 1)
+    versions = record.get("versions")
+    release = str(versions.get("soundini")) if isinstance(versions, dict) else ""
     request = record["request"]
     embedded = request.get("models", "embedded") == "embedded"
 
@@ -73,6 +93,8 @@ def completed(record: dict[str, Any]) -> dict[str, Any]:
                 continue
             if not isinstance(version, int) or version <= last:
                 effect = merge_settings(nest(["recipe", *name.split(".")], value), effect)
+        if _KEPT_POSITION.match(release):
+            effect = merge_settings(effect, nest(["recipe", "output", "location"], False))
         return effect
 
     if isinstance(effects := request.get("also"), list):

@@ -5,7 +5,7 @@ import re
 import secrets
 from collections.abc import Generator
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Literal
@@ -14,25 +14,32 @@ from filelock import FileLock
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from soundini import __version__
-from soundini.base.files import delete_own, files_in, home_folder, take_lock, write_durably, writing
+from soundini.base.files import (
+    delete_own,
+    files_in,
+    home_folder,
+    rename_over,
+    take_lock,
+    write_durably,
+    writing,
+)
 from soundini.base.settings_files import read_json
 from soundini.config.presets import PIPELINE, differing, load_preset, preset_names, setting
-from soundini.config.stored import FORMAT, completed
+from soundini.config.stored import FORMAT, completed, refuse_newer
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.models import weight_hashes
-from soundini.errors import ConfigError, MediaError, Message, on_failure
+from soundini.errors import ConfigError, MediaError, Message, NewerFormatError, on_failure
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.jobs.cues import stored_cues
 from soundini.jobs.heard import read_decided, with_stored_hearing
-from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
+from soundini.jobs.log import LOG, LOSSES, JobLog
 from soundini.jobs.moved import Moves
 from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.legacy.hearing.releases import hear_as
 from soundini.legacy.staging import framed_as, reads_whole
-from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
 from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
@@ -47,11 +54,6 @@ SECONDS_BETWEEN_STATES = 5.0
 _LOCK = "lock"
 _WINDOW_FILES = r"(\d{5,}|(cues|heard|places|plan)-\d+|plan-\d+-\d+)\.safetensors"
 _FILES = "|".join(map(re.escape, (STATE, RECORD, LOG, LOSSES)))
-_MARKS = {
-    RECORD: rb'"token": "[0-9a-f]{8}",\s*"created": |"created": "[^"]*",\s*"request": \{\s*"video": ',
-    LOG: rb'\A\{"time": "[\d:.T-]{23}\+00:00", "event": ',
-}
-"""How files of a job begin, even if they are damaged further on."""
 
 
 class JobRecord(BaseModel):
@@ -138,12 +140,17 @@ def read_record(folder: Path) -> JobRecord:
 
     Raises:
         ConfigError: there is no job in the folder, or its record is damaged.
+        NewerFormatError: a later release wrote it.
     """
     path = folder / RECORD
     if not path.is_file():
         raise ConfigError("there is no job in {folder}; soundini jobs lists them", folder=folder)
     try:
-        return JobRecord.model_validate(completed(read_json(path)))
+        content = read_json(path)
+        refuse_newer(content, path)
+        return JobRecord.model_validate(completed(content))
+    except NewerFormatError:
+        raise
     except OSError, ValueError, AttributeError, LookupError, TypeError:
         raise ConfigError(
             "{file} is damaged or of another version of soundini; soundini jobs clean deletes the job",
@@ -246,28 +253,29 @@ class Job:
 
         Args:
             request: the edit, with absolute paths.
-            folder: the job's folder. If it has a damaged job or that of another edit, this is deleted. A job that another
-                release started for this edit keeps its settings.
+            folder: the job's folder. The job of another edit in it is deleted, and one that cannot be read is set aside. A
+                job that another release started for this edit keeps its settings.
             patience: seconds to wait for a job that another process uses.
 
         Returns:
             The locked job, and the prepared edit. Close both.
+
+        Raises:
+            NewerFormatError: a later release wrote the job in the folder.
         """
-        if folder.exists():
-            try:
-                job = cls.open(folder, patience)
-            except ConfigError:
-                if is_running(folder):
-                    raise
-            else:
-                with on_failure(job.close):
-                    if job.record.is_of(request, pack):
-                        return job, (yield from job.preparing(pack=pack))
-                job.close()
+        notes = []
+        if _is_unreadable(folder):
+            notes.append(_set_aside(folder, patience))
+        elif (folder / RECORD).exists():
+            job = cls.open(folder, patience)
+            with on_failure(job.close):
+                if job.record.is_of(request, pack):
+                    return job, (yield from job.preparing(pack=pack))
+            job.close()
             delete_job(folder)
         edit = yield from preparing_edit(request, pack)
         with on_failure(edit.close):
-            return cls.create(edit, folder), edit
+            return cls.create(edit, folder), replace(edit, notes=(*notes, *edit.notes))
 
     def __enter__(self) -> Job:
         return self
@@ -442,6 +450,29 @@ class Job:
             log.report("failed", error=sentence)
 
 
+def _is_unreadable(folder: Path) -> bool:
+    """Return whether a folder holds work whose record is damaged or missing."""
+    if not folder.is_dir() or not any(map(is_foreign, files_in(folder))):
+        return False
+    try:
+        read_record(folder)
+    except ConfigError as error:
+        return not isinstance(error, NewerFormatError)
+    return False
+
+
+def _set_aside(folder: Path, patience: float) -> Message:
+    """Rename the folder of a job that nobody uses, and say so."""
+    _locked(folder, patience).release()
+    aside = folder.with_name(f"{folder.name}-unreadable-{secrets.token_hex(2)}")
+    with writing(aside):
+        rename_over(folder, aside)
+    return Message(
+        "the earlier job of this edit cannot be read, so the edit begins again; that job is kept as {folder}",
+        {"folder": aside},
+    )
+
+
 def delete_job(folder: Path) -> None:
     """Delete a job's files and unfinished output, and its folder if it is then empty."""
     lock = _locked(folder)
@@ -496,7 +527,7 @@ def _new_folder(stem: str) -> Path:
 def _own_folder(folder: Path) -> Path:
     _refuse_job(folder)
     with writing(folder / RECORD):
-        if folder.is_symlink() or (folder.exists() and any(map(_is_foreign, files_in(folder)))):
+        if folder.is_symlink() or (folder.exists() and any(map(is_foreign, files_in(folder)))):
             raise ConfigError(
                 "{folder} is not an empty folder; choose another for the job", folder=folder
             )
@@ -514,79 +545,10 @@ def _refuse_job(folder: Path) -> None:
         )
 
 
-def _is_foreign(path: Path) -> bool:
+def is_foreign(path: Path) -> bool:
     """Return whether a file prevents a new job in its folder.
 
     The lock and partial records do not, because a killed process can leave them.
     """
     unfinished = path.name.startswith(f".{Path(RECORD).stem}.") and ".part" in path.name
     return not unfinished and (path.name != _LOCK or path.lstat().st_size > 0)
-
-
-@dataclass(frozen=True)
-class JobStatus:
-    """A job in a list.
-
-    Args:
-        state: ``interrupted`` if it was stopped or killed, ``damaged`` if its record cannot be read.
-        record: the job's record, or None if it is damaged.
-        steps: finished network evaluations.
-        age: seconds since it was created.
-        size: bytes on disk.
-    """
-
-    folder: Path
-    state: Literal["running", "interrupted", "done", "failed", "damaged"]
-    record: JobRecord | None
-    steps: int
-    age: float
-    size: int
-
-    @classmethod
-    def of(cls, folder: Path) -> JobStatus:
-        size = sum(path.lstat().st_size for path in folder.rglob("*") if path.is_file())
-        try:
-            record = read_record(folder)
-        except ConfigError:
-            age = datetime.now(UTC).timestamp() - folder.stat().st_mtime
-            return cls(folder, "damaged", None, 0, age, size)
-        age = (datetime.now(UTC) - datetime.fromisoformat(record.created)).total_seconds()
-        if record.state == "done":
-            state = "done"
-        elif is_running(folder):
-            state = "running"
-        else:
-            state = "failed" if record.state == "failed" else "interrupted"
-        return cls(folder, state, record, last_step(folder), age, size)
-
-    @property
-    def progress(self) -> float:
-        """Share of the finished steps. Without steps, 0 until the end."""
-        if self.record is None:
-            return 0.0
-        if self.state == "done" or self.record.steps == 0:
-            return float(self.state == "done")
-        return min(1.0, self.steps / self.record.steps)
-
-
-def list_jobs(folder: Path) -> list[JobStatus]:
-    """List the jobs in a folder, the oldest first."""
-    if not folder.is_dir():
-        return []
-    jobs = [JobStatus.of(path) for path in folder.iterdir() if _is_job(path)]
-    return sorted(jobs, key=lambda status: (-status.age, status.folder.name))
-
-
-def _is_job(folder: Path) -> bool:
-    """Return whether a folder is a job, even a damaged one.
-
-    Other programs write a ``job.json`` or a ``losses.csv`` too, so names prove nothing. A process that was killed before it
-    wrote a record leaves only its lock.
-    """
-    if folder.is_symlink() or not folder.is_dir():
-        return False
-    for name, mark in _MARKS.items():
-        if (folder / name).is_file() and re.search(mark, read_at(folder / name, 0, 256)):
-            return True
-    files = files_in(folder)
-    return bool(files) and not any(map(_is_foreign, files))

@@ -1,5 +1,6 @@
 """Fire, water and weather are heard under a voice, beside a bang, and through a phone."""
 
+from dataclasses import replace
 from itertools import groupby
 
 import numpy as np
@@ -11,7 +12,9 @@ from soundini.config.sound import SoundConfig
 from soundini.hearing import voices
 from soundini.hearing.course import NATURE, course_logits
 from soundini.hearing.ear import embedded_ear
+from soundini.hearing.passages import _claps
 from soundini.hearing.spectra import RATE, band_magnitudes
+from soundini.hearing.table import Kinds
 from soundini.hearing.talk import without_words
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import thunder
@@ -112,6 +115,25 @@ def test_claps_make_a_storm_although_a_phone_turns_the_rain_down(effect):
     for second in (2, 6):
         waveform[second * RATE :][: len(clap)] += 3 * clap / clap.std()
     assert heard(narrowed(with_automatic_gain(waveform, rng), rng)) == ["thunderstorm"]
+
+
+@pytest.mark.parametrize(
+    ("bands", "treble", "is_clap"),
+    [(5, 0.2, True), (2, 0.2, False), (5, 3, False)],
+    ids=["clap", "wind", "wave"],
+)
+def test_without_an_even_calm_only_a_broad_rumble_that_ducks_the_treble_is_a_clap(
+    bands, treble, is_clap
+):
+    ear, kinds = embedded_ear(), Kinds.of(embedded_ear().table)
+    tags = ear.tag_waveform(steady("river", 9))
+    spectra, scores = np.ones_like(tags.spectra), np.full_like(tags.scores, -20)
+    spectra[:, :3] *= np.geomspace(0.3, 3, len(spectra))[:, None]  # the gain control recovers
+    spectra[80:100, :bands] *= 30
+    spectra[80:100, bands:] *= treble
+    scores[:, [ear.classes.index("Stream"), ear.classes.index("Thunder")]] = 0, -3
+    tags = replace(tags, spectra=spectra, scores=scores)
+    assert any(_claps(tags, kinds, tags.span(0, len(spectra)))) == is_clap
 
 
 @pytest.mark.long

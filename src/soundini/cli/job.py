@@ -9,6 +9,7 @@ from rich.console import Console
 
 from soundini.base.generators import finish
 from soundini.cli.files import check_curve, write_curve
+from soundini.cli.guesses import with_guesses
 from soundini.cli.options import print_warning, shown
 from soundini.cli.progress import (
     EditProgress,
@@ -30,8 +31,7 @@ from soundini.errors import (
 from soundini.events import EditDone, EditEvent, FileDone, StepDone
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
-from soundini.models.store import SMALL_PACK
-from soundini.request.edit import OWN_METHODS, SELF, EditRequest, way_of
+from soundini.request.edit import OWN_METHODS, EditRequest, way_of
 from soundini.request.mattes import has_large_parser, needs_fine
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
@@ -50,39 +50,6 @@ def print_way(*requests: EditRequest, width: int = 12) -> None:
     """Print the way of each sound and the models: one line for each request that differs in them."""
     for line in dict.fromkeys(map(_describe_ways, requests)):
         print(f"{'way':{width}}{line}", flush=True)
-
-
-def print_guesses(request: EditRequest) -> list[Message]:
-    """Print what each sampled sound is heard as, before minutes are spent on the video. Return the doubts that were printed."""
-    if request.models != SMALL_PACK:
-        return []
-    from soundini.editing.models import load_listener
-    from soundini.editing.overview import Overview
-    from soundini.soundtrack.hearing import hear, listen
-    from soundini.soundtrack.opening import quiet_opening
-    from soundini.soundtrack.passages import format_shares, sound_doubts
-    from soundini.soundtrack.stems import with_own_ranges
-
-    told = []
-    for alone, (sound, _) in zip(request.each, Overview.of(request).sounds(), strict=True):
-        recipe, name = alone.recipe, f"{alone.sound_path}: " * bool(request.also)
-        quiet = None if alone.driven_by else quiet_opening(sound, is_own=alone.sound == SELF)
-        if quiet:
-            print_warning(f"{name}{shown(quiet)}")
-            told.append(quiet)
-        is_said = recipe.sound.heard_as or recipe.guidance.words or recipe.effect.name
-        if is_said or not alone.sound or not recipe.effect.has("tagger"):
-            continue
-        listener = load_listener(EMBEDDED, request.listener)
-        track = listen(sound, listener)
-        track = with_own_ranges(track) if recipe.window.is_pipeline else track
-        if sound.sound and not track.strength.any():  # name what comes later
-            track = hear(sound.sound, listener, recipe.sound)
-        print(f"heard       {name}{format_shares(track.summary)}", flush=True)
-        for doubt in sound_doubts(track):
-            print_warning(f"{name}{shown(doubt)}")
-            told.append(doubt)
-    return told
 
 
 def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
@@ -167,7 +134,7 @@ def do_edit(
     request = decide(request)
     print_way(request)
     _set_up_heap(request)
-    doubts = print_guesses(request)
+    request, doubts = with_guesses(request)
     from soundini.editing.files import run_edit
     from soundini.editing.source import open_source
     from soundini.request.part import keep_earlier_layer

@@ -11,17 +11,15 @@ from soundini.cues.wind import with_wind
 from soundini.editing.overlay import as_only_drawn
 from soundini.editing.passes import Pass
 from soundini.editing.regions import regions_for
-from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import ShownLooks, blazes, is_sky, lies
 from soundini.hearing.pictures import phrase_of
-from soundini.hearing.said import short_name
-from soundini.hearing.table import Look, SoundClass
+from soundini.hearing.table import Look
 from soundini.placement.staging import Staging, stage
 from soundini.scene.footage import FootageReader
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.guesses import Guess, guesses_of
 from soundini.soundtrack.hearing import SoundTrack, is_drawn
-from soundini.soundtrack.passages import Passage
 from soundini.soundtrack.showing import as_shown, times_shown
 
 PLACES = {
@@ -48,32 +46,8 @@ PLACES = {
 }
 _DRAWN = "", "drawn"
 """The region and the place of what an effect draws."""
-_GUESSES = 3
-_LEAST_SHARE = 0.01
 _UNLIKE_EFFECT = ("still", "soft", "other")
 """Kinds of picture whose subject is not that of their drawn effect. Birdsong draws birds, and samples a meadow."""
-
-
-@dataclass(frozen=True)
-class Guess:
-    """What a passage may be.
-
-    Args:
-        name: of its kind, as ``soundini hear`` prints it.
-        word: the value of ``sound.heard_as`` that asks for its picture.
-        picture: the phrase of the table, or the name of an effect that is drawn. It is empty if nothing changes.
-    """
-
-    name: str
-    word: str
-    picture: str
-    share: float
-
-    @classmethod
-    def of(cls, row: SoundClass, share: float) -> Guess:
-        is_kind = row.effect == NO_EFFECT or row.name == row.effect
-        word = row.effect if is_kind else short_name(row.name)
-        return cls(short_name(row.kind), word, phrase_of(row), share)
 
 
 @dataclass(frozen=True)
@@ -191,7 +165,7 @@ def _planned(
         row = each.track.main_class
         assert row is not None
         region, place = _placed(row, stagings_of(each.track, row)) if phrase_of(row) else ("", "")
-        guesses = _guesses(each, row)
+        guesses = guesses_of(each, row)
         is_alike = is_drawn(row.effect) and row.treatment not in _UNLIKE_EFFECT
         plan.append(
             PlannedPassage(
@@ -224,13 +198,3 @@ def _placed(look: Look, stagings: list[Staging] | None) -> tuple[str, str]:
     first = staging.part or staging.region.split(",")[0]
     first = "table" if first == "ground" and staging.is_tabletop else first
     return staging.region, first if first in PLACES else "frame"
-
-
-def _guesses(passage: Passage, chosen: SoundClass) -> tuple[Guess, ...]:
-    """Return the likeliest kinds, each with its likeliest class, or with the one that the ear has chosen."""
-    track = passage.track
-    rows: dict[str, SoundClass] = {} if track.is_labelled else {chosen.kind: chosen}
-    for name in track.predicted_classes.weighted(track.strength):
-        rows.setdefault(track.table[name].kind, track.table[name])
-    likely = ((rows[kind], share) for kind, share in track.summary.items() if kind in rows)
-    return tuple(Guess.of(row, share) for row, share in likely if share >= _LEAST_SHARE)[:_GUESSES]

@@ -75,6 +75,12 @@ class Ear(Tagger[Windows]):
         heard.logits[:, speech] = mixed.logits[:, speech]
         return with_both_guesses(mixed, heard)
 
+    def speaks_at(self, waveform: np.ndarray, times: np.ndarray) -> np.ndarray:
+        """Return whether somebody speaks at each of some seconds."""
+        tags = self._tag_columns(_spectrogram(waveform))
+        logits = tags.logits[:, self.classes.index("Speech")]
+        return np.interp(times, tags.times, logits) > self.speech_logit
+
     def divide(self, tags: Windows) -> Division:
         return divide(tags, Kinds.of(self.table))
 

@@ -35,6 +35,8 @@ _RISE = 1.5
 """Factor by which the bass of a clap rises in spite of a gain control."""
 _GUSTY = 1.15
 """Spread of the bass within its calmest third, as a ratio, above which there may be wind on the microphone."""
+_BODY = slice(2, 5)
+"""The pooled bands just above the rumble of wind on the microphone, which a clap fills too."""
 _TREBLE, _DUCKED = slice(7, 13), 0.1
 """The pooled bands from about 1.4 to 4 kHz, which every phone keeps, and the least that its gain control leaves of them."""
 _SILENT, _PAUSE = 1e-7, round(1.5 / STEP)
@@ -147,7 +149,8 @@ def _claps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
     """Yield the steps at which it thunders in rain, or in what may be taken for it.
 
     A phone turns the rain down during a clap, so the bass is measured as if the treble had stayed. In what is rather another
-    water, it has to rise alone, as it does in no wave, and from a calm that wind on the microphone does not leave.
+    water, it has to rise alone, as it does in no wave. It must also rise from a calm that wind on the microphone does not
+    leave, unless it reaches higher than such wind while the treble ducks: a slow gain control leaves no even calm either.
     """
     kind, is_thunder = kinds.likeliest(passage.shares), np.equal(kinds.of_class, STORM[1])
     if kind not in RUSHING:
@@ -165,7 +168,10 @@ def _claps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
     rises, bass = bass > _RISE * np.median(bass), bass / gains  # in an ebb, only the treble falls
     calm = bass + 0.1 * np.median(spectra.sum(1))
     is_gusty = np.quantile(calm, 0.35) > _GUSTY * np.quantile(calm, 0.05)
-    rumbles = rises & (bass > _RUMBLE * np.median(calm)) & (is_rain or not is_gusty)
+    body, before = spectra[:, _BODY].sum(1), (np.arange(len(firsts)) - 2).clip(0)
+    ducks = (body > body[before]) & (treble < treble[before])
+    ducks &= body / gains > _RUMBLE * np.median(body / gains)
+    rumbles = rises & (bass > _RUMBLE * np.median(calm)) & (ducks | (is_rain or not is_gusty))
     for first, is_deep in zip(steps[firsts].tolist(), rumbles, strict=True):
         thunder = windows.span(first, min(first + second, passage.stop)).shares @ is_thunder
         if thunder > (_FAINT_CLAP if is_deep else _CLAP if is_rain else 1):

@@ -72,6 +72,11 @@ class Passage:
         return self.is_clear and (share >= UNSURE or all(s < RIVAL * share for _, s in others))
 
     @property
+    def is_doubtful(self) -> bool:
+        """Whether it is unsure, and would show enough for that to matter."""
+        return self.effect != NO_EFFECT and self.weight >= NOTICED and not self.is_sure
+
+    @property
     def guesses(self) -> dict[str, float]:
         """The probability of what it is taken for, and then those of the other kinds, the likeliest first."""
         shares = self.track.summary
@@ -144,7 +149,7 @@ def sound_doubts(track: SoundTrack) -> Iterator[Message]:
     if not heard and any(each.weight for each in found):
         yield _no_effect(track)
     for each in heard:
-        if each.weight >= NOTICED and not each.is_sure:
+        if each.is_doubtful:
             yield timed(_unclear(each), each, found)
 
 

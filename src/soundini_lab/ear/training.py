@@ -47,7 +47,7 @@ class Lessons(Dataset[tuple[Tensor, Tensor, Lesson]]):
         self._mixtures, self._teacher, self._recipe = mixtures, teacher, recipe
         steps = range(min(recipe.steps, _CALIBRATION_STEPS))
         examples = teacher(torch.cat([self._draw(step)[0] for step in steps]))
-        self._components = list(map(Components, examples, _COMPONENTS, strict=True))
+        self._components = list(map(Components, examples, _COMPONENTS, strict=False))
 
     def __getitem__(self, index: int) -> tuple[Tensor, Tensor, Lesson]:
         windows, right = self._draw(index)

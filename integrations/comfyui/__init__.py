@@ -14,6 +14,7 @@ import torch
 from PIL import Image
 
 from soundini import MediaError, Recipe, Sound, SoundEditor, layer
+from soundini.base.files import file_hash, files_in
 from soundini.base.generators import finish
 from soundini.config.presets import PIPELINE, preset_of
 from soundini.editing.arrays import array_clip, array_request
@@ -106,6 +107,13 @@ class EditBySound:
             },
         }
 
+    @classmethod
+    def IS_CHANGED(cls, keep: str | None = "", add: str | None = "", **_: object) -> str:  # noqa: N802
+        """Describe the mask files that are named, so that ComfyUI edits again when one of them has changed."""
+        named = MaskRequest(keep=_lines(keep or ""), add=_lines(add or "")).files
+        files = (file for path in named for file in (files_in(path) if path.is_dir() else [path]))
+        return " ".join(file_hash(file) for file in files if file.is_file())
+
     def edit(
         self,
         images: torch.Tensor,
@@ -131,8 +139,8 @@ class EditBySound:
             models = SMALL_PACK
         recipe = _recipe(models, preset, strength, text).replace(mattes=mattes)
         asked = MaskRequest(object=object.strip() or None, keep=_lines(keep), add=_lines(add))
-        if asked.follows_objects or recipe.effect.figures == "followed":
-            recipe = _following_on_gpu(recipe)
+        follows = asked.follows_objects or recipe.effect.figures == "followed"
+        recipe = _on_comfys_device(recipe, follows=follows or models == READY_PACK or bool(region))
         chosen = None if effect == _BY_SOUND else effect
         with _gradients(), _editor(models, recipe, keep_loaded) as editor:
             source = _frames(images)
@@ -193,7 +201,7 @@ class HearSound:
     DESCRIPTION = "What a sound is heard as, and the curve by which an edit follows it."
     CATEGORY = "soundini"
     FUNCTION = "hear"
-    RETURN_TYPES = ("STRING", "FLOAT", "STRING")
+    RETURN_TYPES = ("STRING", "FLOATS", "STRING")
     RETURN_NAMES = ("heard_as", "loudness", "phrase")
     OUTPUT_TOOLTIPS = (
         "Kinds and their shares, such as fire=0.83,wind=0.12; the edit takes it as heard_as.",
@@ -233,7 +241,7 @@ class RegionByName:
     def find(self, images: torch.Tensor, region: str, mattes: str = "auto") -> tuple[torch.Tensor]:
         """Return a mask for each frame, as ``soundini mask export`` does."""
         notes: list[Message] = []
-        recipe = Recipe().replace(mattes=mattes, region__feather=0)
+        recipe = _on_comfys_device(Recipe().replace(mattes=mattes, region__feather=0), follows=True)
         request = with_mattes(array_request(recipe, MaskRequest(region=region), "embedded"), notes)
         clip = array_clip(_frames(images), 24, request.models)
         _, found = finish(making_masks(request, clip, notes))
@@ -256,17 +264,15 @@ def _drawing_editor() -> SoundEditor:
 @lru_cache(maxsize=1)
 def _sampling_editor(models: str) -> SoundEditor:
     """Load the models onto ComfyUI's device. They stay loaded for the next run."""
-    device = comfy.model_management.get_torch_device()
-    return SoundEditor.from_pretrained(
-        models, device=str(device) if device.type == "cuda" else "cpu"
-    )
+    return SoundEditor.from_pretrained(models, device=_device())
 
 
 @contextmanager
 def _editor(models: str, recipe: Recipe, keep_loaded: bool) -> Iterator[SoundEditor]:
     """Provide an editor. If it samples, let ComfyUI unload models of its own first, and free what the edit used."""
     if models == READY_PACK or not is_sampled(recipe, models):
-        yield SoundEditor.from_pretrained(models) if models == READY_PACK else _drawing_editor()
+        is_ready = models == READY_PACK
+        yield SoundEditor.from_pretrained(models, device="cpu") if is_ready else _drawing_editor()
         return
     needed = _SMALL_BYTES if models in ("embedded", *LAPTOP_PACKS) else _ALL_BYTES
     comfy.model_management.free_memory(needed, comfy.model_management.get_torch_device())
@@ -285,13 +291,17 @@ def _gradients() -> Iterator[None]:
         yield
 
 
-def _following_on_gpu(recipe: Recipe) -> Recipe:
-    """Let objects be followed on ComfyUI's GPU, if it uses one, and ask for room there."""
+def _device() -> str:
+    """Name ComfyUI's device if it is a CUDA one, and otherwise the CPU."""
     device = comfy.model_management.get_torch_device()
-    if device.type != "cuda" or load_network() is None:
-        return recipe
-    comfy.model_management.free_memory(_SMALL_BYTES, device)
-    return recipe.replace(compute__device=str(device))
+    return str(device) if device.type == "cuda" else "cpu"
+
+
+def _on_comfys_device(recipe: Recipe, *, follows: bool) -> Recipe:
+    """Keep all networks on ComfyUI's device, and ask for room there if SAM will follow something."""
+    if follows and _device() != "cpu" and load_network() is not None:
+        comfy.model_management.free_memory(_SMALL_BYTES, comfy.model_management.get_torch_device())
+    return recipe.replace(compute__device=_device())
 
 
 def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:

@@ -1,17 +1,16 @@
 """The device of commands that take no recipe."""
 
 from contextlib import closing
-from types import SimpleNamespace
 
-import numpy as np
 import pytest
 import torch
 
 import media_factory as make
 from soundini.cli import doctor
+from soundini.models.store import OBJECTS, converted_file
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.slim import SlimDenoiser
-from soundini.scene.objects.following import ObjectNetwork
+from soundini.scene.objects.following import ObjectNetwork, load_network
 from soundini.web.form import EditForm
 from soundini.web.service import EditService
 
@@ -62,18 +61,12 @@ def test_doctor_tries_a_device_against_the_cpu(monkeypatch, seconds, factor, adv
 
 
 @pytest.mark.parametrize(
-    ("logits", "advice"),
-    [(np.eye(8), "so use --device"), (-np.eye(8), "other results"), (None, "fails, so use")],
+    ("device", "used"), [("mps", "cpu"), ("mps:0", "cpu"), ("cuda:1", "cuda:1")]
 )
-def test_doctor_lets_sam_propose_a_mask_on_both_devices(monkeypatch, logits, advice):
-    def load(device):
-        proposal = SimpleNamespace(logits=np.eye(8) if device == "cpu" else logits)
-        return SimpleNamespace(sam=SimpleNamespace(encode=id, propose=lambda *_: [proposal]))
-
-    times = iter((1, 0.5))
-    monkeypatch.setattr("soundini.sampling.trial.try_loop", lambda _: (next(times), []))
-    monkeypatch.setattr("soundini.scene.objects.following.load_network", load)
-    assert advice in doctor.against_cpu("debug", "cpu:0")
+def test_sam_leaves_apples_gpu_to_the_sampler(device, used):
+    converted_file(OBJECTS).parent.mkdir(parents=True)
+    converted_file(OBJECTS).touch()
+    assert load_network(device).device == used
 
 
 def test_a_device_that_fails_only_in_the_loop_is_not_advised(monkeypatch):

@@ -11,12 +11,11 @@ import pytest
 import imitated_gpu
 import media_factory as make
 import paper_factory
+from soundini.media.synthetic import START, demo_clip
 from soundini.media.video import Video
+from soundini.models.store import OBJECTS, converted_file
 
-pytestmark = [
-    pytest.mark.long,
-    pytest.mark.skipif(not imitated_gpu.IS_POSSIBLE, reason="torch is too old"),
-]
+pytestmark = pytest.mark.long
 
 RUNNER = """
 import contextlib, json, sys, traceback, imitated_gpu
@@ -83,6 +82,24 @@ seen = sam.encode(np.zeros((64, 64, 3), np.uint8), 64)
 memory = sam.remember(seen, sam.propose(seen, [(0.5, 0.5, 1)])[0])
 assert np.isfinite(sam.propose(seen, [], [memory])[0].logits).all()
 """
+WITH_SAM = """
+import threading
+from unittest.mock import patch
+from soundini.cli import main
+from soundini.scene.objects.network import Sam
+
+used, tensor = set(), Sam._tensor
+
+def noted(sam, values):
+    used.add((threading.current_thread() is threading.main_thread(), sam._device.type))
+    return tensor(sam, values)
+
+with patch.object(Sam, "_tensor", noted):
+    assert main({words}) == 0
+assert (False, "gpu") in used, used
+"""
+FETCHED = converted_file(OBJECTS)
+"""Every test has an empty home instead of this machine's."""
 
 
 @pytest.fixture(scope="module")
@@ -154,3 +171,20 @@ def test_a_whole_edit_is_that_of_the_cpu(
     on_gpu, on_cpu = frames_of(tmp_path / "gpu.mp4"), frames_of(tmp_path / "cpu.mp4")
     assert make.psnr(on_gpu, on_cpu) > 50
     assert make.psnr(on_gpu, frames_of(video)) < 40
+
+
+@pytest.mark.skipif(not FETCHED.is_file(), reason="run: soundini weights fetch objects")
+def test_a_default_edit_runs_there_with_sam_in_its_threads(run_there, sound, tmp_path, home):
+    paper_factory.import_tiny_clip(home)
+    converted_file(OBJECTS).parent.mkdir()
+    converted_file(OBJECTS).symlink_to(FETCHED)
+    with Video(demo_clip()) as reader:
+        video = make.write_video(
+            tmp_path / "in.mp4",
+            [x.rgb[::2, ::2] for x in reader.frames(int(START), int(START) + 3)],
+        )
+    words = ["edit", str(video), "--sound", str(sound), "--preset", "pipeline", "--heard-as", "sea"]
+    words += ["--set", "sampling.steps=2", "--set", "region.size=32", "--device", "gpu"]
+    words += ["-o", str(tmp_path / "gpu.mp4")]
+    run_there(WITH_SAM.format(words=words), home)
+    assert make.psnr(frames_of(tmp_path / "gpu.mp4"), frames_of(video)) < 40

@@ -1,3 +1,4 @@
+import os
 import socket
 import sys
 from types import SimpleNamespace
@@ -32,6 +33,15 @@ def test_cluster_that_is_not_there_is_told_at_once(command, capsys, scheme):
     error = capsys.readouterr().err
     assert "no Ray cluster answers at" in error
     assert error.count("\n") == 1
+
+
+def test_ray_neither_uploads_the_folder_nor_starts_unasked(command, monkeypatch):
+    monkeypatch.setitem(sys.modules, "ray", None)  # it reads them when it is imported
+    monkeypatch.setattr(os, "environ", {"SOUNDINI_HOME": os.environ["SOUNDINI_HOME"]})
+    command("auto")
+    assert (
+        os.environ["RAY_ENABLE_UV_RUN_RUNTIME_ENV"] == os.environ["RAY_ENABLE_AUTO_CONNECT"] == "0"
+    )
 
 
 def test_an_invalid_address_is_refused(command, capsys):

@@ -6,9 +6,7 @@ from contextlib import closing
 import psutil
 import pytest
 
-from optional_ray import import_ray
-
-import_ray()
+pytest.importorskip("ray", reason="Ray has no build for this Python; use Python 3.14")
 
 from soundini.batch.cluster.connection import WorkerNeeds
 from soundini.batch.cluster.pool import MAX_LOSSES, Pool

@@ -17,6 +17,7 @@ ray = import_ray()
 
 from soundini import __version__
 from soundini.batch.cluster.connection import WorkerNeeds
+from soundini.batch.cluster.pool import _cause
 from soundini.batch.cluster.run import JOBS, ClusterBatch, Worker
 from soundini.batch.file import Outcome, read_batch
 from soundini.batch.place import Place, RemotePlace
@@ -156,6 +157,30 @@ def test_every_bad_row_is_found_by_the_workers(driver, folder):
 def test_needs_that_no_node_meets_are_refused(driver, folder):
     with pytest.raises(ConfigError, match="no machine of the cluster has 64 cores"):
         ClusterBatch(batch(folder, **SLOW), WorkerNeeds(cpus=64))
+
+
+def test_what_is_sent_names_no_kind_of_system(folder):
+    sent = ray.cloudpickle.dumps((folder, batch(folder).rows[0].edit))
+    assert type(folder).__name__.encode() not in sent
+    assert pickle.loads(sent)[0] == folder
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        ray.exceptions.OutOfMemoryError(
+            "Killed.\nTo disable worker killing, set a variable to zero."
+        ),
+        ray.exceptions.RayError(
+            "1 worker(s) were killed due to the node running low on memory.\nTune it."
+        ),
+        ray.exceptions.RayError(
+            "Some common causes include: (1) the process was killed by the OOM killer"
+        ),
+    ],
+)
+def test_a_worker_that_was_killed_for_memory_names_the_remedy(error):
+    assert "raise the worker memory" in _cause(error)
 
 
 def test_another_version_is_no_worker(tmp_path):

@@ -240,7 +240,9 @@ def test_the_preset_pipeline_takes_the_models_of_the_papers_method(nodes, comfy,
     with patch.object(SoundEditor, "stream", asked), pytest.raises(KeyboardInterrupt):
         edit(nodes, *inputs, preset="pipeline")
     assert comfy.loaded == [("paper-small", "cpu")]
-    assert asked.call_args.kwargs["recipe"] == load_preset("pipeline")
+    assert asked.call_args.kwargs["recipe"] == load_preset("pipeline").replace(
+        compute__device="cpu"
+    )
 
 
 def test_stored_workflows_find_their_values_at_the_same_positions(module):
@@ -262,3 +264,42 @@ def test_an_object_is_marked_in_words(nodes, inputs):
     images, audio = inputs[:2]
     with pytest.raises(MaskError, match="the object 9000,5 is outside"):
         edit(nodes, images, audio, object="9000,5")
+
+
+def test_a_changed_mask_file_is_a_changed_input(nodes, tmp_path):
+    def state():
+        return nodes["SoundiniEdit"].IS_CHANGED(keep=f"sky\n{tmp_path}/a.png", add=None, seed=1)
+
+    missing = state()
+    make.write_image(tmp_path / "a.png", make.disc_mask())
+    first, same = state(), state()
+    make.write_image(tmp_path / "a.png", make.disc_mask(radius=9))
+    assert first == same
+    assert len({missing, first, state()}) == 3
+
+
+def test_a_list_of_levels_does_not_fit_an_input_for_one_number(nodes):
+    kind = dict(
+        zip(nodes["SoundiniHear"].RETURN_NAMES, nodes["SoundiniHear"].RETURN_TYPES, strict=True)
+    )
+    assert kind["loudness"] != nodes["SoundiniEdit"].INPUT_TYPES()["required"]["strength"][0]
+
+
+def test_sam_is_only_asked_for_on_comfyuis_device(module, inputs, monkeypatch):
+    devices = []
+    for user in (
+        "editing.inputs",
+        "masks.objects",
+        "scene.objects.followed",
+        "scene.objects.outlined",
+    ):
+        monkeypatch.setattr(
+            f"soundini.{user}.load_network", lambda device="auto": devices.append(device)
+        )
+    nodes, images = module.NODE_CLASS_MAPPINGS, inputs[0]
+    edit(nodes, images, None, models="materials", text="gold", object="0.3,0.3,0.4,0.5")
+    making = Mock(wraps=module.making_masks)
+    monkeypatch.setattr(module, "making_masks", making)
+    do(nodes["SoundiniRegion"], images, "background")
+    devices.append(making.call_args.args[0].recipe.compute.device)
+    assert set(devices) == {"cpu"}

@@ -5,6 +5,7 @@ good, so tests start it as a process. Code that asks for ``cuda`` by name does n
 """
 
 import sys
+import threading
 from contextlib import nullcontext
 
 import torch
@@ -14,8 +15,6 @@ from torch.utils import backend_registration
 from torch.utils._python_dispatch import TorchDispatchMode, return_and_correct_aliasing
 
 NAME = "gpu"
-IS_POSSIBLE = hasattr(backend_registration, "_setup_privateuseone_for_python_backend")
-"""Whether this torch lets Python define a device."""
 _BETWEEN_DEVICES = {"copy_", "_to_copy", "_has_compatible_shallow_copy_type"}
 _INDEXING = {"index", "index_put", "index_put_", "_index_put_impl_"}
 """Operations whose second argument, the indices, may be on the CPU."""
@@ -165,7 +164,6 @@ def _without_lists(index):
 def install():
     """Give this process the device :data:`NAME`."""
     backend_registration._setup_privateuseone_for_python_backend(NAME)
-    torch.autograd.set_multithreading_enabled(False)  # the modes belong to this thread
     torch.__future__.set_overwrite_module_params_on_conversion(True)
     backend = getattr(torch, NAME)
     backend.get_rng_state = lambda *_: torch.zeros(1)
@@ -175,6 +173,14 @@ def install():
     # Its tensors cannot be inference tensors, which have no version counter.
     inference_mode = torch.inference_mode
     torch.inference_mode = lambda mode=True: torch.no_grad() if mode else inference_mode(False)
+    _enter_modes()
+    run = threading.Thread.run
+    threading.Thread.run = lambda thread: (_enter_modes(), run(thread))
+
+
+def _enter_modes():
+    """Torch's modes hold only in the thread that enters them."""
+    torch.autograd.set_multithreading_enabled(False)
     _Operations().__enter__()
     _Functions().__enter__()
 

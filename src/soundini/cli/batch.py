@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
 from soundini.cli.options import Force, option, shown
-from soundini.errors import ConfigError, shell_command
+from soundini.errors import ConfigError, first_few, shell_command
 
 if TYPE_CHECKING:
     from soundini.batch.cluster.connection import WorkerNeeds
@@ -82,11 +82,8 @@ class Batch:
                         row.edit.with_recipes([r.replace(mattes=mattes) for r in row.edit.recipes])
                     )
                 ended = self._run_rows(runner, rows, progress)
-        for row in bad:
-            assert row.problem is not None
-            named = f" ({row.name})" if row.name else ""
-            words = " ".join(f"{row.where}{named}: {shown(row.problem)}".split())
-            print(f"soundini: error: {words}", file=sys.stderr)
+        for line in _problem_lines(bad):
+            print(f"soundini: error: {line}", file=sys.stderr)
         if bad:
             return 2
         if self.dry_run:
@@ -183,6 +180,21 @@ def _check(runner: LocalBatch, progress: BatchProgress, *, again: bool, force: b
             row = replace(row, finished=None)
         rows.append(row)
     return sorted(rows, key=lambda row: row.number)
+
+
+def _problem_lines(rows: list[Row]) -> Iterator[str]:
+    """Say each problem once, with the first of the rows that have it."""
+    having: dict[str, list[Row]] = {}
+    for row in rows:
+        assert row.problem is not None
+        having.setdefault(shown(row.problem), []).append(row)
+    for problem, (first, *others) in having.items():
+        where = first.where + (f" ({first.name})" if first.name else "")
+        if others:
+            more = f"and {len(others)} more row{'s' * (len(others) > 1)}"
+            lines = [x.where.rpartition(", ")[2] for x in others if x.where != first.where]
+            where += f" {more} ({first_few(lines)})" if lines else f" {more}"
+        yield " ".join(f"{where}: {problem}".split())
 
 
 def _print_summary(batch: BatchPlan, ended: list[tuple[Row, Outcome]]) -> int:

@@ -26,7 +26,9 @@ from soundini.sampling.windows.plan import PlanEntry
 if TYPE_CHECKING:
     from soundini.sampling.windows.sampler import Sampler
 
-_ROUGH = Message("the mattes were rough, so the edit may take other crops; --exact makes its own")
+_ROUGH = Message(
+    "the mattes were rough, so the edit may take another place and other crops; --exact makes its own"
+)
 
 
 def print_plan(request: EditRequest, *, exact: bool = False) -> None:
@@ -98,7 +100,9 @@ def _print_from_excerpts(
         seconds += edit.reading_seconds + whole.edited_frames * cost.matte_seconds
     warnings = dict.fromkeys(note for edit in edits for note in (*edit.notes, *edit.surprises))
     partly = Message("only a few seconds were read and checked; --exact reads the whole video")
-    _print_end(overview.request, seconds, max(cost.memory for cost in costs), [*warnings, partly])
+    rough = [_ROUGH] * any(cost.matte_seconds for cost in costs)
+    memory = max(cost.memory for cost in costs)
+    _print_end(overview.request, seconds, memory, [*warnings, *rough, partly])
 
 
 def _print_start(edit: FileEdit, frames: Sequence[int], seconds: float) -> None:

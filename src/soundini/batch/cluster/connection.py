@@ -16,6 +16,8 @@ _CONNECT_TIMEOUT = 10.0  # seconds
 QUIET = {
     "RAY_USAGE_STATS_ENABLED": "0",  # Ray sends no statistics
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",  # no warning, because soundini hides the GPUs itself
+    "RAY_ENABLE_UV_RUN_RUNTIME_ENV": "0",  # under uv run, Ray would upload the current folder
+    "RAY_ENABLE_AUTO_CONNECT": "0",  # after a lost connection, Ray would start a cluster here
 }
 """Environment variables for Ray, unless the user has set them."""
 
@@ -42,6 +44,7 @@ def connected(address: str) -> Iterator[None]:
             'clusters need Ray; in your clone of soundini, run: pip install ".[cluster]"'
         ) from None
     _check_reachable(os.environ.get("RAY_ADDRESS", "") if address == AUTO else address)
+    logging.getLogger("ray.util.client.logsclient").disabled = True  # it ignores logging_level
     try:
         ray.init(
             None if address == AUTO else address,
@@ -49,6 +52,12 @@ def connected(address: str) -> Iterator[None]:
             logging_level=logging.CRITICAL,
         )
     except Exception as error:  # network errors, differing versions, invalid addresses
+        if "version mismatch" in str(error).lower():
+            raise ConfigError(
+                "the cluster at {address} has another Ray or Python than this machine; install the same ({why})",
+                address=address,
+                why=" ".join(str(error).split()),
+            ) from None
         raise ConfigError(
             "cannot reach a Ray cluster at {address}: {why}", address=address, why=message_of(error)
         ) from None

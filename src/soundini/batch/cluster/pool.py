@@ -3,11 +3,12 @@
 import time
 from collections import Counter, deque
 from collections.abc import Generator, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 import ray
-from ray.exceptions import RayError
+from ray.exceptions import OutOfMemoryError, RayError
 
 from soundini.batch.cluster.connection import WorkerNeeds
 from soundini.batch.events import Begun, Lost
@@ -61,8 +62,9 @@ class Pool:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for worker in self._workers:
-            ray.kill(worker.actor)
+        with suppress(ConnectionError):  # the cluster ends the workers of a client that is gone
+            for worker in self._workers if ray.is_initialized() else ():
+                ray.kill(worker.actor)
 
     def run(self, tasks: Sequence[Any]) -> Generator[tuple[int, Any, bool]]:
         """Do all tasks, each on one worker. A task is anything that can be pickled.
@@ -70,9 +72,22 @@ class Pool:
         Yields:
             The number of a task, an event or the result, and whether the task has ended. Events are :class:`Begun`,
             :class:`Lost` and the worker's progress.
+
+        Raises:
+            ConfigError: the connection to the cluster is lost.
         """
         self._waiting = deque(range(len(tasks)))
         self._losses = Counter()
+        try:
+            yield from self._running(tasks)
+        except Exception as error:
+            if isinstance(error, ConnectionError) or not ray.is_initialized():
+                raise ConfigError(
+                    "the connection to the cluster was lost; finished rows and windows are kept, so run the batch again"
+                ) from None
+            raise
+
+    def _running(self, tasks: Sequence[Any]) -> Generator[tuple[int, Any, bool]]:
         unfinished = len(tasks)
         while unfinished:
             for worker in self._workers:
@@ -108,7 +123,7 @@ class Pool:
             try:
                 result = ray.get(ref)
             except RayError as error:
-                yield from self._replace(worker, task, _last_line(error))
+                yield from self._replace(worker, task, _cause(error))
                 continue
             if task is None:
                 worker.started = True
@@ -161,8 +176,12 @@ class Pool:
                 yield worker.task, event, False
 
 
-def _last_line(error: Exception) -> str:
-    """Return the last line of an error, in which Ray says what happened."""
+def _cause(error: Exception) -> str:
+    """Say why a worker was lost. Ray does that in its last line, unless it goes on with advice on memory."""
+    if isinstance(error, OutOfMemoryError) or "running low on memory" in str(error):
+        return "its machine ran out of memory; raise the worker memory, so that fewer share one"
+    if "OOM killer" in str(error):
+        return "it was killed or crashed; if memory ran out, raise the worker memory"
     lines = [line.strip() for line in str(error).splitlines() if line.strip()]
     return lines[-1] if lines else type(error).__name__
 

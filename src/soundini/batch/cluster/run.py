@@ -1,5 +1,6 @@
 """Run a batch on a cluster. Workers load the models once, check the rows, and edit them."""
 
+import copyreg
 import os
 import platform
 from collections.abc import Generator, Iterator, Sequence
@@ -31,6 +32,9 @@ JOBS = ".soundini-jobs"
 """Folder of the jobs. It is in the output folder, so that any machine can resume them."""
 LOCK_TIMEOUT = 120.0
 """Seconds. A file server may need this time to release the lock of a lost machine."""
+
+# A path would be pickled as a WindowsPath or a PosixPath, which the other kind of system cannot load.
+copyreg.pickle(type(Path()), lambda path: (Path, (path.as_posix(),)))
 
 
 class ClusterBatch(LocalBatch):
@@ -73,20 +77,29 @@ class ClusterBatch(LocalBatch):
             delete_own(self._shared, "")  # unfinished jobs stay
 
     def _check(self, rows: Sequence[Row]) -> Iterator[Row]:
-        tasks = [("choose" if row.any_models else "check", row.edit, "") for row in rows]
+        tasks = [("choose" if row.any_models else "check", _sent(row.edit), "") for row in rows]
         for task, result, ended in self._pool.run(tasks):
             if ended and isinstance(result, Lost):
                 yield replace(rows[task], problem=Message(result.why))
             elif ended:
+                if "request" in result:
+                    result["request"] = result["request"].absolute()  # as this system writes paths
                 yield replace(rows[task], **result)
 
     def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
         # if the longest row began last, all other workers would wait for it
         rows = sorted(rows, key=lambda row: -row.frames)
-        for task, event, ended in self._pool.run([("edit", row.edit, row.mattes) for row in rows]):
+        for task, event, ended in self._pool.run(
+            [("edit", _sent(row.edit), row.mattes) for row in rows]
+        ):
             if ended and isinstance(event, Lost):
                 event = Outcome("failed", error=event.why)
             yield rows[task], event
+
+
+def _sent(request: EditRequest) -> EditRequest:
+    """Return a request whose paths every system can take apart."""
+    return request.with_paths(lambda name: Path(name).as_posix())
 
 
 def _moved(request: EditRequest, old: Path, new: Path) -> EditRequest:

@@ -114,7 +114,11 @@ _IN_USE: WeakValueDictionary[tuple[Path, str], ObjectNetwork] = WeakValueDiction
 
 
 def load_network(device: str = "auto") -> ObjectNetwork | None:
-    """Return None if the weights or the packages are missing."""
+    """Return None if the weights or the packages are missing.
+
+    Objects are followed in threads beside the sampler. Torch aborts if two threads use Apple's GPU, so they take the CPU.
+    """
+    device = "cpu" if device.startswith("mps") else device
     weights = converted_file(OBJECTS)
     if not (weights.is_file() and can_run_network()):
         return None

@@ -11,7 +11,8 @@ DEMO ?= demo
 INSTALLING := $(VENV)/.installing
 VERSIONS ?= --constraints constraints.txt
 # Without a wheel, a package would silently compile for an hour.
-INSTALL = $(BIN)/uv pip install --quiet --system-certs --python $(VENV) --only-binary :all: --no-binary soundini $(VERSIONS)
+BUILT := --no-binary soundini
+INSTALL = $(BIN)/uv pip install --quiet --system-certs --python $(VENV) --only-binary :all: $(BUILT) $(VERSIONS)
 # On Linux, the usual torch brings 4 GB of CUDA, which is of no use without NVIDIA's driver.
 # TORCH_INDEX=URL names another index for torch, and TORCH_INDEX= none.
 NO_CUDA = $(shell test "$$(uname)" = Linux && ! test -e /proc/driver/nvidia && ! command -v nvidia-smi >/dev/null && echo yes)
@@ -29,6 +30,8 @@ CHECKED := src tests bench examples docs/generate.py
 # Modules of Python that lack names on some systems. Only files that import one are checked for the other systems.
 SYSTEM_MODULES := os|sys|signal|resource|ctypes|fcntl|select|socket|asyncio|multiprocessing|subprocess|mmap|errno|time
 NODE_TOOLS := node_modules/.package-lock.json
+# With the declarations of NumPy 2.6, which have three times the overloads, pyright takes five times as long. It reads those of 2.4.
+STUBS := .venv-stubs/numpy
 PYRIGHT = node_modules/.bin/pyright --pythonpath $(BIN)/python --pythonversion $(OLDEST) --pythonplatform
 PRETTIER = node_modules/.bin/prettier --no-config --print-width 120 --log-level warn 'src/soundini/web/page/assets/*.{js,css}'
 LONG := long and not exhaustive
@@ -73,10 +76,10 @@ test-long: $(VENV)/.installed-test $(NODE_TOOLS)
 page-format: $(NODE_TOOLS)
 	$(PRETTIER) --check
 
-types: $(VENV)/.installed-test $(NODE_TOOLS) ## run pyright
+types: $(VENV)/.installed-test $(NODE_TOOLS) $(STUBS) ## run pyright
 	$(PYRIGHT) Linux
 
-types-elsewhere: $(NODE_TOOLS)
+types-elsewhere: $(NODE_TOOLS) $(STUBS)
 	files=$$(grep -rlE '^ *(import|from) ($(SYSTEM_MODULES))( |$$)' src --include='*.py') \
 		&& $(PYRIGHT) Windows $$files && $(PYRIGHT) Darwin $$files
 
@@ -96,7 +99,7 @@ fresh: ## install a wheel and a git URL without constraints, and edit with each
 	rm -rf .venv-wheel .venv-git
 	$(MAKE) .venv-wheel/bin/uv VENV=.venv-wheel
 	.venv-wheel/bin/uv build --quiet --system-certs --python .venv-wheel --wheel --out-dir .venv-wheel/dist
-	$(MAKE) fresh-edits VENV=.venv-wheel VERSIONS= PACKAGE="$$(echo .venv-wheel/dist/*.whl)[web]"
+	$(MAKE) fresh-edits VENV=.venv-wheel VERSIONS= BUILT= PACKAGE="$$(echo .venv-wheel/dist/*.whl)[web]"
 	$(MAKE) fresh-edits VENV=.venv-git VERSIONS= PACKAGE='soundini[web] @ $(GIT_URL)'
 
 # The edits share only the downloaded models with other installations, so that no stored sample or matte stands in for their work.
@@ -153,6 +156,10 @@ $(VENV)/.installed-test: pyproject.toml constraints.txt | $(BIN)/uv
 $(VENV)/.installed-docs: $(VENV)/.installed-light
 	$(INSTALL) mkdocs-material griffelib
 	@touch $@
+
+$(STUBS): override VERSIONS :=
+$(STUBS): | $(BIN)/uv
+	$(INSTALL) --python-version $(OLDEST) --target $(@D) 'numpy==2.4.*'
 
 $(NODE_TOOLS): package-lock.json
 	npm ci --engine-strict --ignore-scripts --loglevel error

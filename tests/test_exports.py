@@ -1,4 +1,5 @@
 import doctest
+import inspect
 import re
 from importlib import import_module
 from pathlib import Path
@@ -63,3 +64,13 @@ def test_examples_do_what_they_say(name, tmp_path, monkeypatch):
     assert any(example.examples for example in examples)
     for example in examples:
         assert doctest.DocTestRunner().run(example).failed == 0
+
+
+@pytest.mark.parametrize("name", PUBLIC)
+def test_signatures_can_be_inspected(name):
+    """An annotation that names what is imported only for the type checker would raise NameError."""
+    found = getattr(soundini, name)
+    for _, function in [(name, found), *inspect.getmembers(found)]:
+        is_ours = str(getattr(function, "__module__", "")).startswith("soundini")
+        if inspect.isroutine(function) and is_ours:
+            assert isinstance(inspect.signature(function), inspect.Signature)

@@ -22,7 +22,7 @@ sys.exit(code)
 """
 AS_ON_WINDOWS = """
 import os, sys
-import psutil  # its part for Linux needs both
+import asyncio, psutil  # their parts for Linux need both
 del os.sysconf
 sys.modules["resource"] = None
 """

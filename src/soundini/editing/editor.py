@@ -1,5 +1,7 @@
 """The Python API: a class that holds the models and edits frames, and a function that edits a file."""
 
+from __future__ import annotations  # so that inspect.signature works without importing torch
+
 import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

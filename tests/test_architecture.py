@@ -233,10 +233,10 @@ def test_the_loop_and_the_losses_are_short():
     assert lines([SOURCE / "paper/guidance/losses.py"]) <= 150
 
 
-def test_only_legacy_knows_release_numbers():
+def test_only_legacy_and_the_reader_of_old_records_know_release_numbers():
     number = re.compile(r"[Rr]eleases? (up to )?\d|effect\.look\)? [<>] \d|\"0\.\d+\.\"")
-    found = {package_of(path) for path in trees() if number.search(path.read_text("utf-8"))}
-    assert found == {"legacy"}
+    found = [path for path in trees() if number.search(path.read_text("utf-8"))]
+    assert [path for path in found if package_of(path) != "legacy"] == [SOURCE / "config/stored.py"]
 
 
 def scripts():

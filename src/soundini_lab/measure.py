@@ -202,14 +202,18 @@ def measure_edit(
 def _compare(edit: FileEdit, number: int, edited: Path, meter: _Figures) -> Generator[PicturesSeen]:
     with Video(edit.request.video) as before, Video(edited) as after:
         was, now = (f"{r.info.width}x{r.info.height}" for r in (before, after))
-        if was != now:
+        height, width = before.info.height, before.info.width
+        if now not in (
+            was,
+            f"{width + width % 2}x{height + height % 2}",
+        ):  # results have even sides
             raise MediaError(
                 "{file} is {now}, its source {was}; name the recipe that made it",
                 file=edited,
                 now=now,
                 was=was,
             )
-        edited_frames = (f.rgb for f in after.frames())
+        edited_frames = (f.rgb[:height, :width] for f in after.frames())
         source_frames = (f.rgb for f in before.frames(edit.frames[0], edit.frames[-1] + 1))
         masks = zip(*(iter(one.region.masks) for one in edit.passes), strict=True)
         frames = zip(source_frames, edited_frames, masks, strict=False)

@@ -18,7 +18,7 @@ def test_a_new_sound_is_not_repeated_unless_one_says_so(visit, media):
     visitor.choose("video", media[0])
     visitor.frame(0)
     visitor.pick("fire")
-    visitor.until(f"{DRAFT}.loop && {DRAFT}.audio === 'mix'")  # the clip's own sound is kept
+    visitor.until(f"{DRAFT}.loop && {DRAFT}.audio === 'auto'")  # the clip's own sound is kept
     visitor.pick("rain")
     visitor.page.locator(".pill-name").get_by_text("rain (synthetic).wav").wait_for()
     visitor.choose("sound", media[1])
@@ -151,7 +151,7 @@ def test_an_offer_to_undo_goes_when_something_else_was_done(visit, media):
 LISTENS = """(() => {
   const connect = AudioNode.prototype.connect;
   AudioNode.prototype.connect = function (to) {
-    if (to instanceof AudioDestinationNode) window.played = this;
+    if (to instanceof AudioDestinationNode) connect.call(this, (window.played ??= new AnalyserNode(this.context)));
     return connect.call(this, to);
   };
   window.level = () => {

@@ -1,12 +1,13 @@
 """Recipes that carry their masks, done again where the masks' own files are not."""
 
 import hashlib
+import json
 import shutil
 
 import pytest
 
 import media_factory as make
-from soundini.request.record import with_masks
+from soundini.web.exported import exported_recipe
 
 pytestmark = pytest.mark.long
 
@@ -26,7 +27,7 @@ def carried(edit, out, tmp_path, monkeypatch):
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()
     recipe = elsewhere / "fire.recipe.json"
-    recipe.write_text(with_masks(out.with_suffix(".recipe.json")))
+    recipe.write_text(json.dumps(exported_recipe(out.with_suffix(".recipe.json"))))
     shutil.rmtree(painted)
     return recipe
 

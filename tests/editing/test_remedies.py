@@ -117,11 +117,8 @@ def test_a_sound_that_is_not_heard(ask, tmp_path):
             assert edit.track.sound.peak > 0.1
 
 
-def test_pixels_that_some_players_refuse(ask, tmp_path):
+def test_pixels_that_some_players_refuse_are_written_only_on_request(ask, tmp_path):
     path = make.write_video(tmp_path / "text.mp4", 12, pixel_format="yuv444p")
-    told = str(*parted(ask("output.pixel_format=source", video=path)).notes)
-    assert "the result is yuv444p, as the source is yuv444p" in told
-    assert "output.pixel_format=yuv420p" in told
     for setting, pixels in ("source", "yuv444p"), ("yuv420p", "yuv420p"), ("auto", "yuv420p"):
         ask_for = f"output.pixel_format={setting}"
         for _ in run_edit(prepare_edit(ask(ask_for, video=path, end="2"))):

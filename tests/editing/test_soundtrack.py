@@ -54,23 +54,15 @@ def edit(tmp_path, capfd):
 
 def test_a_recording_keeps_its_level_and_its_volume_leaves_the_picture_alone(edit):
     hit = ("--times", "0.5", "--audio", "mix")
-    plain, picture, told = edit(noise(-44), *hit, peak=0, fps=6)
+    plain, picture, _ = edit(noise(-44), *hit, peak=0, fps=6)
     louder, same, _ = edit(noise(-44), *hit, "--volume", "4", peak=0, fps=6)
     assert (level(plain), level(louder)) == pytest.approx((-44, -32), abs=0.5)
     assert np.array_equal(picture, same)
-    assert "replaces" not in told
 
 
 def test_a_loud_sum_does_not_clip(edit):
     heard, _, _ = edit(noise(-13), "--audio", "mix", "--volume", "3", peak=0.9)
     assert 0.7 < np.abs(heard).max() < 1
-
-
-@pytest.mark.parametrize(("bang", "hiss"), [(-14, -57), (-40, -70)])
-def test_the_film_is_heard_again_under_a_hiss_and_its_loss_is_told(edit, bang, hiss):
-    heard, _, told = edit(np.hstack([noise(bang, 0.5), noise(hiss, 1.5)]))
-    assert level(heard, 0.7) == pytest.approx(level(talk(0.1)), abs=0.5)
-    assert "replaces the video's own for 0.5 s of 2.0 s; to hear both, use --audio mix" in told
 
 
 def talk_levels(heard):
@@ -80,25 +72,11 @@ def talk_levels(heard):
     return 2 * np.abs(tenths.mean(1))
 
 
-def crackles(times, bed=-100, seconds=2.0):
-    sound = noise(bed, seconds)
-    for time in times:
-        sound[:, round(time * RATE) :][:, :2400] = noise(-30, 0.05)
-    return sound
-
-
-@pytest.mark.parametrize(
-    ("sound", "more"),
-    [
-        (crackles([0.4, 0.9, 1.5]), ""),
-        (crackles([0, 1.2, 2.4], seconds=3), ""),
-        (crackles([0], seconds=0.7), "--set sound.loop=true"),
-        (crackles([0], bed=-50), "--volume 0.1"),
-    ],
-    ids=["gaps", "goes on after the film", "loop", "turned down"],
-)
-def test_the_film_stays_away_while_a_sound_goes_on(edit, sound, more):
-    assert talk_levels(edit(sound, *more.split())[0]).max() < 0.01
+@pytest.mark.parametrize(("more", "peak"), [("", 0.1), ("--audio mix", 0.1), ("--audio guide", 0)])
+def test_the_film_is_heard_under_a_sound_unless_it_is_replaced(edit, more, peak):
+    heard, _, told = edit(noise(-30), *more.split(), fps=6)
+    assert talk_levels(heard)[1:-1] == pytest.approx(peak, abs=0.01)
+    assert "warning" not in told
 
 
 @pytest.mark.parametrize("more", ["--during 0-0.5,1.3-2", "--volume 0"])
@@ -117,10 +95,6 @@ def test_a_driver_of_two_effects_is_heard_once(edit, tmp_path):
     more = ("--and", "-s", tmp_path / "sound.wav", "--effect", "impact", *driven)
     heard, _, _ = edit(noise(-30, 3), *driven, *more, peak=0)
     assert talk_levels(heard)[1:-1] == pytest.approx(0.2, abs=0.01)
-
-
-def test_a_silent_film_loses_nothing(edit):
-    assert "replaces" not in edit(noise(-20), peak=0)[2]
 
 
 def test_the_films_own_sound_has_a_volume_too(edit):
@@ -178,9 +152,9 @@ def test_only_a_result_that_says_so_holds_the_position(tmp_path, capfd, monkeypa
     monkeypatch.chdir(tmp_path)
     film = phone_film(tmp_path / "phone.mov", 30, "01:00:00:00")
     edit = ["edit", film, "--effect", "rain", "--no-job"]
-    assert main([*edit, "-o", "kept.mp4", "--layer", "layer.mov"]) == 0
-    assert "--set output.location=false removes it" in capfd.readouterr().out
-    assert main([*edit, "-o", "without.mp4", "--set", "output.location=false"]) == 0
+    position = ("--set", "output.location=true")
+    assert main([*edit, "-o", "kept.mp4", "--layer", "layer.mov", *position]) == 0
+    assert main([*edit, "-o", "without.mp4"]) == 0
     assert main(["mask", "export", film, "--box", "9,9,40,40", "-o", "mask.mp4"]) == 0
     assert "GPS" not in capfd.readouterr().out
     names = ("kept.mp4", "layer.mov", "without.mp4", "mask.mp4")

@@ -240,11 +240,11 @@ def test_a_recipe_keeps_the_time_in_the_film(tmp_path):
     ("options", "kept"),
     [("--during 1s-2s", 1), ("--sound-at 1s", 1), ("--offset 1 --audio guide", 0)],
 )
-def test_the_film_is_heard_wherever_no_added_sound_plays(tmp_path, wav, options, kept):
+def test_the_film_is_heard_unless_it_is_replaced(tmp_path, wav, options, kept):
     make.write_video(tmp_path / "talk.mp4", 3, fps=1, audio=make.tone(3))
-    wav("hum.wav", Sound(make.tone(1, 1000), make.RATE))
+    wav("hum.wav", Sound(make.tone(1, 1000, level=0.2), make.RATE))
     assert main(f"edit talk.mp4 --sound hum.wav --effect rain {options} -o out.mp4".split()) == 0
     (heard, *_) = load_sound("out.mp4").samples
     halves = [heard[round(t * make.RATE) :] for t in (0.5, 1.2, 2)]
     talk = [8 * abs(np.fft.rfft(half, make.RATE // 2)[220]) / make.RATE for half in halves]
-    assert talk == pytest.approx([kept, 0, kept], abs=0.05)
+    assert talk == pytest.approx([kept] * 3, abs=0.05)

@@ -48,7 +48,7 @@ def test_the_day_of_filming_is_kept(tmp_path):
     }
     edit_file(tagged(tmp_path / "in.mov", about), output=tmp_path / "a.mp4", effect="rain")
     kept = dict(read_info(tmp_path / "a.mp4").about)
-    assert (kept["creation_time"][:13], kept["title"]) == ("2021-06-26T12", "Lake")
+    assert kept["creation_time"][:13] == "2021-06-26T12"
 
 
 @pytest.mark.parametrize("tags", [{"NewSubfileType": 1, "SubIFDs": 8}, {"DNGVersion": b"\1\4\0\0"}])

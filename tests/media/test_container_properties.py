@@ -59,7 +59,7 @@ def test_the_track_that_players_show_is_edited(tmp_path):
         assert abs(next(reader.frames()).rgb.mean() - 200) < 2
 
 
-def test_date_place_title_and_timecode_are_kept(tmp_path):
+def test_the_date_and_the_timecode_are_kept_and_no_other_tag(tmp_path):
     said = {
         "title": "Harbour",
         "creation_time": "2024-06-01T10:20:30.000000Z",
@@ -80,7 +80,9 @@ def test_date_place_title_and_timecode_are_kept(tmp_path):
             for frame in reader.frames(1):
                 writer.write(frame.rgb, frame.time - start)
     with av.open(str(tmp_path / "b.mp4")) as made:
-        assert said.items() <= made.metadata.items()
+        assert dict(said.items() & made.metadata.items()) == {
+            "creation_time": said["creation_time"]
+        }
         assert made.streams.video[0].metadata["timecode"] == "01:01:00:00"
 
 
@@ -96,17 +98,6 @@ def test_date_place_title_and_timecode_are_kept(tmp_path):
 )
 def test_timecodes_that_drop_numbers(timecode, frames, later):
     assert timecode_after(timecode, frames, Fraction(30000, 1001)) == later
-
-
-def test_a_warning_names_copied_sound_that_some_players_refuse(tmp_path):
-    for codec, told in (("libmp3lame", ["copied as mp3"]), ("aac", [])):
-        path = make.write_video(tmp_path / "a.mkv", 6, audio=make.tone(0.25), audio_codec=codec)
-        info = Video(path).info
-        with VideoWriter(tmp_path / "b.mp4", info, audio="source", audio_source=path) as writer:
-            writer.write(make.texture(64, 96), Fraction(0))
-        assert [words in str(w) for w, words in zip(writer.warnings, told, strict=True)] == [
-            True
-        ] * len(told)
 
 
 @pytest.mark.parametrize("odd", ["tag", "chunks"])

@@ -15,13 +15,13 @@ from soundini.media.writer import VideoWriter
 
 @pytest.fixture
 def damaged(tmp_path):
-    """A video whose title, sound track and chapter have names with bytes that are not UTF-8."""
+    """A video whose comment, sound track and chapter have names with bytes that are not UTF-8."""
     source = make.write_video(tmp_path / "source.mkv", 4, audio=make.tone(0.2))
     chapter = {"id": 1, "start": 0, "end": 100, "metadata": {"title": "Dawn####"}}
     path = tmp_path / "a.mkv"
     with av.open(str(source)) as given, av.open(str(path), "w") as out:
         streams = [out.add_stream_from_template(stream) for stream in given.streams]
-        out.metadata["title"] = "Café####"
+        out.metadata["comment"] = "Café####"
         streams[1].metadata["title"] = "Mic####"
         out.set_chapters([{**chapter, "time_base": Fraction(1, 1000)}])
         for packet in given.demux():
@@ -34,7 +34,7 @@ def damaged(tmp_path):
 
 def test_damaged_tags_lose_only_their_illegible_bytes(damaged):
     with Video(damaged) as video:
-        assert dict(video.info.about)["title"] == "Café"
+        assert dict(video.info.about)["comment"] == "Café"
     contents = contents_of(damaged)
     assert contents.tags["title"] == "Mic"
     assert contents.chapters[0]["metadata"]["title"] == "Dawn"
@@ -50,7 +50,6 @@ def test_damaged_tags_do_not_reach_the_output(damaged, tmp_path):
         for frame in video.frames():
             writer.write(frame.rgb, frame.time, frame.duration)
     with av.open(str(output)) as made:
-        assert made.metadata["title"] == "Café"
         assert made.chapters()[0]["metadata"]["title"] == "Dawn"
 
 

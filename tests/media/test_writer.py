@@ -91,14 +91,14 @@ def test_rates_are_exact(tmp_path, rate):
 
 
 @pytest.mark.parametrize("size", [(64, 96), (63, 96), (64, 97), (65, 97)])
-def test_odd_sizes_are_kept(tmp_path, size):
+def test_an_odd_size_gets_one_more_row_or_column(tmp_path, size):
     like = PictureFormat(size[1], size[0], Fraction(24), Fraction(1, 24))
     path = write_frames(tmp_path / "a.mp4", make.moving_frames(3, size), like)
     info = Video(path).info
-    assert (info.height, info.width) == size
-    assert info.pixel_format == ("yuv420p" if size == (64, 96) else "yuv444p")
+    assert (info.height, info.width) == tuple(side + side % 2 for side in size)
+    assert info.pixel_format == "yuv420p"
     for frame, picture in zip(frames_of(path), make.moving_frames(3, size), strict=True):
-        assert make.psnr(frame.rgb, picture) > 33
+        assert make.psnr(frame.rgb[: size[0], : size[1]], picture) > 33
 
 
 def test_rotated_and_anamorphic_sources_come_out_upright(tmp_path):
@@ -200,12 +200,13 @@ def test_source_sound_stays_in_step(tmp_path, suffix, codec, video):
                 audio_source=source,
                 start=start,
                 end=Fraction(2),
+                keeps_codecs=True,
                 **settings,
             ) as out,
         ):
             for frame in video_in.frames(round(start * 24), 48):
                 out.write(frame.rgb, frame.time - start, frame.duration)
-        assert all("copied as" in str(warning) for warning in out.warnings)
+        assert not out.warnings
         info = Video(tmp_path / "b.mp4").info
         copied = mode == "source" and not codec.startswith("pcm")
         assert (info.audio_codec == "aac") == (codec == "aac" or not copied)

@@ -10,7 +10,7 @@ SOURCE = Path(soundini.__file__).parent
 ERRORS = {
     *("SoundiniError", "MediaError", "MaskError", "ConfigError", "ModelError", "UnheardError"),
     *("MissingError", "BusyError", "TooLargeError", "AddressError", "UnreachableError"),
-    *("NotFiniteError", "RefusedError", "NothingFoundError", "NoObjectError"),
+    *("NotFiniteError", "RefusedError", "NothingFoundError", "NoObjectError", "NewerFormatError"),
 }
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),

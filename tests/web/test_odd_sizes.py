@@ -23,23 +23,23 @@ def read(path):
         return [(frame.time, frame.duration, frame.rgb @ LUMA) for frame in reader.frames()]
 
 
-def edited(service, media, video, **fields):
+def edited(service, media, video, *settings, **fields):
     ids = {}
     for kind, path in (("video", video), ("sound", media / "fire.wav")):
         with path.open("rb") as stream:
             ids[kind] = service.uploads.add(ME, kind, stream, path.name).id
-    form = EditForm(**ids, box=SHARES, settings=QUICK, **fields)
+    form = EditForm(**ids, box=SHARES, settings=(*QUICK, *settings), **fields)
     job_id = service.submit(ME, form)
     assert wait(service, ME, job_id).state == "done"
     return job_id, form
 
 
 @pytest.mark.parametrize("size", [extra((65, 97)), (64, 97), (65, 96)])
-def test_odd_sizes_are_kept_and_even_copies_are_shown(service, media, tmp_path, size):
+def test_odd_sizes_are_kept_on_request_and_even_copies_are_shown(service, media, tmp_path, size):
     video = make.write_video(
         tmp_path / "odd.mp4", 3, size=size, audio=make.tone(1.0), pixel_format="yuv444p"
     )
-    job_id, form = edited(service, media, video)
+    job_id, form = edited(service, media, video, "output.pixel_format=source")
     result = service.result(ME, job_id)
     for film, view in ((result.video, result.view), (result.source, result.source_view)):
         kept, shown = Video(film).info, Video(view).info

@@ -49,9 +49,7 @@ def test_a_preview_where_nothing_is_heard_says_so(service, form_for, tmp_path, s
     whole = form.model_copy(update={"scope": "all", "effect": "rain"})
     done = wait(service, ME, service.submit(ME, whole))
     warnings = [str(each) for each in done.summary.warnings]
-    assert any("replaces the video's own" in each for each in warnings)
-    others = [each for each in warnings if "replaces the video's own" not in each]
-    assert others[:1] == ([] if late else [WARNING])
+    assert warnings[:1] == ([] if late else [WARNING])
 
 
 @pytest.mark.parametrize("masks", ["box", "tracked box", "held", "tracked", "box and painted"])

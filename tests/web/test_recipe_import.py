@@ -1,17 +1,22 @@
 """Recipes that were made on the command line, brought to the page."""
 
+import base64
 import hashlib
+import io
 import json
 
 import numpy as np
 import pytest
+from PIL import ExifTags, Image
 
 import media_factory as make
 import strange_masks
 from soundini.config.presets import override
 from soundini.errors import ConfigError, MaskError
+from soundini.masks.masks import read_mask_image
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
-from soundini.request.record import Record, with_masks
+from soundini.request.record import Record
+from soundini.web.exported import exported_recipe
 from soundini.web.uploads import film_with, recipe_box
 from thinning import extra
 
@@ -154,7 +159,7 @@ def test_a_recipe_carries_its_masks_to_another_session(service, short_form, medi
         job_id = service.submit(ME, short_form(service, masks=masks, **more))
         assert wait(service, ME, job_id).state == "done"
         recipe = tmp_path / "r.json"
-        recipe.write_text(with_masks(service.result(ME, job_id).recipe))
+        recipe.write_text(service.recipe(ME, job_id))
         put(service, YOU, "video", media / "clip.mp4")
         put(service, YOU, "sound", media / "fire.wav")
         told = service.restored(YOU, put(service, YOU, "recipe", recipe))
@@ -170,7 +175,7 @@ def test_carried_masks_that_were_changed_are_left_out(service, short_form, media
     masks = [{"frame": 0, "file": put(service, ME, "mask", media / "disc.png")}]
     job_id = service.submit(ME, short_form(service, box=None, masks=masks))
     assert wait(service, ME, job_id).state == "done"
-    content = json.loads(with_masks(service.result(ME, job_id).recipe))
+    content = exported_recipe(service.result(ME, job_id).recipe)
     (name,) = content["carried_masks"]
     for wrong in ("AAAA", "not base64", 7, None):
         content["carried_masks"][name] = wrong
@@ -179,10 +184,29 @@ def test_carried_masks_that_were_changed_are_left_out(service, short_form, media
         assert "mask" in told.left_out
 
 
+def test_a_carried_mask_holds_nothing_of_the_photograph_that_it_was_cut_from(
+    service, short_form, tmp_path
+):
+    cut_out = Image.fromarray(np.dstack([make.texture(64, 96), np.uint8(255 * make.disc_mask())]))
+    about = Image.Exif()
+    about[ExifTags.Base.Artist] = "Somebody"
+    cut_out.save(tmp_path / "cut.png", exif=about)
+    masks = [{"frame": 0, "file": put(service, ME, "mask", tmp_path / "cut.png")}]
+    job_id = service.submit(ME, short_form(service, box=None, masks=masks))
+    assert wait(service, ME, job_id).state == "done"
+    (carried,) = json.loads(service.embedded_recipe(ME, job_id))["carried_masks"].values()
+    assert b"Somebody" not in base64.b64decode(carried)
+    pixels = np.array(Image.open(io.BytesIO(base64.b64decode(carried))))
+    assert pixels[..., :3].min() == 255
+    np.testing.assert_array_equal(pixels[..., 3], np.array(cut_out)[..., 3])
+
+
 def saved(service, job_id, path):
     """An edit as a browser saves it."""
     result = service.result(ME, job_id)
-    path.write_bytes(b"".join(film_with(result.video, recipe_box(with_masks(result.recipe)))))
+    path.write_bytes(
+        b"".join(film_with(result.video, recipe_box(json.dumps(exported_recipe(result.recipe)))))
+    )
     return path
 
 
@@ -202,10 +226,8 @@ def test_a_saved_film_carries_recipe_and_masks(service, short_form, media, tmp_p
         told = service.restored(YOU, put(service, YOU, kind, film))
         assert told.left_out == ()
         (mask,) = told.form.masks
-        assert (
-            service.uploads.find(YOU, mask.file).path.read_bytes()
-            == (media / "disc.png").read_bytes()
-        )
+        carried = read_mask_image(service.uploads.find(YOU, mask.file).path, (64, 96))
+        np.testing.assert_array_equal(carried, read_mask_image(media / "disc.png", (64, 96)))
     assert not service.uploads.facts(YOU, told.form.video).has_recipe
 
 

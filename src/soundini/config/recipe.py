@@ -422,16 +422,17 @@ class OutputConfig(Section):
     """The output file."""
 
     audio: Literal["auto", "guide", "source", "mix", "synthetic", "none"] = "auto"
-    """Sound of the output: ``guide`` (the guiding sound), ``source`` (the video's own), ``mix`` or ``none``. ``auto`` is the
-    guiding sound, and the video's own wherever that does not play. ``synthetic`` makes up a sound for each effect without one."""
+    """Sound of the output. ``auto`` mixes the guiding sound with the video's own, and turns it down under speech; ``mix`` does
+    not turn it down. ``guide`` is only the guiding sound, and ``source`` only the video's own. ``synthetic`` is ``auto`` with a
+    made-up sound for each effect without one."""
     pixel_format: Literal["auto", "source", "yuv420p"] = "auto"
-    """``yuv420p`` plays everywhere. ``source`` keeps the source's format if H.264 supports it (4:2:2, 4:4:4, RGB, 10 bits).
-    ``auto`` keeps only 4:2:2 and 10 bits, so that edits of GIFs and screen recordings play in browsers."""
+    """``auto`` is ``yuv420p``, which plays everywhere. ``source`` keeps the source's format if H.264 supports it (4:2:2, 4:4:4,
+    RGB, 10 bits, an odd width or height), which many phones and browsers do not play."""
     crf: int = Field(default=18, ge=0, le=51)
     """H.264 quality: 0 is lossless, 18 visually lossless, 51 the worst."""
     x264_preset: Literal["veryfast", "faster", "medium", "slow"] = "faster"
     """Speed of encoding. Slower presets give a better picture at the same ``crf``."""
-    location: bool = True
+    location: bool = False
     """Keep the GPS position that the video holds. Masks and layers never have it."""
 
 

@@ -17,7 +17,7 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import Reading, reading_edit
 from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import WrittenSound, written_sound
-from soundini.errors import Message, Option, on_failure
+from soundini.errors import Message, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.media.layer import check_layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
@@ -127,7 +127,7 @@ def run_edit(
         told = edit.warnings  # some need the masks, which are deleted at the end
         if request.has_film:
             heard = written_sound(edit)
-            told = (*told, *heard.warnings, *_kept_location(edit))
+            told = (*told, *heard.warnings)
             writer = stack.enter_context(_writer(edit, heard, pixels, token))
         if request.layer is not None:
             first = edit.frames[0]
@@ -164,14 +164,6 @@ def run_edit(
     yield FileDone(request.output, record, seconds, warnings, request.layer)
 
 
-def _kept_location(edit: FileEdit) -> Iterator[Message]:
-    if edit.request.recipe.output.location and "location" in dict(edit.info.about):
-        yield Message(
-            "the output holds the GPS position at which the video was filmed; {option} removes it",
-            {"option": Option("output.location", "false")},
-        )
-
-
 def _moved_in_layer(edit: FileEdit) -> Iterator[Message]:
     """Say of each effect that moves the picture what a layer cannot hold."""
     drawn = (each.cues.effects.values() for each in edit.passes if each.drawing is not None)
@@ -189,15 +181,18 @@ def _writer(
 ) -> VideoWriter:
     request = edit.request
     recipe = request.recipe
+    position = {name: value for name, value in edit.info.about if name == "location"}
     return VideoWriter(
         request.output,
-        edit.info if recipe.output.location else edit.info.without_location(),
+        edit.info,
         pixel_format=pixel_format,
         crf=recipe.output.crf,
         preset=recipe.output.x264_preset,
         audio=heard.mode,
         sound=heard.guide,
         pauses=heard.pauses,
+        keeps_codecs=recipe.output.audio == "source",
+        tags=position if recipe.output.location else {},
         audio_source=None if edit.info.is_photograph else request.video,
         track=heard.track,
         start=edit.began,

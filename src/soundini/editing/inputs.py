@@ -30,7 +30,6 @@ from soundini.masks.clip import ClipToMask
 from soundini.masks.given import GivenMasks
 from soundini.masks.requested import MaskMaker
 from soundini.masks.spool import MaskSpool
-from soundini.media.color import COMMON, RGB
 from soundini.media.notes import input_notes
 from soundini.media.photograph import Photograph
 from soundini.media.video import Video
@@ -362,7 +361,6 @@ def _video_notes(request: EditRequest, info: VideoInfo) -> Iterator[Message]:
             {"file": request.video},
         )
     pixels = kept_format(info, request.recipe.output.pixel_format)
-    even = info.width % 2 == info.height % 2 == 0
     if info.fields is not None and written_fields(info, pixels) is not None:
         yield Message(
             "{file}: is interlaced, so what is written is too, but its two fields are edited as one frame; "
@@ -374,11 +372,4 @@ def _video_notes(request: EditRequest, info: VideoInfo) -> Iterator[Message]:
             "{file}: is interlaced, and its two fields are edited and written as one frame; "
             "deinterlace it first, with: ffmpeg -i {file:shell} -vf bwdif out.mp4",
             {"file": request.video},
-        )
-    shown = even or pixels == RGB  # no format of odd size plays everywhere
-    if shown and pixels not in (None, COMMON):
-        yield Message(
-            "{file}: the result is {pixels}, as the source is {source}; some players refuse it, "
-            "and output.pixel_format=yuv420p writes what all of them play",
-            {"file": request.video, "pixels": pixels, "source": info.pixel_format},
         )

@@ -1,7 +1,6 @@
 """Choose the sound of an edited video."""
 
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -11,22 +10,19 @@ from soundini.cues.hits import hits_along
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.editing.sounds import SAME_LENGTH, are_one_recording
-from soundini.errors import MediaError, Message, Option
-from soundini.media.decoding import decode
-from soundini.media.loudness import full_level
-from soundini.media.output_sound import INAUDIBLE, AudioMode, mixed, pauses_of
+from soundini.errors import MediaError, Message
+from soundini.media.output_sound import AudioMode, mixed, only_guide, pauses_of
 from soundini.media.sound import Sound, fit_sound, resample
 from soundini.media.synthetic.synthetic import SYNTHETIC, sound_of
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.ducking import ducked, talk_of
 from soundini.soundtrack.strikes import least_strength
 
 IN_STEP = 1e-3
 """Seconds by which a sound may be moved and still be in its place."""
 _MUTED = 1e-6
 """Least volume of the video's own sound. At 0 it would be a pause, which the source fills."""
-_PAUSE_RATE = 1000
-"""Moments a second at which it is decided whether any sound plays."""
 _MATCH_RATE, _MATCH_SECONDS = 16_000, 20
 _SAME_SOUND = 15
 """Standard deviations of their correlation from which one sound is in another. Unrelated ones reach about 6."""
@@ -38,7 +34,7 @@ class WrittenSound(NamedTuple):
     Attributes:
         guide: the sounds of its effects.
         track: of the source, or 0 for the usual one.
-        pauses: seconds between which the guide pauses, ``[N, 2]``, if the source is to be heard there.
+        pauses: seconds between which alone the source is heard, ``[N, 2]``, if the guide holds a changed copy of it.
     """
 
     mode: AudioMode
@@ -51,72 +47,59 @@ class WrittenSound(NamedTuple):
 def written_sound(edit: FileEdit) -> WrittenSound:
     """Choose what the output plays.
 
-    Each recording keeps its level. The video's own sound is heard once, and taken from the source if nothing was done to it.
+    Each recording keeps its level, except that by default it ducks under the talk of the video. The video's own sound is heard
+    once, and taken from the source if nothing was done to it.
     """
-    asked = edit.request.recipe.output.audio
-    audio = "guide" if asked in ("auto", "synthetic") else asked
-    guides = []
-    added = []
-    others = []
+    asked, has_audio = edit.request.recipe.output.audio, edit.info.has_audio
+    track = _own_track(edit)
+    if asked in ("source", "none"):
+        return WrittenSound("none" if edit.info.is_photograph else asked, None, track)
+    own: list[Sound] = []
+    added: list[tuple[Sound, float]] = []
     in_place = []
-    track = 0
-    has_own = False
     for name, aligned, factor in _sounds(edit):
-        heard, config = aligned.loudness[0], aligned.config
-        if heard is None or aligned.sound is None:
+        if (heard := aligned.as_recorded) is None:
             continue
-        volume = factor / config.gain
+        if name == SELF and aligned.config.track == track and _is_in_place(aligned):
+            in_place.append(factor)
+            if factor == 1 or len(in_place) > 1:
+                continue
         if name == SELF:
-            track = track or config.track
-            if config.track == track and _is_in_place(aligned):
-                in_place.append(factor)
-                if factor == 1 or len(in_place) > 1:
-                    continue
-            has_own = True
-            volume = max(volume, _MUTED)
-        level = np.float32(volume * full_level(aligned.sound).peak)
-        guides.append(replace(heard, samples=heard.samples * level))
-        if name == SELF:
-            others.append(guides[-1])
-        elif guides[-1].peak >= INAUDIBLE:
-            added.append(aligned)
-    if asked == "synthetic" and (made := [s for one in edit.passes if (s := _synthetic(one))]):
-        audio = "mix" if edit.info.has_audio and not guides else audio
-        guides += made
-        others += made
-    if audio in ("guide", "mix") and in_place and in_place[0] != 1:
-        audio = "guide"
-    elif audio in ("guide", "mix") and not guides:
-        audio = "source" if edit.info.has_audio else "none"
-    elif audio == "guide" and in_place:
-        audio = "mix"
-    if edit.info.is_photograph:
-        audio = "guide" if guides and audio in ("guide", "mix") else "none"
-    guide = mixed(guides) if guides else None
-    if guide is None or audio != "guide" or asked == "guide" or not edit.info.has_audio:
-        return WrittenSound(audio, guide, track)
-    times = (np.arange(round(guide.duration * _PAUSE_RATE)) + 0.5) / _PAUSE_RATE
-    playing = np.zeros(len(times), np.float32)
-    for aligned in added:
-        playing += aligned.is_playing(times)
-    for sound in others:  # the source must not be heard again in the quiet moments of its own sound
-        playing += np.searchsorted(pauses_of(sound, exact=has_own).ravel(), times) % 2 == 0
-    pauses = pauses_of(Sound(playing[None], _PAUSE_RATE), exact=True)
-    warnings = () if has_own else tuple(_replaced(edit, pauses))
-    return WrittenSound("fill" if len(pauses) else "guide", guide, track, pauses, warnings)
+            own.append(_scaled(heard, max(factor, _MUTED)))
+        else:
+            added.append((heard, factor))
+    if asked == "synthetic":
+        made = ((_synthetic(one), one.driver.config) for one in edit.passes)
+        added += [(sound, config.gain * config.volume) for sound, config in made if sound]
+    if not (own or added):
+        return WrittenSound("source" if has_audio else "none", None, track)
+
+    is_kept = bool(in_place) and in_place[0] == 1
+    is_replaced = not is_kept and (asked == "guide" or (asked == "mix" and bool(in_place)))
+    mode: AudioMode = "mix" if not is_replaced and (has_audio or asked == "mix") else "guide"
+    talks, warnings, pauses = [], (), None
+    if mode == "mix" and asked in ("auto", "synthetic"):
+        pauses = pauses_of(mixed(own)) if own and not is_kept else None
+        try:
+            talks = talk_of(edit.request.video, track, edit.began, edit.began + edit.times[-1])
+        except MediaError:  # a damaged sound that nobody asked for must not stop the edit
+            mode, warnings = "guide", (only_guide(edit.request.video),)
+    # The volume comes after the ducking, which would undo it.
+    new = [_scaled(ducked(x, talks), factor) for x, factor in added]
+    guide = mixed([*own, *new])
+    return WrittenSound(
+        "guide" if edit.info.is_photograph else mode, guide, track, pauses, warnings
+    )
 
 
-def _replaced(edit: FileEdit, pauses: np.ndarray) -> Iterator[Message]:
-    """Say for how long the video's own sound is left out, if there is anything to hear in it."""
-    total = float(edit.times[-1])
-    seconds = total - float(np.diff(pauses).sum())
-    blocks = decode(edit.request.video, 0, edit.began, edit.began + edit.times[-1])
-    with suppress(MediaError):  # a damaged sound that nobody asked for must not stop the edit
-        if seconds > IN_STEP and any(block.samples.std() >= INAUDIBLE for block in blocks):
-            yield Message(
-                "the new sound replaces the video's own for {seconds:.1f} s of {total:.1f} s; to hear both, use {option}",
-                {"seconds": seconds, "total": total, "option": Option("output.audio", "mix")},
-            )
+def _own_track(edit: FileEdit) -> int:
+    """Return the track of the video that an effect follows, or 0."""
+    tracks = (sound.config.track for name, sound, _ in _sounds(edit) if name == SELF)
+    return next(filter(None, tracks), 0)
+
+
+def _scaled(sound: Sound, gain: float) -> Sound:
+    return replace(sound, samples=sound.samples * np.float32(gain))
 
 
 def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound, float]]:
@@ -172,12 +155,7 @@ def _synthetic(one: Pass) -> Sound | None:
     sound = sound_of(effects[0].name, driver.duration, own, one.recipe.seed)
     times = np.arange(sound.samples.shape[1]) / sound.sample_rate
     level = np.interp(times, driver.times, np.maximum(driver.strength()[1], least_strength(driver)))
-    return replace(
-        sound,
-        samples=(sound.samples * level * driver.config.gain * driver.config.volume).astype(
-            np.float32
-        ),
-    )
+    return replace(sound, samples=(sound.samples * level).astype(np.float32))
 
 
 def _is_in_place(sound: AlignedSound) -> bool:

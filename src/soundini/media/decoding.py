@@ -463,8 +463,8 @@ def _frames(
                         continue
                     for frame in frames:
                         failed.clear()
-                        idle.renew()
                         yield frame, codec
+                        idle.renew()
                         seconds += Fraction(frame.samples, max(1, frame.sample_rate))
             except av.error.FFmpegError as error:
                 failed.append((error, None))

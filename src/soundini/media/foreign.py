@@ -78,15 +78,17 @@ _CONTROLS = re.compile(rb"[^\t\n\f\r -\xff]")
 """Bytes that no encoding of 8 bits uses in text."""
 
 
-def unsupported_kind(path: Path, *, opened: bool = False) -> MediaError | None:
+def unsupported_kind(path: Path, *, by_signature: bool = False) -> MediaError | None:
     """Return the error for a readable file of a kind that is not supported, or None if its kind is unknown.
 
     Args:
-        opened: whether FFmpeg found sound or pictures in it. Then only its first bytes count.
+        by_signature: whether only its first bytes count, because FFmpeg may find sound or pictures in it.
     """
     head = read_at(path, 0, _HEAD)
     known = (
-        _by_signature(head) if opened else _BY_SUFFIX.get(path.suffix.lower()) or _by_content(head)
+        _by_signature(head)
+        if by_signature
+        else _BY_SUFFIX.get(path.suffix.lower()) or _by_content(head)
     )
     if known is None:
         return None

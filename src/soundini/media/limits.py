@@ -61,7 +61,7 @@ VIDEO_SECONDS = Limit("SOUNDINI_MAX_VIDEO_SECONDS", 172_800, "seconds")
 SOUND_SECONDS = Limit("SOUNDINI_MAX_SOUND_SECONDS", 3600, "seconds")
 """Seconds of a sound and of the edited part of a video, which are both in memory."""
 IDLE_SECONDS = Limit("SOUNDINI_MAX_IDLE_SECONDS", 60, "seconds")
-"""Seconds of reading a file without decoding a picture or a sound."""
+"""Processor seconds of reading a file without decoding a picture or a sound."""
 
 
 def check_frame_number(path: Path, number: int) -> None:
@@ -80,17 +80,21 @@ def check_largest_size(path: Path, width: int, height: int) -> None:
 
 
 class IdleTimeout:
-    """Stops reading a file if nothing was decoded for too long, for example in gigabytes without a picture."""
+    """Stops reading a file if nothing was decoded for too long, for example in gigabytes without a picture.
+
+    It counts the work of its thread, not the clock, which also runs while the process is stopped or a disk is slow. A generator
+    must renew it after each ``yield``, so that the work of its consumer does not count.
+    """
 
     def __init__(self, path: Path) -> None:
         self._path = path
         self._most = IDLE_SECONDS.value
-        self._since = time.monotonic()
+        self._since = time.thread_time()
 
     def renew(self) -> None:
-        self._since = time.monotonic()
+        self._since = time.thread_time()
 
     def check(self) -> None:
-        if time.monotonic() - self._since > self._most:
+        if time.thread_time() - self._since > self._most:
             what = Message("nothing could be decoded from it for too long")
             raise IDLE_SECONDS.exceeded(self._path, what)

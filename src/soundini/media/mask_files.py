@@ -75,10 +75,11 @@ def write_masks(
         return ()
     comment = f"{_COMMENT}{first}"
     if _is_mp4(path):
-        like = replace(
-            info, color=SDR, about=(*info.about, ("comment", comment))
-        ).without_location()
-        with VideoWriter(path, like, crf=_CRF, start=start) as writer:
+        like, tags = replace(info, color=SDR), {"comment": comment}
+        pixels = "yuv444p" if info.width % 2 or info.height % 2 else None  # a mask keeps its size
+        with VideoWriter(
+            path, like, pixel_format=pixels, crf=_CRF, start=start, tags=tags
+        ) as writer:
             for grey, time, duration in timed:
                 writer.write(np.dstack([grey] * 3), time, duration)
         return ()

@@ -16,11 +16,10 @@ from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
-from soundini.errors import MediaError, Message
+from soundini.errors import MediaError
 from soundini.media.containers import ISO_BOXES, is_cut_off, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import unsupported_kind
-from soundini.media.limits import IDLE_SECONDS
 from soundini.media.pyav import drop_illegible
 from soundini.media.rare import repaired
 
@@ -57,21 +56,21 @@ def open_input(path: Path) -> InputContainer:
     """Open a local video, sound or image file, repaired if necessary. Network addresses are never opened."""
     check_readable(path)
     try:
+        # FFmpeg would wait for a live playlist. A suffix may say more than the first bytes.
+        if kind := unsupported_kind(path, by_signature=True):
+            raise unsupported_kind(path) or kind
         container = open_part(path, repaired(path))
         known = any(stream.codec_context for stream in container.streams)
         if not known and container.format.name.startswith("mov") and is_cut_off(path):
             container.close()
             raise _incomplete(path)
         has_media = container.streams.video or container.streams.audio
-        doubtful = container.format.name == _TEXT or not has_media
-        if kind := unsupported_kind(path, opened=not doubtful):
+        is_doubtful = container.format.name == _TEXT or not has_media
+        if is_doubtful and (kind := unsupported_kind(path)):
             container.close()
             raise kind
         _seen_contents(path)[:] = [_contents(container)]
         return container
-    except av.error.ExitError:
-        what = Message("nothing could be read from it for too long")
-        raise IDLE_SECONDS.exceeded(path, what) from None
     except PermissionError:
         raise MediaError("{file}: permission denied; check who may read it", file=path) from None
     except (av.error.FFmpegError, ValueError, OSError) as error:
@@ -145,7 +144,6 @@ def open_part(path: Path, part: io.RawIOBase | io.BytesIO | None) -> InputContai
         f"file:{path}" if part is None else part,
         "r",
         options={"protocol_whitelist": "file"},
-        timeout=IDLE_SECONDS.value,
     )
     for tagged in (container, *container.streams):
         drop_illegible(tagged.metadata)

@@ -30,10 +30,10 @@ from soundini.media.sound import Sound, resample
 
 if TYPE_CHECKING:
     from av.audio.stream import AudioStream
-    from av.container import OutputContainer
+    from av.container import InputContainer, OutputContainer
     from av.packet import Packet
 
-AudioMode = Literal["none", "guide", "source", "mix", "fill"]
+AudioMode = Literal["none", "guide", "source", "mix"]
 
 _AAC_RATES = (8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000, 64000, 88200, 96000)
 _MP4_AUDIO = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac", "alac"}
@@ -48,17 +48,11 @@ _OVERSHOOT = 1.5
 _TRIAL_BLOCKS = 128
 _RECOVERY = 20
 """Decibels a second by which the level of a mix returns after a peak."""
-INAUDIBLE = 10 ** (-60 / 20)
-"""Level (RMS) below which nothing is heard. The page's audios.js has this and the next three too."""
-_FADED = 10 ** (-40 / 20)
-"""Share of its highest level below which a sound is over."""
+_INAUDIBLE = 10 ** (-60 / 20)
 _SHORTEST_PAUSE = 0.25
 """Seconds for which a guide must pause before the source is heard."""
-LULL = 2.0
-"""The same for a pause after which the recording goes on, as between crackles."""
 _HANDOVER = 0.1
 """Seconds in which the source fades under the beginning and the end of a guide."""
-_TRACK_TAGS = ("language", "handler_name")
 _MILLISECOND = Fraction(1, 1000)
 
 
@@ -77,22 +71,20 @@ class OutputSound:
         start: Fraction,
         end: Fraction | None,
         track: int,
-        pauses: np.ndarray | None = None,
+        pauses: np.ndarray | None,
+        keeps_codecs: bool,
     ) -> None:
         self.warnings: tuple[Message, ...] = ()
         self._output = output
         self._start = start
         self._end = end
         self._feeds: list[_CopyFeed | _EncodeFeed] = []
-        guide = guide if mode in ("guide", "mix", "fill") else None
-        source = source if mode in ("source", "mix", "fill") else None
-        self._fills = mode == "fill"
+        guide = guide if mode in ("guide", "mix") else None
+        source = source if mode in ("source", "mix") else None
         self._pauses = pauses
+        self._copied = _MP4_AUDIO if keeps_codecs else {"aac"}
         with on_failure(self.close):
-            first = None
-            # A damaged sound that nobody asked for must not stop the edit.
-            with contextlib.suppress(MediaError) if self._fills else contextlib.nullcontext():
-                first = None if source is None else _find_sound(source, start, end, track)
+            first = None if source is None else _find_sound(source, start, end, track)
             if source is not None and first is not None:
                 self._add_source(source, first, guide)
                 self._add_other_tracks(source, first.index, is_mixed=guide is not None)
@@ -101,11 +93,7 @@ class OutputSound:
                 silent = Message(
                     "{file}: has no sound that can be read; the output is silent", {"file": source}
                 )
-                alone = Message(
-                    "{file}: has no sound that can be read; only the guide is heard",
-                    {"file": source},
-                )
-                self.warnings += (silent if guide is None else alone,)
+                self.warnings += (silent if guide is None else only_guide(source),)
             if guide is not None:
                 rate = _aac_rate(guide.sample_rate)
                 channels = len(guide.samples)
@@ -128,16 +116,10 @@ class OutputSound:
 
     def _add_source(self, path: Path, found: _SourceSound, guide: Sound | None) -> None:
         """Add a track of the source. It is copied if possible, and mixed with the guide if there is one."""
-        if guide is None and found.codec in _MP4_AUDIO and found.steady:
+        if guide is None and found.codec in self._copied and found.steady:
             with contextlib.suppress(ValueError, av.error.FFmpegError):
-                feed = _CopyFeed(self._output, path, self._start, self._end, found.index)
+                feed = _CopyFeed(self._output, path, self._start, self._end, found)
                 self._feeds.append(feed)
-                if found.codec != "aac":
-                    doubt = Message(
-                        "{file}: its sound is copied as {codec}, which some players do not play in MP4",
-                        {"file": path, "codec": found.codec.removesuffix("float")},
-                    )
-                    self.warnings = tuple(dict.fromkeys((*self.warnings, doubt)))
                 return
         if found.stored_channels > 2:
             mixed_down = Message(
@@ -150,10 +132,10 @@ class OutputSound:
         source = decode(path, found.index + 1, self._start, self._end)
         blocks = join_blocks(source, self._start, self._end, rate, channels)
         if guide is not None:
-            if self._fills:
-                pauses = pauses_of(guide) if self._pauses is None else self._pauses
-                blocks = _within(blocks, pauses, rate)
-            blocks = limited(_mixed(blocks, _as_channels(guide, rate, channels)), rate)
+            if self._pauses is not None:
+                blocks = _within(blocks, self._pauses, rate)
+            guide = _as_channels(guide, rate, channels)
+            blocks = limited(_mixed(blocks, guide), rate, np.asarray(guide.samples.any(0)))
         self._feeds.append(_EncodeFeed(self._output, blocks, rate, channels, found.about))
 
     def _add_other_tracks(self, path: Path, first: int, *, is_mixed: bool) -> None:
@@ -184,6 +166,12 @@ class OutputSound:
                 {"file": path, "track": index + 1},
             )
             self.warnings += (lost,)
+
+
+def only_guide(source: Path) -> Message:
+    return Message(
+        "{file}: has no sound that can be read; only the guide is heard", {"file": source}
+    )
 
 
 def chapters_between(path: Path, start: Fraction, end: Fraction | None) -> list[Any]:
@@ -239,13 +227,13 @@ def _find_sound(
         context = stream.codec_context
         if context is None or context.codec is None:
             return None
-        about = _track_metadata(stream)
+        about = _track_metadata(stream, is_alone=len(container.streams.audio) == 1)
         codec = context.name
         rate = context.sample_rate
         stored_channels = context.channels
+        steady = _runs_forwards(container, stream)
     channels = min(2, stored_channels)
     forms: set[tuple[int, int]] = set()
-    steady = True
     for number, block in enumerate(decode(path, index + 1, start, end)):
         forms.add((block.rate, len(block.samples)))
         steady = steady and not block.moved and (block.follows or number == 0)
@@ -254,10 +242,25 @@ def _find_sound(
     return _SourceSound(index, codec, rate, channels, stored_channels, steady, about)
 
 
-def _track_metadata(stream: AudioStream) -> dict[str, str]:
-    """Return the language and the names of a track, by FFmpeg's names."""
-    about = {name: value for name, value in stream.metadata.items() if name in _TRACK_TAGS}
-    title = track_title(stream)
+def _runs_forwards(container: InputContainer, stream: AudioStream) -> bool:
+    """Return whether each packet plays after the one before. After a cut in an edit list, some only prime the decoder."""
+    last, has_played, is_cut = None, False, False
+    with contextlib.suppress(av.error.FFmpegError):  # decoding reports damage that matters
+        for packet in packets_of(container, stream):
+            if packet.size == 0 or packet.pts is None:
+                continue
+            if (last is not None and packet.pts <= last) or (is_cut and not packet.is_discard):
+                return False
+            is_cut = has_played and packet.is_discard
+            last, has_played = packet.pts, has_played or not packet.is_discard
+    return True
+
+
+def _track_metadata(stream: AudioStream, *, is_alone: bool) -> dict[str, str]:
+    """Return what a viewer needs to choose a track, by FFmpeg's names. A name can tell of a person or a device."""
+    names = ("language",) if is_alone else ("language", "handler_name")
+    about = {name: value for name, value in stream.metadata.items() if name in names}
+    title = "" if is_alone else track_title(stream)
     return {**about, "title": title} if title else about
 
 
@@ -269,18 +272,24 @@ class _CopyFeed:
     """
 
     def __init__(
-        self, output: OutputContainer, path: Path, start: Fraction, end: Fraction | None, index: int
+        self,
+        output: OutputContainer,
+        path: Path,
+        start: Fraction,
+        end: Fraction | None,
+        found: _SourceSound,
     ) -> None:
         self._path = path
         self._container = open_input(path)
         with on_failure(self._container.close):
-            self._source = source = self._container.streams.audio[index]
+            self._source = source = self._container.streams.audio[found.index]
             if not (source.codec_context.sample_rate and source.codec_context.channels):
                 raise ValueError("no audio stream that can be copied")
             self._stream = output.add_stream_from_template(source)
             # PyAV also copies the mark of the default track, but players must take the one that is added first.
             self._stream.disposition = Disposition(0)
-            self._stream.metadata.update(_track_metadata(source))
+            self._stream.metadata.clear()
+            self._stream.metadata.update(found.about)
         self._time_base = as_fraction(source.time_base)
         self._shift = round(((picture_start(path) or Fraction(0)) + start) / self._time_base)
         self._stop = None if end is None else (end - start) / self._time_base
@@ -398,24 +407,11 @@ def _blocks_of(sound: Sound) -> Iterator[np.ndarray]:
         yield sound.samples[:, start : start + _BLOCK]
 
 
-def pauses_of(guide: Sound, *, exact: bool = False) -> np.ndarray:
-    """Return the seconds at which each time begins and ends in which nothing can be heard, ``[N, 2]``.
-
-    Gaps within a running sound do not count, and neither do those of up to twice their length, even at its ends.
-
-    Args:
-        exact: whether only times without any signal count, and all of those.
-    """
+def pauses_of(guide: Sound) -> np.ndarray:
+    """Return the seconds at which each time without any signal begins and ends, ``[N, 2]``."""
     is_silent = np.asarray(~guide.samples.any(0))
-    if not exact and len(is_silent):
-        starts = np.arange(0, len(is_silent), _BLOCK)
-        lengths = np.diff(starts, append=len(is_silent))
-        levels = np.sqrt(np.add.reduceat(guide.samples**2, starts, 1).max(0) / lengths)
-        is_silent |= np.repeat(levels < max(INAUDIBLE, _FADED * levels.max()), lengths)
     pauses = np.flatnonzero(np.diff(np.pad(is_silent, 1))).reshape(-1, 2) / guide.sample_rate
-    seconds = pauses[:, 1] - pauses[:, 0]
-    is_gap = (pauses[:, 0] > 0) & (pauses[:, 1] < guide.duration) & (seconds < LULL) & (not exact)
-    return pauses[seconds >= max(_SHORTEST_PAUSE, 2 * seconds[is_gap].max(initial=0))]
+    return pauses[pauses[:, 1] - pauses[:, 0] >= _SHORTEST_PAUSE]
 
 
 def _within(blocks: Iterator[np.ndarray], spans: np.ndarray, rate: int) -> Iterator[np.ndarray]:
@@ -450,11 +446,24 @@ def mixed(sounds: Sequence[Sound]) -> Sound:
     return Sound(np.concatenate(list(blocks), 1), rate)
 
 
-def limited(blocks: Iterator[np.ndarray], rate: int) -> Iterator[np.ndarray]:
-    """Turn blocks down around their peaks, so that none clips. The level falls in the block before, and returns slowly."""
-    allowed = ((part, _CEILING / max(_CEILING, peak)) for part, peak in _with_peaks(blocks, rate))
+def limited(
+    blocks: Iterator[np.ndarray], rate: int, is_added: np.ndarray | None = None
+) -> Iterator[np.ndarray]:
+    """Turn blocks down around their peaks, so that none clips. The level falls in the block before, and returns slowly.
+
+    Args:
+        is_added: whether something was added to each sample. Elsewhere the level stays, however high it is.
+    """
+
+    def with_gains() -> Iterator[tuple[np.ndarray, float]]:
+        end = 0
+        for part, peak in _with_peaks(blocks, rate):
+            begin, end = end, end + part.shape[1]
+            is_limited = is_added is None or is_added[begin:end].any()
+            yield part, _CEILING / max(_CEILING, peak) if is_limited else 1.0
+
     gain = 1.0
-    for (block, most), (_, next_most) in pairwise(chain(allowed, [(np.empty(0), 1.0)])):
+    for (block, most), (_, next_most) in pairwise(chain(with_gains(), [(np.empty(0), 1.0)])):
         count = block.shape[1]
         first = min(gain, most)
         gain = min(most, next_most, first * 10 ** (_RECOVERY / 20 * count / rate))
@@ -478,7 +487,7 @@ def _with_peaks(blocks: Iterator[np.ndarray], rate: int) -> Iterator[tuple[np.nd
             around = (decoded[:, max(0, end - 2 * _BLOCK) : end + _BLOCK] for end in ends)
             after = np.array([np.abs(part).max(initial=0) for part in around])
             before = np.max(sliding_window_view(np.pad(peaks, 1), 3), 1)
-            peaks *= 1 + _OVERSHOOT * (after / before.clip(INAUDIBLE) - 1).clip(0, 3)
+            peaks *= 1 + _OVERSHOOT * (after / before.clip(_INAUDIBLE) - 1).clip(0, 3)
         yield from zip(parts, peaks.tolist(), strict=True)
 
 

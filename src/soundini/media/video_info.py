@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
-from typing import Literal, NamedTuple, Self, cast
+from typing import Literal, NamedTuple, cast
 
 import av.error
 import av.filter
@@ -47,18 +47,10 @@ _MIN_FILM_PICTURES = 3
 """Pictures from which a file is a film. A photograph may hold one or two smaller copies."""
 _DOLBY = (b"dvcC", b"dvvC", b"dvwC")
 """Marks of the record of Dolby Vision. Without HDR tags, its samples are not YUV (profile 5)."""
-_KEPT = (
-    *("title", "artist", "album", "copyright", "comment", "description"),
-    *("date", "creation_time", "location"),
-)
-"""Metadata that MP4 can hold, by FFmpeg's names."""
+_READ = ("comment", "date", "creation_time", "location")
+"""Metadata that is used, by FFmpeg's names."""
 _APPLE = "com.apple.quicktime."
-_OF_APPLE = {
-    "location.iso6709": "location",
-    "creationdate": "date",
-    "author": "artist",
-    "displayname": "title",
-} | {name: name for name in _KEPT}
+_OF_APPLE = {"location.iso6709": "location", "creationdate": "date"}
 """FFmpeg's names for Apple's keys."""
 _PIXEL_CROP = re.compile(rb"\x54([\xaa\xbb\xcc\xdd])(\x81.|\x82..)", re.DOTALL)
 """Elements of Matroska (RFC 9559, 5.1.4.1.28.8) for the hidden rows and columns on each side."""
@@ -144,10 +136,6 @@ class PictureFormat:
         rate = Fraction(self.frame_rate)
         counted = self.timecode_rate or rate
         return counted if counted > rate * 2 / 3 else rate  # some count pairs of frames
-
-    def without_location(self) -> Self:
-        """Return it without the GPS position."""
-        return replace(self, about=tuple(tag for tag in self.about if tag[0] != "location"))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -339,7 +327,7 @@ def _describe(
         fields=_field_order(frame),
         hidden=hidden,
         is_spherical=frame.side_data.get("SPHERICAL") is not None,
-        about=_kept_metadata(container, stream),
+        about=_read_metadata(container, stream),
         timecode_rate=_timecode_rate(path) if container.streams.data else None,
     )
 
@@ -357,13 +345,13 @@ def _timecode_rate(path: Path) -> Fraction | None:
     return Fraction(ticks, each) if 0 < each <= ticks <= _MAX_RATE * each else None
 
 
-def _kept_metadata(container: InputContainer, stream: VideoStream) -> tuple[tuple[str, str], ...]:
+def _read_metadata(container: InputContainer, stream: VideoStream) -> tuple[tuple[str, str], ...]:
     # Matroska has its names in capitals.
     metadata = {name.lower(): value for name, value in container.metadata.items()}
     about = {
         name: metadata[_APPLE + key] for key, name in _OF_APPLE.items() if _APPLE + key in metadata
     }
-    about |= {name: metadata[name] for name in _KEPT if name in metadata}
+    about |= {name: metadata[name] for name in _READ if name in metadata}
     with suppress(KeyError, ValueError, OverflowError):
         # An iPhone's creation_time is that of the export.
         filmed = datetime.fromisoformat(metadata[_APPLE + "creationdate"])
@@ -461,9 +449,7 @@ def kept_format(info: VideoInfo, choice: str) -> str | None:
     ``choice`` is a value of ``output.pixel_format``.
     """
     name = _nearest_format(info)
-    even = info.width % 2 == info.height % 2 == 0
-    refused = name == RGB or (even and name == "yuv444p")  # by browsers
-    return None if choice == COMMON or (choice == "auto" and refused) else name
+    return name if choice == "source" or name == COMMON else None
 
 
 def _nearest_format(info: VideoInfo) -> str:

@@ -3,8 +3,9 @@
 import contextlib
 import re
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -42,6 +43,8 @@ _INTERLACED = {"flags": "+ilme+ildct"}
 _TIMECODE = re.compile(r"(\d\d):([0-5]\d):([0-5]\d)([:;.])(\d{1,3})", re.ASCII)
 _MAX_TIMECODE_RATE = 255
 """MP4 stores the frames a second of a timecode in one byte."""
+_DATES = ("date", "creation_time")
+"""The tags by which a library sorts its videos."""
 _HELD_BACK = 2
 """Frames that wait before they are encoded, because the last ones may need another type."""
 _QUEUE_PIXELS = 8 * 1920 * 1080
@@ -49,10 +52,10 @@ _QUEUE_PIXELS = 8 * 1920 * 1080
 
 
 class VideoWriter:
-    """Writes H.264 in MP4 with the source's size, times, colours and metadata.
+    """Writes H.264 in MP4 with the source's size, times, colours, date and timecode, and no other tag of it.
 
     The picture is ``yuv420p``, which everything plays, or ``pixel_format``. That format cannot have an odd width or
-    height; such sizes are kept and written as ``yuv444p``, which some players refuse. The same
+    height, so the last column or row is then repeated. The same
     frames give the same bytes. The file appears under its name when the ``with`` block ends without
     an error, and not otherwise.
 
@@ -62,9 +65,8 @@ class VideoWriter:
         pixel_format: See :func:`soundini.media.video_info.kept_format`. Default: ``yuv420p``.
         crf: Quality from 0 (lossless) to 51; 18 is visually lossless.
         preset: x264's trade of time for size, ``ultrafast`` to ``veryslow``.
-        audio: ``none``; ``guide``: ``sound`` as AAC; ``source``: all sound tracks of ``audio_source``,
-            copied where MP4 can hold them, otherwise as AAC; ``mix``: the same, with the guide mixed into the first one;
-            ``fill``: as ``mix``, but that track is only heard where the guide pauses.
+        audio: ``none``; ``guide``: ``sound`` as AAC; ``source``: all sound tracks of ``audio_source`` as AAC, copied if they
+            are that already; ``mix``: the same, with the guide mixed into the first one.
         audio_source: A file with sound, whose chapters are kept too.
         sound: The guide; its sample 0 plays at output time 0.
         track: Number of the sound track of ``audio_source`` that comes first in the output, from 1; 0 for the default one, or
@@ -74,7 +76,9 @@ class VideoWriter:
         end: The source time at which the source's sound ends, or None for all of it.
         fields: Which field comes first in interlaced frames, see :func:`soundini.media.video_info.written_fields`.
         token: Names the file while it grows, see :class:`~soundini.base.files.PartialFile`.
-        pauses: With ``fill``, the seconds at which each pause begins and ends, ``[N, 2]``. Default: where the guide is inaudible.
+        pauses: With ``mix``, the seconds between which alone the source is heard, ``[N, 2]``.
+        keeps_codecs: Whether sound in any codec that MP4 can hold is copied, although some players do not play it.
+        tags: More metadata to write, by FFmpeg's names.
 
     Attributes:
         warnings: Differences from what was requested, in one line each, such as a source without sound.
@@ -103,18 +107,24 @@ class VideoWriter:
         fields: FieldOrder | None = None,
         token: str = "",
         pauses: np.ndarray | None = None,
+        keeps_codecs: bool = False,
+        tags: Mapping[str, str] | None = None,
     ) -> None:
-        if audio in ("guide", "mix", "fill") and sound is None:
+        if audio in ("guide", "mix") and sound is None:
             raise ValueError(f"audio={audio!r} needs a sound")
-        if audio in ("source", "mix", "fill") and audio_source is None:
+        if audio in ("source", "mix") and audio_source is None:
             raise ValueError(f"audio={audio!r} needs an audio_source")
         if not 0 <= crf <= 51:
             raise ValueError(f"crf must be from 0 to 51, not {crf}")
         self.path = check_output(path, [audio_source] if audio_source is not None else [])
         self.warnings: tuple[Message, ...] = ()
+        self._shape = like.height, like.width, 3
+        self._pixel_format = pixel_format or COMMON
+        if pixel_format is None:
+            like = replace(
+                like, width=like.width + like.width % 2, height=like.height + like.height % 2
+            )
         self._like = like
-        odd = like.width % 2 or like.height % 2
-        self._pixel_format = pixel_format or ("yuv444p" if odd else COMMON)
         self._time_base = Fraction(like.time_base)
         self._converter = ColorConverter(like.color.for_yuv(), like.width, like.height)
         self._last: tuple[int, int] | None = None
@@ -134,14 +144,14 @@ class VideoWriter:
                 format="mp4",
                 options={"movflags": "+faststart", "fflags": "+bitexact"},
             )
-            about = {name: value for name, value in like.about if name != "timecode"}
-            self._container.metadata.update(about | timecode_of(like, start))
+            about = {name: value for name, value in like.about if name in _DATES}
+            self._container.metadata.update({**about, **timecode_of(like, start), **(tags or {})})
             self._stream = self._add_video(crf, preset)
             source = None if audio_source is None else Path(audio_source)
             if source is not None:
                 self._container.set_chapters(chapters_between(source, start, end))
             self._sound = OutputSound(
-                self._container, audio, sound, source, start, end, track, pauses
+                self._container, audio, sound, source, start, end, track, pauses, keeps_codecs
             )
             self.warnings = self._sound.warnings
         except av.codec.codec.UnknownCodecError as error:
@@ -180,10 +190,9 @@ class VideoWriter:
             source: The source frame with its planes. Samples that did not change keep their exact value.
         """
         like = self._like
-        if rgb.shape != (like.height, like.width, 3) or rgb.dtype != np.uint8:
+        if rgb.shape != self._shape or rgb.dtype != np.uint8:
             raise ValueError(
-                f"frames must be uint8 [{like.height}, {like.width}, 3], "
-                f"not {rgb.dtype} {list(rgb.shape)}"
+                f"frames must be uint8 {list(self._shape)}, not {rgb.dtype} {list(rgb.shape)}"
             )
         pts = round(time / self._time_base)
         if pts <= (self._last[0] if self._last is not None else -1):
@@ -191,8 +200,10 @@ class VideoWriter:
         ticks = max(1, round((duration or 1 / Fraction(like.frame_rate)) / self._time_base))
         self._last = (pts, ticks)
         self._durations[pts] = ticks
-        # The caller may use its array again.
-        self._waiting.append(self._converters.submit(self._converted, rgb.copy(), pts, source))
+        # This also copies the array, which the caller may use again.
+        margins = (0, like.height - len(rgb)), (0, like.width - rgb.shape[1]), (0, 0)
+        whole = np.pad(rgb, margins, mode="edge")
+        self._waiting.append(self._converters.submit(self._converted, whole, pts, source))
         if len(self._waiting) > _HELD_BACK:
             self._queue.append(self._encoder.submit(self._encode, self._waiting.popleft()))
         longest = _QUEUE_PIXELS // (like.width * like.height)

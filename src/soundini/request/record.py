@@ -20,11 +20,11 @@ from soundini.base.files import check_target, file_hash, files_in, write_whole
 from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_json
 from soundini.config.presets import recipe_from
-from soundini.config.stored import FORMAT, completed
+from soundini.config.stored import FORMAT, completed, refuse_newer
 from soundini.errors import ConfigError, MediaError
 from soundini.media.file_cache import once_per_file
 from soundini.models.store import OBJECTS, converted_file, weights_hash
-from soundini.request.edit import EditRequest, MaskRequest, change_paths
+from soundini.request.edit import EditRequest, change_paths
 from soundini.request.paths import (
     find_named,
     relative_path,
@@ -97,7 +97,7 @@ class Record(BaseModel):
     temporal: dict[str, float] | None = None
     seams: dict[str, int | float] | None = None
     carried_masks: Any = None
-    """Pictures in base64 by their sha256, see :func:`with_masks`."""
+    """Pictures in base64 by their sha256, see :func:`soundini.web.exported.exported_recipe`."""
 
     @classmethod
     def read(cls, path: Path) -> Record | None:
@@ -160,18 +160,6 @@ class Record(BaseModel):
         return request.model_copy(update={"mask": request.mask.with_paths(unpacked)})
 
 
-def with_masks(path: Path) -> str:
-    """Return a record as JSON that includes its mask pictures, for use on another machine."""
-    content: dict[str, Any] = read_json(path)
-    masks = {}
-    for mask in MaskRequest.model_validate(content["request"]["mask"]).files:
-        file = Path(resolve_named(path.parent, str(mask)))
-        if file.is_file():
-            data = file.read_bytes()
-            masks[hashlib.sha256(data).hexdigest()] = base64.b64encode(data).decode()
-    return json.dumps({**content, "carried_masks": masks} if masks else content, indent=1)
-
-
 def read_request(path: Path) -> dict[str, Any]:
     """Read the settings ``{"recipe": Recipe, ...}`` of a record or a plain recipe file.
 
@@ -190,6 +178,7 @@ def read_request(path: Path) -> dict[str, Any]:
         raise ConfigError(
             "{file} has no settings; name a .recipe.json that soundini wrote", file=path
         )
+    refuse_newer(content, path)
     if "request" not in content:
         if content.keys() >= _WHOLE:
             content = completed({"request": {"recipe": content}})["request"]["recipe"]

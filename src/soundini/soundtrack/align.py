@@ -27,7 +27,6 @@ from soundini.media.loudness import (
     onset_times,
 )
 from soundini.media.meter import MOMENT
-from soundini.media.output_sound import LULL, pauses_of
 from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
 from soundini.soundtrack.names import named_classes
 from soundini.soundtrack.piece import SAMPLE_RATE, Piece
@@ -205,6 +204,14 @@ class AlignedSound:
         return self._within_its_time(heard), loudness
 
     @property
+    def as_recorded(self) -> Sound | None:
+        """The sound along the frames at the level of its recording, without the gain."""
+        if (heard := self.loudness[0]) is None or self.sound is None:
+            return None
+        level = np.float32(full_level(self.sound).peak / self.config.gain)
+        return replace(heard, samples=heard.samples * level)
+
+    @property
     def without_noise(self) -> Sound | None:
         """The sound along the frames in which hits are found. Speech and microphone noise over it are turned down."""
         if self._ducked is None:
@@ -280,21 +287,6 @@ class AlignedSound:
             return self
         config = self.config.model_copy(update={"offset": 0.0, "loop": False})
         return replace(self, config=config, times=self.moments, duration=self.sound.duration)
-
-    def is_playing(self, times: np.ndarray) -> np.ndarray:
-        """Return whether the recording goes on at some seconds, also in its short gaps. Turning it down changes nothing."""
-        assert self.sound is not None
-        config, offset = self.config, self._offset(self.sound)
-        begin, end = -2 * LULL, self.duration + 2 * LULL
-        if not config.loop:
-            begin, end = max(begin, offset), min(end, offset + self.sound.duration)
-        gain = max(1, config.gain * config.volume)
-        around = fit_sound(
-            self.sound.centred(), end - begin, offset_s=offset - begin, gain=gain, loop=config.loop
-        )
-        borders = [begin, *(begin + pauses_of(around).ravel()), end]
-        is_on = np.searchsorted(borders, times, "right") % 2 == 1
-        return is_on & (presence(self.during, times, CUT) > 0)
 
     def with_claps(self, loudness: np.ndarray) -> np.ndarray:
         """Raise a loudness at hits that are too short to count in it, such as claps between words."""

@@ -511,7 +511,8 @@ def _add_result_routes(router: APIRouter, service: EditService) -> None:
         result = service.result(owner, job_id)
         name = name_for(service.queue.job(owner, job_id).label)
         if download and not view:
-            return saved_film_reply(result.video, recipe_box(service.recipe(owner, job_id)), name)
+            box = recipe_box(service.embedded_recipe(owner, job_id))
+            return saved_film_reply(result.video, box, name)
         return film_reply(result.view if view else result.video, name)
 
     @router.get("/jobs/{job_id}/source", tags=["results"], response_class=FileResponse)

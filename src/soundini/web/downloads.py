@@ -86,7 +86,7 @@ class SharedModel:
                 self._thread.start()
 
     def cancel(self) -> None:
-        """Stop the download soon. The next one goes on where it stopped."""
+        """Stop the download soon."""
         self._stop.set()
 
     def _missing(self) -> list[Entry]:
@@ -123,7 +123,7 @@ class SharedModel:
             with closing(fetching(plan_fetch([self._name]))) as events:
                 for event in events:
                     if isinstance(event, Arrived):
-                        shares[event.file] = event.have / (event.total or _bytes_of(self._coming))
+                        shares[event.file] = event.have / event.total
                         each = zip(shares.values(), self._coming, strict=False)
                         self._share = sum(
                             x * entry.expected_bytes for x, entry in each

@@ -21,6 +21,7 @@ from soundini.scene.mattes import Mattes, MatteSource, groups_of
 from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, total_share
 from soundini.scene.propagation import Carried, propagate
+from soundini.scene.shot import BY_FRAME
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
@@ -92,9 +93,7 @@ def cut_footage(whole: Footage, frames: range, info: VideoInfo, kept: SmallFrame
             small = (fit_within(rgb, VIEW_SIDE) for rgb in kept.read(info, numbers, FLOW_SIDE))
             coded = (cv2.imencode(".jpg", rgb[..., ::-1], JPEG)[1] for rgb in small)
             copies = {VIEW_STEP * n: copy for n, copy in enumerate(coded)}
-        by_frame = {
-            name: getattr(shot, name)[first:last] for name in ("fades", "is_hidden", "marks")
-        }
+        by_frame = {name: getattr(shot, name)[first:last] for name in BY_FRAME}
         matches = shot.matches[first : last - 1]
         begins = shot.first + first - start
         shots.append(replace(shot, first=begins, matches=matches, copies=copies, **by_frame))

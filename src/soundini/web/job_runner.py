@@ -213,10 +213,10 @@ def as_jpeg(frame: np.ndarray) -> bytes:
 def write_source(edit: FileEdit, path: Path) -> None:
     """Write the edited part of the source as an MP4, frame for frame like the result."""
     # Copying the samples is quicker than converting them.
-    pixels = COMMON if kept_format(edit.info, "source") == COMMON else None
+    pixels = kept_format(edit.info, COMMON)
     with VideoWriter(
         path,
-        edit.info.without_location(),
+        edit.info,
         pixel_format=pixels,
         preset="veryfast",
         audio="source" if edit.info.has_audio else "none",
@@ -245,25 +245,17 @@ def view_of(film: Path) -> Path:
 
 
 def write_view(film: Path) -> None:
-    """Write a copy of a film that every browser can play, unless the film is one already.
-
-    Browsers play H.264 in ``yuv420p``, which has no odd sizes. The copy repeats the last column or row where needed, and keeps
-    the film's times and sound.
-    """
+    """Write a copy of a film that every browser can play, with its times and sound, unless the film is one already."""
     with Video(film) as reader:
         info = reader.info
-        right = info.width % 2
-        below = info.height % 2
-        if not right and not below and info.pixel_format == COMMON:
+        if info.pixel_format == COMMON:
             return
-        like = replace(info, width=info.width + right, height=info.height + below)
         audio = "source" if info.has_audio else "none"
         with VideoWriter(
-            _view_path(film), like, preset="veryfast", audio=audio, audio_source=film
+            _view_path(film), info, preset="veryfast", audio=audio, audio_source=film
         ) as writer:
             for frame in reader.frames():
-                padded = np.pad(frame.rgb, ((0, below), (0, right), (0, 0)), mode="edge")
-                writer.write(padded, frame.time, frame.duration)
+                writer.write(frame.rgb, frame.time, frame.duration)
 
 
 def _view_path(film: Path) -> Path:

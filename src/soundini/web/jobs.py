@@ -259,6 +259,9 @@ def _read_jobs(root: Path) -> list[LiveJob]:
         try:
             job = _job(folder.parent.parent.name, folder, read_json(folder / TICKET))
         except OSError, ValueError, KeyError, TypeError:
+            _LOG.warning(
+                "the edit in %s cannot be read, so it is not listed; its files stay", folder
+            )
             continue
         if not ID.fullmatch(folder.name):
             continue
@@ -506,9 +509,9 @@ class JobQueue:
 
     def _drop(self, job: LiveJob) -> None:
         self._jobs.pop(job.shown.id, None)
-        if (job.folder / WORK).is_dir():
+        for work in job.folder.glob(f"{WORK}*/"):  # with those that were set aside
             with suppress(SoundiniError, OSError):
-                delete_job(job.folder / WORK)
+                delete_job(work)
         delete_own(job.folder, _FILES)
 
     def _work(self) -> None:

@@ -92,7 +92,7 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
         began: Fraction | None = None
         with (
             open_again(info, side=_LONGEST_SIDE) as small,
-            VideoWriter(path, like.without_location(), crf=23, preset="veryfast") as writer,
+            VideoWriter(path, like, crf=23, preset="veryfast") as writer,
         ):
             for number, (mask, frame) in enumerate(
                 zip(masks, small.frames(first, stop), strict=True)

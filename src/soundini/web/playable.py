@@ -49,7 +49,7 @@ def _write_still(source: Path, seconds: float, copy: Path) -> None:
 
 def _small(info: VideoInfo) -> VideoInfo:
     height, width = (side + side % 2 for side in size_within((info.height, info.width), MAX_SIDE))
-    return replace(info, width=width, height=height).without_location()
+    return replace(info, width=width, height=height)
 
 
 def _write_film(source: Path, copy: Path) -> None:
@@ -61,7 +61,7 @@ def _write_film(source: Path, copy: Path) -> None:
             like,
             crf=_CRF,
             preset="ultrafast",
-            audio="guide" if info.has_audio else "none",  # "source" would keep AC-3
+            audio="guide" if info.has_audio else "none",
             sound=load_sound(source) if info.has_audio else None,
         ) as writer:
             for frame in reader.frames():

@@ -28,7 +28,7 @@ from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
 
-_NAMES = "names"
+NAMES = "names"
 """Key of a recipe under which the visitor's names of its files are stored."""
 _MASK_LABEL = "mask.png"
 _MAX_DILATION = 512.0
@@ -216,14 +216,9 @@ def _assignments(values: Mapping[str, Any]) -> list[str]:
     ]
 
 
-def with_names(recipe: str, names: Mapping[str, str]) -> str:
-    """Add the visitor's names of the video and the sound to a recipe in JSON."""
-    return json.dumps({**json.loads(recipe), _NAMES: names}, indent=1)
-
-
 def _label_of(path: Path, settings: dict[str, Any], name: str) -> str:
     """Return a recipe's name for its ``video`` or ``sound``, or an empty text."""
-    names = read_json(path).get(_NAMES)
+    names = read_json(path).get(NAMES)
     label = names.get(name) if isinstance(names, dict) else None
     file_name = PurePath(str(settings.get(name, ""))).name
     return clean_label(str(label or ("" if file_name in CONTENTS.values() else file_name)), "")

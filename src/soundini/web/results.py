@@ -1,5 +1,6 @@
 """The files of finished jobs, and the way back from them to a form."""
 
+import json
 import math
 from contextlib import suppress
 from pathlib import Path
@@ -11,12 +12,12 @@ from soundini.config.pointing import parse_during
 from soundini.errors import SoundiniError
 from soundini.media.video import Video
 from soundini.request.paths import sidecar_path
-from soundini.request.record import with_masks
+from soundini.web.exported import exported_recipe
 from soundini.web.file_pictures import FilePictures
 from soundini.web.job_runner import view_of
 from soundini.web.jobs import OUTPUT, SOURCE, JobQueue
 from soundini.web.limits import MissingError
-from soundini.web.recipes import restored, with_names
+from soundini.web.recipes import NAMES, restored
 from soundini.web.uploads import ID, owner_folder
 from soundini.web.views import Restored, Result
 
@@ -82,7 +83,12 @@ class JobResults(FilePictures):
         for kind, file in (("video", form.video), ("sound", form.sound)):
             with suppress(SoundiniError):  # deleted, or the video's own sound
                 names[kind] = self.uploads.find(owner, file).label
-        return with_names(with_masks(self.result(owner, job_id).recipe), names)
+        content = exported_recipe(self.result(owner, job_id).recipe)
+        return json.dumps({**content, NAMES: names}, indent=1)
+
+    def embedded_recipe(self, owner: str, job_id: str) -> str:
+        """Return the same without the names. It is posted with the video, where nobody sees it."""
+        return json.dumps(exported_recipe(self.result(owner, job_id).recipe))
 
     def restored(self, owner: str, file_id: str) -> Restored:
         """Restore the form from an uploaded recipe or a video that was made here, and list what is missing."""

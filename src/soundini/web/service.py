@@ -62,7 +62,7 @@ from soundini.web.playing import (
     film_frames,
 )
 from soundini.web.results import JobResults
-from soundini.web.sound_analysis import analyse_sound, best_stretch
+from soundini.web.sound_analysis import analyse_sound, best_stretch, talks_along
 from soundini.web.uploads import ID, StoredFile, Uploads, lock_folder, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price, VideoFacts
 
@@ -209,7 +209,9 @@ class EditService(JobResults):
             sound = self.uploads.find(owner, form.video if own else form.sound)
             with self._listening, in_labels({sound.path: sound.label}):
                 listener = self._listener if kinds else None
-                return analyse_sound(listener, sound.path, part, recipe, facts.frame_rate, own=own)
+                talks = () if own else talks_along(self.uploads.find(owner, form.video).path, part)
+                rate = facts.frame_rate
+                return analyse_sound(listener, sound.path, part, recipe, rate, own=own, talks=talks)
 
     def best_stretch(self, owner: str, form: EditForm, seconds: float) -> float:
         """Return the second of a form's recording from which it is best heard for some seconds."""

@@ -1,6 +1,7 @@
 """Analyse a sound along the part of a video, as an edit hears it: for the page's timeline."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from fractions import Fraction
 from itertools import pairwise
 from pathlib import Path
 
@@ -8,13 +9,14 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.config.sound import SoundConfig
-from soundini.errors import UnheardError
+from soundini.errors import MediaError, UnheardError
 from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.said import short_name
 from soundini.hearing.table import SAMPLED
 from soundini.media.loudness import full_level, peaks
 from soundini.media.sound import Sound, load_sound
 from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.ducking import Talk, duck_curve, talk_of
 from soundini.soundtrack.hearing import is_drawn, listen
 from soundini.soundtrack.opening import quiet_opening
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts
@@ -57,6 +59,7 @@ def analyse_sound(
     frame_rate: float,
     *,
     own: bool,
+    talks: Sequence[Talk] = (),
 ) -> Heard:
     """Analyse the sound along a part of a video.
 
@@ -65,6 +68,7 @@ def analyse_sound(
     Args:
         part: seconds of the video at which it begins and ends.
         own: whether the sound is the video's own.
+        talks: those of the video along the part.
     """
     config = recipe.sound
     sound = load_sound(sound_file, track=config.track, part=config.part)
@@ -104,6 +108,7 @@ def analyse_sound(
         sure = next(iter(mean), None) != NO_EFFECT and not any(sound_doubts(track))
         clear = (each for each in passages(track) if each.weight >= NOTICED and each.is_clear)
         stretches = tuple((p.begin, p.end, p.effect) for p in clear if is_drawn(p.effect))
+    recorded = along.as_recorded if talks and aligned is not None else None
     return Heard(
         seconds=seconds,
         peaks=(0.0,) * _PEAKS if aligned is None else _waveform(aligned),
@@ -119,7 +124,16 @@ def analyse_sound(
         recording_seconds=sound.duration,
         loudest=loudest,
         opens_quietly=quiet_opening(along, is_own=own) is not None,
+        ducking=tuple(duck_curve(recorded, talks)) if recorded else (),
     )
+
+
+def talks_along(video: Path, part: tuple[float, float]) -> Sequence[Talk]:
+    """Return the talk between two seconds of a video. There is none if it has no sound that can be read."""
+    try:
+        return talk_of(video, 0, Fraction(part[0]), Fraction(part[1]))
+    except MediaError:
+        return ()
 
 
 def best_stretch(listener: Listener | None, sound_file: Path, seconds: float) -> float:

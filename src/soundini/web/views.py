@@ -149,6 +149,8 @@ class Heard(JsonRecord):
     """Second of the recording at which its loudest moment begins."""
     opens_quietly: bool = False
     """Whether the part is quiet, and the sound begins after it."""
+    ducking: tuple[tuple[float, float], ...] = ()
+    """Corners of the gain by which the sound ducks under the video's talk: seconds since the part's first frame, and decibels."""
 
 
 class BestStretch(JsonRecord):

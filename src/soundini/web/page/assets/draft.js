@@ -14,7 +14,7 @@ const NOTHING = {
   repairs: [], // what is added to the region, or kept from it: {field, frame, mark} for a click, {field, frame, base, items} for strokes
   preset: "fast",
   strength: 1,
-  audio: "guide",
+  audio: "auto",
   volume: 1, // factor on the level of the sound
   loop: false,
   offset: 0, // seconds by which the sound begins after its bar; below 0 its beginning is left out
@@ -326,7 +326,6 @@ export const formOf = (scope, where = {}, row = draft) => ({
   ...effectFields(row),
   settings: [
     `output.audio=${audio()}`,
-    "output.location=false",
     ...soundSettings(row),
     ...(draft.words ? [`guidance.text=${JSON.stringify(draft.words)}`] : []),
     ...lines(),

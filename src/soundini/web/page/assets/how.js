@@ -57,7 +57,7 @@ const loop = make("input", { type: "checkbox", onchange: () => change({ loop: lo
 shows.push(["loop", () => (loop.checked = draft.loop)]);
 const audio = make("select", { onchange: () => change({ audio: audio.value }) });
 const showAudio = () => {
-  const values = new Set(["guide", "source", "mix", "auto", "none", draft.audio]);
+  const values = new Set(["auto", "mix", "guide", "source", "none", draft.audio]);
   audio.replaceChildren(...[...values].map((value) => make("option", { value }, text(`audio.${value}`))));
   audio.value = draft.audio;
 };

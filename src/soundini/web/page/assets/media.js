@@ -175,9 +175,8 @@ record.addEventListener("click", async () => {
   record.classList.add("is-on");
 });
 
-// Speech is kept under the new sound, unless only one of the two was asked for.
-const audioFor = ({ facts: { has_sound: hasSound } }) =>
-  ["auto", "guide", "mix"].includes(draft.audio) ? (hasSound ? "mix" : "guide") : draft.audio;
+// Speech is kept under the new sound, unless only the video's own or none was asked for.
+const audioOfNewVideo = () => (["guide", "mix"].includes(draft.audio) ? "auto" : draft.audio);
 // A new video keeps the sounds and settings, but not the masks.
 // A video that was made here restores its settings, unless the visitor wants to edit it further.
 const took = {
@@ -189,7 +188,7 @@ const took = {
     const others = draft.others.filter(stays).map((row) => ({ ...row, ...anywhere }));
     change({
       video: file,
-      audio: audioFor(file),
+      audio: audioOfNewVideo(),
       ...anywhere,
       span: stays(draft) ? draft.span : null,
       frame: 0,

@@ -96,6 +96,8 @@ newest: ## test with the newest dependencies
 
 # The first environment builds the wheel from the files of the clone. The second one gets the last commit.
 fresh: ## install a wheel and a git URL without constraints, and edit with each
+	@test '$(origin GIT_URL)' != file || test "$$(git rev-parse --is-shallow-repository)" != true \
+		|| { echo "uv cannot install from a shallow clone: run git fetch --unshallow, or name another repository with GIT_URL=" >&2; exit 2; }
 	rm -rf .venv-wheel .venv-git
 	$(MAKE) .venv-wheel/bin/uv VENV=.venv-wheel
 	.venv-wheel/bin/uv build --quiet --system-certs --python .venv-wheel --wheel --out-dir .venv-wheel/dist

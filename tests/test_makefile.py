@@ -226,3 +226,23 @@ def test_make_goes_on_if_the_index_refuses_or_hangs(tmp_path, hangs):
         printed, installed = install_torch(tmp_path, address)
     assert address in printed
     assert not installed
+
+
+@pytest.mark.parametrize(
+    ("is_shallow", "variables", "is_refused"),
+    [("true", [], True), ("false", [], False), ("true", ["GIT_URL=git+file:///other"], False)],
+)
+def test_a_shallow_clone_is_not_installed_from(tmp_path, is_shallow, variables, is_refused):
+    clone(tmp_path)
+    (tmp_path / "git").write_text(f"#!/bin/sh\necho {is_shallow}\n")
+    (tmp_path / "git").chmod(0o755)
+    # The path has no other program, so the next step fails.
+    ended = subprocess.run(
+        [MAKE, "fresh", *variables],
+        cwd=tmp_path,
+        env={"PATH": str(tmp_path)},
+        capture_output=True,
+        text=True,
+    )
+    assert ("git fetch --unshallow" in ended.stderr) == is_refused
+    assert ("rm -rf" in ended.stdout) != is_refused

@@ -76,7 +76,7 @@ def test_another_source_serves_where_the_first_fails(server, entry, data):
     [
         (lambda data: data[::-1], True, "its sha256 is"),
         (lambda data: data[:-1], True, "bytes, not"),
-        (lambda _: b"<html>Sign in to go on</html>" * 999, False, "it gives another file"),
+        (lambda _: b"Sign in to go on, or try later" * 999, False, "it gives another file"),
     ],
 )
 def test_another_file_is_not_kept(server, entry, data, wrong, is_known, reason):

@@ -41,7 +41,9 @@ def test_odd_sizes_are_kept_on_request_and_even_copies_are_shown(service, media,
     )
     job_id, form = edited(service, media, video, "output.pixel_format=source")
     result = service.result(ME, job_id)
-    for film, view in ((result.video, result.view), (result.source, result.source_view)):
+    assert Video(result.source).info.pixel_format == "yuv420p"
+    assert result.source_view == result.source
+    for film, view in ((result.video, result.view), (video, result.source_view)):
         kept, shown = Video(film).info, Video(view).info
         assert (kept.height, kept.width) == size
         assert (shown.height, shown.width) == tuple(side + side % 2 for side in size)

@@ -60,7 +60,7 @@ def run_job(
 
     Yields:
         The events of :func:`soundini.editing.files.run_edit`, and the position of each window before its events. Before the
-        last event, the source clip is written, and copies that browsers can play, see :func:`write_view`.
+        last event, the source clip is written, and a copy that browsers can play, see :func:`write_view`.
     """
     if film is not None:
         edit = yield from preparing_recut(request, *film, models)
@@ -124,8 +124,7 @@ def _with_source(
         for event in _in_scene(edit, work) if is_pipeline else _in_boxes(edit, work, canvases):
             if isinstance(event, FileDone):
                 write_source(edit, folder / SOURCE)
-                for film in (edit.request.output, folder / SOURCE):
-                    write_view(film)
+                write_view(edit.request.output)
             yield event
 
 

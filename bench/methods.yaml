@@ -1,4 +1,4 @@
-# The default, the paper's method alone (from noise) and its three baselines, with about eight network evaluations of every frame
+# The paper's method on the embedded U-Net and its three baselines, with about eight network evaluations of every frame
 # each (layered atlases: of one picture for all frames), on clips and held-out recordings of a data folder:
 #   soundini benchmark bench/methods.yaml --data DATA --photographs DATA --run FOLDER --page methods.md
 clips:
@@ -14,8 +14,7 @@ sounds:
   underwater: sounds/underwater_bubbles/0350.ogg
   rain: sounds/rain/0126.ogg
 variants:
-  soundini: [sampling.steps=8]
-  from-noise: [sampling.draft=0, sampling.steps=8, window.frames=14, window.stride=4, region.size=128]
+  soundini: [sampling.steps=8, window.stride=4]
   blended-diffusion: ["method=blended-diffusion", "blended.candidates=2", "sampling.steps=4"]
   vqgan-clip: ["method=vqgan-clip", "vqgan.iterations=8"]
   layered-atlases: ["method=layered-atlases", "sampling.steps=8"]

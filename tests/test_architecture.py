@@ -15,16 +15,14 @@ from raised_messages import syntax_of
 SOURCE = Path(soundini.__file__).parent
 LAB = SOURCE.with_name("soundini_lab")
 PAGE = Path(__file__).parents[1] / "ARCHITECTURE.md"
-TOP = {"cli", "__init__", "__main__", "_moved"}
+TOP = {"cli", "__init__", "__main__"}
 """What may import everything, and what everything may import."""
 MODULES = PAGE.read_text().partition("| may import |")[2].partition("\n\n")[0]
 ROWS = re.findall(r"^\| (`.+?`) \| .+ \| (.+?) \|$", MODULES, re.MULTILINE)
 BASE = {"errors", "events", "base"}
 """What every package may import."""
 DOORS = {
-    ("drawing/draw.py", "soundini.legacy.effects"),
     ("sampling/choice.py", "soundini.legacy.keyframes.choice"),
-    ("paper/joint/head.py", "soundini.legacy.hearing.second_ear"),
     ("sampling/windows/dispatch.py", "soundini.baselines.methods"),
 }
 """The only imports against the table: where a package loads what is built on it, once that is asked for."""
@@ -176,13 +174,13 @@ def test_files_form_no_circle():
     graphlib.TopologicalSorter(arrows).prepare()
 
 
-def reached_from(folder, ends=()):
-    """Return the chain of imports to each file that a folder reaches. What the files ``ends`` import does not count."""
+def reached_from(folder):
+    """Return the chain of imports to each file that a folder reaches."""
     waiting = [path for path in trees() if path.is_relative_to(SOURCE / folder)]
     chains = {path: path.name for path in waiting}
     for path in waiting:
         for found in {path.with_name("__init__.py"), *imported_files(path)} - chains.keys():
-            if found not in (SOURCE / name for name in ("__init__.py", *ends)):
+            if found != SOURCE / "__init__.py":
                 chains[found] = f"{chains[path]} > {found.relative_to(SOURCE)}"
                 waiting.append(found)
     assert SOURCE / "config/recipe.py" in chains
@@ -201,7 +199,7 @@ def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
         "editing",
     }
     apart |= {"baselines", "legacy", "sampling", "jobs"}
-    chains = reached_from("paper", ends=("legacy/hearing/second_ear.py",))
+    chains = reached_from("paper")
     chains |= reached_from("soundtrack")
     assert [way for path, way in chains.items() if package_of(path) in apart] == []
 
@@ -218,25 +216,15 @@ def test_one_folder_is_called_pipeline():
     }
 
 
-def test_only_its_own_section_reads_the_rendering_version():
-    reads = [
-        path.name
-        for path, tree in all_trees().items()
-        for node in ast.walk(tree)
-        if isinstance(node, ast.Attribute) and node.attr == "look" and "effect" in ast.unparse(node)
-    ]
-    assert reads == []
-
-
 def test_the_loop_and_the_losses_are_short():
     assert lines([SOURCE / "paper/pipeline/pipeline_soundini.py"]) <= 300
     assert lines([SOURCE / "paper/guidance/losses.py"]) <= 150
 
 
-def test_only_legacy_and_the_reader_of_old_records_know_release_numbers():
-    number = re.compile(r"[Rr]eleases? (up to )?\d|effect\.look\)? [<>] \d|\"0\.\d+\.\"")
-    found = [path for path in trees() if number.search(path.read_text("utf-8"))]
-    assert [path for path in found if package_of(path) != "legacy"] == [SOURCE / "config/stored.py"]
+def test_only_the_migration_knows_earlier_releases():
+    words = r"[Rr]eleases? (up to )?\d|\"0\.\d+\.\"|[Oo]lder (release|job|recipe|pack)|[Ee]arlier release"
+    found = [path for path in all_trees() if re.search(words, path.read_text("utf-8"))]
+    assert {path.parent for path in found} == {SOURCE / "migration"}
 
 
 def scripts():
@@ -271,12 +259,7 @@ def test_nothing_else_needs_legacy():
         for name in without_doors(path, tree)
         if name.startswith("soundini.legacy") and package_of(path) != "legacy"
     }
-    assert found == {
-        ("editing/regions.py", "soundini.legacy.staging"),
-        ("jobs/job.py", "soundini.legacy.staging"),
-        ("jobs/plans.py", "soundini.legacy.jobs"),
-        ("jobs/job.py", "soundini.legacy.hearing.releases"),
-    }
+    assert found == {("editing/regions.py", "soundini.legacy.keyframes.staging")}
 
 
 def lines(paths):

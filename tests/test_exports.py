@@ -1,7 +1,6 @@
 import doctest
 import inspect
 import re
-from importlib import import_module
 from pathlib import Path
 
 import numpy as np
@@ -12,32 +11,6 @@ import soundini
 
 PAGE = Path(__file__).parents[1] / "docs" / "api.md"
 PUBLIC = [name for name in soundini.__all__ if not name.startswith("_")]
-
-ONCE_DOCUMENTED = {
-    "config.presets": ["override"],
-    "editing.request": ["EditRequest", "Effect", "MaskRequest", "read_request", "sidecar_path"],
-    "editing.window": ["WindowInputs"],
-    "flow.protocol": ["FlowEstimator"],
-    "guidance.compose": ["GuidedDenoiser", "WeightedTerm"],
-    "guidance.context": ["GuidanceContext", "GuidanceTerm"],
-    "joint.protocol": ["EmbedsText", "JointSpace", "KnowsSoundClasses", "NamesSounds"],
-    "packs.loading": ["load_pack"],
-    "packs.pack": ["ModelPack"],
-    "paper.flow.protocol": ["FlowEstimator"],
-    "paper.guidance.compose": ["GuidedDenoiser"],
-    "paper.joint.protocol": ["EmbedsText", "KnowsSoundClasses", "NamesSounds"],
-    "paper.perceptual.protocol": ["PerceptualDistance"],
-    "parsing.layers": ["PARTS"],
-    "perceptual.protocol": ["PerceptualDistance"],
-    "training.joint": ["train_joint"],
-}
-"""Names by module that docs/api.md of an earlier release shows; programs import them from there."""
-
-
-@pytest.mark.parametrize(("module", "names"), ONCE_DOCUMENTED.items())
-def test_names_stay_where_a_release_documented_them(module, names):
-    found = import_module(f"soundini.{module}")
-    assert [name for name in names if not hasattr(found, name)] == []
 
 
 def test_names_are_sorted_documented_and_shown_by_completion():

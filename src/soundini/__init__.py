@@ -3,7 +3,6 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from soundini._moved import keep_old_paths
 from soundini.errors import ConfigError, MaskError, MediaError, ModelError, SoundiniError
 
 if TYPE_CHECKING:
@@ -18,9 +17,7 @@ if TYPE_CHECKING:
     from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
     from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
-__version__ = "0.35.0"
-
-keep_old_paths()
+__version__ = "0.36.0"
 
 _LAZY = {
     "EditResult": "soundini.editing.editor",

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -225,16 +224,6 @@ class FileDone:
     seconds: float
     warnings: tuple[Message, ...]
     layer: Path | None = None
-
-
-_TRAINING_EVENTS = {"CheckpointSaved", "SamplesReady", "TrainStep"}
-
-
-def __getattr__(name: str) -> object:
-    """Import events that programs still expect in this module."""
-    if name in _TRAINING_EVENTS:
-        return getattr(import_module("soundini_lab.loop"), name)
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 EditEvent = MaskMade | MasksReady | FitStepDone | StepDone | FrameDone | EditDone | FileDone

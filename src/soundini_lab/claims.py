@@ -262,8 +262,3 @@ def write_claims(
         PictureSheet(page.stem, rows),
     ]
     write_page(page, "The paper's claims", command, about, parts)
-
-
-def is_earlier_page(path: Path) -> bool:
-    """Return whether a file is a table of a release up to 0.6, which did not name its command."""
-    return path.is_file() and path.read_bytes().startswith(b"| claim | measured |")

@@ -1,6 +1,5 @@
 """Evaluate a model pack on held-out material. An interrupted evaluation can be resumed."""
 
-import json
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -38,7 +37,7 @@ from soundini_lab.prior import HeldOutComposites, draw_samples
 from soundini_lab.probe import class_directions
 from soundini_lab.recordings import load_recordings, sound_features
 from soundini_lab.report import few_frames, spread_frames
-from soundini_lab.runs import Figures, Task, short_hash, stored_task, write_figures
+from soundini_lab.runs import Figures, Task, short_hash, stored_task
 from soundini_lab.suite import EvaluationClip, check_shown, read_clip
 
 QUIET = 0.1
@@ -86,8 +85,6 @@ class EvaluationSettings(Section):
     """Frames of the coherence test, from the start of each clip. They must be more than a window."""
     sample_size: int = Field(default=128, ge=16)
     """Side in pixels of the composites on which the prior is measured."""
-    samples: int = Field(default=0, ge=0)
-    """No longer used since 0.2.0."""
 
     def recipe(self, *more: str) -> Recipe:
         return override(
@@ -116,7 +113,6 @@ class Subject:
 
     def __post_init__(self) -> None:
         check_shown(self.settings.shown, [clip.name for clip in self.clips])
-        adopt_results(self.folder)
 
     def tasks(self, part: str) -> Iterator[Task]:
         settings = self.settings
@@ -208,23 +204,6 @@ class Subject:
     def _spread_clips(self, count: int) -> Sequence[EvaluationClip]:
         """Choose at most ``count`` clips, spread over the list."""
         return self.clips[:: max(1, len(self.clips) // count)][:count]
-
-
-def adopt_results(folder: Path) -> None:
-    """Give each result in ``results.jsonl``, which releases up to 0.6 wrote, a file of its own."""
-    path = folder / "results.jsonl"
-    try:
-        # the last line may be incomplete
-        lines = path.read_text("utf-8").split("\n")[:-1] if path.exists() else []
-        for key, item in map(json.loads, lines):
-            if short_hash(item["of"]) == key and not (folder / f"{key}.json").exists():
-                write_figures(folder / f"{key}.json", item["of"], item["figures"])
-    except KeyError, TypeError, ValueError:
-        raise ConfigError(
-            "{file} has no results of an evaluation; choose another folder with {option}",
-            file=path,
-            option=Option("run"),
-        ) from None
 
 
 def joint_of(pack: Encoders, option: str = "models") -> EmbeddedJointSpace:

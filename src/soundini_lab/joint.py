@@ -49,7 +49,7 @@ _GAINS_DB = (0.0, -10.0)
 def with_classes(joint: EmbeddedJointSpace) -> EmbeddedJointSpace:
     """Return a joint space with the classes of the training.
 
-    It has the same towers. If the given sound head has other classes or comes from release 0.1.0, it is replaced by one with
+    It has the same towers. If the given sound head has other classes or another architecture, it is replaced by one with
     random weights.
     """
     directions = class_directions(joint.dim)

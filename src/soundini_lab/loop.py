@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 import numpy as np
 import torch
 import torch.distributed as dist
-import torch.nn.functional as F
 from safetensors import safe_open
 from safetensors.torch import save_file
 from torch import Tensor, nn
@@ -284,25 +283,15 @@ class Trainer[ModuleT: nn.Module]:
             for key in file.keys():  # noqa: SIM118 -- safe_open is not a mapping
                 part, name = key.split(".", 1)
                 parts[part][name] = file.get_tensor(key)
-        current = self.module.state_dict()
         for module, part in ((self.module, "model"), (self.average, "ema")):
-            module.load_state_dict(
-                {k: _widened(v, current.get(k, v)) for k, v in parts[part].items()}
-            )
-        parameters = [value for group in self._optimizer.param_groups for value in group["params"]]
+            module.load_state_dict(parts[part])
         state: dict[int, dict[str, Tensor]] = {}
         for name, value in parts["optimizer"].items():
             index, key = name.split(".", 1)
-            state.setdefault(int(index), {})[key] = _widened(value, parameters[int(index)])
+            state.setdefault(int(index), {})[key] = value
         self._optimizer.load_state_dict({**self._optimizer.state_dict(), "state": state})
         self._updates = int(meta["ema_updates"])
         self.done = int(meta["step"])
-
-
-def _widened(kernel: Tensor, like: Tensor) -> Tensor:
-    """Pad a kernel of an older release for the source and the mask."""
-    missing = like.shape[1] - kernel.shape[1] if kernel.ndim == like.ndim == 4 else 0
-    return F.pad(kernel, (0, 0, 0, 0, 0, missing)) if missing > 0 else kernel
 
 
 def lr_factor(step: int, steps: int, *, warmup: int, decay: float) -> float:

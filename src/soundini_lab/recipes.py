@@ -49,8 +49,6 @@ class CropRecipe(PictureRecipe):
 
     steps: int = Field(default=1000, ge=1)
     """Optimiser steps."""
-    weights: dict[str, float] = Field(default_factory=dict)
-    """Relative frequency of each picture label."""
     evenness: Share = 0.0
     """With 0 all pictures of a label are equally likely, with 1 all sources of its pictures."""
     warmup: int = Field(default=50, ge=1)
@@ -77,6 +75,8 @@ class DiffusionRecipe(CropRecipe):
 class SlimRecipe(DiffusionRecipe):
     file: ClassVar[str] = "prior-slim.yaml"
 
+    weights: dict[str, float] = Field(default_factory=dict)
+    """Relative frequency of each picture label."""
     network: Literal["slim"] = "slim"
     """Tells this recipe from that of the embedded U-Net."""
     widths: tuple[PositiveInt, ...] = Field(default=(32, 48, 64, 80), min_length=1)
@@ -127,10 +127,6 @@ class PriorRecipe(DiffusionRecipe):
     """Share of the other crops that are photographs with a hole to fill, and no sound."""
     size: int | None = None
     """Side of all crops, instead of ``sizes`` and ``late_sizes``."""
-    min_crop: int = 0
-    """Ignored since 0.2.0, like ``weights``, ``guidance`` and ``looks``. Crops are drawn by ``effects``."""
-    guidance: float = 0
-    looks: bool = False
 
     @model_validator(mode="before")
     @classmethod
@@ -140,18 +136,14 @@ class PriorRecipe(DiffusionRecipe):
         one = {settings["size"]: 1.0}
         return {**settings, "sizes": one, "late_sizes": one, "size": None}
 
-    @property
-    def without_effect(self) -> list[str]:
-        """Names of settings that are set but ignored."""
-        old = ("weights", "min_crop", "guidance", "looks")
-        return [name for name in old if getattr(self, name)]
-
 
 class VqganRecipe(CropRecipe):
     """Settings of the VQGAN for the baseline VQGAN+CLIP. Those of its architecture only apply to a training from scratch."""
 
     file: ClassVar[str] = "vqgan.yaml"
 
+    weights: dict[str, float] = Field(default_factory=dict)
+    """Relative frequency of each picture label."""
     size: int = Field(default=64, ge=16)
     """Side of the pictures in pixels."""
     ch: int = Field(default=16, ge=8, multiple_of=8)

@@ -100,8 +100,7 @@ def write_study(jobs: Sequence[BenchmarkJob], page: Path, seed: int = 0) -> int:
 def read_votes(paths: Iterable[Path]) -> tuple[dict[Path, list[Vote]], list[Message]]:
     """Read the files that viewers saved.
 
-    A second file of the same viewer is ignored. Files of earlier releases do not identify the viewer. Of these, only duplicates
-    are ignored.
+    A second file of the same viewer is ignored.
 
     Returns:
         The votes by file, and a warning for each file that was ignored.
@@ -110,13 +109,8 @@ def read_votes(paths: Iterable[Path]) -> tuple[dict[Path, list[Vote]], list[Mess
     file_of: dict[str, Path] = {}
     warnings = []
     for path in paths:
-        answers = _read(path, TypeAdapter(Answers | list[Vote]), "votes")
-        if isinstance(answers, Answers):
-            viewer = answers.viewer
-            viewer_votes = answers.votes
-        else:
-            viewer = json.dumps([vote.model_dump() for vote in answers])
-            viewer_votes = answers
+        answers = _read(path, TypeAdapter(Answers), "votes")
+        viewer = answers.viewer
         if viewer in file_of:
             warnings.append(
                 Message(
@@ -126,7 +120,7 @@ def read_votes(paths: Iterable[Path]) -> tuple[dict[Path, list[Vote]], list[Mess
             )
             continue
         file_of[viewer] = path
-        votes[path] = viewer_votes
+        votes[path] = answers.votes
     return votes, warnings
 
 

@@ -54,8 +54,7 @@ Without that column, run `soundini weights fetch clip_vit_b32`, and then the ben
 
 Do not compare methods by cosines in the joint space, because that space guided the edits. The same is true of the CLIP score if
 CLIP guided them (`guidance.text`, and the models of the paper), and of the perceptual distance outside if
-`guidance.lambda_background` is above 0. With models that see the source, only soundini's own method starts from a rendered draft
-(`sampling.draft`)."""
+`guidance.lambda_background` is above 0."""
 """Explanation of the table of variants."""
 
 COLUMNS = (

@@ -15,7 +15,8 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError
 from soundini.events import FrameDone, StepDone
-from soundini.jobs.job import Job, jobs_folder, read_record
+from soundini.jobs.job import Job, jobs_folder
+from soundini.jobs.record import read_record
 
 pytestmark = pytest.mark.long
 

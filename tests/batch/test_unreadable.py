@@ -9,7 +9,8 @@ from soundini.batch.file import Outcome
 from soundini.batch.run import job_of
 from soundini.cli import main
 from soundini.events import FrameDone
-from soundini.jobs.job import RECORD, jobs_folder
+from soundini.jobs.job import jobs_folder
+from soundini.jobs.record import RECORD
 
 
 def contents(folder):

@@ -45,13 +45,21 @@ def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_p
 def test_a_draft_from_before_effects_had_settings_opens(visit, media):
     visitor = visit().bring(media)
     draft = visitor.page.evaluate(DRAFT)
-    del draft["effectSettings"]
+    del draft["effectSettings"], draft["format"]
     own = ("sound", "layers", "track", "strength", "heardAs", "loop", "offset", "points")
+    draft["settings"] = "effect.look=1"
     draft |= {"method": "soundini", "others": [{name: draft[name] for name in own}]}
     thing = {"tool": "thing", "name": None, "point": [0.5, 0.5], "frame": 0}
     draft["others"].append({"sound": None, "layers": [{"frame": 0, "items": [thing]}]})
-    visitor.leave(draft).open()
-    visitor.drawn()
+    visitor.leave(draft)
+    shelve = "fields => localStorage.setItem('soundini-shelf', JSON.stringify([{time: 1, fields}]))"
+    visitor.page.evaluate(shelve, draft)
+    visitor.open().drawn()
+    visitor.page.get_by_text("no longer has effect.look").wait_for()
+    stored = "key => JSON.parse(localStorage.getItem(key))"
+    assert visitor.page.evaluate(stored, "soundini-draft-before-format-4") == draft
+    assert visitor.page.evaluate(stored, "soundini-shelf-before-format-4")[0]["fields"] == draft
+    assert visitor.page.evaluate(stored, "soundini-shelf")[0]["fields"]["settings"] == ""
     assert visitor.more("textarea").input_value() == ""
     visitor.go_to(1)
     assert visitor.page.evaluate(f"{DRAFT}.others[1].object") == "0.5000,0.5000@0"

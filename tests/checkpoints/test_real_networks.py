@@ -173,7 +173,7 @@ def test_the_losses_alone_make_what_is_heard(towers):
     sentences = towers.embed_text([f"a photo of {thing}" for thing in things])
 
     def flames(**settings):
-        undrawn = load_preset("paper-cpu").replace(sampling__draft=0, sound__envelope="off")
+        undrawn = load_preset("paper-cpu").replace(guidance__text="flames", sound__envelope="off")
         recipe = undrawn.replace(guidance__augment__views=1, **settings)
         edited = editor(frames, sound, mask=np.ones((224, 224)), recipe=recipe).frames
         pictures = torch.from_numpy(edited).movedim(3, 1) / 127.5 - 1

@@ -58,8 +58,6 @@ def test_sizes_agree_with_the_layouts():
         numbers = sum(math.prod(shape) for shape in find_format(entry.name).layout().values())
         if entry.name == "vgg16":
             numbers = 138_357_544  # with the classifier
-        if entry.name == "whisper_tiny":
-            numbers = 37_760_640  # with the other layers and the decoder
         assert entry.numbers == numbers
         # one copy of CLIP is published in half precision; beside the numbers lie names and code
         for source in entry.sources:

@@ -87,7 +87,7 @@ def test_layered_atlases_burn_too_and_the_flames_go_with_the_scene(run, tmp_path
 
 @pytest.mark.long
 def test_a_chain_samples_a_named_effect(run, video, out):
-    asked = ["edit", video, "--effect", "fire", "--preset", "noise", "--end", "1", "-o", out]
+    asked = ["edit", video, "--effect", "fire", "--end", "1", "-o", out]
     for setting in ("window.chained=true", "sampling.steps=1", "region.size=32"):
         asked += ["--set", setting]
     code, told, _ = run(*asked)

@@ -1,7 +1,6 @@
 """Materials that come with soundini. No test here has CLIP."""
 
 import json
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -12,7 +11,6 @@ from soundini.hearing.table import read_table
 from soundini.media.synthetic.sounds import shower, write_wav
 from soundini.media.video import Video
 from soundini.models.ready import FOLDER, find_ready, ready_materials, ready_names
-from soundini.request.record import Record
 from soundini.scene.parts import PARTS
 
 from .conftest import assert_refused
@@ -74,24 +72,6 @@ def test_a_sound_without_an_effect_turns_an_object_into_its_material(run, patter
 )
 def test_anything_else_would_be_sampled(run, video, out, words, said):
     assert_refused(run("edit", video, *words.split(), "--box", BOX, "-o", out), said)
-
-
-@pytest.mark.long
-def test_a_row_that_an_earlier_release_began_to_sample_goes_on_so(
-    run, video, tmp_path, monkeypatch
-):
-    rows = tmp_path / "rows.json"
-    row = {"video": video.name, "sound": "take.wav", "name": "made", "end": 2}
-    write_wav(tmp_path / "take.wav", shower(2.0))
-    rows.write_text(json.dumps({**row, "set": "guidance.text=gold"}))
-    assert run("batch", rows)[0] == 0
-    made = Record.read(tmp_path / "made.recipe.json").request.absolute()
-    assert made.models == "materials"
-    made.output.unlink()
-    begun = made.model_copy(update={"models": "paper-cpu"})
-    job = SimpleNamespace(state="stopped", versions={"soundini": "0.7.2"}, request=begun)
-    monkeypatch.setattr("soundini.batch.run.read_record", lambda _: job)
-    assert_refused(run("batch", rows), "weights fetch")
 
 
 @pytest.mark.long

@@ -11,9 +11,13 @@ def test_missing_edits_and_votes_of_another_study_are_refused(run, folder, tmp_p
     assert_refused(run(*study, "-o", tmp_path / "study.txt"), "ends in .html")
     key, votes = tmp_path / "key.json", tmp_path / "votes.json"
     key.write_text(json.dumps({"ab": {"clip": "c", "sound": "s", "a": "x", "b": "y"}}))
-    votes.write_text(json.dumps([{"pair": "cd", "question": "sound", "choice": "a"}]))
+    votes.write_text(
+        json.dumps({"viewer": "one", "votes": [{"pair": "cd", "question": "sound", "choice": "a"}]})
+    )
     assert_refused(run("study", "tally", key, votes), "belong to another study")
-    votes.write_text(json.dumps([{"pair": "ab", "question": "sound", "choice": "c"}]))
+    votes.write_text(
+        json.dumps({"viewer": "one", "votes": [{"pair": "ab", "question": "sound", "choice": "c"}]})
+    )
     assert_refused(run("study", "tally", key, votes), "does not contain votes")
     votes.write_text("[]")
     assert_refused(run("study", "tally", votes, votes), "does not contain the key")
@@ -25,19 +29,11 @@ def test_each_viewer_is_counted_once(run, tmp_path):
     pairs = {name: {"clip": name, "sound": "s", "a": "x", "b": "y"} for name in ("ab", "cd")}
     key.write_text(json.dumps(pairs))
     ours = [{"pair": pair, "question": "sound", "choice": "a"} for pair in pairs]
-    theirs = [{**vote, "choice": "b"} for vote in ours]
 
     def save(name, content):
         (tmp_path / name).write_text(json.dumps(content))
         return tmp_path / name
 
-    # files of earlier releases do not name the viewer
-    old = [save("votes.json", ours), save("votes (1).json", ours), save("votes (2).json", theirs)]
-    code, printed, _ = run("study", "tally", key, *old, old[0])
-    assert code == 0
-    assert printed.count("ignored, because it has the same votes as") == 2
-    assert "x preferred to y: 50%" in printed
-    assert "4 votes" in printed
     # two viewers may agree, and one may save twice
     new = [
         save(f"{number}.json", {"viewer": viewer, "votes": ours})
@@ -46,5 +42,6 @@ def test_each_viewer_is_counted_once(run, tmp_path):
     code, printed, _ = run("study", "tally", key, *new)
     assert run("study", "tally", key, tmp_path / "gone.json", *new)[:2] == (2, printed)
     assert code == 0
-    assert printed.count("ignored") == 1
+    assert printed.count("ignored, because it has the same votes as") == 1
+    assert "x preferred to y: 100%" in printed
     assert "4 votes" in printed

@@ -9,7 +9,6 @@ from pydantic import Field
 
 from cue_factory import RATE, footage, frame_of, steady
 from soundini.config.recipe import Recipe
-from soundini.config.stored import completed
 from soundini.cues.sheet import write_cues
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
@@ -185,8 +184,3 @@ def test_slow_swings_stay_and_a_pause_after_fast_ones_is_silent():
     np.testing.assert_array_equal(without_flicker(slow, times), slow)
     pause = np.array([1, 0, 1, 1, *[0] * 88, 1, 1, 1, 1], float)
     assert not without_flicker(pause, times)[12:92].any()
-
-
-def test_recipes_of_older_releases_keep_their_flashes():
-    recipe = completed({"format": 3, "request": {"recipe": {}}})["request"]["recipe"]
-    assert recipe["effect"]["limit_flashes"] is False

@@ -107,7 +107,7 @@ def test_the_shortest_sounds_have_music_too(samples, loop):
     assert np.isfinite(cues.music).all()
 
 
-def test_other_effects_get_no_music_and_older_sheets_give_the_default():
+def test_other_effects_get_no_music():
     assert moments(cues_along(song(), 2, "rain")) == [Music()] * 2
 
 

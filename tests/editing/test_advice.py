@@ -37,7 +37,7 @@ LARGE = "--preset pipeline --models paper-256"
 CASES = [
     ("--text lava --preset pipeline --set guidance.strength=1", "does not read", "--text lava --preset pipeline"),
     # the flags, words of the warning, and the flags that follow its advice; + adds them to the first
-    (f"-s long.wav {LARGE} --set effect.look=6", f"use {LARGE}", f"-s long.wav {LARGE}"),
+    (f"-s long.wav {LARGE} --set sampling.aids=true", f"use {LARGE}", f"-s long.wav {LARGE}"),
     ("-s long.wav --method soundini", "whether --device mps works", "+ --device cpu"),
     ("-s unclear.wav", "such as --heard-as fire", "+ --heard-as fire"),
     ("-s unclear.wav --models materials", "such as --heard-as fire", "+ --heard-as fire"),
@@ -62,6 +62,7 @@ CASES = [
     (f"{BANG} --place 0.5,0.5 --box 9,9,30,30", "give one of the two", f"{BANG} --place 0.5,0.5"),
     ("--text gold --place 0.5,0.5", "fills its region", "--text gold --region background"),
     (f"{BANG} --keep left.png --place 0.1,0.9", "move it with --place", f"{BANG} --keep left.png --place 0.9,0.9"),
+    (f"{RAIN} --stride 2", "does not read window.stride", RAIN),
     (f"{RAIN} --track", "give one with --mask", "+ --mask left.png"),
     (f"{RAIN} --box 9,9,30,30 --spread", "stays in its region", f"{RAIN} --box 9,9,30,30"),
     (f"{RAIN} --add left.png", "to confine it, use --region", "+ --region background"),

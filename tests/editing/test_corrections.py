@@ -1,6 +1,5 @@
 """What is kept or added is found once, as a matte, and is the same in every part, sound and recipe."""
 
-import json
 import re
 from contextlib import closing
 from pathlib import Path
@@ -281,16 +280,6 @@ def test_a_feather_that_is_given_softens_any_outline(options, feather):
     plain = soft_pixels(f"in.mp4 {options}")
     assert plain == soft_pixels(f"in.mp4 {options} --feather 0")
     assert soft_pixels(f"in.mp4 {options} --feather {feather}") > plain + 100
-
-
-def test_a_feather_of_an_earlier_release_stays_as_it_was():
-    gold = "in.mp4 --text gold --region animal"
-    assert main(f"edit {gold} --feather 0.3 -o a.mp4".split()) == 0
-    record = json.loads(Path("a.recipe.json").read_text())
-    del record["request"]["recipe"]["region"]["explicit_feather"]
-    Path("old.recipe.json").write_text(json.dumps(record))
-    new, old = (soft_pixels("", ["--recipe", f"{name}.recipe.json"]) for name in ("a", "old"))
-    assert new > old == soft_pixels(gold)
 
 
 def test_arrays_take_a_folder_of_masks_as_a_correction():

@@ -93,6 +93,9 @@ FAST = preset_for("embedded", "fast")
         preset_for("embedded", "quality"),
         override(FAST, ["seed=3", "effect.amount=2", "sound.gain=2", "sampling.drift.speed=2"]),
         FAST.replace(method="drawn", sampling__steps=4),
+        FAST.replace(sampling__steps=4),
+        Recipe(),
+        recipe_from({"seed": 3}),
     ],
 )
 def test_fast_and_quality_only_draw(recipe):
@@ -102,14 +105,9 @@ def test_fast_and_quality_only_draw(recipe):
 @pytest.mark.parametrize(
     "recipe",
     [
-        Recipe(),
-        recipe_from({"seed": 3}),
-        preset_for("embedded", "quality").replace(method="soundini"),
-        preset_for("embedded", "quality").replace(sampling__steps=7),
-        FAST.replace(sampling__steps=FAST.sampling.steps),
-        FAST.replace(guidance__strength=0.01),
-        FAST.replace(window__stride=4),
-        FAST.model_copy(update={"sampling": FAST.sampling.replace(steps=3)}),
+        FAST.replace(method="soundini"),
+        FAST.replace(method="blended-diffusion"),
+        FAST.replace(window__chained=True),
     ],
 )
 def test_whoever_asks_for_sampling_gets_it(recipe):

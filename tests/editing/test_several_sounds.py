@@ -1,6 +1,5 @@
 """Several sounds in one edit, each in its place."""
 
-import json
 import shutil
 
 import numpy as np
@@ -120,17 +119,6 @@ def test_its_recipe_makes_it_again_elsewhere(both, tmp_path):
     assert covered[:, :44].any()
     assert covered[:, 52:].any()
     assert not covered[:, 44:52].any()
-
-
-def test_settings_that_came_later_are_filled_in(both):
-    folder, _ = both
-    path = folder / "both.recipe.json"
-    content = json.loads(path.read_text())
-    for effect in (content["request"], *content["request"]["also"]):
-        del effect["recipe"]["region"]["spread"]
-        del effect["recipe"]["sampling"]["draft"]
-    path.write_text(json.dumps(content | {"format": 2}))
-    assert [r.sampling.draft for r in Record.read(path).request.recipes] == [0.45, 0.45]
 
 
 def test_a_wrong_word_is_named(tmp_path):

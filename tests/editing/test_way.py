@@ -100,7 +100,7 @@ EVERYWHERE = [
     ({"text": "gold", "seed": 1}, ("paper-cpu", M)),
     ({**RAIN, "preset": "paper-cpu"}, ("paper-cpu", M)),
     ({**FROGS, "models": "embedded"}, ("embedded", E)),
-    ({**RAIN, "preset": "noise"}, ("embedded", P)),
+    ({**RAIN, "preset": "paper"}, ("embedded", P)),
     ({**RAIN, "models": "paper-small"}, ("paper-small", P)),
     ({**RAIN, "preset": "paper-small"}, ("paper-small", P)),
     ({"text": "gold", "preset": "paper-small"}, ("paper-small", P)),
@@ -131,9 +131,10 @@ def test_flags_batches_and_python_choose_alike(keys, expected, media, monkeypatc
         ("-s take.wav --table honey.csv", ("paper-cpu", M)),
         ("-s take.wav --table honey.csv --method drawn", ("embedded", E)),
         ("-s take.wav --text gold --stride 4", ("paper-cpu", M)),
-        ("-s take.wav --text 'a car on fire'", ("embedded", P)),
-        ("-s take.wav --text gold --preset noise", ("embedded", P)),
-        ("-s take.wav --method soundini", ("embedded", P)),
+        ("-s take.wav --text 'a car on fire'", ("embedded", E)),
+        ("-s take.wav --stride 4", ("embedded", E)),
+        ("-s take.wav --method soundini", ("paper-small", P)),
+        ("-s take.wav --method soundini --models embedded", ("embedded", P)),
     ],
 )
 def test_what_is_heard_and_settings_of_sampling_choose(flags, expected):
@@ -159,6 +160,7 @@ def record(flags):
         ("--effect fire", "--preset quality", None),
         ("--effect fire", "--text gold", "--text gold"),
         ("--text gold", "--effect fire", "--effect fire"),
+        ("-s take.wav", "--method soundini", "-s take.wav --preset pipeline"),
         ("--text gold", "--text jade", "--text jade"),
         ("--text gold", "--seed 1", None),
         ("--text gold", "--models paper-cpu", None),
@@ -188,7 +190,7 @@ def test_a_batch_takes_the_way_of_its_recipe_file(media):
 
 
 def test_a_recipe_object_gets_its_models_or_their_settings(monkeypatch):
-    small = preset_for("paper-small", "fast").replace(seed=3)
+    small = preset_for("paper-small", "paper-small").replace(seed=3)
     for keys in (
         {"recipe": load_preset("paper-small").replace(seed=3)},
         {"recipe": load_preset("fast").replace(seed=3), "models": "paper-small"},

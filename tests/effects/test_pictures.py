@@ -1,7 +1,6 @@
 """Reference frames of the built-in effects, so that no picture changes by accident.
 
 After a change that is meant, look at the pictures, and run this file to write ``pictures.npz`` again.
-It leaves ``legacy_pictures.npz`` alone: stored jobs rely on that look, which may change only with a corrected matte.
 """
 
 from pathlib import Path
@@ -14,14 +13,11 @@ from soundini.effects.registry import builtin_effects
 from soundini.kit.compose import Composition, Take
 from soundini.kit.scene import Moment
 from soundini.kit.testing import sample_scene
-from soundini.legacy.effects import in_legacy_look
 from soundini.scene.footage import Seen
 from soundini.scene.mattes import Mattes
 from soundini.scene.stock import Stock
 
 REFERENCE = Path(__file__).with_name("pictures.npz")
-LEGACY = Path(__file__).with_name("legacy_pictures.npz")
-REDRAWN = ("fire", "explosion", "thunderstorm", "sea", "river")
 CELLS = (32, 18)
 
 EARLY = Moment(0.4, (6.0, 20.0), (0.15, 1.0), 2, 0.1)
@@ -36,7 +32,7 @@ CASES = {
 }
 
 
-def draw(name, case, is_legacy=False):
+def draw(name, case):
     place, amount, moment, region = CASES[case]
     scene = sample_scene(place)
     picture = np.round(255 * scene.picture).astype(np.uint8)
@@ -44,7 +40,6 @@ def draw(name, case, is_legacy=False):
     mask = np.zeros(scene.size, np.float32)
     mask[region or np.s_[:]] = 1
     effect = builtin_effects()[name]
-    effect = in_legacy_look(effect) if is_legacy else effect
     takes = [Take(effect, effect.settings(), amount, [moment])]
     drawn = Composition(
         Seen(picture, Mattes(parts)),
@@ -66,16 +61,11 @@ def fingerprint(picture):
 
 
 @pytest.mark.parametrize("case", CASES)
-@pytest.mark.parametrize(
-    ("name", "is_legacy"),
-    [*((name, False) for name in builtin_effects()), *((name, True) for name in REDRAWN)],
-)
-def test_the_picture_is_as_it_was(name, is_legacy, case, monkeypatch):
-    if is_legacy:  # a stored job brings its sites, which were chosen with these margins
-        monkeypatch.setattr("soundini.effects.fire.fuel.IN_VIEW", (0.0283, 0.1979))
-    with np.load(LEGACY if is_legacy else REFERENCE) as stored:
+@pytest.mark.parametrize("name", builtin_effects())
+def test_the_picture_is_as_it_was(name, case):
+    with np.load(REFERENCE) as stored:
         expected = stored[name][list(CASES).index(case)]
-    difference = cv2.absdiff(fingerprint(draw(name, case, is_legacy)), expected)
+    difference = cv2.absdiff(fingerprint(draw(name, case)), expected)
     # Other processors and versions of OpenCV round differently, which can move an edge by a pixel.
     assert difference.mean() < 0.4
     assert np.quantile(difference, 0.995) <= 5

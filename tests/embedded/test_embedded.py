@@ -7,8 +7,6 @@ import torch.nn.functional as F
 from safetensors.torch import save_file
 
 from soundini.errors import ModelError
-from soundini.legacy.hearing.networks import FeatureNetwork
-from soundini.legacy.hearing.tagger import TAGGER_FILE
 from soundini.models.config import embedded_folder
 from soundini.paper.joint.embedded import (
     EmbeddedJointSpace,
@@ -91,12 +89,6 @@ def test_shares_are_embedded_so_that_they_are_named_again(joint):
     named = torch.tensor([list(row.values()) for row in joint.name_sounds(embeds)])
     assert list(joint.name_sounds(embeds)[0]) == list(joint.sound_classes)
     torch.testing.assert_close(named, shares, atol=3e-3, rtol=0)
-
-
-def test_the_network_without_torch_computes_the_same_features(joint):
-    columns = np.random.default_rng(0).normal(0, 1, (203, 96)).astype(np.float32)
-    expected = joint.sound_network(torch.from_numpy(columns)[None])[0]
-    np.testing.assert_allclose(FeatureNetwork(TAGGER_FILE)(columns), expected, atol=1e-3)
 
 
 def test_training_pools_features_as_inference_does():

@@ -23,7 +23,7 @@ from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
 from soundini.editing.files import prepare_edit
 from soundini.errors import SoundiniError
-from soundini.jobs.job import read_record
+from soundini.jobs.record import read_record
 from soundini.masks.shapes import shape_mask
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.part import part_bounds

@@ -30,7 +30,8 @@ from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.effects.registry import builtin_effects
 from soundini.hearing.ear import embedded_ear
-from soundini.jobs.job import RECORD, Job
+from soundini.jobs.job import Job
+from soundini.jobs.record import RECORD
 from soundini.jobs.window_files import STATE, WINDOWS
 from soundini.paper.loop.footprint import footprint
 from soundini.paper.packs.pack import ModelPack

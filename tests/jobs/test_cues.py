@@ -13,7 +13,8 @@ from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cues.sheet import write_cues
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ConfigError
-from soundini.jobs.job import Job, read_record
+from soundini.jobs.job import Job
+from soundini.jobs.record import read_record
 from soundini.jobs.window_files import WINDOWS
 from soundini.media.synthetic.sounds import crackle
 from soundini.placement import survey

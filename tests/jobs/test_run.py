@@ -9,8 +9,9 @@ from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit
 from soundini.errors import ConfigError, MediaError
 from soundini.events import FileDone, StepDone
-from soundini.jobs.job import RECORD, Job, find_job, is_running, jobs_folder, read_record
+from soundini.jobs.job import Job, find_job, is_running, jobs_folder
 from soundini.jobs.log import LOG, LOSSES
+from soundini.jobs.record import RECORD, read_record
 from soundini.jobs.window_files import STATE, WINDOWS
 from thinning import extra
 

@@ -12,11 +12,9 @@ from soundini.cli import main
 from soundini.hearing.ear import Ear
 from soundini.hearing.network import WindowNetwork
 from soundini.hearing.table import read_table
-from soundini.legacy.hearing.tagger import old_tagger
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
 from soundini_lab.ear.copies import without_copies
 from soundini_lab.ear.corpus import Recording
-from soundini_lab.ear.head import Examples, ask_second_teacher, fit_outputs
 from soundini_lab.ear.labels import labels_of
 from soundini_lab.ear.mixtures import Mixtures
 from soundini_lab.ear.network import EarNetwork
@@ -40,7 +38,6 @@ def teacher(monkeypatch):
 def train(sounds, tmp_path, monkeypatch):
     monkeypatch.setattr("soundini_lab.ear.sources._SYNTHETIC_SEEDS", ())
     monkeypatch.setattr("soundini_lab.ear.head._STEPS", 60)
-    monkeypatch.setattr("soundini.legacy.hearing.second_ear.second_ear", old_tagger)
     rows = ["repository,commit,licence,split"]
     for seed, split in enumerate(("train", "test")):
         (clone := tmp_path / "some" / split).mkdir(parents=True)
@@ -91,20 +88,6 @@ def test_opencv_computes_what_was_trained(teacher):
     expected = network.eval()(windows)[0]
     assert expected.std(0).mean() > 0.01
     np.testing.assert_allclose(WindowNetwork(weights)(windows.numpy()), expected, atol=1e-3)
-
-
-def test_the_second_teacher_names_unlabelled_fire_and_the_head_learns_it(teacher, monkeypatch):
-    monkeypatch.setattr("soundini_lab.ear.head._STEPS", 20)
-    network = EarNetwork(teacher(torch.zeros(1, 96, 80))).eval().requires_grad_(False)
-    is_fire = np.array([row.effect == "fire" for row in read_table().values()])
-    samples = (32_000 * normalised(crackle(3.0).samples[0])).astype(np.int16)
-    fire = Recording("a/b", "1.wav", "train", (), samples, None, 1.0 * is_fire)
-    guesses = ask_second_teacher(network, [fire, replace(fire, labels=("Rain",))], old_tagger())
-    assert guesses.shares @ torch.tensor(1.0 * is_fire).float() > 0.5
-    hidden = guesses.hidden + torch.randn(600, 512, generator=torch.Generator().manual_seed(0))
-    unlabelled = Examples(hidden, torch.zeros(600, 177, dtype=torch.bool), torch.ones(600))
-    outputs = fit_outputs(network, unlabelled, guesses._replace(hidden=hidden[:1]), 0)
-    assert is_fire[(outputs["scores.weight"] @ hidden[0] + outputs["scores.bias"]).argmax()]
 
 
 def test_no_copy_or_other_part_of_a_test_recording_is_learned(tmp_path):

@@ -15,7 +15,6 @@ from soundini.errors import ConfigError, ModelError
 from soundini.media.sound import Sound
 from soundini_lab.evaluation import adopt_results, class_means, loudest_stretch, nearest, steady
 from soundini_lab.report import HEIGHT
-from soundini_lab.runs import short_hash, stored_task
 
 SETTINGS = (
     'sounds=["fire", "sea"]',
@@ -184,15 +183,6 @@ def test_wrong_settings_are_refused_before_any_work(evaluate, tmp_path, more, se
     assert words in errors
     assert len(errors.splitlines()) == 1
     assert not (tmp_path / "docs").exists()
-
-
-def test_results_of_earlier_releases_are_used_up_to_an_incomplete_line(tmp_path):
-    items = [{"of": {"part": "a", "n": n}, "figures": {"x": "earlier"}} for n in (1, 2)]
-    lines = "".join(json.dumps([short_hash(item["of"]), item]) + "\n" for item in items)
-    (tmp_path / "results.jsonl").write_text(lines[:-5])
-    adopt_results(tmp_path)
-    tasks = [stored_task(tmp_path, {"n": n, "part": "a"}, lambda: {"x": "new"}) for n in (1, 2)]
-    assert [task.finish()["x"] for task in tasks] == ["earlier", "new"]
 
 
 def test_another_kind_of_file_is_refused(tmp_path):

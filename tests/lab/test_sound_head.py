@@ -5,8 +5,8 @@ import torch
 from PIL import Image
 
 import media_factory as make
-from paper_factory import fake_whisper
 from soundini.cli import main
+from soundini.errors import ModelError
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
 from soundini.models.store import CLIP, SOUND_HEAD, converted_file
 from soundini.paper.joint.head import HeadSpace, SoundHead
@@ -61,16 +61,14 @@ def test_a_trained_head_replaces_ours_and_matches_new_recordings_with_their_capt
 
 
 @pytest.mark.usefixtures("train")
-def test_a_head_that_was_trained_on_the_older_ears_still_reads_them(monkeypatch):
-    fake_whisper(monkeypatch)
+def test_a_head_that_was_trained_on_another_ear_is_refused():
     features, dim = 3761, load_encoders("paper-small").joint.dim
     head = SoundHead(torch.zeros(features), torch.ones(features, 4), torch.zeros(177, dim), 8)
     write_half(
         head.state_dict(), converted_file(CLIP).parents[1] / SOUND_HEAD / "model.safetensors"
     )
-    joint = load_encoders("paper-small", sound_encoder=SOUND_HEAD).joint
-    z = joint.embed_sound(torch.from_numpy(crackle(2.0).samples[0]), torch.arange(3.0))
-    torch.testing.assert_close(z.norm(dim=1), torch.ones(3))
+    with pytest.raises(ModelError, match="train it again"):
+        load_encoders("paper-small", sound_encoder=SOUND_HEAD)
 
 
 def test_too_few_recordings_and_an_unknown_effect_are_refused(train, tmp_path, capsys):

@@ -8,7 +8,6 @@ from soundini.compositing.compositor import _blend
 from soundini.errors import ModelError
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.loop.paste import paste_change
-from soundini.sampling.finishing import add_smooth_change
 
 
 def random_box(rng, rows, columns):
@@ -47,20 +46,6 @@ def test_where_the_weight_is_0_a_frame_keeps_its_bytes(seed):
     assert np.array_equal(faded[:4], edited[:4])
     exact = source + weight[..., None] * (edited.astype(float) - source)
     assert np.abs(faded - exact).max() < 1
-    box = random_box(rng, 40, 70)
-    change = torch.from_numpy(rng.normal(0, 0.3, (3, 16, 20))).float()
-    added = source.copy()
-    add_smooth_change(added, change, weight, box)
-    assert np.array_equal(added[weight == 0], source[weight == 0])
-
-
-def test_a_smooth_change_leaves_detail_alone():
-    source = make.texture(64, 64)
-    added = source.copy()
-    add_smooth_change(
-        added, torch.full((3, 16, 16), 0.1), np.ones((64, 64), np.float32), Box(0, 0, 64, 64)
-    )
-    assert np.abs(added - (source.astype(float) + 12.75).clip(0, 255)).max() <= 0.5
 
 
 def test_no_change_gives_the_source_back_bit_for_bit():

@@ -5,7 +5,7 @@ import pytest
 
 from soundini import load_preset
 from soundini.hearing.table import read_table
-from soundini.legacy.staging import stage_as_before
+from soundini.legacy.keyframes.staging import stage_keyframes
 from soundini.placement.staging import stage
 from soundini.scene.framing import Framing
 from soundini.scene.parts import PARTS
@@ -137,7 +137,7 @@ def test_no_background_is_replaced_against_a_setting(change):
     assert staged("sea", SELFIE, recipe=RECIPE.replace(**change)).mode != "place"
 
 
-def test_an_older_job_keeps_its_water_where_it_was_sampled():
-    assert staged("sea", SELFIE, "background", rules=stage_as_before).box((90, 160)).y == 45
-    scrap = staged("sea", {"ground": [np.s_[84:]]}, rules=stage_as_before)
+def test_keyframes_put_water_on_any_ground_or_let_it_rise():
+    assert staged("sea", SELFIE, "background", rules=stage_keyframes).box((90, 160)).y == 45
+    scrap = staged("sea", {"ground": [np.s_[84:]]}, rules=stage_keyframes)
     assert (scrap.mode, scrap.region) == ("surface", "ground,water")

@@ -184,24 +184,6 @@ def test_stored_layouts_come_back_as_they_were(packed):
     assert_same(found, unpack_layouts({**arrays, "more": np.zeros(1)}, {**facts, "more": 1}))
 
 
-def test_layouts_without_the_later_decisions_are_read_and_stored_again(packed):
-    _, arrays, facts = packed
-    for frame in facts["frames"]:
-        del frame["close_up"], frame["sure_sky"], frame["walls"], frame["waters"]
-    first, *_ = unpack_layouts(*pack_layouts(unpack_layouts(arrays, facts)))
-    assert first.close_up is first.sure_sky is first.walls is first.waters is None
-
-
-def test_the_places_of_earlier_releases_are_read(packed):
-    found, arrays, facts = packed
-    for frame in facts["frames"]:
-        hearths = [{**site, "view": 0} for site in frame.pop("sites")["fire"]["ground"]]
-        frame.update(hearths=hearths, vehicle=None, behind=False)
-    for layout in found:
-        del layout.sites["fire"]["farthest"]  # they did not store it
-    assert_same(found, unpack_layouts(arrays, facts))
-
-
 @pytest.mark.long
 @pytest.mark.parametrize("value", [None, "x", [1, 2, 3]])
 def test_anything_else_is_refused(packed, value):

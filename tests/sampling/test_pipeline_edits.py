@@ -31,12 +31,10 @@ from lawn import (
 from paper_factory import Blur, paint_instead_of_sampling
 from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
 from soundini.base.generators import finish
-from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cli import job, main
 from soundini.compositing.billboards import Billboards
 from soundini.compositing.sprites import _with_riders
 from soundini.editing import files
-from soundini.editing.inputs import Reading
 from soundini.editing.overview import Overview
 from soundini.editing.passes import plan_pass
 from soundini.editing.plan import plan_of
@@ -47,8 +45,7 @@ from soundini.hearing.table import read_table
 from soundini.jobs.job import Job
 from soundini.jobs.window_files import WindowFiles
 from soundini.kit.scene import Moment, Scene
-from soundini.legacy.hearing.releases import hear_as
-from soundini.legacy.staging import stage_as_before
+from soundini.legacy.keyframes.staging import stage_keyframes
 from soundini.media.sound import load_sound
 from soundini.media.synthetic import demo_clip
 from soundini.models.config import SLIM_FILE
@@ -289,13 +286,10 @@ def test_a_figure_wades(on_lawn):
     assert person[2 : len(person) // 2].mean() < 2
 
 
-@pytest.mark.parametrize(("look", "is_under_water"), [(6, True), (5, False)])
-def test_a_figure_is_under_water_too_except_in_an_old_job(
-    prepare, monkeypatch, look, is_under_water
-):
+def test_a_figure_is_under_water_too(prepare, monkeypatch):
     monkeypatch.setattr(SceneParser, "parse_resized", parse_by_colour)
-    with prepare([view()] * 2, "underwater", {}, effect__look=look) as edit:
-        assert (edit.passes[0].region.masks[0][PERSON].mean() > 0.5) == is_under_water
+    with prepare([view()] * 2, "underwater", {}) as edit:
+        assert edit.passes[0].region.masks[0][PERSON].mean() > 0.5
 
 
 def test_a_storm_dims_the_land_and_flashes_at_its_clap(on_lawn):
@@ -609,42 +603,6 @@ def test_an_explosion_flashes_expands_at_once_and_rises_as_smoke(on_lawn, prepar
     assert middle[-1] < middle[2] - 10
 
 
-def test_an_older_recipe_keeps_its_kinds_of_window_and_the_outline_of_its_explosion(
-    on_lawn, prepare
-):
-    said, settings = "0s:fire,0.25s:explosion", {"sound__times": "0.25", "effect__look": 8}
-    with prepare([view()] * 14, said, {"region": "person"}, **settings) as edit:
-        sampler = edit.passes[0].sampler
-    assert {x.kind for x in sampler.plan} == {"frame"}
-    heat = heat_of(torch.ones(14, 1, 64, 64), sampler._timeline, 0, moves=True)[-1, 0]
-    assert heat[32:].sum() > heat[:32].sum()
-
-
-def read_as_before(monkeypatch):
-    monkeypatch.setattr("soundini.editing.inputs.Reading", partial(Reading, is_whole=True))
-
-
-def test_a_job_that_began_without_stems_keeps_its_windows(
-    on_lawn, prepare, pack, tmp_path, monkeypatch
-):
-    read_as_before(monkeypatch)
-    older = hear_as("0.25.1", replace(pack, denoiser=Blur()))
-    with (
-        prepare([view()] * 12, "0s:sea,0.5s:fire", {}, models=older) as edit,
-        Job.create(edit, tmp_path / "job") as job,
-    ):
-        whole = frames_in(edit.run(sources(edit)))
-        job.update(versions=job.record.versions | {"soundini": "0.25.1"})
-        with closing(job.run(edit, 0)) as events:
-            next(x for x in events if isinstance(x, FrameDone))
-        next(job.folder.rglob("heard-0.*")).unlink()
-        today = replace(pack, denoiser=Blur())
-        job.as_stored(finish(job.preparing(pack=today)))
-        rest = list(job.run(finish(job.preparing(pack=today))))
-    assert min(x.window for x in rest if isinstance(x, StepDone)) == 1
-    np.testing.assert_array_equal(frames_in(rest), whole)
-
-
 @pytest.mark.parametrize(
     ("said", "mask"),
     [
@@ -696,14 +654,11 @@ def test_a_fire_stays_in_view_through_a_fast_pan(on_lawn, prepare):
     assert (red > 80).mean((1, 2)).min() > 0.02
 
 
-@pytest.mark.parametrize(("look", "stays"), [(10, True), (9, False)])
-def test_an_explosion_stays_in_view_through_a_fast_pan_except_in_an_old_job(
-    on_lawn, prepare, look, stays
-):
+def test_an_explosion_stays_in_view_through_a_fast_pan(on_lawn, prepare):
     wide = np.vstack([cloth(26, 400, SKY, 0), cloth(46, 400, LAWN, 1)])
     frames = [wide[:, 8 * i : 8 * i + 128] for i in range(18)]
-    edit = prepare(frames, "explosion", {}, 16, sound__times="0", effect__look=look)
-    assert ((np.abs(change_of(edit)[-1]).max(2) > 40).mean() > 0.1) == stays
+    edit = prepare(frames, "explosion", {}, 16, sound__times="0")
+    assert (np.abs(change_of(edit)[-1]).max(2) > 40).mean() > 0.1
 
 
 def test_a_rider_is_in_front_of_an_explosion_if_his_horse_is():
@@ -936,25 +891,15 @@ def test_a_region_of_the_user_keeps_the_background_of_a_portrait(on_lawn, prepar
     assert not change[:, 60:].any()
 
 
-@pytest.mark.parametrize("is_stored", [True, False])
-def test_a_job_keeps_its_staging_and_an_older_one_that_of_its_samples(
-    on_lawn, prepare, tmp_path, monkeypatch, is_stored
-):
+def test_a_job_keeps_its_staging(on_lawn, prepare, tmp_path, monkeypatch):
     with monkeypatch.context() as earlier:
-        earlier.setattr("soundini.editing.regions.stage", stage_as_before)
-        if not is_stored:
-            read_as_before(earlier)
+        earlier.setattr("soundini.editing.regions.stage", stage_keyframes)
         prepared = prepare([selfie(72)] * 8, "sea", {})
         with prepared as edit, Job.create(edit, tmp_path / "job") as job:
             whole = frames_in(edit.run(sources(edit)))
             with closing(job.run(edit, 0)) as events:
                 next(x for x in events if isinstance(x, FrameDone))
             earlier.undo()
-            if not is_stored:
-                job.update(versions=job.record.versions | {"soundini": "0.31.0"})
-                arrays, facts = read_sealed(path := job.folder / "windows/heard-0.safetensors")
-                del facts["stems"][0]["stagings"]
-                write_sealed(path, arrays, facts)
             rest = frames_in(job.run(finish(job.preparing(pack=edit.pack))))
     np.testing.assert_array_equal(rest, whole)
 
@@ -1233,19 +1178,6 @@ def test_only_the_other_passages_of_a_partly_drawn_sound_are_sampled(prepare):
         assert max(row for x in edit.passes[0].sampler.plan for row in x.rows) == 9
         assert (frames_in(edit.run(sources(edit))) != sources(edit)).any((1, 2, 3)).all()
         assert any("siren is drawn" in str(each) for each in edit.warnings)
-
-
-@pytest.mark.parametrize(
-    ("release", "said", "word"),
-    [
-        ("0.21.0", "creak", "floorboards"),
-        ("0.23.0", "engine", "gears"),
-        ("0.24.0", "engine", "rivets"),
-    ],
-)
-def test_a_job_of_an_earlier_release_keeps_its_row_of_the_table(prepare, pack, release, said, word):
-    with prepare([STILL], said, models=hear_as(release, pack)) as edit:
-        assert word in edit.passes[0].track.main_class.phrases[0]
 
 
 def test_drawn_rain_leaves_as_the_next_picture_comes(on_lawn, prepare):

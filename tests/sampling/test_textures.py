@@ -215,10 +215,8 @@ def test_a_fire_is_drawn_and_takes_no_step(pack, fire):
     assert difference(drawn, source)[:, INSIDE].mean() > 1
 
 
-def test_older_recipes_words_and_other_sounds_get_a_tile(pack, monkeypatch, fire):
-    for sound, change in ((fire, {"sampling__draft": 0}), (fire, {"guidance__text": "moss"})):
-        settings = {"guidance__text": ""} | change
-        assert not planned(pack, monkeypatch, sound, 2, **settings).cues.effects
+def test_words_and_other_sounds_get_a_tile(pack, monkeypatch, fire):
+    assert not planned(pack, monkeypatch, fire, 2, guidance__text="moss").cues.effects
     assert not planned(pack, monkeypatch, surf(2.0), 2, guidance__text="").cues.effects
 
 

@@ -1,7 +1,6 @@
 """The large parser, with random weights for DINOv2."""
 
 from pathlib import Path
-from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -13,7 +12,7 @@ from soundini.base.dnn import log_softmax
 from soundini.checkpoints.files import layout_of, random_tensors
 from soundini.errors import ModelError
 from soundini.scene.large_network import CLASSES, LAYERS, WIDTH, Backbone, LargeNetwork, Patches
-from soundini.scene.large_parser import HEAD_FILE, LargeParser, as_parts, is_tabletop
+from soundini.scene.large_parser import HEAD_FILE, as_parts, is_tabletop
 from soundini.scene.parts import PARTS
 
 
@@ -40,15 +39,6 @@ def test_a_table_stays_what_it_is_in_its_shot_however_much_floor_a_frame_shows(o
     for floor in (np.s_[:0], np.s_[59:], np.s_[45:]):
         parts = parts_of(on_table, ground=floor, table=np.s_[30:44])
         assert (parts[40, 40] == "ground") == on_table
-
-
-def test_for_an_older_job_a_table_is_no_ground_while_a_floor_shows():
-    seen = np.full((1, 20, 20), CLASSES.index("table"))
-    parser = Mock(_prefers_floor=True)
-    assert LargeParser._is_on_table(parser, seen)
-    seen[:, :4] = CLASSES.index("ground")
-    assert is_tabletop(seen)
-    assert not LargeParser._is_on_table(parser, seen)
 
 
 def test_a_cup_that_hides_its_table_makes_a_tabletop():

@@ -1,31 +1,30 @@
 """What earlier releases stored is opened, and gone on with. The data were made by soundini itself."""
 
-import hashlib
 import json
-import os
 import shutil
 import time
-from contextlib import closing
 from pathlib import Path
 
 import numpy as np
 import pytest
 from PIL import Image
 
-from soundini.base.files import file_hash
+from soundini import __version__, load_preset
+from soundini.base.files import file_hash, write_durably
 from soundini.base.generators import finish
-from soundini.base.sealed import read_sealed
 from soundini.batch.file import Outcome, read_batch
 from soundini.batch.run import LocalBatch, job_of
-from soundini.config.recipe import GuidanceConfig, Recipe
-from soundini.config.section import setting_names
-from soundini.config.stored import ABSENT, FORMAT
-from soundini.editing.files import prepare_edit
+from soundini.cli import main
+from soundini.config.section import with_values
 from soundini.events import FrameDone, StepDone
-from soundini.jobs.job import Job, jobs_folder
+from soundini.jobs.job import Job, delete_job
+from soundini.jobs.record import read_record
 from soundini.media.video import Video
+from soundini.migration.records import FORMAT, ORIGINAL
 from soundini.paper.packs.pack import clip_file
-from soundini.request.edit import EditRequest
+from soundini.request.encoder import with_open_encoder
+from soundini.request.record import Record
+from soundini.request.starting import changes_of
 from soundini.web.guard import key_of
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits
@@ -36,6 +35,7 @@ OWNERS = {
     1: "c0f26b228484338fb864d7b607e35cae",
     2: "73c5f55a2b02f10bc1c872d9019b9677",
     3: "2e307189310f2a4a10c308c416e02e14",
+    4: "5b1f0c7e9a3d4e62b8c1d0f7a6e59432",
 }
 """Sessions of the visitors whose edits were half done."""
 JOBS = """
@@ -51,7 +51,7 @@ rows:
 """
 
 
-@pytest.fixture(params=[*(pytest.param(n, marks=pytest.mark.long) for n in (1, 2)), 3])
+@pytest.fixture(params=[*(pytest.param(n, marks=pytest.mark.long) for n in (1, 2)), 3, 4])
 def stored(request, tmp_path):
     """The data of a release where they would lie had they been made here, and its format."""
     shutil.copytree(DATA / f"format-{request.param}", tmp_path, dirs_exist_ok=True)
@@ -64,111 +64,157 @@ def stored(request, tmp_path):
     return tmp_path, request.param
 
 
+def sampled_windows(events):
+    return sorted({event.window for event in events if isinstance(event, StepDone)})
+
+
 def test_batch_goes_on(stored, home):
-    """What is finished stays, and the row that was killed keeps its windows."""
+    """What is finished stays. The row that was killed keeps its log, and its windows unless it is migrated."""
     root, number = stored
     output = root / "batch/edited/second.mp4"
-    job = home / "jobs" / f"second-{hashlib.sha256(os.fsencode(output)).hexdigest()[:8]}"
-    shutil.copytree(root / "jobs/second", job)
-    finished, begun = (root / "batch/edited/street-swell-fast.mp4").read_bytes(), job / "log.jsonl"
-    before, asked = begun.read_text(), json.loads((job / "job.json").read_text())["request"]
-    (root / "batch/jobs.yaml").write_text(JOBS)
+    job = shutil.copytree(root / "jobs/second", job_of(output, home / "jobs"))
+    finished = {path: path.read_bytes() for path in output.parent.glob("street-swell-fast.*")}
+    log, record = (job / "log.jsonl").read_text(), (job / "job.json").read_bytes()
+    is_migrated = number < FORMAT
+    smaller = JOBS.replace("overlap=1]", "overlap=1, region.size=32]")
+    (root / "batch/jobs.yaml").write_text(JOBS if is_migrated else smaller)
     batch = LocalBatch(read_batch(root / "batch/jobs.yaml"))
-    events = list(batch.run(list(batch.check())))
-    ends = [event for _, event in events if isinstance(event, Outcome)]
+    events = [event for _, event in batch.run(list(batch.check()))]
+    ends = [event for event in events if isinstance(event, Outcome)]
     assert [end.state for end in ends] == ["skipped", "done"], ends
-    if number < FORMAT:
-        assert "already made by soundini 0.1.0" in ends[0].warnings[0]
-        assert any("since the job began" in warning for warning in ends[1].warnings)
-    assert (root / "batch/edited/street-swell-fast.mp4").read_bytes() == finished
-    assert begun.read_text().startswith(before)
-    record = json.loads(output.with_suffix(".recipe.json").read_text())
-    assert record["format"] == FORMAT
-    used, began = (GuidanceConfig(**r["recipe"]["guidance"]) for r in (record["request"], asked))
-    assert used == began
+    assert (0 in sampled_windows(events)) == is_migrated
+    assert any("starts again" in warning for warning in ends[1].warnings) == is_migrated
+    assert {path: path.read_bytes() for path in finished} == finished
+    assert (job / "log.jsonl").read_text().startswith(log)
+    assert [path.read_bytes() for path in job.glob(f"*{ORIGINAL}")] == [record] * is_migrated
+    for written in (output.with_suffix(".recipe.json"), job / "job.json"):
+        content = json.loads(written.read_text())
+        assert (content["format"], content["ways"]) == (FORMAT, ["paper"])
+        assert content["request"]["recipe"]["sampling"]["steps"] == 12
 
 
-@pytest.mark.long
-def test_row_of_the_fast_that_sampled_goes_on_sampling_at_its_places(tmp_path, monkeypatch):
-    """Release 0.4.0 began it, and stored the layouts of its frames but no cue sheet."""
-    shutil.copytree(DATA / "places/batch", tmp_path / "batch")
-    shutil.copy(DATA / "inputs/swell.wav", tmp_path / "batch")
-    output = tmp_path / "batch/edited/burning.mp4"
-    job = shutil.copytree(DATA / "places/job", job_of(output, jobs_folder()))
-    record = job / "job.json"
-    record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))
-    _, places = read_sealed(job / "windows/places-0.safetensors")
-    monkeypatch.delattr("soundini.placement.survey._follow_layout")  # nothing is chosen again
-    batch = LocalBatch(read_batch(tmp_path / "batch/jobs.yaml"))
-    frames = []
-    for _, event in batch.run(list(batch.check())):
-        if isinstance(event, StepDone):
-            frames = read_sealed(job / "windows/cues-0.safetensors")[1]["frames"]
-    assert event.state == "done", event.error
-    assert len(frames) == 3
-    for now, before in zip(frames, places["frames"], strict=True):
-        assert now["horizon"] == before["horizon"]
-        rows = [site["row"] for site in now["sites"]["fire"]["ground"]]
-        assert rows == [site["row"] for site in before["hearths"]] != []
-    written = json.loads(output.with_suffix(".recipe.json").read_text())
-    assert written["request"]["recipe"]["method"] == "soundini"
-
-
-@pytest.mark.parametrize(("release", "shown"), [("0.1.0", "explosion"), ("0.20.0", "shatter")])
-def test_a_job_goes_on_with_an_effect_that_its_release_had(tmp_path, release, shown):
-    inputs = {"video": DATA / "inputs/street.mp4", "sound": str(DATA / "inputs/swell.wav")}
-    request = EditRequest(**inputs, output=tmp_path / "out.mp4", recipe=Recipe(method="drawn"))
-    with closing(prepare_edit(request)) as edit, Job.create(edit) as job:
-        job.update(versions={"soundini": release})
-        with closing(finish(job.preparing())) as rest:
-            assert next(iter(rest.track.mean_chosen)) == shown
+def test_a_batch_with_retired_settings_runs_under_its_names_and_says_what_it_dropped(tmp_path):
+    shutil.copytree(DATA / "inputs", tmp_path, dirs_exist_ok=True)
+    row = {"video": "street.mp4", "effect": "rain", "end": 1, "name": "{recipe}", "preset": "noise"}
+    more = {"effect": "fire", "set": "sampling.draft=0"}
+    (tmp_path / "rows.json").write_text(json.dumps(row | {"set": "effect.look=1", "also": [more]}))
+    batch = LocalBatch(read_batch(tmp_path / "rows.json"))
+    *_, (_, end) = batch.run(list(batch.check()))
+    assert "preset noise, effect.look, sampling.draft" in end.warnings[0]
+    assert Record.read(tmp_path / "noise.recipe.json").ways == ("effect", "effect")
 
 
 @pytest.fixture
-def resume(tmp_path, installed, monkeypatch):
-    """Finish a stored job of ``paper-small``. A tiny CLIP stands in for the real one."""
-    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+def job(tmp_path):
+    """Lay a stored job beside its inputs."""
     shutil.copytree(DATA / "inputs", tmp_path, dirs_exist_ok=True)
 
-    def resume(name):
+    def job(name):
         record = shutil.copytree(DATA / name, tmp_path / "job") / "job.json"
         record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))
-        with Job.open(record.parent) as job:
-            job.update(weights=job.record.weights | {"clip_vit_b32": file_hash(clip_file())})
-            return list(job.run(finish(job.preparing())))
+        return record.parent
 
-    return resume
+    return job
 
 
-def test_a_job_of_the_pipeline_keeps_its_first_window_and_goes_on_from_its_seam(resume):
-    """Release 0.21.0 sampled one of the two windows of a meadow, and wrote that frame."""
-    events = resume("pipeline")
-    assert [(x.window, x.step) for x in events if isinstance(x, StepDone)] == [
-        (1, step) for step in range(7, 13)
-    ]
-    first, _, last = (x.rgb.astype(int) for x in events if isinstance(x, FrameDone))
-    assert np.abs(first - Image.open(DATA / "pipeline/first.png")).mean() < 0.5
+@pytest.mark.long
+def test_a_job_that_sampled_after_drawing_is_drawn(job, tmp_path, capsys):
+    """Release 0.4.0 began it."""
+    shutil.copytree(DATA / "places/batch", tmp_path / "batch")
+    shutil.copy(DATA / "inputs/swell.wav", tmp_path / "batch")
+    assert main(["resume", str(job("places/job")), "-o", str(tmp_path / "out.mp4")]) == 0
+    said = capsys.readouterr().out
+    assert "an effect, drawn" in said
+    assert "starts again" in said
+    assert Record.read(tmp_path / "out.recipe.json").request.recipe.sound.heard_as == "fire"
+
+
+@pytest.mark.parametrize("name", ["pipeline-0.21", "pipeline-0.34"])
+@pytest.mark.parametrize("writes", [0, 1])
+def test_a_kill_during_the_migration_of_a_job_loses_nothing(job, monkeypatch, name, writes):
+    folder = job(name)
+    before = {path: path.read_bytes() for path in folder.rglob("*.*")}
+    expected, left = read_record(folder), iter(range(writes))
+
+    def write(path, data):
+        if next(left, None) is None:
+            raise KeyboardInterrupt
+        write_durably(path, data)
+
+    with monkeypatch.context() as patch:
+        patch.setattr("soundini.migration.records.write_durably", write)
+        with pytest.raises(KeyboardInterrupt):
+            Job.open(folder)
+    with Job.open(folder) as again:
+        assert again.record == expected == read_record(folder)
+    assert (folder / f"job{ORIGINAL}").read_bytes() == before.pop(folder / "job.json")
+    assert json.loads((folder / "job.json").read_text())["format"] == FORMAT
+    kept = {path.name for path in before if path.exists() and path.read_bytes() == before[path]}
+    assert kept == ({"log.jsonl"} if expected.is_restarted else {path.name for path in before})
+
+
+def test_a_migrated_job_is_deleted_whole(job):
+    folder = job("keyframes")
+    Job.open(folder).close()
+    delete_job(folder)
+    assert not folder.exists()
+
+
+@pytest.fixture
+def opened(job, installed, monkeypatch):
+    """Open a stored job of ``paper-small``. A tiny CLIP stands in for the real one."""
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+
+    def opened(name):
+        found = Job.open(job(name))
+        if found.record.weights:
+            found.update(weights=found.record.weights | {"clip_vit_b32": file_hash(clip_file())})
+        return found
+
+    return opened
+
+
+@pytest.mark.parametrize("as_row", [False, True])
+def test_a_job_of_the_pipeline_keeps_its_windows_and_goes_on_from_their_seam(opened, as_row):
+    """Release 0.34.1 sampled the swatch of a meadow and its first window, and wrote that frame."""
+    with opened("pipeline-0.34") as job:
+        asked, edit = job.record.request, finish(job.preparing())
+    if as_row:  # which asks with today's preset
+        edit.close()
+        changes = changes_of(with_open_encoder(asked.recipe), asked.models)
+        del changes["compute.chunk"]
+        request = asked.with_recipes([with_values(load_preset("pipeline"), changes)])
+        job, edit = finish(Job.beginning(request, job.folder, edit.pack))
+    else:
+        job = Job.open(job.folder)
+    with job:
+        events = list(job.run(edit))
+    assert sampled_windows(events) == [*range(2, job.record.windows)] != []
+    first, *_, last = (x.rgb.astype(int) for x in events if isinstance(x, FrameDone))
+    assert np.abs(first - Image.open(DATA / "pipeline-0.34/first.png")).mean() < 0.5
     with Video(DATA / "inputs/street.mp4") as source:
-        assert np.abs(last - next(source.frames(2, 3)).rgb).mean() > 5
+        assert np.abs(last - next(source.frames(3, 4)).rgb).mean() > 5
 
 
-def test_a_sampled_fire_goes_on_within_its_last_keyframe(tmp_path, resume, monkeypatch):
-    """Release 0.16.0 took ten of its twelve steps."""
-    monkeypatch.delattr("soundini.placement.survey._follow_layout")  # its site is stored
-    events = resume("keyframes")
-    assert [(x.window, x.step) for x in events if isinstance(x, StepDone)] == [(3, 11), (3, 12)]
-    with Video(tmp_path / "street.mp4") as source, Video(tmp_path / "fire.mp4") as edited:
-        for before, after in zip(source.frames(0, 5), edited.frames(), strict=True):
-            red, _, blue = (after.rgb - before.rgb.astype(int)).T
-            assert (red - blue).max() > 80
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["pipeline-0.21", "keyframes"])
+def test_any_other_job_samples_again_and_says_so(opened, name):
+    with opened(name) as job:
+        log = (job.folder / "log.jsonl").read_text()
+        *events, done = job.run(finish(job.preparing()))
+    assert [x.step for x in events if isinstance(x, StepDone)] == [*range(1, job.record.steps + 1)]
+    assert any("starts again" in warning for warning in done.warnings)
+    assert (job.folder / "log.jsonl").read_text().startswith(log)
+    assert job.record.versions["soundini"] == __version__
 
 
 @pytest.mark.long
 def test_server_goes_on(stored):
-    """An edit of the page that was killed keeps its windows."""
+    """An edit of the page that was killed finishes, and its ticket as it was stays."""
     root, number = stored
     (log,) = root.glob("web/owners/*/jobs/*/work/log.jsonl")
     before, job, owner = log.read_text(), log.parents[1].name, key_of(OWNERS[number])
+    ticket = (log.parents[1] / "ticket.json").read_bytes()
     service = EditService(root / "web", Limits(), "debug", FOR_EVER)
     try:
         service.queue.resume(owner, job)
@@ -179,16 +225,6 @@ def test_server_goes_on(stored):
         service.close()
     assert last.state == "done", last.error
     assert log.read_text().startswith(before)
-
-
-def test_every_new_setting_says_what_its_absence_means():
-    record = json.loads((DATA / "format-3/batch/edited/street-swell-fast.recipe.json").read_text())
-
-    def is_known(name):
-        value = record["request"]["recipe"]
-        for part in name.split("."):
-            value = value.get(part, {})
-        return value != {}
-
-    new = {name for name in setting_names(Recipe) if not is_known(name)}
-    assert new <= {name for _, name, _ in ABSENT}, "add rows to soundini/config/stored.py"
+    assert any("starts again" in each for each in last.summary.warnings) == (number < FORMAT)
+    originals = [path.read_bytes() for path in log.parents[1].glob(f"*{ORIGINAL}")]
+    assert originals == [ticket] * (number < FORMAT)

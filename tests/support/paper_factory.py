@@ -21,8 +21,6 @@ from soundini.checkpoints.formats import (
 from soundini.checkpoints.importing import checkpoints_in, import_checkpoint
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
-from soundini.legacy.hearing.second_ear import FEATURES, SecondEar
-from soundini.models.store import WHISPER, converted_file
 from soundini.paper.diffusion.adm import AdmConfig
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.sampling import SamplingStep
@@ -149,13 +147,3 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
     monkeypatch.setattr(StoredSample, "save_window", lambda *_: None)
     monkeypatch.setattr(Palette, "of", orange)
     return windows
-
-
-def fake_whisper(monkeypatch) -> Path:
-    """Install a Whisper whose tokens only repeat samples in the test's home, and return its file."""
-    ear = SecondEar(lambda waveform: np.resize(waveform, (len(waveform) // 320, FEATURES // 2)))
-    monkeypatch.setattr("soundini.legacy.hearing.second_ear._load", lambda _: ear)
-    path = converted_file(WHISPER)
-    path.parent.mkdir(parents=True)
-    path.touch()
-    return path

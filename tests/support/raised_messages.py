@@ -13,7 +13,7 @@ ERRORS = {
     *("NotFiniteError", "RefusedError", "NothingFoundError", "NoObjectError", "NewerFormatError"),
 }
 REACHED = (
-    *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
+    *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config", "migration"),
     *("models/store.py", "models/ready.py", "placement"),
     *("cues", "drawing", "effects", "kit", "scene", "paper/loop", "sampling", "hearing/table.py"),
     *("hearing/triggers.py", "compositing", "legacy/keyframes"),

@@ -104,7 +104,6 @@ def test_one_request_fetches_all_models_of_the_papers_method(service, fetches, v
         client.post("/api/v1/recommended/download").raise_for_status()
         until(lambda: fetches[0])
         assert {*fetches[0][0]} >= {"clip_vit_b32", "dinov2_small"}
-        assert "whisper_tiny" not in fetches[0][0]
         assert ("objects" in fetches[0][0]) == can_run_network()
         client.delete("/api/v1/recommended/download").raise_for_status()
         until(lambda: service.recommended.view().state == "missing")

@@ -6,8 +6,9 @@ import time
 import pytest
 
 from soundini.scene import store
-from soundini.web.jobs import TICKET, Keep
+from soundini.web.jobs import Keep
 from soundini.web.limits import MissingError
+from soundini.web.live_job import TICKET
 
 from .conftest import ME, QUICK, SLOW, YOU, running, wait
 

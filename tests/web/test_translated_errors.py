@@ -12,8 +12,8 @@ from PIL import Image
 import media_factory as make
 from soundini.errors import MaskError
 from soundini.web.guard import Credentials
-from soundini.web.jobs import TICKET
 from soundini.web.limits import MIB, BusyError
+from soundini.web.live_job import TICKET
 from soundini.web.translation import translator_for
 
 from .conftest import ME, QUICK, SLOW, serving, wait

@@ -65,14 +65,6 @@ def test_everything_has_korean_words_and_no_english_ones():
         assert re.findall("[A-Za-z]{2,}", NAMES.sub("", told)) == [], (template, told)
 
 
-def test_stored_messages_of_earlier_releases_have_todays_words():
-    renamed = json.loads((TEXTS / "problems/renamed.json").read_text(encoding="utf-8"))
-    for old, new in renamed.items():
-        assert new in VISIBLE, new
-        assert set(fields(new)) <= set(fields(old)), old
-        assert translator_for("ko").text(filled(old)) == translator_for("ko").text(filled(new))
-
-
 def test_no_option_of_the_command_line_is_told_to_a_visitor():
     for language in LANGUAGES:
         for template in sorted(VISIBLE):

@@ -149,7 +149,7 @@ def parse_table(
         text: the whole table. Lines above the header are ignored.
         column: name of a column that the table must have, in lower case.
         units: ignore brackets at the end of the columns' names, as in ``Time (s)``.
-        lenient: ignore cells beyond the last column, and unclosed quotes. Stored recipes may hold tables that have them.
+        lenient: ignore cells beyond the last column, and unclosed quotes.
 
     Returns:
         The line number of each row, and its non-empty cells by the name of their column in lower case. None if the column is

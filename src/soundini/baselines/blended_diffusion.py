@@ -18,12 +18,12 @@ from soundini.paper.diffusion.sampling import SamplingStep
 def uncoupled(recipe: Recipe, noise: Literal["shared", "independent"] = "independent") -> Recipe:
     """Return a recipe that edits every frame independently.
 
-    It does not draw an effect first. The background is restored, with noise, after every step. The models, the augmentation of
+    The background is restored, with noise, after every step. The models, the augmentation of
     the region and L_back stay as in our method.
     """
     off = {"lambda_directional": 0.0, "lambda_flow": 0.0, "smooth": 0, "settle": 0}
     guidance = recipe.guidance.model_copy(update={**off, "blend_background": True})
-    sampling = recipe.sampling.model_copy(update={"noise": noise, "draft": 0.0})
+    sampling = recipe.sampling.model_copy(update={"noise": noise})
     return recipe.model_copy(update={"guidance": guidance, "sampling": sampling})
 
 

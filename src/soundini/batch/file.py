@@ -19,6 +19,7 @@ from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message, ModelError
+from soundini.migration.records import migrate
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import is_hub_name
 from soundini.request.edit import (
@@ -32,7 +33,7 @@ from soundini.request.edit import (
 )
 from soundini.request.paths import keyed_path
 from soundini.request.plugins import require_plugins
-from soundini.request.record import Record, read_request
+from soundini.request.record import Record, dropped_from, read_request
 from soundini.request.starting import named_models, starting_fields, with_options
 
 MAX_EDITS = 10_000
@@ -152,6 +153,7 @@ class Row:
         mattes: ``quick`` or ``fine``, as the check found them.
         finished: the earlier result if it need not be edited again.
         any_models: whether the models are left to soundini. The check then chooses them.
+        dropped: the settings of the row or its recipe file that no longer exist.
     """
 
     name: str
@@ -164,6 +166,7 @@ class Row:
     mattes: str = ""
     finished: Outcome | None = None
     any_models: bool = False
+    dropped: tuple[str, ...] = ()
 
     @property
     def edit(self) -> EditRequest:
@@ -380,7 +383,8 @@ def _rows(where: str, settings: RowSettings | Message, place: Place, output: Pat
                 "suffix": video.suffix.removeprefix("."),
             }
             try:
-                also = tuple(_effect(more, recipe, place, video.stem) for more in settings.also)
+                dropped = [*start.dropped]
+                also = tuple(_effect(x, recipe, place, video.stem, dropped) for x in settings.also)
                 film = output_path(output, _filled(settings.name, names))
                 kind = settings.layer
                 layer = film.with_suffix("" if kind == "png" else f".{kind}")
@@ -400,7 +404,14 @@ def _rows(where: str, settings: RowSettings | Message, place: Place, output: Pat
             except ConfigError as error:
                 yield Row(name, where, problem=error.message)
                 continue
-            yield Row(name, where, request, start.file, any_models=start.any_models)
+            yield Row(
+                name,
+                where,
+                request,
+                start.file,
+                any_models=start.any_models,
+                dropped=tuple(dropped),
+            )
 
 
 def _model(name: str, place: Place) -> str:
@@ -419,6 +430,7 @@ class _Start(NamedTuple):
     recipe: Recipe
     models: dict[str, str]
     any_models: bool
+    dropped: tuple[str, ...]
 
 
 def _start(text: str, settings: RowSettings, place: Place) -> _Start:
@@ -426,15 +438,18 @@ def _start(text: str, settings: RowSettings, place: Place) -> _Start:
     models = models if "models" in settings.model_fields_set else None
     is_file = text not in preset_names() and Path(text).suffix.lower() == ".json"
     file, preset = (place.input(text), None) if is_file else (None, text or None)
+    row, dropped = migrate("row", {"preset": preset, "settings": settings.set})
+    name, preset = preset or preset_of(models), row["preset"]
     stored = {} if file is None else _stored(file, settings, place)
     prior = _model(settings.prior or ("" if models else stored.get("prior", "")), place)
     fields = starting_fields(models, preset, prior, _model(settings.listener, place), stored)
     return _Start(
-        file.name.split(".", 1)[0] if file else preset or preset_of(models),
+        file.name.split(".", 1)[0] if file else name,
         file,
-        with_options(fields["recipe"], _own_settings(settings, place)),
-        {name: fields[name] for name in ("models", "prior", "listener")},
+        with_options(fields["recipe"], _own_settings(row["settings"], settings.heard_as, place)),
+        {key: fields[key] for key in ("models", "prior", "listener")},
         any_models=not named_models(models, preset, prior),
+        dropped=(*(dropped_from(file) if file else ()), *dropped),
     )
 
 
@@ -454,11 +469,16 @@ def _stored(file: Path, settings: RowSettings, place: Place) -> dict[str, Any]:
     return stored | {"listener": ""}
 
 
-def _effect(more: str | dict[str, Any], recipe: Recipe, place: Place, video: str) -> AddedSound:
-    """Return a further sound of an edit, from its name or its keys."""
+def _effect(
+    more: str | dict[str, Any], recipe: Recipe, place: Place, video: str, dropped: list[str]
+) -> AddedSound:
+    """Return a further sound of an edit, from its name or its keys. Its settings that no longer exist join ``dropped``."""
     keys = {"sound": more} if isinstance(more, str) else more
     settings = settings_from(_normalized(keys, SoundSettings), SoundSettings)
-    recipe = with_options(recipe_of_next_sound(recipe), _own_settings(settings, place))
+    row, gone = migrate("row", {"settings": settings.set})
+    dropped += gone
+    own = _own_settings(row["settings"], settings.heard_as, place)
+    recipe = with_options(recipe_of_next_sound(recipe), own)
     sounds = _sounds(settings, place, video, [recipe])
     masks = _masks(settings, place, video)
     if len(sounds) != 1 or len(masks) != 1:
@@ -476,10 +496,10 @@ def _driver(settings: SoundSettings, place: Place) -> str | None:
     return driver if driver in (None, SELF) else str(place.input(driver))
 
 
-def _own_settings(settings: SoundSettings, place: Place) -> dict[str, Any]:
-    own = [_with_curve(assignment, place) for assignment in settings.set]
-    if settings.heard_as is not None:
-        own.append(f"sound.heard_as={json.dumps(settings.heard_as)}")
+def _own_settings(lines: Sequence[str], heard_as: str | None, place: Place) -> dict[str, Any]:
+    own = [_with_curve(assignment, place) for assignment in lines]
+    if heard_as is not None:
+        own.append(f"sound.heard_as={json.dumps(heard_as)}")
     return parse_assignments(own)
 
 

@@ -17,17 +17,16 @@ from soundini.base.generators import finish, map_events
 from soundini.batch.events import Begun, Lost
 from soundini.batch.file import BatchPlan, Outcome, Row
 from soundini.batch.place import Place, refuse_links
-from soundini.config.stored import FORMAT
 from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, Message, NewerFormatError, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
-from soundini.jobs.job import JOB_PATIENCE, Job, delete_job, jobs_folder, read_record
+from soundini.jobs.job import JOB_PATIENCE, Job, delete_job, jobs_folder
 from soundini.jobs.listing import JobStatus
 from soundini.media.layer import layer_files
-from soundini.models.store import LIGHT_PACK
+from soundini.migration.records import FORMAT, dropped_notes
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.mattes import with_mattes
 from soundini.request.own_files import keep_other_files
@@ -61,7 +60,7 @@ class LocalBatch:
         """
         rows = find_clashes(self.batch.rows)
         yield from (row for row in rows if row.problem is not None)
-        for row in self._check([_as_begun(row, self.jobs) for row in rows if row.problem is None]):
+        for row in self._check([row for row in rows if row.problem is None]):
             yield row if force else _keep_others(row, self.batch.place)
 
     def run(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
@@ -81,6 +80,8 @@ class LocalBatch:
         with closing(self._edit([row for row in rows if row.finished is None])) as events:
             for row, event in events:
                 if isinstance(event, Outcome):
+                    notes = dict.fromkeys((*dropped_notes(row.dropped), *event.warnings))
+                    event = replace(event, warnings=tuple(notes))
                     manifest.add(row, event)
                 yield row, event
 
@@ -169,20 +170,6 @@ def check_row(row: Row, place: Place, models: ModelCache) -> Row:
         return replace(row, problem=write_error(request.output, error).message)
 
 
-def _as_begun(row: Row, jobs: Path) -> Row:
-    """Keep the models of a row that an earlier release began with them."""
-    try:
-        record = read_record(job_of(row.edit.output, jobs))
-    except ConfigError:
-        return row
-    is_old = record.state != "done" and record.versions.get("soundini") != __version__
-    begun = record.request
-    chosen = {"models": LIGHT_PACK, "recipe": begun.recipe, "also": begun.also}
-    if is_old and row.any_models and row.edit.model_copy(update=chosen).is_same(begun):
-        return replace(row, request=begun, any_models=False)  # today, its material may be ready
-    return replace(row, any_models=False) if is_old and begun.models == row.edit.models else row
-
-
 def _keep_others(row: Row, place: Place) -> Row:
     """Return a row with a problem if it would replace files that soundini did not write, or does not write again."""
     if row.problem is not None or row.finished is not None:
@@ -205,7 +192,7 @@ def _read_by(request: EditRequest) -> list[Path]:
 def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
     """Return the earlier result if the output is intact and nothing it depends on has changed.
 
-    A new release changes settings and weights. Outputs of an earlier one are kept, with a warning, and so are those whose
+    A new release changes settings and weights. Outputs of another one are kept, with a warning, and so are those whose
     objects were followed by other means, or whose mattes would now be fine.
     """
     path = sidecar_path(request.output)
@@ -298,7 +285,7 @@ def attempt(
 
 
 def _tidy(row: Row, jobs: Path) -> None:
-    """Delete what is left of the job of a finished row, unless it redoes the edit of an earlier release."""
+    """Delete what is left of the job of a finished row, unless it redoes an edit that was kept."""
     folder = job_of(row.edit.output, jobs)
     redone = row.finished is not None and row.finished.warnings
     if not redone and folder.exists() and JobStatus.of(folder).state in ("interrupted", "failed"):

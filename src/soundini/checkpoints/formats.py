@@ -14,7 +14,7 @@ from soundini.base.installed import fitting_library
 from soundini.baselines.vqgan import CONFIG_FILE, OFFICIAL, VQGAN, VQGANConfig
 from soundini.checkpoints.files import Layout, Shape, layout_of, read_checkpoint, strip_prefix
 from soundini.errors import ModelError
-from soundini.models.store import LARGE_PARSER, OBJECTS, WHISPER
+from soundini.models.store import LARGE_PARSER, OBJECTS
 from soundini.paper.diffusion.adm import (
     GUIDED_256_UNCOND,
     GUIDED_512_COND,
@@ -343,17 +343,6 @@ def _parser_backbone() -> nn.Module:
         return Dinov2Model(Dinov2Config(hidden_size=WIDTH, num_attention_heads=6, image_size=518))
 
 
-def _ear_backbone() -> nn.Module:
-    """Build the layers of Whisper that older jobs run, likewise."""
-    with fitting_library():
-        from transformers.models.whisper.configuration_whisper import WhisperConfig
-        from transformers.models.whisper.modeling_whisper import WhisperEncoder
-    with torch.random.fork_rng(devices=[]):
-        encoder = WhisperEncoder(WhisperConfig(encoder_layers=2))
-    encoder.add_module("layer_norm", nn.Identity())
-    return encoder
-
-
 FORMATS = (
     guided_format("guided_256_uncond", GUIDED_256_UNCOND),
     guided_format("guided_512_cond", GUIDED_512_COND),
@@ -413,13 +402,6 @@ FORMATS = (
         {"embeddings.position_embeddings": (1, 1370, WIDTH)},
         _parser_backbone,
         published=published_name,
-    ),
-    Format(
-        WHISPER,
-        {"model.encoder.conv1.weight": (384, 80, 3)},
-        _ear_backbone,
-        published=lambda key: f"model.encoder.{key}",
-        left_out=r"^(proj_out|model\.(decoder|encoder\.(layer_norm|layers\.[23])))\.",
     ),
 )
 

@@ -38,7 +38,7 @@ class Batch:
     dry_run: FlagCreatePairsOff[bool] = False
     """Check everything, print what would be done, and write nothing."""
     again: FlagCreatePairsOff[bool] = False
-    """Redo rows that an earlier release finished with other settings or models, or that have rougher mattes. By default
+    """Redo rows that another release finished with other settings or models, or that have rougher mattes. By default
     they are kept."""
     force: Force = False
     """Replace files that soundini did not write."""

@@ -34,7 +34,7 @@ def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message]]:
             print_warning(f"{name}{shown(quiet)}")
             told.append(quiet)
         is_said = recipe.sound.heard_as or recipe.guidance.words or recipe.effect.name
-        if is_said or not alone.sound or not recipe.effect.has("tagger"):
+        if is_said or not alone.sound:
             continue
         listener = load_listener(EMBEDDED, request.listener)
         track = listen(sound, listener)

@@ -29,7 +29,6 @@ from soundini.errors import (
     shell_command,
 )
 from soundini.events import EditDone, EditEvent, FileDone, StepDone
-from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.request.edit import OWN_METHODS, EditRequest, way_of
 from soundini.request.mattes import has_large_parser, needs_fine
@@ -74,15 +73,14 @@ def _describe_way(recipe: Recipe, models: str) -> str:
     if way == "material" and models == READY_PACK:
         return "a ready material, painted"
     if way == "material":
-        if recipe.sampling.draft and not recipe.guidance.words:
+        if not recipe.guidance.words:
             return "a material, sampled (a fire, an explosion or a storm is drawn)"
         return "a material, sampled"
     if recipe.method not in OWN_METHODS:
         return f"the baseline {recipe.method}"
     if recipe.window.chained and not recipe.window.is_pipeline:
         return "keyframes"
-    is_refined = models == EMBEDDED and recipe.sampling.draft
-    return "an effect, drawn and then refined by sampling" if is_refined else "the paper's method"
+    return "the paper's method"
 
 
 def prepare(

@@ -17,18 +17,18 @@ from soundini.base.settings_files import read_text
 from soundini.cli.flags import running
 from soundini.config.help import describe, values_of
 from soundini.config.presets import PIPELINE, override, parse_assignments, setting
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import Recipe, is_tuning
 from soundini.config.section import Section, setting_names, walk_settings
 from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
 from soundini.config.short_names import OF_MASK as MASK_FLAGS
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message, Option, message_of, shell_command
+from soundini.migration.records import dropped_notes
 from soundini.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
 from soundini.request.plugins import require_plugins
-from soundini.request.record import Record, read_request
+from soundini.request.record import Record, dropped_from, read_request
 from soundini.request.starting import (
     SUBJECTS,
-    is_tuning,
     named_models,
     starting_fields,
     with_options,
@@ -231,7 +231,8 @@ class EditOptions:
         """
         options = self.recipe
         record = None if options.recipe is None else Record.read(options.recipe)
-        if record is not None and _what_is_asked(request) == _what_is_asked(record.request):
+        is_recorded = record is not None and record.ways == request.ways
+        if record and is_recorded and _what_is_asked(request) == _what_is_asked(record.request):
             return request
         with no_collection():
             from soundini.cli.fetching import offer_clip
@@ -248,6 +249,8 @@ class EditOptions:
 
         options = self.recipe
         stored = read_request(options.recipe) if options.recipe is not None else {}
+        for note in dropped_notes(dropped_from(options.recipe) if options.recipe else ()):
+            print_warning(note)
         if "video" in stored and self.clip.start is not None:
             stored |= _with_timed_marks(EditRequest.model_validate(stored), self.clip)
         mask = self.mask.request(MaskRequest.model_validate(stored.get("mask", {})))

@@ -25,14 +25,9 @@ _MOST = 40
 
 
 class Billboards:
-    """The pieces of a square picture, ``[side, side, 3]`` in [0, 1]. Their outlines follow the dark gaps between its things.
+    """The pieces of a square picture, ``[side, side, 3]`` in [0, 1]. Their outlines follow the dark gaps between its things."""
 
-    Args:
-        varies: False in older jobs, whose pieces all have the same size, tilt and brightness.
-    """
-
-    def __init__(self, picture: np.ndarray, *, varies: bool = True) -> None:
-        self._variety = varies * np.array(_VARIETY)
+    def __init__(self, picture: np.ndarray) -> None:
         side = round(_SIDE * len(picture))
         light = blur(grey(picture), 0.008 * side) - blur(grey(picture), 0.1 * side)
         relief = np.tanh(light / (light.std() + 1e-3))
@@ -107,7 +102,7 @@ class Billboards:
         across = _SIDE * (complex(*to_pixels[:2, 0]) - centres * to_pixels[2, 0]) / depth
         # Nearer ones hide its lower half, so its upper half has to stay on its point.
         centres += 0.3j * across.real
-        growth, tilt, gain = (self._variety * (draws[:, 2:5] / 39 - 1)).T
+        growth, tilt, gain = (np.array(_VARIETY) * (draws[:, 2:5] / 39 - 1)).T
         across *= 1 + growth + 1j * tilt
         return (steps[:, None] * places)[:, is_seen], draws[:, 5], centres, across, 1 + gain
 

@@ -30,7 +30,7 @@ FILLED = 0.87
 """About the share of its crop's sides that a fire or an explosion fills. A larger one would show the edges."""
 _BLAST, _DRIFT = 1.5, 0.08
 """Factor by which an explosion is higher than the fire that it comes from, and the share by which smoke grows in a second."""
-_ABOVE, _OLDER_ABOVE = 0.55, 0.2
+_ABOVE = 0.55
 """How far its crop may reach above the frame, in frame heights. The fireball fills only the lower part of the crop."""
 _FORESIGHT, _IN_VIEW = 1.5, (0.2, 0.8)
 """Seconds for which an explosion looks ahead along a pan, and the shares of the frame's width between which it stays."""
@@ -63,8 +63,7 @@ class Flames:
         flames, share = self._extent(at, sprite), self._explodes(at)
         if not (share and at.placement.spills):
             return flames
-        above = _ABOVE if at.placement.recipe.effect.has("explosions_in_view") else _OLDER_ABOVE
-        height = max(flames.height, min(_BLAST * flames.height, flames.row + above))
+        height = max(flames.height, min(_BLAST * flames.height, flames.row + _ABOVE))
         more, wider = share * (height - flames.height), share * max(0, 1.1 * height - flames.width)
         return Spot(
             flames.row + 0.1 * more, flames.column, flames.height + more, flames.width + wider
@@ -85,7 +84,7 @@ class Flames:
             return Spot(1 + 0.1 * size, aspect / 2, 1.2 * size, 1.2 * aspect)
         height = 1.45 * spot.height
         foot, effect = spot.row + 0.07 * height, at.placement.recipe.effect
-        if effect.has("close_ups") and not (at.placement.is_given or effect.place):
+        if not (at.placement.is_given or effect.place):
             # Without ground to stand on, flames come from below the picture.
             lower = at.scene.close_up * max(0, 1 + 0.2 * height - foot)
             foot, height = foot + lower, height + lower
@@ -115,7 +114,7 @@ class Cloud:
             _burst_in_all_pieces(at, sprites, is_new=sprites.count > count)
         effect = placement.recipe.effect
         is_put = placement.is_given or effect.place or placement.region.added is not None
-        if is_put or not (placement.spills and effect.has("explosions_in_view")):
+        if is_put or not placement.spills:
             return
         for cloud in sprites.active:
             x = cloud.site.x - (_pan_ahead(at, cloud.site) / 2 if sprites.count > count else 0)
@@ -125,7 +124,7 @@ class Cloud:
         spot = sprite.spot_at(at)
         height = min(spot.height, 1.1 * spot.width, spot.row + 0.25) / FILLED
         # Smoke needs room to rise.
-        if at.placement.recipe.effect.has("bursts") and at.placement.spills:
+        if at.placement.spills:
             height = min(1.4 * max(spot.height, 0.7 * spot.width), spot.row + 0.4)
             height *= 1 + _DRIFT * min(sprite.age, 4)
         return Spot(spot.row + 0.1 * height, spot.column, height, 1.1 * height)
@@ -191,17 +190,13 @@ def flame_size(at: CuedFrame) -> float:
     return getattr(fire.read_settings(at.placement.recipe.effect.settings), "size", 1.0)
 
 
-def _keeps_in_view(at: CuedFrame) -> bool:
-    return at.placement.recipe.effect.has("fires_in_view") and not at.placement.is_given
-
-
 def _own_sites(at: CuedFrame) -> Mapping[str, Any]:
     return at.placement.lay_out([fire])[at.placement.frames.index(at.number)].sites[fire.name]
 
 
 def _further_fires(at: CuedFrame) -> list[Site]:
     """Return the sites on the ground that are in sight or near it. In a pan, the next fire enters as the last one leaves."""
-    if not _keeps_in_view(at):
+    if at.placement.is_given:
         return []
     shot, frame = at.placement.shot.level, at.placement.frames.index(at.number)
     sites = (FireSite(**each) for each in _own_sites(at)["ground"])

@@ -114,9 +114,9 @@ class SpriteCompositor:
         leeway: by how many frame heights a figure's feet may be above a site, while it still counts as in front.
     """
 
-    def __init__(self, element: Element, headroom: float | None = None, leeway: float = 0) -> None:
+    def __init__(self, element: Element, leeway: float = 0) -> None:
         self._element, self._leeway = element, leeway
-        self._latest = Sprites(headroom=headroom)
+        self._latest = Sprites()
         self._ahead: dict[int, Sprites] = {}
         self._pictures: dict[int, np.ndarray] = {}
 

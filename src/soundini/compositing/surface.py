@@ -128,12 +128,11 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
     facing, staging = placement.choose_facing(look), placement.staging(look)
     rises = staging.mode == "rising"
     render = partial(_render_solid, facing)
-    rains = is_rain(look) and placement.recipe.effect.has("drawn_rain")
     if staging.mode == "backdrop" or (facing is CEILING and is_sky(look)):
         render = partial(_render_sky, mode=staging.mode)
     elif look.treatment == "still" and tiling.is_lasting:
         render = partial(_render_things, facing, in_front=rises)
-    elif facing is FLOOR and rains:
+    elif facing is FLOOR and is_rain(look):
         render = _render_puddles
     elif facing is FLOOR and is_water(look):
         render = partial(_render_water, in_front=rises)

@@ -37,17 +37,19 @@ def load_preset(name: str) -> Recipe:
     Raises:
         ConfigError: the name is unknown. The message suggests a similar one.
     """
-    names = preset_names()
+    return recipe_from({"preset": name})
+
+
+def recipe_from(settings: Any) -> Recipe:
+    """Make a recipe from nested settings, over those of the preset that they name."""
+    if not isinstance(settings, Mapping):
+        return settings_from(settings, Recipe)  # which says what is wrong
+    name, names = settings.get("preset", "fast"), preset_names()
     if name not in names:
         raise ConfigError(
-            "there is no preset {name!r}; {suggest}", name=name, suggest=suggest(name, names)
+            "there is no preset {name!r}; {suggest}", name=name, suggest=suggest(str(name), names)
         )
-    return recipe_from(_preset_settings(name))
-
-
-def recipe_from(settings: Mapping[str, Any]) -> Recipe:
-    """Make a recipe from nested settings and defaults."""
-    return settings_from(settings, Recipe)
+    return settings_from(merge_settings(_preset_settings(name), settings), Recipe)
 
 
 def override[SettingsT: BaseModel](recipe: SettingsT, assignments: Iterable[str]) -> SettingsT:

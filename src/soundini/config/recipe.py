@@ -8,7 +8,6 @@ from pydantic import Field, field_validator, model_validator
 
 from soundini.base.settings_files import parse_number
 from soundini.config.pointing import parse_place, place_as_text
-from soundini.config.rendering import ADDED, Feature, has_feature
 from soundini.config.section import Section, Share
 from soundini.config.sound import SoundConfig
 from soundini.config.written import parse_bytes
@@ -55,15 +54,11 @@ class SamplingConfig(Section):
 
     method: Literal["ddpm", "ddim", "dpmpp_2m", "lcm"] = "ddim"
     """Sampler; ``lcm`` is for consistency models."""
-    steps: int = Field(default=1, ge=1, le=1000)
-    """Network evaluations from the first noise level (``draft`` or ``start``) down to the clean frame, before repeats. In the
+    steps: int = Field(default=8, ge=1, le=1000)
+    """Network evaluations from the noise level ``start`` down to the clean frame, before repeats. In the
     preset ``pipeline``, 14 lets still and soft pictures take more."""
     start: Share = 0.98
-    """Noise level at which sampling starts if no effect is drawn: 1 ignores the source, 0.3 keeps its structure."""
-    draft: Share = 0.25
-    """``embedded`` models: the effect is drawn first, and sampling starts from that picture at this noise level. 1 keeps almost
-    nothing of the picture, 0.25 most of it. With 0 nothing is drawn, and sampling starts at ``start``, as in the paper.
-    At any value above 0, ``paper-cpu`` draws a fire, an explosion or a storm, and does not sample it."""
+    """Noise level at which sampling starts: 1 ignores the source, 0.3 keeps its structure."""
     coarse: int = Field(default=0, ge=0, le=2048)
     """Size at which frames are first sampled, like ``region.size``. They then grow to that in stages, which share the
     steps. With 0 there is one stage, as in the paper."""
@@ -91,6 +86,9 @@ class SamplingConfig(Section):
     see: bool = True
     """``embedded`` and ``paper-small``: show the source and the mask to the prior. In the paper, it only sees noisy frames,
     as it always does on a tile, on a plate and in a fire."""
+    aids: bool = True
+    """The preset ``pipeline``: use the aids that have no setting of their own, such as the start from a colour and a pass for
+    each picture of a sound. The packs of the paper run without them."""
     drift: DriftConfig = DriftConfig()
     """``embedded``, ``paper-small`` and ``paper-cpu``: motion of the effects themselves."""
 
@@ -213,20 +211,11 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=5, ge=1, le=max(ADDED))
-    """Rendering version, which lets stored recipes and jobs keep what they sample, but not how it is composited. Leave it
-    unchanged for new edits. 1 draws older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter
-    only with ``window.chained``. 6 to 10 differ from 5 only in the preset ``pipeline``, where 7 gives the packs of the paper no
-    aids."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 
     wind: Literal["auto", "gust", "snow_wind"] = "auto"
     """The effect of the sound of wind; ``auto`` brings snow only in a snowy scene, or if the sound's name speaks of snow."""
-
-    def has(self, feature: Feature) -> bool:
-        """Return whether the rendering version has a feature. Nothing else interprets :attr:`look`."""
-        return has_feature(self.look, feature)
 
     @field_validator("settings")
     @classmethod
@@ -441,10 +430,12 @@ class Recipe(Section):
 
     seed: int = Field(default=0, ge=0, lt=2**63)
     """Random seed. A different seed gives a different picture."""
-    method: Method = "soundini"
-    """``auto`` lets the sound, the text and the models decide. ``drawn`` only draws effects. ``soundini`` always samples; the
-    embedded models then start from a drawn effect. ``blended-diffusion``, ``layered-atlases`` and ``vqgan-clip`` are the paper's
-    baselines."""
+    preset: str = Field(default="fast", frozen=True)
+    """The preset that the settings were made from. It is no setting itself, so it cannot be changed."""
+    method: Method = "auto"
+    """``auto`` lets the sound, the text and the models decide. ``drawn`` only draws effects. ``soundini`` always samples; a file
+    then gets the preset ``pipeline``, unless you name the models. ``blended-diffusion``, ``layered-atlases`` and ``vqgan-clip``
+    are the paper's baselines."""
     mattes: Literal["auto", "quick", "fine"] = "auto"
     """How figures and surfaces are found. ``fine`` is slower, and needs ``soundini weights fetch recommended``. After that
     download, ``auto`` uses fine mattes for materials, sampling, named regions and effects that cover a surface."""
@@ -462,12 +453,8 @@ class Recipe(Section):
     output: OutputConfig = OutputConfig()
 
     def implied_by(self, names: Iterable[str]) -> dict[str, Any]:
-        """Turn sampling on if one of its settings is given. A text may name a material or an effect instead."""
-        turns_on = self.method == "auto" and any(map(is_of_sampling, {*names} - {"guidance.text"}))
-        implied: dict[str, Any] = {"method": "soundini"} if turns_on else {}
-        if "window.chained" in names and not self.window.chained and self.effect.has("chains"):
-            implied["effect.look"] = EffectConfig().look  # there is no earlier chain to repeat
-        return implied | ({"region.explicit_feather": True} if "region.feather" in names else {})
+        """Note that a feather was given."""
+        return {"region.explicit_feather": True} if "region.feather" in names else {}
 
 
 def is_of_sampling(name: str) -> bool:
@@ -475,3 +462,8 @@ def is_of_sampling(name: str) -> bool:
     dotted = f"{name}."
     sampling = ("sampling.", "guidance.", "window.", "region.size.")
     return dotted.startswith(sampling) and not dotted.startswith("sampling.drift.")
+
+
+def is_tuning(name: str) -> bool:
+    """Return whether a setting says how to sample, and not what."""
+    return is_of_sampling(name) and name != "guidance.text"

@@ -10,7 +10,7 @@ from pydantic.fields import FieldInfo
 from pydantic_core import PydanticKnownError
 
 from soundini.base.settings_files import parse_number, parse_switch
-from soundini.errors import ConfigError, Message, message_of
+from soundini.errors import ConfigError, Message, Option, message_of
 
 Share = Annotated[float, Field(ge=0, le=1)]
 
@@ -89,6 +89,8 @@ def with_values[SettingsT: BaseModel](settings: SettingsT, values: Mapping[str, 
     for name, value in {**implied, **values}.items():
         *path, last = name.split(".")
         _refuse_unknown(nest([*path, last], value), type(settings), "", known)
+        if (field := type(settings).model_fields.get(name)) and field.frozen:
+            raise ConfigError("{name} is no setting; use {option}", name=name, option=Option(name))
         section = nested
         for part in path:
             section = section.get(part)
@@ -101,11 +103,11 @@ def with_values[SettingsT: BaseModel](settings: SettingsT, values: Mapping[str, 
 
 
 def walk_settings(model: type[BaseModel], prefix: str = "") -> Iterator[tuple[str, FieldInfo]]:
-    """Yield every setting with its dotted name."""
+    """Yield every setting with its dotted name. A frozen field is none."""
     for name, field in model.model_fields.items():
         if isinstance(field.annotation, type) and issubclass(field.annotation, BaseModel):
             yield from walk_settings(field.annotation, f"{prefix}{name}.")
-        else:
+        elif not field.frozen:
             yield prefix + name, field
 
 

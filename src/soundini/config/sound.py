@@ -51,8 +51,6 @@ class SoundConfig(Section):
     called: str = Field(default="auto", max_length=2000)
     """Name of the sound, which helps to recognise its kind: ``auto`` for its file name and tags, or your words; empty to ignore
     names."""
-    second_ear: Literal["auto"] | bool = "auto"
-    """No effect on new edits. An older job that has ``true`` here needs Whisper to resume."""
     table: str = Field(default="", max_length=200_000)
     """CSV rows that override the built-in table, which maps each class of sound to an effect or a material."""
     track: int = Field(default=0, ge=0, le=999)

@@ -182,7 +182,7 @@ def write_cues(
     moved = np.concatenate([shot.moved for shot in shots])
     begins = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
     marks = np.concatenate([shot.marks for shot in shots])
-    numbers = frames + MARK_STEP * marks if recipe.effect.has("effects_without_props") else frames
+    numbers = frames + MARK_STEP * marks
     return Cues(
         names=names,
         velocities=velocities,

@@ -164,7 +164,7 @@ class Drawing:
         strength = float(cue.strength[0])
         takes = [
             Take(
-                drawn := self.instead.get(effect.name) or self._in_its_look(effect),
+                drawn := self.instead.get(effect.name) or effect,
                 self.settings[effect.name],
                 amount,
                 self._moments(cue, column, drawn.strikes),
@@ -183,13 +183,6 @@ class Drawing:
             edited = in_order([*(each() for each in before.passes), own], before.base, HIGHEST)
         drawn = Drawn(before.base, (*before.passes, begin), max(before.top, own.top), edited)
         return replace(frame, edited=edited, history=drawn)
-
-    def _in_its_look(self, effect: Effect) -> Effect:
-        if self.recipe.effect.has("effects_without_props"):
-            return effect
-        from soundini.legacy.effects import in_legacy_look
-
-        return in_legacy_look(effect)
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
         """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""
@@ -223,7 +216,7 @@ class Drawing:
                 strike=int(strike[0]),
                 age=float(strike[1]) + delay,
                 camera_since_onset=_pair(height * strike[2:4]),
-                amounts=_pair(strike[4:]) if len(strike) > 4 else None,  # older jobs lack them
+                amounts=_pair(strike[4:]),
             )
             for strike in cue.earlier[0]
             if strike[0] >= 0

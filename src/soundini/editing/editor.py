@@ -386,7 +386,6 @@ def edit_file(
     listener: str | Path | None = None,
     encoder: Any = None,
     terms: Sequence[Any] = (),
-    paths: Sequence[str | Path] = (),
     also: Sequence[Mapping[str, Any]] = (),
 ) -> Path:
     """Edit a video file, as ``soundini edit`` does.
@@ -439,7 +438,6 @@ def edit_file(
         listener: a CLAP model that replaces the ear, as a folder or a name on the Hub. CLAP has only run with random weights.
         encoder: a :class:`~soundini.paper.joint.protocol.JointSpace` in place of CLIP and its phrases.
         terms: additional guidance terms, as for :class:`SoundEditor`.
-        paths: an older form of ``mask``: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
         also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. Their depth in the scene
             orders them. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``text``, ``place``,
             ``size``, ``times``, ``during`` and one way to say where.
@@ -476,7 +474,8 @@ def edit_file(
         listener and str(listener),
         {"recipe": recipe} if isinstance(recipe, Recipe) else None,
     )
-    own = {name: given[name] for name in ("sound", "driven_by", "mask", *MaskRequest.model_fields)}
+    where = MaskRequest.model_fields.keys() - {"paths"}
+    own = {name: given[name] for name in ("sound", "driven_by", "mask", *where)}
     first = _added_sound(_with_arguments(fields["recipe"], given), **own)
     request = EditRequest(
         **dict(first),
@@ -517,14 +516,12 @@ def _added_sound(
     sound: str | Path = NO_SOUND,
     driven_by: str | Path | None = None,
     mask: str | Path | Mapping[int, str | Path] | None = None,
-    paths: Sequence[str | Path] = (),
     **others: Any,
 ) -> AddedSound:
     """Return a sound and its place from the arguments of :func:`edit_file`."""
+    paths = [] if mask is None else [mask]
     if isinstance(mask, Mapping):
-        paths = (*(f"{frame}={path}" for frame, path in mask.items()), *paths)
-    elif mask is not None:
-        paths = (mask, *paths)
+        paths = [f"{frame}={path}" for frame, path in mask.items()]
     own = {name: others.pop(name, None) for name in _OF_ONE_SOUND}
     return AddedSound(
         sound=str(sound),

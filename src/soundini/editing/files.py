@@ -2,7 +2,7 @@
 
 import time
 from collections import deque
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -57,14 +57,12 @@ def preparing_edit(
     new_folder: bool = False,
     reading: Reading | None = None,
     terms: tuple[OwnTerm, ...] = (),
-    adapt: Callable[[Pack], Pack] = lambda pack: pack,
     decided: Sequence[Decided | None] = (),
 ) -> Generator[MaskMade, None, FileEdit]:
     """Prepare an edit and yield the progress. Stop iterating to cancel.
 
     Args:
         new_folder: whether the folder of the output may be missing, because it is created before the edit runs.
-        adapt: changes the models once they are loaded.
         decided: what a job holds about each of its sounds.
     """
     if new_folder and not request.output.parent.is_dir():
@@ -73,8 +71,7 @@ def preparing_edit(
         check_outputs(request)
 
     def load() -> Pack:
-        loaded = pack if pack is not None and suffices(pack, request) else load_models(request)
-        return adapt(loaded)
+        return pack if pack is not None and suffices(pack, request) else load_models(request)
 
     began = time.perf_counter()
     edit = yield from reading_edit(request, load, reading, terms, decided)

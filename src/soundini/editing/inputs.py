@@ -73,7 +73,7 @@ class Reading:
         known: footage that was read before, which is added to. Its files must not change.
         is_rough: see :class:`~soundini.masks.clip.ClipToMask`.
         is_whole: whether all frames get their exact masks at once, also where no sound is heard: for an edit that will be
-            planned again with other sounds, and for a job that began so.
+            planned again with other sounds.
     """
 
     excerpt: range | None = None
@@ -184,7 +184,7 @@ def planning(
         with _naming_sound(alone, request):
             sound = sounds[number][0].along(*moments_of(times))
             track = track_of(load(), alone.recipe, sound, decided[number])
-        return heard_in_stems(track, load(), alone.recipe)
+        return heard_in_stems(track, alone.recipe)
 
     check_names(request, clip)
     # Holding the network keeps it loaded for all that is followed.
@@ -205,8 +205,7 @@ def planning(
         clip.reader.footage = footage.only_where(is_edited)
     if is_edited.any():
         notes += [_WITHOUT_SAM] * (_follows_figures(request) and lacks_library())
-        is_older = request.recipe.mattes == "fine" and load().is_for_unstaged_job
-        yield from _refining(request, clip, with_things=has_site, prefers_floor=is_older)
+        yield from _refining(request, clip, with_things=has_site)
         if covers_ground:
             yield from clip.segment_ground(request.recipe)
     passes: list[Pass] = []
@@ -224,7 +223,7 @@ def planning(
         track, footage = hear(i), clip.reader.read(FLOW_SIDE)
         with _naming_sound(alone, request):
             one = plan_pass(pack(), recipe, footage, region, track, driver, terms=terms)
-        if has_stems(load(), recipe):
+        if has_stems(recipe):
             stems = stored.stems if stored else (yield from choosing_stems(one, regions))
             one = yield from dividing(one, stems, regions)
         passes.append(one)
@@ -309,11 +308,7 @@ def _effects(request: EditRequest, track: SoundTrack) -> list[Effect]:
 
 
 def _refining(
-    request: EditRequest,
-    clip: ClipToMask,
-    *,
-    with_things: bool = False,
-    prefers_floor: bool = False,
+    request: EditRequest, clip: ClipToMask, *, with_things: bool = False
 ) -> Generator[MaskMade]:
     """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte."""
     if clip.is_rough:
@@ -321,9 +316,7 @@ def _refining(
     if request.recipe.mattes == "fine":
         plain = yield from clip.reading()
         video = None if clip.video is None else clip.video.info.path
-        clip.reader.footage = replace(
-            plain, mattes=FineMattes(plain, video, prefers_floor=prefers_floor)
-        )
+        clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
     if _follows_figures(request):
         yield from clip.reading()
         follow_figures(clip.reader, request.recipe.compute.device, with_things=with_things)

@@ -14,8 +14,8 @@ from soundini.paper.packs import with_prior
 from soundini.request.edit import OWN_METHODS, is_sampled
 from soundini.soundtrack.hearing import SoundTrack, is_drawn
 
-PassMethod = Literal["drawn", "painted", "refined", "sampled"]
-"""How a pass makes its picture. Ready materials are painted. What is refined is drawn first, and sampled from there."""
+PassMethod = Literal["drawn", "painted", "sampled"]
+"""How a pass makes its picture. Ready materials are painted."""
 PICTURES = ("fire", "explosion", "thunderstorm")
 """Effects that no material can show."""
 DOUBT = 0.25
@@ -45,13 +45,8 @@ def choose_method(
         return "painted"
     may_sample = pack.has_prior and (is_asked or (has_terms and recipe.method == "auto"))
     if may_sample and _knows(pack, recipe, track):
-        from soundini.sampling.windows.dispatch import refines
-
-        models = with_prior(pack)
-        is_tiled = models.samples_materials and not is_object and not has_terms
-        if is_tiled and _is_picture(recipe, track):
-            return "drawn"
-        return "refined" if refines(models, recipe) else "sampled"
+        is_tiled = pack.samples_materials and not is_object and not has_terms
+        return "drawn" if is_tiled and _is_picture(recipe, track) else "sampled"
     if not is_asked and all_effects().keys().isdisjoint(track.chosen_effects.names):
         raise ConfigError(
             "these models know no effect that can be drawn; use {option}, or another method",
@@ -63,7 +58,7 @@ def choose_method(
 def _is_picture(recipe: Recipe, track: SoundTrack) -> bool:
     """Return whether the light pack draws a sound, because it is mostly one of :data:`PICTURES`."""
     is_own = recipe.method in OWN_METHODS and recipe.sound.passages == "all"
-    if not (is_own and recipe.sampling.draft) or recipe.guidance.words:
+    if not is_own or recipe.guidance.words:
         return False
     names, shares = shown_classes(track.chosen_effects, recipe.sound.typical)
     weights = dict(zip(names, track.strength @ shares, strict=True))

@@ -21,8 +21,6 @@ def load_models(request: EditRequest) -> Pack:
     """Load the models of an edit. Drawing with the embedded ones needs no torch, nor do ready materials."""
     own = load_listener(request.models, request.listener) if request.listener else None
     pack = _load_pack(request)
-    if not request.recipe.effect.has("tagger") and pack.own_listener:
-        pack = replace(pack, own_listener=None)
     return pack if own is None else replace(pack, own_listener=own)
 
 

@@ -384,13 +384,13 @@ def plan_pass(
     unsampled = ()
     if method == "sampled" and not terms and (only_drawn := as_only_drawn(track, recipe)):
         method, track, unsampled = "drawn", only_drawn, find_drawn(track, recipe).names
-    is_drawn = method in ("drawn", "refined")
+    is_drawn = method == "drawn"
     classes, is_heard = track.chosen_effects, _followed(track)
     if not is_drawn and (pack.reads_texts or recipe.window.chained):  # no effect is shown
         classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
             is_heard = is_heard * beside_speech(track)
-            driving = driving if pack.is_for_older_job else without_lingering(driving, track)
+            driving = without_lingering(driving, track)
 
     def write(striking: Sequence[Trigger] = ()) -> Cues:
         cues = write_cues(placements, classes, driving, recipe, striking)
@@ -436,7 +436,7 @@ def _with_overlay(one: Pass) -> Pass:
     is_needed = (
         one.scene_sampler.needs_overlay if one.scene_sampler else one.sampler and one.painting
     )
-    if not (is_needed and one.recipe.effect.has("drawn_rain")):
+    if not is_needed:
         return one
     drawn = whole = find_drawn(one.track, one.recipe)
     if sampler := one.scene_sampler:
@@ -486,7 +486,7 @@ def _listen_with(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
         described = described_kind(
             recipe.guidance.words, cast("Encoders", pack).text_space.embed_text
         )
-    track = listen(sound, listener, said or described, rows=pack.earlier_rows)
+    track = listen(sound, listener, said or described)
     return replace(track, described=described)
 
 

@@ -16,7 +16,7 @@ from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import ShownLooks, blazes, treatments_of
 from soundini.hearing.table import SAMPLED, Look, SoundClass
-from soundini.legacy.staging import stage_as_before
+from soundini.legacy.keyframes.staging import stage_keyframes
 from soundini.masks.clip import NothingFoundError
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
@@ -144,10 +144,9 @@ def suited_regions(
 
 
 def choose_stager(pack: Pack, recipe: Recipe) -> Stager:
-    """Return the rules by which pictures are staged. Keyframes are frozen, and an older job has samples that fit them."""
+    """Return the rules by which pictures are staged. Those of keyframes are frozen."""
     is_frozen = pack.has_prior and not (recipe.window.is_pipeline or pack.samples_materials)
-    is_older = pack.is_for_older_job or pack.is_for_unstaged_job
-    return stage_as_before if is_frozen or is_older else stage
+    return stage_keyframes if is_frozen else stage
 
 
 def regions_for(
@@ -167,14 +166,12 @@ def regions_for(
         return SuitedRegions()
     shots, ranks, look = reader.read(FLOW_SIDE).camera.shots, [], None
     if shown:
-        is_sampled = (
-            treatments_of(shown.by_frame) != "drawn" if recipe.effect.has("any_sound") else True
-        )
-        counts_talk = stager is stage_as_before  # whose samples fit the place that talk chose
+        is_sampled = treatments_of(shown.by_frame) != "drawn" if recipe.window.is_pipeline else True
+        counts_talk = stager is stage_keyframes
         look = shown.looks[shown.main_look(track.strength * is_sampled, counts_talk=counts_talk)]
         treatments = {look.treatment for look in shown.by_frame if look.kind != NO_EFFECT}
-        may_surround = recipe.window.is_pipeline and recipe.effect.has("close_ups")
-        if may_surround and treatments == {"underwater"} and not any(x.is_card for x in shots):
+        surrounds = recipe.window.is_pipeline and treatments == {"underwater"}
+        if surrounds and not any(x.is_card for x in shots):
             return SuitedRegions()  # water lies in front of the figures too
     framings = [_without_kept(reader, shot, kept) for shot in shots]
     regions = [_suited(track, recipe, look, each, stager) for each in framings]
@@ -255,8 +252,7 @@ def _suited(
     heard = None if recipe.guidance.words else track.main_class
     if heard and heard.effect == NO_EFFECT and isinstance(look, SoundClass):
         heard = look
-    spares_subject = recipe.window.is_pipeline and recipe.effect.has("any_sound")
     has_subject = framing.share(*GROUND) < ROOM and max(map(framing.share, FOREGROUND)) >= SCRAP
-    if has_subject and not spares_subject and heard and heard.effect == SAMPLED:
+    if has_subject and not recipe.window.is_pipeline and heard and heard.effect == SAMPLED:
         return SUBJECT
     return stager(framing, look, recipe, "").region

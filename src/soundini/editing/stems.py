@@ -11,7 +11,6 @@ from soundini.cues.sheet import Cues
 from soundini.editing.passes import Pass
 from soundini.editing.regions import RegionSource
 from soundini.events import MaskMade
-from soundini.models.pack import Pack
 from soundini.placement.placement import Placements
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.stems import (
@@ -23,15 +22,14 @@ from soundini.soundtrack.stems import (
 )
 
 
-def has_stems(pack: Pack, recipe: Recipe) -> bool:
-    """Return whether a sound is divided. Words replace what is heard, and the paper's own networks sample through a change."""
-    is_aided = recipe.window.is_pipeline and not recipe.effect.has("unaided_packs")
-    return is_aided and not (pack.is_for_older_job or recipe.guidance.words)
+def has_stems(recipe: Recipe) -> bool:
+    """Return whether a sound is divided. Words replace what is heard, and the loop without aids samples through a change."""
+    return recipe.window.is_pipeline and recipe.sampling.aids and not recipe.guidance.words
 
 
-def heard_in_stems(track: SoundTrack, pack: Pack, recipe: Recipe) -> SoundTrack:
+def heard_in_stems(track: SoundTrack, recipe: Recipe) -> SoundTrack:
     """Prepare a track for being divided, if it will be."""
-    return with_own_ranges(with_drawn_knocks(track)) if has_stems(pack, recipe) else track
+    return with_own_ranges(with_drawn_knocks(track)) if has_stems(recipe) else track
 
 
 def choosing_stems(one: Pass, regions: RegionSource) -> Generator[MaskMade, None, list[PlacedStem]]:

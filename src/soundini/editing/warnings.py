@@ -9,7 +9,7 @@ import numpy as np
 from soundini.compositing.film import keeps_tones
 from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_during, parse_place
 from soundini.config.presets import PIPELINE, differing, load_preset
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import Recipe, is_tuning
 from soundini.cues.hits import hits_along
 from soundini.editing.overlay import note_drawn
 from soundini.editing.passes import SHORTER_BY, Pass
@@ -17,12 +17,13 @@ from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option, first_few
 from soundini.hearing.listener import NO_EFFECT
 from soundini.media.loudness import onset_times
-from soundini.models.config import EMBEDDED
+from soundini.migration.records import dropped_notes
+from soundini.models.config import EMBEDDED, dropped_from_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS, UNETS
 from soundini.placement.bands import MISSING
 from soundini.request.edit import PRESET_PACKS, EditRequest, MaskRequest, way_of
-from soundini.request.starting import named_models, nearest_preset
+from soundini.request.starting import changes_of, named_models
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import is_drawn
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts, timed
@@ -160,14 +161,27 @@ def overruled(request: EditRequest, number: int) -> Iterator[Message]:
             "an effect is always drawn, so {models} samples nothing; {option} in its place is sampled",
             {"models": models, "option": Option("guidance.text", recipe.effect.name)},
         )
+    if number == 0:
+        yield from dropped_notes(dropped_from_pack(models))
+    if way == "effect" and models == EMBEDDED:
+        yield from _unread_by_drawing(recipe)
     if way != "effect" and models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.prior:
         yield from _unsuited_preset(recipe, models)
     if way == "paper" and recipe.window.is_pipeline:
         yield from _unsuited_to_pipeline(recipe, "" if request.prior else models)
 
 
+def _unread_by_drawing(recipe: Recipe) -> Iterator[Message]:
+    tuned = filter(is_tuning, changes_of(recipe, EMBEDDED))
+    if unread := [name for name in tuned if name != "guidance.lambda_text"]:  # 0 drops a text
+        yield Message(
+            "a drawn effect does not read {names}; leave that out, or sample with {option}",
+            {"names": ", ".join(unread), "option": Option("preset", PIPELINE)},
+        )
+
+
 def _unsuited_preset(recipe: Recipe, models: str) -> Iterator[Message]:
-    preset, _ = nearest_preset(recipe, models)
+    preset = recipe.preset
     remedy = Option("preset", PIPELINE) if preset == "paper" else None
     if (pack := named_models(None, preset)) and pack != models:
         remedy = Option("models", pack)
@@ -179,7 +193,7 @@ def _unsuited_preset(recipe: Recipe, models: str) -> Iterator[Message]:
 
 
 def _unsuited_to_pipeline(recipe: Recipe, models: str) -> Iterator[Message]:
-    if models in UNETS and not recipe.effect.has("unaided_packs"):
+    if models in UNETS and recipe.sampling.aids:
         yield Message(
             "these settings and aids are made for paper-small; for those of {models}, use {option} {pack}",
             {

@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from importlib.util import find_spec
 
+from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe
 from soundini.editing.models import load_listener
 from soundini.editing.overview import Overview
@@ -13,7 +14,7 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import read_table
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK, find_ready
-from soundini.models.store import CLIP, LIGHT_PACK, converted_file
+from soundini.models.store import CLIP, LIGHT_PACK, SMALL_PACK, converted_file
 from soundini.request.edit import (
     OWN_METHODS,
     PRESET_PACKS,
@@ -26,9 +27,8 @@ from soundini.request.edit import (
 from soundini.request.starting import (
     PLAIN_PRESETS,
     carried_over,
-    is_tuning,
+    is_tuned,
     named_models,
-    nearest_preset,
 )
 from soundini.soundtrack.hearing import is_drawn, listen, says_undrawn
 from soundini.soundtrack.passages import Passage, passages
@@ -68,7 +68,7 @@ def choose_ways(
     if any(way == "material" and r.guidance.words for way, r in zip(ways, recipes, strict=True)):
         ways = [_way_beside_material(one) for one in request.each]
     elif "paper" in ways:
-        return request
+        return _on_pipeline(request) if any(map(_asks_for_method, request.each)) else request
     heard = _heard(request, ways)
     named = [one for one, way in zip(request.each, ways, strict=True) if way == "material"]
     undrawn = [one for one, own in zip(request.each, heard, strict=True) if _has_material(own)]
@@ -114,7 +114,7 @@ def with_names_resolved(
             option=Option("also"),
         )
     if not name and not recipe.sound.heard_as and (effect := _effect_named(words)):
-        is_drawing = not is_sampled(recipe.replace(guidance__text=""), models)
+        is_drawing = not is_sampled(recipe, models)
         is_painted = is_ready and any_models and not needs_object and recipe.method != "drawn"
         if (is_drawing and not is_painted) or (models == READY_PACK and not is_ready):
             return recipe.replace(effect__name=effect, guidance__text="")
@@ -144,14 +144,25 @@ def _names_material(recipe: Recipe, *, has_sound: bool) -> bool:
     words = recipe.guidance.words.strip()
     if not words or recipe.effect.name or recipe.method not in OWN_METHODS:
         return False
-    return not has_sound or bool(find_ready(words) and recipe.sampling.draft)
+    return not has_sound or bool(find_ready(words) and recipe.preset in PLAIN_PRESETS)
 
 
 def _pack_of_preset(request: EditRequest) -> str:
     """Return the pack whose preset a recipe was made from, if the request has not got its models yet."""
     if request.models != EMBEDDED or not is_sampled(request.recipe, EMBEDDED):
         return ""
-    return named_models(None, nearest_preset(request.recipe, EMBEDDED)[0]) or ""
+    return named_models(None, request.recipe.preset) or ""
+
+
+def _asks_for_method(one: EditRequest) -> bool:
+    """Return whether a sound names the paper's method, and leaves the models and the preset to us."""
+    recipe = one.recipe
+    return one.models == EMBEDDED and recipe.method == "soundini" and recipe.preset in PLAIN_PRESETS
+
+
+def _on_pipeline(request: EditRequest) -> EditRequest:
+    recipes = [carried_over(each, EMBEDDED, SMALL_PACK, PIPELINE) for each in request.recipes]
+    return request.with_recipes(recipes).model_copy(update={"models": SMALL_PACK})
 
 
 def _asked_way(one: EditRequest) -> Way | None:
@@ -199,15 +210,10 @@ def _has_material(heard: Sequence[Passage]) -> bool:
     return any(each.is_sampled for each in heard)
 
 
-def _is_tuned(recipe: Recipe, models: str) -> bool:
-    name, changes = nearest_preset(recipe, models)
-    return name not in PLAIN_PRESETS or any(map(is_tuning, changes))
-
-
 def _is_ready(one: EditRequest) -> bool:
     """Return whether ready materials serve a sound. On a surface, it shows phrases, which are sampled."""
     recipe = one.recipe
-    if recipe.seed or recipe.method not in OWN_METHODS or _is_tuned(recipe, one.models):
+    if recipe.seed or recipe.method not in OWN_METHODS or is_tuned(recipe, one.models):
         return False
     if recipe.guidance.words:
         return find_ready(recipe.guidance.words) is not None

@@ -13,7 +13,6 @@ import numpy as np
 
 from soundini.base.runs import donors, runs
 from soundini.hearing.bands import STEP, apply_gains, band_powers
-from soundini.hearing.ear import Ear
 from soundini.hearing.tagger import Tagger
 
 STEADY = ("fire", "rain", "river", "sea", "applause")
@@ -87,8 +86,7 @@ def find_microphone_noise(
     shares = tagger.shares(tags) @ (effects[:, None] == STEADY)
     if shares.max() < PLAUSIBLE:
         return MicrophoneNoise()
-    is_older = not isinstance(tagger, Ear)  # its job has samples that fit the noise as it was found
-    bands = band_powers(waveform) * (1 if of_speech is None or is_older else of_speech**2)
+    bands = band_powers(waveform) * (1 if of_speech is None else of_speech**2)
     if _noise_gains(bands) is None:
         return MicrophoneNoise()
     gains, suspected_over = np.ones(bands.shape[1], np.float32), ""
@@ -105,7 +103,7 @@ def find_microphone_noise(
         is_suspect = named_share >= PLAUSIBLE or steady.sum() >= SUSPECT
         is_named = named_share >= (PLAUSIBLE if is_said else LIKELY)
         if is_named or _is_brief(passage, found):
-            gains[begin:end] = found if is_named or is_older or _is_dull(passage, found) else 1
+            gains[begin:end] = found if is_named or _is_dull(passage, found) else 1
         elif is_suspect and _noise_gains(passage, DISTURBING) is not None:
             suspected_over = STEADY[steady.argmax()]
     return MicrophoneNoise(gains if gains.min() < 1 else None, suspected_over)

@@ -152,7 +152,7 @@ def read_table(own: str = "", effect_named: Callable[[str], str] = str) -> Mappi
 def check_typing(own: str) -> None:
     """Refuse what :func:`read_table` passes over: surplus cells, unclosed quotes, repeated classes and misspelt columns.
 
-    Stored recipes may have those, and have to run. Columns with other names may hold the user's notes.
+    A table that a recipe holds runs with them. Columns with other names may hold the user's notes.
     """
     seen: set[str] = set()
     try:

@@ -6,11 +6,10 @@ from collections import deque
 from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass
-from typing import Any, Self
+from typing import Self
 
 import numpy as np
 
-from soundini.config.sound import SoundConfig
 from soundini.hearing.spectra import RATE
 from soundini.hearing.table import read_table
 
@@ -61,10 +60,6 @@ class Tagger[TagsT: Tags](ABC):
         other, table = copy(self), read_table(own, effect_named)
         other.table = {name: table[name] for name in self.classes}
         return other
-
-    def for_sound(self, config: SoundConfig) -> Tagger[Any]:
-        """Return the tagger that hears a sound with these settings."""
-        return self
 
     def __call__(
         self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None

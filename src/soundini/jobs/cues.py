@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -14,6 +13,11 @@ from soundini.cues.sheet import BY_FRAME, Cues
 from soundini.kit.layout import SceneMap, ShotLayout
 
 _ARRAYS = ("velocities", *BY_FRAME)
+_MAPS = ("open", "low", "walls", "waters")
+_NUMBERS = (
+    *("horizon", "sky", "water", "ground", "close_up", "sure_sky"),
+    *("rise", "zoom", "tilt", "reach"),
+)
 
 
 def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
@@ -26,13 +30,6 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
         lengths = {len(layouts) or len(cues), *(len(fields[name]) for name in BY_FRAME)}
         if lengths == {len(cues)}:
             return Cues(names=tuple(facts["names"]), layouts=layouts, **fields)
-    with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
-        # Older jobs hold only the layouts.
-        layouts = unpack_layouts(
-            *(read_sealed(folder / f"places-{number}.safetensors") or ({}, {}))
-        )
-        if len(layouts) == len(cues):
-            cues = replace(cues, layouts=layouts, strikes=cues.onsets)
     arrays, facts = pack_layouts([cues.layouts[i] for i in range(len(cues.layouts))])
     arrays |= {name: getattr(cues, name) for name in _ARRAYS}
     write_sealed(path, arrays, {**facts, "names": cues.names, "has_layouts": bool(cues.layouts)})
@@ -44,10 +41,7 @@ def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], 
     frames = [
         {
             **vars(layout),
-            "open": numbers.setdefault(layout.open, len(numbers)),
-            "low": numbers.setdefault(layout.low, len(numbers)),
-            "walls": layout.walls and numbers.setdefault(layout.walls, len(numbers)),
-            "waters": layout.waters and numbers.setdefault(layout.waters, len(numbers)),
+            **{name: numbers.setdefault(getattr(layout, name), len(numbers)) for name in _MAPS},
         }
         for layout in layouts
     ]
@@ -59,7 +53,7 @@ def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], 
 
 
 def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> list[ShotLayout]:
-    """Read what :func:`pack_layouts` returned, or what jobs without a cue sheet hold.
+    """Read what :func:`pack_layouts` returned.
 
     Raises:
         LookupError, TypeError, ValueError: it is something else.
@@ -86,24 +80,13 @@ def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -
 
     return [
         ShotLayout(
-            **{name: float(frame[name]) for name in ("horizon", "sky", "water", "ground")},
-            open=scene_map(frame["open"]),
-            low=scene_map(frame["low"]),
-            walls=None if frame.get("walls") is None else scene_map(frame["walls"]),
-            waters=None if frame.get("waters") is None else scene_map(frame["waters"]),
-            close_up=optional(frame.get("close_up")),
-            sure_sky=optional(frame.get("sure_sky")),
-            **{key: float(frame[key]) for key in ("rise", "zoom", "tilt", "reach") if key in frame},
-            pointed=point(frame["pointed"]) if frame.get("pointed") else None,
+            **{name: float(frame[name]) for name in _NUMBERS},
+            **{name: scene_map(frame[name]) for name in _MAPS},
+            pointed=point(frame["pointed"]) if frame["pointed"] else None,
             drift=pair(frame["drift"]),
             travel=pair(frame["travel"]),
-            sites={**frame["sites"]} if "sites" in frame else {"fire": _old_fire_sites(frame)},
+            sites={**frame["sites"]},
+            road_end=optional(frame.get("road_end")),
         )
         for frame in facts["frames"]
     ]
-
-
-def _old_fire_sites(frame: Mapping[str, Any]) -> dict[str, Any]:
-    names = ("row", "left", "right", "height", "bare")
-    ground = [{name: site[name] for name in names} for site in frame["hearths"]]
-    return {"vehicle": frame["vehicle"], "ground": ground}

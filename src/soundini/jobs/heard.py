@@ -1,4 +1,4 @@
-"""Store what a job heard and chose to show, so that its finished samples still fit when a later release hears otherwise."""
+"""Store what a job heard and chose to show, so that its finished samples still fit after an update of soundini."""
 
 from contextlib import suppress
 from dataclasses import fields, replace
@@ -123,7 +123,7 @@ def _restored(one: Pass, arrays: dict[str, np.ndarray], facts: dict[str, Any]) -
     if one.scene_sampler is None:
         return replace(one, sampler=replace(one.sampler, embeds=embeds))
     looks = _LOOKS.validate_python(facts["looks"])
-    _restore_stagings(one, _staged(looks), _STAGINGS.validate_python(facts.get("stagings", [])))
+    _restore_stagings(one, _staged(looks), _STAGINGS.validate_python(facts["stagings"]))
     dynamics = Dynamics(
         **{name: arrays[name] for name in _CURVES},
         look=np.fromiter(looks, object)[arrays["look"]],
@@ -140,8 +140,8 @@ def _staged(looks: list[Look]) -> list[Look]:
 
 
 def _restore_stagings(one: Pass, looks: list[Look], stored: list[list[Staging]]) -> None:
-    """Give each shot the stagings that its samples fit. An older job has none, and its pack has chosen the old rules."""
+    """Give each shot the stagings that its samples fit."""
     shots = one.placements.shots
-    if len(stored) == len(shots):  # another release may find other cuts
+    if len(stored) == len(shots):  # an update may find other cuts
         for shot, own in zip(shots, stored, strict=True):
             shot.stagings.update(zip(looks, own, strict=True))

@@ -8,10 +8,8 @@ from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Literal
 
 from filelock import FileLock
-from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from soundini import __version__
 from soundini.base.files import (
@@ -20,15 +18,10 @@ from soundini.base.files import (
     home_folder,
     rename_over,
     take_lock,
-    write_durably,
     writing,
 )
-from soundini.base.settings_files import read_json
-from soundini.config.presets import PIPELINE, differing, load_preset, preset_names, setting
-from soundini.config.stored import FORMAT, completed, refuse_newer
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
-from soundini.editing.inputs import Reading
 from soundini.editing.models import weight_hashes
 from soundini.errors import ConfigError, MediaError, Message, NewerFormatError, on_failure
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
@@ -37,130 +30,29 @@ from soundini.jobs.heard import read_decided, with_stored_hearing
 from soundini.jobs.log import LOG, LOSSES, JobLog
 from soundini.jobs.moved import Moves
 from soundini.jobs.plans import with_stored_plan
+from soundini.jobs.record import RECORD, JobRecord, differences, facts_of, read_record
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
-from soundini.legacy.hearing.releases import hear_as
-from soundini.legacy.staging import framed_as, reads_whole
 from soundini.media.layer import drop_unfinished
+from soundini.migration.records import (
+    ORIGINAL,
+    dropped_notes,
+    is_outdated,
+)
 from soundini.models.pack import Pack
 from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
-from soundini.request.edit import EditRequest, preset_for
+from soundini.request.edit import EditRequest
 from soundini.request.plugins import require_plugins
-from soundini.request.record import Plugin, hash_inputs
+from soundini.request.record import hash_inputs
 
-RECORD = "job.json"
 JOB_PATIENCE = 0.5
 """Seconds to wait for a lock. Processes that check whether a job is running hold it briefly."""
 SECONDS_BETWEEN_STATES = 5.0
 _LOCK = "lock"
-_WINDOW_FILES = r"(\d{5,}|(cues|heard|places|plan)-\d+|plan-\d+-\d+)\.safetensors"
-_FILES = "|".join(map(re.escape, (STATE, RECORD, LOG, LOSSES)))
-
-
-class JobRecord(BaseModel):
-    """``job.json``: the edit of a job, and everything its result depends on.
-
-    Args:
-        format: see :data:`soundini.config.stored.FORMAT`.
-        token: identifier of the job, which stays when its folder is renamed.
-        created: UTC time, ISO 8601.
-        request: the edit, with absolute paths.
-        inputs: SHA-256 of every input file.
-        weights: SHA-256 of every weight file.
-        versions: versions of all packages that influence the output.
-        plugins: the effects from other packages, by their names.
-        steps: total number of network evaluations.
-        state: ``open``, ``failed`` if the last attempt ended with an error, or ``done``.
-        ended: UTC time of the end or the failure, ISO 8601.
-    """
-
-    model_config = ConfigDict(extra="forbid", frozen=True)
-
-    format: int = FORMAT
-    token: str = Field(pattern=r"^[0-9a-f]{8}$")
-    created: str
-    request: EditRequest
-    inputs: dict[str, str]
-    weights: dict[str, str]
-    versions: dict[str, str]
-    plugins: dict[str, Plugin] = {}
-    frames: int = Field(ge=0, lt=2**53)
-    windows: int = Field(ge=0, lt=2**53)
-    steps: int = Field(ge=0, lt=2**53)
-    state: Literal["open", "failed", "done"] = "open"
-    error: str = ""
-    ended: str = ""
-
-    @field_validator("created")
-    @classmethod
-    def _is_a_moment(cls, value: str) -> str:
-        if datetime.fromisoformat(value).tzinfo is None:
-            raise ValueError("the time zone is missing")
-        return value
-
-    @field_validator("request")
-    @classmethod
-    def _has_an_output(cls, value: EditRequest) -> EditRequest:
-        is_film = value.output.suffix.lower() == ".mp4"
-        if not value.output.is_absolute() or is_film != value.has_film:
-            raise ValueError("the output is missing")
-        return value
-
-    def write(self, folder: Path) -> None:
-        write_durably(folder / RECORD, (self.model_dump_json(indent=1) + "\n").encode())
-
-    def is_of(self, request: EditRequest, pack: Pack) -> bool:
-        """Return whether this job can be resumed for a request, also after an update of soundini."""
-        old = self.state != "done" and self.versions.get("soundini") != __version__
-        pack = pack.with_sound_encoder(self.request.recipe.joint.sound_encoder)
-        changed = differences(self.weights, weight_hashes(pack, *request.recipes))
-        return (
-            (request.is_same(self.request) or (old and self._was_asked_as(request)))
-            and all(pack.is_shipped(name) for name in changed)
-            and self.inputs == hash_inputs(request)
-        )
-
-    def _was_asked_as(self, request: EditRequest) -> bool:
-        """Return whether a request equals the job's, except for presets.
-
-        Settings with the value of a preset may differ, because a newer release may have changed its presets.
-        """
-        presets = [load_preset(name) for name in preset_names()]
-        if request.recipe.window.is_pipeline:
-            presets.append(preset_for(request.models, PIPELINE, request.prior))
-        with_old_recipe = request.model_copy(update={"recipe": self.request.recipe})
-        return with_old_recipe.is_same(self.request) and all(
-            any(value == setting(preset, name) for preset in presets)
-            for name, value in differing(request.recipe, self.request.recipe).items()
-            if name != "region.explicit_feather"
-        )
-
-
-def read_record(folder: Path) -> JobRecord:
-    """Read the record of a job.
-
-    Raises:
-        ConfigError: there is no job in the folder, or its record is damaged.
-        NewerFormatError: a later release wrote it.
-    """
-    path = folder / RECORD
-    if not path.is_file():
-        raise ConfigError("there is no job in {folder}; soundini jobs lists them", folder=folder)
-    try:
-        content = read_json(path)
-        refuse_newer(content, path)
-        return JobRecord.model_validate(completed(content))
-    except NewerFormatError:
-        raise
-    except OSError, ValueError, AttributeError, LookupError, TypeError:
-        raise ConfigError(
-            "{file} is damaged or of another version of soundini; soundini jobs clean deletes the job",
-            file=path,
-        ) from None
-
-
-def differences(before: dict[str, str], now: dict[str, str]) -> list[str]:
-    """List the names whose hashes differ or are missing, sorted."""
-    return sorted(name for name in before | now if before.get(name) != now.get(name))
+_WINDOW_FILES = r"(\d{5,}|[a-z]+(-\d+){1,2})\.safetensors"
+_FILES = "|".join(map(re.escape, (STATE, RECORD, Path(RECORD).stem + ORIGINAL, LOG, LOSSES)))
+_RESTARTED = Message(
+    "another release began this job, and its work does not fit this one, so it starts again; its log is kept"
+)
 
 
 def _now() -> str:
@@ -211,14 +103,7 @@ class Job:
             record = JobRecord(
                 token=secrets.token_hex(4),
                 created=_now(),
-                request=edit.request.absolute(),
-                inputs=hash_inputs(edit.request),
-                weights=weight_hashes(edit.pack, *edit.request.recipes),
-                versions=edit.versions,
-                plugins=edit.plugins,
-                frames=len(edit.frames),
-                windows=sum(one.windows for one in edit.stems),
-                steps=edit.steps,
+                **facts_of(edit),
             )
             record.write(folder)
         except BaseException:
@@ -229,7 +114,7 @@ class Job:
 
     @classmethod
     def open(cls, folder: Path, patience: float = JOB_PATIENCE) -> Job:
-        """Open an existing job.
+        """Open an existing job, and store its record in today's format.
 
         Args:
             patience: seconds to wait for another process that uses the job.
@@ -243,6 +128,10 @@ class Job:
             job = cls(folder.absolute(), read_record(folder), lock)
             if job.record.state == "done":
                 _drop_work(job.folder)  # left over if the process was killed as it finished
+            if is_outdated(job.folder / RECORD):
+                if job.record.is_restarted:
+                    job._forget_work()
+                job.update()
         return job
 
     @classmethod
@@ -253,8 +142,8 @@ class Job:
 
         Args:
             request: the edit, with absolute paths.
-            folder: the job's folder. The job of another edit in it is deleted, and one that cannot be read is set aside. A
-                job that another release started for this edit keeps its settings.
+            folder: the job's folder. The job of another edit in it is deleted, and one that cannot be read is set aside. An
+                unfinished job of another release keeps its log, and takes this edit.
             patience: seconds to wait for a job that another process uses.
 
         Returns:
@@ -269,7 +158,11 @@ class Job:
         elif (folder / RECORD).exists():
             job = cls.open(folder, patience)
             with on_failure(job.close):
-                if job.record.is_of(request, pack):
+                record = job.record
+                if record.is_of(request, pack):
+                    return job, (yield from job.preparing(pack=pack))
+                if record.state != "done" and record.versions.get("soundini") != __version__:
+                    job._restart_as(request)
                     return job, (yield from job.preparing(pack=pack))
             job.close()
             delete_job(folder)
@@ -293,14 +186,20 @@ class Job:
         at_home = self.folder.parent == jobs_folder()
         return self.folder.name if at_home else str(self.folder)
 
-    @property
-    def _release(self) -> str:
-        return self.record.versions.get("soundini", "")
-
     def update(self, **changes: object) -> None:
         """Change fields of the record, also on disk."""
         self.record = self.record.model_copy(update=changes)
         self.record.write(self.folder)
+
+    def _forget_work(self) -> None:
+        """Delete what was sampled. This comes before a record that says so, or a kill would leave windows that do not fit it."""
+        _drop_work(self.folder)
+        delete_own(self.folder / LOSSES, _FILES)
+
+    def _restart_as(self, request: EditRequest) -> None:
+        self._forget_work()
+        unbegun = {"weights": {}, "versions": {}, "plugins": {}, "is_restarted": True}
+        self.update(request=request, ways=request.ways, inputs=hash_inputs(request), **unbegun)
 
     def preparing(
         self, output: Path | None = None, pack: Pack | None = None, moved_to: Path | None = None
@@ -327,44 +226,34 @@ class Job:
         self._refuse(differences(inputs, hash_inputs(request)))
         numbers = range(len(request.each))
         decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
-
-        def adapt(pack: Pack) -> Pack:
-            heard = hear_as(__version__ if all(decided) else self._release, pack)
-            return framed_as(self._release, heard)
-
-        reading = Reading(is_whole=reads_whole(self._release))
-        edit = yield from preparing_edit(
-            request, pack, reading=reading, adapt=adapt, decided=decided
-        )
+        edit = yield from preparing_edit(request, pack, decided=decided)
+        notes = [*moves.notes, *edit.notes, *dropped_notes(record.dropped)]
         with on_failure(edit.close):
-            weights = weight_hashes(edit.pack, *edit.request.recipes)
-            notes = [*moves.notes, *edit.notes]
-            changed = differences(record.weights, weights)
-            self._refuse([name for name in changed if not edit.pack.is_shipped(name)])
-            # What was heard is stored, or heard again by the same ear, and so are its phrases.
-            if {*changed} - {*(OWN_ENCODERS if all(decided) else [OWN_SOUND_ENCODER])}:
-                # each window needs a single set of weights
-                delete_own(self.folder / STATE, _FILES)
-                notes.append(
-                    Message(
-                        "soundini has other models than when the job began; the finished part is kept, and they "
-                        "do the rest"
-                    )
-                )
-            installed = edit.versions
-            updated = [
-                f"{package} {version} -> {installed.get(package)}"
-                for package, version in record.versions.items()
-                if installed.get(package) != version
-            ]
-            if updated:
-                changes = {"changes": ", ".join(updated)}
-                notes.append(
-                    Message("{changes} since the job began; the bytes may differ", changes)
-                )
-            if changed or request != record.request:
-                self.update(request=request, weights=weights, inputs=inputs)
-        return replace(edit, notes=tuple(notes))
+            if record.versions:
+                weights = weight_hashes(edit.pack, *edit.request.recipes)
+                notes += self._check_weights(edit.pack, weights, has_heard=all(decided))
+                notes += _updates(record.versions, edit.versions)
+                if weights != record.weights or request != record.request:
+                    self.update(request=request, weights=weights, inputs=inputs)
+            else:
+                self.update(**facts_of(edit))
+        return replace(edit, notes=(*notes, *[_RESTARTED] * record.is_restarted))
+
+    def _check_weights(
+        self, pack: Pack, weights: dict[str, str], *, has_heard: bool
+    ) -> list[Message]:
+        """Refuse weights that the user has changed, and say so if soundini's own have."""
+        changed = differences(self.record.weights, weights)
+        self._refuse([name for name in changed if not pack.is_shipped(name)])
+        # What was heard is stored, or heard again by the same ear, and so are its phrases.
+        if not {*changed} - {*(OWN_ENCODERS if has_heard else [OWN_SOUND_ENCODER])}:
+            return []
+        delete_own(self.folder / STATE, _FILES)  # each window needs a single set of weights
+        return [
+            Message(
+                "soundini has other models than when the job began; the finished part is kept, and they do the rest"
+            )
+        ]
 
     def _refuse(self, changed: list[str]) -> None:
         if len(changed) == 1:
@@ -431,9 +320,7 @@ class Job:
             one = with_stored_hearing(planned, folder, number)
             cues = stored_cues(one.cues, folder, number)
             first, *others = (
-                with_stored_plan(
-                    stem.cued(cues), folder, f"{number}-{n}" if n else str(number), self._release
-                )
+                with_stored_plan(stem.cued(cues), folder, f"{number}-{n}" if n else str(number))
                 for n, stem in enumerate(one.stems)
             )
             passes.append(replace(first, others=tuple(others)))
@@ -448,6 +335,17 @@ class Job:
             sentence = " ".join(str(error).split()) or type(error).__name__
             self.update(state="failed", error=sentence, ended=_now())
             log.report("failed", error=sentence)
+
+
+def _updates(before: dict[str, str], installed: dict[str, str]) -> list[Message]:
+    """Say which packages have another version than when a job began."""
+    changes = ", ".join(
+        f"{package} {version} -> {installed.get(package)}"
+        for package, version in before.items()
+        if installed.get(package) != version
+    )
+    note = Message("{changes} since the job began; the bytes may differ", {"changes": changes})
+    return [note] if changes else []
 
 
 def _is_unreadable(folder: Path) -> bool:

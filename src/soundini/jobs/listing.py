@@ -8,8 +8,9 @@ from typing import Literal
 
 from soundini.base.files import files_in
 from soundini.errors import ConfigError, NewerFormatError
-from soundini.jobs.job import RECORD, JobRecord, is_foreign, is_running, read_record
+from soundini.jobs.job import is_foreign, is_running
 from soundini.jobs.log import LOG, last_step
+from soundini.jobs.record import RECORD, JobRecord, read_record
 from soundini.media.containers import read_at
 
 _MARKS = {

@@ -1,4 +1,4 @@
-"""Store the sampling plans of a job, so that its finished windows still fit when a later release plans otherwise."""
+"""Store the sampling plans of a job, so that its finished windows still fit after an update of soundini."""
 
 from contextlib import suppress
 from dataclasses import replace
@@ -16,24 +16,21 @@ from soundini.sampling.windows.plan import PlanEntry
 _Sites = dict[str, list[ShotLayout]]
 
 
-def with_stored_plan(one: Pass, folder: Path, number: str, release: str) -> Pass:
+def with_stored_plan(one: Pass, folder: Path, number: str) -> Pass:
     """Return a pass with the plan and the sites that a job holds for it. If they are missing or damaged, write its own.
 
     The sites of a whole shot are added when the edit reaches it, so that its later windows stand where the finished ones do.
 
     Args:
         number: of its sound, and after a hyphen that of a further stem.
-        release: the version of soundini that began the job.
     """
     if one.sampler is None or one.painting is not None:  # a texture fits any window
         return one
-    from soundini.legacy.jobs import as_begun_by, as_planned_by  # which imports torch
-
     sampler, path = one.sampler, folder / f"plan-{number}.safetensors"
     plan, sites = _read(path, len(one.cues))
     if not plan:  # the cuts of a stored cue sheet may not be those found today
-        sampler = as_begun_by(release, sampler, one.recipe, one.region)
-        plan = [as_planned_by(release, each) for each in sampler.plan]
+        sampler = sampler.planned(one.recipe, one.region.bounds)
+        plan = [*sampler.plan]
         _write(path, plan, sites)
 
     def add(name: str, layouts: list[ShotLayout]) -> None:

@@ -6,13 +6,12 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-import cv2
 import numpy as np
 
 from soundini.base.files import delete_own
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.errors import ConfigError
-from soundini.sampling.windows.store import FinishedWindow, Patch, RunningWindow, WarpSums
+from soundini.sampling.windows.store import FinishedWindow, RunningWindow, WarpSums
 
 WINDOWS = "windows"
 STATE = "state.safetensors"
@@ -31,9 +30,9 @@ def make_windows_folder(folder: Path) -> Path:
 class WindowFiles:
     """A :class:`soundini.sampling.windows.store.WindowStore` in a folder.
 
-    A finished window is one file with the change that sampling made to its frames, at the model's resolution. Earlier releases
-    stored the edited part of each frame at full size as PNG, and such files are still read. The state of the running window is
-    another file, which is rewritten from time to time. Files that are damaged, or belong to another job, are ignored.
+    A finished window is one file with the change that sampling made to its frames, at the model's resolution. The state of the
+    running window is another file, which is rewritten from time to time. Files that are damaged, or belong to another job, are
+    ignored.
 
     Args:
         seconds_between_states: minimum time between two saved states of a window.
@@ -58,15 +57,11 @@ class WindowFiles:
         if (stored := self._read(self._path(number), number)) is not None:
             arrays, facts = stored
             return FinishedWindow(
-                result=arrays.get("change", np.empty(0, np.float32)),
+                result=arrays["change"],
                 losses=facts["losses"],
                 warp=WarpSums(**facts["warp"]),
                 seconds=facts["seconds"],
-                patches=[
-                    Patch(x, y, _decoded(arrays[f"frame{i:04d}"]))
-                    for i, (x, y) in enumerate(facts.get("corners", ()))
-                ],
-                track=facts.get("track"),
+                track=facts["track"],
                 seam=_seam_in(arrays),
             )
         if (stored := self._read(self._folder / STATE, number)) is not None:
@@ -112,11 +107,3 @@ class WindowFiles:
 
 def _seam_in(arrays: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
     return {name.removeprefix(_SEAM): x for name, x in arrays.items() if name.startswith(_SEAM)}
-
-
-def _decoded(data: np.ndarray) -> np.ndarray:
-    if len(data) == 0:
-        return np.zeros((0, 0, 3), np.uint8)
-    bgr = cv2.imdecode(data, cv2.IMREAD_COLOR)
-    assert bgr is not None  # the hash was checked
-    return cv2.cvtColor(bgr, cv2.COLOR_BGR2RGB)

@@ -137,7 +137,7 @@ class ShotLayout:
         travel: how far it comes over the ground in the whole shot, if that is a long way.
         sites: what each effect's ``place`` chose for this frame, by the effect's name.
         pointed: this frame's item of :attr:`Shot.pointed`, if there is one.
-        close_up: see :attr:`Framing.close_up`. This and the next three are None in the jobs of earlier releases.
+        close_up: see :attr:`Framing.close_up`.
         sure_sky: see :func:`certainty`.
         walls: how surely a wall is at each point, also behind figures.
         waters: how much open water is seen at each point.
@@ -150,15 +150,15 @@ class ShotLayout:
     ground: float
     open: SceneMap
     low: SceneMap
+    close_up: float
+    sure_sky: float
+    walls: SceneMap
+    waters: SceneMap
     drift: tuple[float, float] = (0.0, 0.0)
     travel: tuple[float, float] = (0.0, 0.0)
     sites: Mapping[str, Any] = field(default_factory=dict)
     rise: float = 0.0
     pointed: tuple[float, float, float] | None = None
-    close_up: float | None = None
-    sure_sky: float | None = None
-    walls: SceneMap | None = None
-    waters: SceneMap | None = None
     zoom: float = 1.0
     tilt: float = 0.0
     reach: float = 1.0

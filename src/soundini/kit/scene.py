@@ -295,7 +295,7 @@ class Scene[SettingsT]:
     def close_up(self) -> float:
         """1 if the shot is a portrait or shows no ground, 0 if it shows enough, or a value between."""
         layout = self.shot_layout
-        if layout and layout.close_up is not None:
+        if layout:
             return layout.close_up
         return Framing.of([self.layers.shares]).close_up
 

@@ -6,7 +6,7 @@ Waves and reflections are wider than high, so they are computed at every second 
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
@@ -122,8 +122,7 @@ def _water_and_ground(scene: Scene) -> tuple[float, float]:
     """Return the fractions of the region that usually are water, and water or ground."""
     if not scene.has_region:
         return scene.layout.water, scene.layout.ground
-    layout = scene.layout if scene.layout.waters else replace(scene, shot_layout=None).layout
-    assert layout.waters is not None  # the jobs of earlier releases lack it
+    layout = scene.layout
     water, ground = (region_mean(scene, in_view(scene, m)) for m in (layout.waters, layout.low))
     return water, ground
 

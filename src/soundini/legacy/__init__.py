@@ -1,1 +1,1 @@
-"""Frozen code, which keeps working and gets no new work: keyframes, and what only stored recipes and jobs need."""
+"""Keyframes, which are frozen: they keep working, and get no new work."""

@@ -333,7 +333,7 @@ def _without_kept(matte: np.ndarray, kept: np.ndarray) -> np.ndarray:
 def takes_outlines(recipe: Recipe) -> bool:
     """Return whether a mask from a file or an array is an object, provided that it :func:`is_thing`."""
     region = recipe.region
-    return region.spread and not region.invert and recipe.effect.has("objects")
+    return region.spread and not region.invert
 
 
 def is_thing(covered: Iterable[Box | None], width: int) -> bool:
@@ -342,7 +342,7 @@ def is_thing(covered: Iterable[Box | None], width: int) -> bool:
 
 
 def _has_preset_feather(region: RegionConfig) -> bool:
-    """Return whether no feather was given. Older recipes only show that by its value."""
+    """Return whether no feather was given. A recipe that was changed by hand shows that only by its value."""
     presets = RegionConfig().feather, TIGHT_FEATHER if region.tight else None
     return not region.explicit_feather and region.feather in presets
 

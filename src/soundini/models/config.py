@@ -7,6 +7,7 @@ from typing import Any
 
 from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
+from soundini.migration.records import Migrated, migrate
 
 PACK_FILE = "pack.json"
 EMBEDDED = "embedded"
@@ -38,7 +39,9 @@ _WITHOUT_SOURCE = {
         "region.size": 128,
     },
 }
-"""Changes to presets for priors that do not see the source. The presets are made for the embedded prior, which does."""
+"""Changes to presets for a prior that does not see the source, unless its pack has changes of its own."""
+_DEBUG = {"fast": {"sampling.steps": 1}, "quality": {"sampling.steps": 4}}
+"""Changes of the pack ``debug``, whose random prior gains nothing by more steps."""
 
 
 def embedded_folder() -> Path:
@@ -52,9 +55,22 @@ def slim_folder() -> Path:
 
 def read_config(folder: Path) -> dict[str, Any]:
     """Read ``pack.json``. Without it, a pack is named like its folder."""
+    return _read_migrated(folder).record
+
+
+def dropped_from_pack(models: str) -> tuple[str, ...]:
+    """Name the settings that a user's pack changes, and that no longer exist."""
+    return _read_migrated(Path(models)).dropped if _is_own(models) else ()
+
+
+def _is_own(models: str | Path) -> bool:
+    return str(models) != EMBEDDED and Path(models).is_dir()
+
+
+def _read_migrated(folder: Path) -> Migrated:
     path = folder / PACK_FILE
     if not path.exists():
-        return {"name": folder.name}
+        return Migrated({"name": folder.name})
     try:
         settings = read_json(path)
     except (OSError, ValueError) as error:
@@ -66,15 +82,15 @@ def read_config(folder: Path) -> dict[str, Any]:
     valid = isinstance(presets, dict) and all(isinstance(v, dict) for v in presets.values())
     if not valid or not isinstance(config.get("name"), str):
         raise ModelError("{file} does not describe a pack; fix it or reinstall the pack", file=path)
-    return config
+    return migrate("pack", config)
 
 
 def preset_changes(models: str | Path, preset: str) -> Mapping[str, Any]:
     """Return a pack's changes to a preset, by dotted name."""
-    folder = embedded_folder() if str(models) == EMBEDDED else Path(models)
-    if not folder.is_dir():
+    if str(models) == "debug":
+        return _DEBUG.get(preset, {})
+    if not _is_own(models):
         return {}
-    config = read_config(folder)
-    return config.get("presets", {} if config.get("sees_source") else _WITHOUT_SOURCE).get(
-        preset, {}
-    )
+    config = read_config(Path(models))
+    usual = {} if config.get("sees_source") else _WITHOUT_SOURCE
+    return config.get("presets", usual).get(preset, {})

@@ -1,6 +1,6 @@
 """The files of a model pack. They are enough to draw, and need no torch."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -11,7 +11,6 @@ from soundini.base.files import is_of_system
 from soundini.errors import Message, ModelError
 from soundini.hearing.ear import embedded_ear
 from soundini.hearing.listener import Listener
-from soundini.hearing.table import SoundClass
 from soundini.models.config import EMBEDDED, embedded_folder
 from soundini.models.ready import READY_PACK, TABLE
 from soundini.models.store import OWN_SOUND_ENCODER, PACKS, SOUND_HEAD, UNETS, weights_hash
@@ -36,9 +35,6 @@ class Pack:
         folder: None for a pack made in memory or from several folders.
         hashed: cache of :meth:`hash_of`, by path.
         own_listener: what hears in place of the pack's usual listener, or None.
-        earlier_rows: what the table of sounds said when a job began, where it says something else now.
-        is_for_older_job: whether it resumes a job that holds neither its stems nor its levels, but has samples that fit them.
-        is_for_unstaged_job: whether it resumes a job that began before shots were framed and staged.
         is_described: whether words can replace the sound, and it chooses a region by itself.
     """
 
@@ -46,9 +42,6 @@ class Pack:
     folder: Path | None
     hashed: dict[Path, str] = field(default_factory=dict, repr=False, compare=False, kw_only=True)
     own_listener: Listener | None = field(default=None, kw_only=True)
-    earlier_rows: Mapping[str, SoundClass] = field(default_factory=dict, kw_only=True)
-    is_for_older_job: bool = field(default=False, kw_only=True)
-    is_for_unstaged_job: bool = field(default=False, kw_only=True)
     is_described: bool = field(default=False, kw_only=True)
 
     sound_encoder = ""

@@ -26,19 +26,6 @@ dinov2_small:
         - https://huggingface.co/facebook/dinov2-small/resolve/main/model.safetensors
         - https://huggingface.co/facebook/dinov2-small/resolve/ed25f3a31f01632728cabb09d1542f84ab7b0056/model.safetensors
 
-whisper_tiny:
-  purpose: only for older jobs and sound encoders that were made with it (two layers of OpenAI's Whisper, tiny)
-  licence: Apache-2.0
-  numbers: 37760640
-  copied: [model.encoder.conv, model.encoder.embed_positions., model.encoder.layers.0., model.encoder.layers.1.]
-  sources:
-    - file: whisper-tiny.safetensors
-      bytes: 151061672
-      sha256: "7ebd0e69e78190ffe1438491fa05cc1f5c1aa3a4c4db3bc1723adbb551ea2395"
-      urls:
-        - https://huggingface.co/openai/whisper-tiny/resolve/main/model.safetensors
-        - https://huggingface.co/openai/whisper-tiny/resolve/169d4a4341b33bc18d8881c4b69c2e104e1cc0af/model.safetensors
-
 guided_256_uncond:
   purpose: diffusion prior at 256 px, unconditional (guided-diffusion, ImageNet)
   licence: MIT

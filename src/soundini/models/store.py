@@ -56,8 +56,6 @@ OBJECTS = "objects"
 LARGE_PARSER = "dinov2_small"
 """The backbone of the large parser."""
 
-WHISPER = "whisper_tiny"
-"""The backbone of the second ear, which only ``legacy`` runs."""
 
 RECOMMENDED = "recommended"
 """Stands for the checkpoints that improve everyday edits, as far as this installation can run them."""
@@ -171,7 +169,7 @@ def fetched_as(name: str) -> list[Entry]:
     """Return the checkpoints that are fetched by a name. The large parser comes with the network for objects."""
     names = [name, LARGE_PARSER] if name == OBJECTS else [name]
     if name == RECOMMENDED:
-        names = [entry.name for entry in entries() if entry.copied and entry.name != WHISPER]
+        names = [entry.name for entry in entries() if entry.copied]
         names += [OBJECTS] * can_run_network() + [CLIP] * bool(find_spec("open_clip"))
     return [find_entry(each) for each in names]
 

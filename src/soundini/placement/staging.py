@@ -66,7 +66,7 @@ class Staging:
 
 
 Stager = Callable[[Framing, Look, Recipe, str], Staging]
-"""The signature of :func:`stage`. Keyframes and older jobs have another such function."""
+"""The signature of :func:`stage`. Keyframes have another such function."""
 
 
 def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Staging:

@@ -8,9 +8,8 @@ from typing import Any, Literal, Self
 
 from pydantic import ValidationInfo, field_validator, model_validator
 
-from soundini.config.presets import PIPELINE, differing, load_preset
-from soundini.config.recipe import Recipe, RegionConfig, is_of_sampling
-from soundini.config.rendering import UNAIDED
+from soundini.config.presets import PIPELINE, load_preset
+from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section, with_values
 from soundini.config.sound import SoundConfig
 from soundini.models.advice import advice, pipeline_advice
@@ -22,7 +21,6 @@ from soundini.models.store import (
     OWN_ENCODERS,
     PACKS,
     SMALL_PACK,
-    SOUND_HEAD,
     UNETS,
 )
 from soundini.request.paths import (
@@ -47,16 +45,12 @@ _LIGHT_PRESETS = {
     "fast": {},
     "quality": {**_QUALITY, "sampling.steps": 64, "guidance.augment.views": 4},
 }
-_READY_PRESETS = {
-    "fast": {"window.stride": 4},
-    "quality": {**_QUALITY, "window.stride": 4},
-}
-"""Painting has no windows. The stride stays so that stored recipes are still recognised as these presets."""
+_READY_PRESETS = {"fast": {}, "quality": _QUALITY}
 _SMALL_PRESETS = {
     "fast": {},
     "quality": {**_QUALITY, "region.size": 304, "window.stride": 6},
 }
-_UNAIDED = {"effect.look": UNAIDED, "effect.tones": "own"}
+_UNAIDED = {"sampling.aids": False, "effect.tones": "own"}
 
 
 SELF = "self"
@@ -260,6 +254,11 @@ class EditRequest(Section):
         return (self.recipe, *(more.recipe for more in self.also))
 
     @property
+    def ways(self) -> tuple[Way, ...]:
+        """The way of each sound."""
+        return tuple(way_of(recipe, self.models) for recipe in self.recipes)
+
+    @property
     def has_film(self) -> bool:
         """Whether the edited video is written, and not only its layer."""
         return self.output != self.layer
@@ -326,18 +325,10 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
         window = window.model_copy(update={"frames": theirs.window.frames})
     compute = ours.compute.model_copy(update=chosen)
     mattes = theirs.mattes if ours.mattes == "auto" else ours.mattes
-    sound = ours.sound.model_copy(update={"second_ear": theirs.sound.second_ear})
-    if sound.speech == "auto":
-        sound = sound.model_copy(update={"speech": theirs.sound.speech})
-    filled = {"compute": compute, "window": window, "mattes": mattes, "sound": sound}
-    encoder = ours.joint.sound_encoder
-    is_open = (encoder == "auto" and window.is_pipeline) or (
-        encoder == SOUND_HEAD and not theirs.sound.second_ear  # which once needed Whisper
-    )
+    filled = {"preset": theirs.preset, "compute": compute, "window": window, "mattes": mattes}
+    is_open = ours.joint.sound_encoder == "auto" and window.is_pipeline
     if is_open and theirs.joint.sound_encoder in OWN_ENCODERS:
         filled["joint"] = theirs.joint
-    if not window.chained and ours.effect.has("chains") and theirs.effect.has("chains"):
-        filled["effect"] = ours.effect.model_copy(update=theirs.effect.model_dump(include={"look"}))
     return ours.model_copy(update=filled)
 
 
@@ -357,7 +348,7 @@ def is_sampled(recipe: Recipe, models: str) -> bool:
     """Return whether a recipe asks these models for sampling, and not for drawing alone."""
     if recipe.method != "auto":
         return recipe.method != "drawn"
-    return models != EMBEDDED or drawing_preset(recipe) is None
+    return models != EMBEDDED or recipe.window.chained
 
 
 def way_of(recipe: Recipe, models: str) -> Way:
@@ -368,22 +359,16 @@ def way_of(recipe: Recipe, models: str) -> Way:
     return "material" if is_material else "paper"
 
 
-def drawing_preset(recipe: Recipe) -> str | None:
-    """Return the preset that only draws from which a recipe has its settings of sampling, or None if it has its own."""
-    for name in ("fast", "quality"):
-        # A copy by pydantic's own methods does not turn sampling on, so the values are compared.
-        presets = (load_preset(name), preset_for(EMBEDDED, name))
-        if not all(any(map(is_of_sampling, differing(recipe, preset))) for preset in presets):
-            return name
-    return None
-
-
 def preset_for(models: str | Path, name: str, prior: str = "") -> Recipe:
     """Load a preset with the changes that a model pack, and a prior in place of its own, make to it.
 
     With a pack for laptops, ``fast`` is its own preset, and ``quality`` takes more steps and views, or more and larger keyframes.
     A pack of the paper takes only the windows of ``pipeline``.
     """
+    return _adapted(models, name, prior).model_copy(update={"preset": name})
+
+
+def _adapted(models: str | Path, name: str, prior: str) -> Recipe:
     if prior and name == PIPELINE:
         return with_values(preset_for(SMALL_PACK, name), pipeline_advice(prior))
     if name == PIPELINE and str(models) in UNETS:

@@ -13,10 +13,9 @@ def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
     """Return a request that names the sound encoder of the pipeline, given that of the pack. The first recipe chooses for all."""
     recipe = request.recipe
     name = recipe.joint.sound_encoder
-    is_pipeline = recipe.window.is_pipeline and recipe.effect.has("sound_head")
     if (
         name == "auto"
-        and is_pipeline
+        and recipe.window.is_pipeline
         and request.models == SMALL_PACK
         and loaded == OWN_SOUND_ENCODER
     ):
@@ -29,11 +28,7 @@ def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
 
 
 def with_open_encoder(recipe: Recipe) -> Recipe:
-    """Undo what :func:`with_encoder` chose by itself, so that it does not pass to other models as the user's choice.
-
-    An older recipe that was made without Whisper names the phrases.
-    """
-    chosen = SOUND_HEAD if recipe.sound.second_ear else OWN_SOUND_ENCODER
-    if recipe.window.is_pipeline and recipe.joint.sound_encoder == chosen:
+    """Undo what :func:`with_encoder` chose by itself, so that it does not pass to other models as the user's choice."""
+    if recipe.window.is_pipeline and recipe.joint.sound_encoder == SOUND_HEAD:
         return recipe.replace(joint__sound_encoder="auto")
     return recipe

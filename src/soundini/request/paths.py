@@ -19,7 +19,7 @@ _RECORD = ".recipe.json"
 def sidecar_path(output: Path) -> Path:
     """Return the path of an output's record: ``out.recipe.json``, or ``out.mov.recipe.json`` for a layer.
 
-    Earlier releases wrote ``out.recipe.json`` for both. Such a record keeps its place.
+    A layer's record that lies at the short name already keeps its place.
     """
     short = output.with_suffix(_RECORD)
     if output.suffix.lower() == ".mp4" or is_record_of(short, output):

@@ -20,11 +20,11 @@ from soundini.base.files import check_target, file_hash, files_in, write_whole
 from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_json
 from soundini.config.presets import recipe_from
-from soundini.config.stored import FORMAT, completed, refuse_newer
 from soundini.errors import ConfigError, MediaError
 from soundini.media.file_cache import once_per_file
+from soundini.migration.records import FORMAT, Migrated, migrate, refuse_newer
 from soundini.models.store import OBJECTS, converted_file, weights_hash
-from soundini.request.edit import EditRequest, change_paths
+from soundini.request.edit import EditRequest, Way, change_paths
 from soundini.request.paths import (
     find_named,
     relative_path,
@@ -33,8 +33,6 @@ from soundini.request.paths import (
 )
 
 _OUTPUTS = ("output", "layer")
-_WHOLE = {"sampling", "guidance", "sound", "region", "window", "compute", "output"}
-"""Sections of every recipe that a program wrote; people only write the settings that they change."""
 MATTES = "mattes"
 """Key of what made the mattes, among the versions of a record."""
 PARSER = "parser"
@@ -82,6 +80,8 @@ class Record(BaseModel):
 
     format: int = FORMAT
     request: EditRequest
+    ways: tuple[Way, ...] = ()
+    """The way that each sound took."""
     versions: dict[str, str] = {}
     inputs: dict[str, str] = {}
     """sha256 of every input file, by its path."""
@@ -110,7 +110,7 @@ class Record(BaseModel):
         if "video" not in settings:
             return None
         try:
-            record = cls.model_validate({**read_json(path), "request": settings})
+            record = cls.model_validate(_read_migrated(path).record | {"request": settings})
         except ValidationError as error:
             raise _damaged(path, error) from None
         inputs = {find_named(path.parent, name): digest for name, digest in record.inputs.items()}
@@ -124,6 +124,7 @@ class Record(BaseModel):
             return relative_path(path.parent, name)
 
         content = self.model_dump(mode="json", exclude={"carried_masks"})
+        content["ways"] = self.request.ways
         content["request"] = change_paths(content["request"], near)
         content["inputs"] = {near(name): digest for name, digest in self.inputs.items()}
         write_whole(path, json.dumps(content, indent=1) + "\n", token)
@@ -166,6 +167,28 @@ def read_request(path: Path) -> dict[str, Any]:
     Raises:
         ConfigError: the file does not exist, or is neither.
     """
+    content = _read_migrated(path).record
+    if "request" not in content:
+        return {"recipe": recipe_from(content)}
+    if not isinstance(content["request"], dict):
+        raise ConfigError("{file}: request is wrong; correct the file", file=path)
+    settings = content["request"]
+    settings["recipe"] = recipe_from(settings.get("recipe", {}))
+    try:
+        EditRequest.model_validate(settings)
+    except ValidationError as error:
+        raise _damaged(path, error) from None
+    folder = path.parent
+    outputs = {key: resolve_named(folder, settings[key]) for key in _OUTPUTS if settings.get(key)}
+    return change_paths(settings, lambda name: find_named(folder, name)) | outputs
+
+
+def dropped_from(path: Path) -> tuple[str, ...]:
+    """Name the settings that a record or a plain recipe file had changed, and that no longer exist."""
+    return _read_migrated(path).dropped
+
+
+def _read_migrated(path: Path) -> Migrated:
     try:
         content = read_json(path)
     except (OSError, ValueError) as error:
@@ -179,21 +202,7 @@ def read_request(path: Path) -> dict[str, Any]:
             "{file} has no settings; name a .recipe.json that soundini wrote", file=path
         )
     refuse_newer(content, path)
-    if "request" not in content:
-        if content.keys() >= _WHOLE:
-            content = completed({"request": {"recipe": content}})["request"]["recipe"]
-        return {"recipe": recipe_from(content)}
-    if not isinstance(content["request"], dict):
-        raise ConfigError("{file}: request is wrong; correct the file", file=path)
-    settings = completed(content)["request"]
-    settings["recipe"] = recipe_from(settings.get("recipe", {}))
-    try:
-        EditRequest.model_validate(settings)
-    except ValidationError as error:
-        raise _damaged(path, error) from None
-    folder = path.parent
-    outputs = {key: resolve_named(folder, settings[key]) for key in _OUTPUTS if settings.get(key)}
-    return change_paths(settings, lambda name: find_named(folder, name)) | outputs
+    return migrate("edit" if "request" in content else "recipe", content)
 
 
 def _damaged(path: Path, error: ValidationError) -> ConfigError:

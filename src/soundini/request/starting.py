@@ -1,29 +1,25 @@
 """The models and settings from which a request starts: those of a preset, or of a stored recipe."""
 
 from collections.abc import Mapping
-from functools import cache
 from typing import Any
 
 from soundini.config.presets import (
     PIPELINE,
     differing,
-    load_preset,
-    preset_names,
     preset_of,
 )
-from soundini.config.recipe import Recipe, is_of_sampling
+from soundini.config.recipe import Recipe, is_tuning
 from soundini.config.section import with_values
 from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK, UNETS
-from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, drawing_preset, preset_for
+from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK
+from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, preset_for
 from soundini.request.encoder import with_open_encoder
 
-FIRST_PIPELINE = {"effect.look": 5, "effect.figures": "parsed", "guidance.min_change": 0.05}
-_EARLIER_PIPELINE = (("compute.chunk", 0),)
-"""Values that a stored recipe has from an earlier preset ``pipeline``, and not from its user."""
+_ALL_AT_ONCE = ("compute.chunk", 0)
+"""What a record of the pipeline has in place of ``auto`` if a whole window fitted into memory."""
 PLAIN_PRESETS = ("fast", "quality")
 """Presets that each pack adapts to itself."""
 SUBJECTS = ("effect.name", "guidance.text", "sound.heard_as")
@@ -66,7 +62,7 @@ def starting_fields(
     if "recipe" not in fields:
         return fields | {"recipe": preset_for(new, preset or preset_of(new), prior)}
     is_recorded = "video" in fields
-    is_untuned = drawing_preset(fields["recipe"].replace(guidance__text="")) is not None
+    is_untuned = not is_tuned(fields["recipe"], EMBEDDED)
     has_presets = old in PRESET_PACKS or new in PRESET_PACKS
     is_other = not is_same_prior or (new != old and (has_presets or is_untuned))
     # A recipe by itself that has settings of sampling was written for these models.
@@ -86,19 +82,16 @@ def starting_fields(
     return fields | {"recipe": carried(fields["recipe"]), "also": also}
 
 
-def nearest_preset(recipe: Recipe, models: str) -> tuple[str, dict[str, Any]]:
-    """Return the preset from which a recipe for some models was made, and the settings that were changed."""
-    own = [] if models == EMBEDDED else [(name, preset_for(models, name)) for name in PLAIN_PRESETS]
-    own += [(PIPELINE, preset_for(models, PIPELINE))] if models in UNETS else []
-    changes = ((name, differing(recipe, preset)) for name, preset in (*own, *_embedded_presets()))
-    return min(changes, key=lambda each: len(each[1].keys() - {"method"}))
+def changes_of(recipe: Recipe, models: str) -> dict[str, Any]:
+    """Return what was changed in the preset of a recipe. No pack adapts that of a sound that is only drawn."""
+    return differing(
+        recipe, preset_for(EMBEDDED if recipe.method == "drawn" else models, recipe.preset)
+    )
 
 
-@cache
-def _embedded_presets() -> list[tuple[str, Recipe]]:
-    """List the presets as the embedded pack changes them, and as programs load them."""
-    changed = [(name, preset_for(EMBEDDED, name)) for name in PLAIN_PRESETS]
-    return changed + [(name, load_preset(name)) for name in preset_names()]
+def is_tuned(recipe: Recipe, models: str) -> bool:
+    """Return whether a recipe says how to sample, by its preset or by a setting."""
+    return recipe.preset not in PLAIN_PRESETS or any(map(is_tuning, changes_of(recipe, models)))
 
 
 def carried_over(
@@ -116,11 +109,9 @@ def carried_over(
         preset: the new preset. By default ``quality`` stays, and any other becomes that of the new models.
         with_sampling: whether changes to the settings of sampling are kept. The text always is.
     """
-    name, changes = nearest_preset(with_open_encoder(recipe), old)
+    name, changes = recipe.preset, changes_of(with_open_encoder(recipe), old)
     if recipe.window.is_pipeline:
-        first = () if recipe.effect.has("foam") else FIRST_PIPELINE.items()
-        changes = {n: v for n, v in changes.items() if (n, v) not in (*_EARLIER_PIPELINE, *first)}
-        changes.pop("effect.look", None)  # every version came from a preset
+        changes = dict(item for item in changes.items() if item != _ALL_AT_ONCE)
     changes["region.explicit_feather"] = recipe.region.explicit_feather
     if recipe.region.explicit_feather:  # it may equal that of the old preset
         changes["region.feather"] = recipe.region.feather
@@ -131,11 +122,6 @@ def carried_over(
     own = {n: v for n, v in changes.items() if not (is_tuning(n) or (n, v) in SURROUNDINGS.items())}
     kept = changes if with_sampling else own
     return with_values(preset_for(new, preset, prior), kept)
-
-
-def is_tuning(name: str) -> bool:
-    """Return whether a setting says how to sample, and not what."""
-    return is_of_sampling(name) and name not in SUBJECTS
 
 
 def with_options(recipe: Recipe, values: Mapping[str, Any]) -> Recipe:

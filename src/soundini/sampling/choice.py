@@ -16,12 +16,10 @@ from soundini.paper.pipeline.targets import (
     with_trained_encoder,
 )
 from soundini.placement.placement import Placements
-from soundini.sampling.finishing import FinishingSampler
 from soundini.sampling.frames import FrameSampler
 from soundini.sampling.phrases import phrases_of
 from soundini.sampling.pictures.plan import check_pipeline, plan_pipeline
 from soundini.sampling.textures.sampler import plan_textures
-from soundini.sampling.windows.dispatch import refines
 from soundini.sampling.windows.sampler import Sampler
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
@@ -61,16 +59,14 @@ def plan_sampling(
     words = recipe.guidance.words
     named = placements.first if pack.denoiser.is_latent else None
     common["phrases"] = phrases_of(track, cues.frames.tolist(), words, named)
-    # In a chain, words take the place of the sound, so the encoder has to read them.
-    is_chained = recipe.window.chained and (pack.reads_texts or not words)
-    if recipe.window.is_pipeline and (is_chained or recipe.effect.has("any_sound")):
+    if recipe.window.is_pipeline:
         sampler = plan_pipeline(track, placements, driver, write_cues, **common)
         return sampler.planned(recipe, bounds), None
+    # In a chain, words take the place of the sound, so the encoder has to read them.
+    is_chained = recipe.window.chained and (pack.reads_texts or not words)
     if not pack.samples_materials and not is_chained:
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
         embeds = with_trained_encoder(embeds, track, pack)
-        if refines(pack, recipe):
-            return FinishingSampler(embeds=embeds, **common).planned(recipe, bounds), None
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
     if pack.samples_materials and recipe.method in ("auto", "soundini"):
         sampler, painting = plan_textures(track, driver, placements, **common)

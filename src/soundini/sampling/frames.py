@@ -40,7 +40,7 @@ class _Sampled(Frame):
     """
 
     drawn: np.ndarray
-    change: Tensor | None
+    change: Tensor
     box: Box
 
 
@@ -90,12 +90,8 @@ class FrameWindow(Renderer):
 
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], None]:
         frames, drawn = self.batch.frames, self._drawn
-        if finished.patches:
-            changes = [None] * len(frames)
-            edited = [p.paste(f.source) for p, f in zip(finished.patches, frames, strict=True)]
-        else:
-            changes = torch.from_numpy(finished.result)
-            edited = self._paste(drawn, changes)
+        changes = torch.from_numpy(finished.result)
+        edited = self._paste(drawn, changes)
         return [
             _Sampled(
                 frame.source, frame.mask, edited[i], frame.seen, drawn[i], changes[i], self._box

@@ -36,12 +36,10 @@ class FineMattes:
     Its ``parser`` stays the small one, so that an object is followed only once, whatever the mattes.
     """
 
-    def __init__(
-        self, footage: Footage, video: Path | None, *, prefers_floor: bool = False
-    ) -> None:
+    def __init__(self, footage: Footage, video: Path | None) -> None:
         self.parser = footage.mattes.parser
         self._footage = footage
-        self._video, self._prefers_floor = video, prefers_floor
+        self._video = video
         self._source = lru_cache(2)(self._new_source)
         self._framings: dict[ShotFootage, Framing] = {}
 
@@ -66,9 +64,7 @@ class FineMattes:
         glimpses = (
             [brighten(shot.picture(frame)) for frame in shot.glimpses(GLIMPSES)] if shot else []
         )
-        parser = LargeParser(
-            self.parser, glimpses, is_rough=is_rough, prefers_floor=self._prefers_floor
-        )
+        parser = LargeParser(self.parser, glimpses, is_rough=is_rough)
         return CroppingMattes(parser, self._video and StoredClip(self._video, parser.fingerprint))
 
 

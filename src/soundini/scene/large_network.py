@@ -47,7 +47,7 @@ _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
 
 def published_name(name: str) -> str:
-    """Return the name of a weight in the published file. Earlier releases stored it by its name in transformers."""
+    """Return the name that a weight has in the published file, given that name or the one in transformers."""
     return re.sub(r"\b([qkvo])_proj", lambda m: _PUBLISHED.get(m[1], "output.dense"), name)
 
 

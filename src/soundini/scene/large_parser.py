@@ -60,19 +60,13 @@ class LargeParser(Parser):
     Args:
         glimpses: some pictures of the shot, by which it decides once for all frames. Without any, each decides for itself.
         is_rough: whether pictures get :data:`FEW_PATCHES`.
-        prefers_floor: whether a table is the ground only where no floor shows, as the samples of older jobs need.
     """
 
     def __init__(
-        self,
-        small: Parser,
-        glimpses: Sequence[np.ndarray] = (),
-        *,
-        is_rough: bool = False,
-        prefers_floor: bool = False,
+        self, small: Parser, glimpses: Sequence[np.ndarray] = (), *, is_rough: bool = False
     ) -> None:
         self.small = small
-        self._glimpses, self._prefers_floor = glimpses, prefers_floor
+        self._glimpses = glimpses
         self._patches = FEW_PATCHES if is_rough else PATCHES
         self._weights = converted_file(LARGE_PARSER)
         made_of = (
@@ -81,7 +75,6 @@ class LargeParser(Parser):
             self._weights.stat().st_size,
             self._patches,
             _RULES,
-            prefers_floor,
         )
         digest = hashlib.blake2b(repr(made_of).encode(), digest_size=12)
         for picture in glimpses:
@@ -102,15 +95,10 @@ class LargeParser(Parser):
         logits[GROUND] += GROUND_BIAS - GROUND_YIELDS * np.maximum(outlines, 0)
         seen = _classes_in(self._shot or [own])
         classes = _with_tables(softmax(logits, 0))
-        return as_parts(classes, float((seen == GROUND).mean()), on_table=self._is_on_table(seen))
+        return as_parts(classes, float((seen == GROUND).mean()), on_table=is_tabletop(seen))
 
     def sees_tabletop(self) -> bool:
-        return self._is_on_table(_classes_in(self._shot))
-
-    def _is_on_table(self, seen: np.ndarray) -> bool:
-        return is_tabletop(seen) and not (
-            self._prefers_floor and (seen == GROUND).mean() > SCRAPS[0]
-        )
+        return is_tabletop(_classes_in(self._shot))
 
     def figure_logits(self, crop: np.ndarray) -> np.ndarray:
         """Return the logit of all figures together in a crop, by DINOv2 alone."""

@@ -72,7 +72,7 @@ def use(key: str) -> Path:
     path = folder() / key
     with suppress(OSError):
         os.utime(path)
-        path.chmod(0o700)  # earlier releases left it open
+        path.chmod(0o700)  # it holds a user's pictures
     return path
 
 

@@ -114,7 +114,6 @@ class AlignedSound:
         began: second of the video at which the first frame begins.
         shows_hits: whether the user has chosen an effect with hits. Then no bang is taken for a bump on the microphone.
         after_silence: whether its beginning is an onset.
-        tagger: finds speech and microphone noise in place of the embedded ear.
         borders: seconds between passages that each have their own range of loudness.
         unchanged: the seconds of passages that change nothing. No picture lingers into them.
     """
@@ -127,7 +126,6 @@ class AlignedSound:
     began: float = 0.0
     shows_hits: bool = False
     after_silence: bool = True
-    tagger: Tagger | None = None
     borders: tuple[float, ...] = ()
     unchanged: tuple[Span, ...] = ()
 
@@ -229,14 +227,12 @@ class AlignedSound:
         if self.sound is None or self.config.speech == "followed" or self.config.band:
             return None, MicrophoneNoise()
         waveform = resample(self._context().mono(), Tagger.sample_rate).samples[0]
-        tagger = self.tagger or embedded_ear()
-        of_speech, said = speech_gains(tagger, waveform, self.config), self.config.heard_as
+        ear = embedded_ear()
+        of_speech, said = speech_gains(ear, waveform), self.config.heard_as
         if self.shows_hits:
             return of_speech, MicrophoneNoise()
         named = named_classes(said or self.called, all_triggers())
-        noise = find_microphone_noise(
-            tagger, waveform, named, is_said=bool(said), of_speech=of_speech
-        )
+        noise = find_microphone_noise(ear, waveform, named, is_said=bool(said), of_speech=of_speech)
         return of_speech, noise
 
     @property

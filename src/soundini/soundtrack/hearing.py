@@ -8,7 +8,6 @@ import numpy as np
 
 from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
-from soundini.hearing.ear import Ear
 from soundini.hearing.events import BANGS
 from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.table import SAMPLED, SoundClass, check_typing, read_table
@@ -16,7 +15,7 @@ from soundini.hearing.tagger import Tagger
 from soundini.hearing.triggers import all_triggers, find_trigger
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.deciding import Table, decided, meanings, said_shares, with_effects
+from soundini.soundtrack.deciding import decided, meanings, said_shares, with_effects
 from soundini.soundtrack.names import (
     labelled_shares,
     named_classes,
@@ -152,7 +151,6 @@ def listen(
     listener: Listener | None,
     said: str = "",
     parts: Sequence[str] = (),
-    rows: Table | None = None,
 ) -> SoundTrack:
     """Measure and classify a sound along some frames.
 
@@ -160,15 +158,12 @@ def listen(
         listener: None leaves the sound unclassified.
         said: what the sound is, in the notation of ``sound.heard_as``.
         parts: the parts of the scene of which the region consists. They decide between close guesses.
-        rows: replace those of the shipped table, but not a user's.
 
     Raises:
         MediaError: the sound is silent.
         UnheardError: the sound is silent along the frames.
         ConfigError: ``said`` names an unknown class.
     """
-    if isinstance(listener, Tagger) and not isinstance(listener, Ear):  # that of an older job
-        aligned = replace(aligned, tagger=listener)
     sound, strength = aligned.strength()
     predicted_effects = predicted_classes = also_heard = nothing = Classes(
         (), np.zeros((len(strength), 0), np.float32)
@@ -177,14 +172,8 @@ def listen(
     table: Mapping[str, SoundClass] = {}
     if listener is not None and aligned.sound is not None:
         if isinstance(listener, Tagger):
-            listener = listener.for_sound(aligned.config).with_table(
-                aligned.config.table, _effect_named
-            )
+            listener = listener.with_table(aligned.config.table, _effect_named)
             table = listener.table
-            table = {
-                **table,
-                **{n: x for n, x in (rows or {}).items() if table[n] == read_table()[n]},
-            }
         once = aligned.for_tagger() if table else aligned
         waveform, times, window = once.for_network(listener.sample_rate, listener.window_seconds)
         shares = listener(waveform, times, window)
@@ -300,7 +289,7 @@ def _without_guesses(
 
 
 def _effect_named(word: str) -> str:
-    """Return the name of an effect. An unknown one stays, so that a stored recipe with it still runs."""
+    """Return the name of an effect. An unknown one stays, since it may be of a plug-in that is missing here."""
     with suppress(ConfigError):
         return find_trigger(word).name
     return word

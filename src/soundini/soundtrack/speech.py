@@ -3,13 +3,11 @@
 import cv2
 import numpy as np
 
-from soundini.config.sound import SoundConfig
 from soundini.hearing.bands import STEP, band_powers
 from soundini.hearing.course import NATURE
 from soundini.hearing.ear import Ear
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED
-from soundini.hearing.tagger import Tagger
 
 LASTING = (
     *("fire", "rain", "thunderstorm", "sea", "river", "gust", "underwater"),
@@ -24,21 +22,20 @@ FAINTEST = 0.005
 """Power between words, as a fraction of that with them, below which there is only the noise of a room."""
 
 
-def speech_gains(tagger: Tagger, waveform: np.ndarray, config: SoundConfig) -> np.ndarray | None:
+def speech_gains(ear: Ear, waveform: np.ndarray) -> np.ndarray | None:
     """Compute gains that turn words down to the level of the sound beneath them, one for each :data:`STEP`.
 
     Args:
-        waveform: mono, at the tagger's rate.
+        waveform: mono, at the ear's rate.
 
     Returns:
         None if nobody speaks, or if there is no lasting sound beneath the voice.
     """
-    tags = tagger.cached_tags(waveform)
-    speaks = tags.logits[:, tagger.classes.index("Speech")] > tagger.speech_logit
+    tags = ear.cached_tags(waveform)
+    speaks = tags.logits[:, ear.classes.index("Speech")] > ear.speech_logit
     if not speaks.any():
         return None
-    tagger = tagger.for_sound(config)
-    effects = tagger.likeliest_effects(tagger.cached_tags(waveform))
+    effects = ear.likeliest_effects(tags)
     lasts = np.isin(effects, LASTING)
     if lasts.mean() < LASTING_SHARE or not (speaks & lasts).any():
         return None
@@ -46,7 +43,7 @@ def speech_gains(tagger: Tagger, waveform: np.ndarray, config: SoundConfig) -> n
     times = STEP * np.arange(len(power))
     is_spoken = np.interp(times, tags.times, speaks & (lasts | (effects == NO_EFFECT))) > 0
     # The ear has listened between the words. The floor of a fire lies far below its crackles.
-    is_no_room = isinstance(tagger, Ear) and np.isin(effects[speaks], NATURE).any()
+    is_no_room = np.isin(effects[speaks], NATURE).any()
     if not is_no_room and floor[is_spoken].sum() < FAINTEST * power[is_spoken].sum():
         return None
     # A fire crackles far above its floor, and rain hardly. Where nobody speaks, that can be measured.

@@ -17,6 +17,7 @@ from soundini.config.presets import preset_names
 from soundini.drawing.catalog import EffectEntry
 from soundini.hearing.pictures import table_pictures
 from soundini.models.ready import ready_materials, ready_names
+from soundini.web.draft_route import add_draft_route
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError
@@ -80,6 +81,7 @@ def make_router(service: EditService) -> APIRouter:
     _add_file_routes(router, service)
     _add_effect_routes(router, service)
     add_model_routes(router, service)
+    add_draft_route(router)
     _add_object_routes(router, service)
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)

@@ -41,8 +41,8 @@ _SCENES = {
 _SIDE = 640
 PAPER = "paper"
 """The example of the paper's method."""
-_FILM, _KEYFRAMES_FILM = "pipeline.mp4", "generated.mp4"
-"""Its film in the server's folder, and that of earlier releases."""
+_FILM = "pipeline.mp4"
+"""Its film in the server's folder."""
 _LAYER = Path(__file__).with_name("generated.webm")
 """Transparent layer of this example's fire. Its light is blurred beyond the flames, to hide the clip, which is not ours."""
 MATERIAL = "material"
@@ -123,9 +123,8 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
 
 
 def example_film(folder: Path) -> Path:
-    """Return the finished film of :data:`PAPER`. A job that an earlier release began finds the one of that release."""
-    film = folder / "examples" / _FILM
-    return film if film.exists() else film.with_name(_KEYFRAMES_FILM)
+    """Return the finished film of :data:`PAPER`."""
+    return folder / "examples" / _FILM
 
 
 def write_picture(source: Path, form: EditForm, play: Play, path: Path) -> None:

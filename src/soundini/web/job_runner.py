@@ -18,7 +18,8 @@ from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
 from soundini.errors import ConfigError, MaskError, UnheardError
 from soundini.events import FileDone, FrameDone, MaskMade, StepDone
-from soundini.jobs.job import Job, read_record
+from soundini.jobs.job import Job
+from soundini.jobs.record import read_record
 from soundini.media.color import COMMON
 from soundini.media.video import Video
 from soundini.media.video_info import kept_format
@@ -26,7 +27,8 @@ from soundini.media.writer import VideoWriter
 from soundini.request.edit import SELF, EditRequest
 from soundini.web.edit_requests import preview_frames
 from soundini.web.form import EditForm
-from soundini.web.jobs import SOURCE, WORK, FramePlayable, JobStep, WindowShown
+from soundini.web.jobs import SOURCE, WORK
+from soundini.web.live_job import FramePlayable, JobStep, WindowShown
 from soundini.web.materials import MATERIAL, MaterialKeeper, Materials, with_materials
 from soundini.web.recut import preparing_recut, under_bars
 

@@ -10,7 +10,7 @@ import numpy as np
 from pydantic import ValidationError
 
 from soundini.base.settings_files import read_json
-from soundini.config.presets import PIPELINE, differing, preset_names
+from soundini.config.presets import differing
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
@@ -21,7 +21,7 @@ from soundini.request.edit import SELF, AddedSound, preset_for, recipe_of_next_s
 from soundini.request.encoder import with_open_encoder
 from soundini.request.part import part_bounds
 from soundini.request.paths import is_mask_file, keyed_path, sidecar_path
-from soundini.request.record import Record, read_request
+from soundini.request.record import Record, dropped_from, read_request
 from soundini.request.starting import carried_over
 from soundini.web.form import FIELD_SETTINGS, READY, EditForm, FurtherSound
 from soundini.web.limits import in_labels
@@ -89,11 +89,9 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     has_other_prior = settings.get("prior", "") != prior
     if has_other_prior:
         recipe = carried_over(recipe, used, SMALL_PACK, prior=prior, with_sampling=False)
-    names = [name for name in preset_names() if not (prior and name == PIPELINE)]
-    presets = {name: differing(recipe, preset_for(models, name, prior)) for name in names}
     description = recipe.guidance.text if is_described else None
-    preset = min(presets, key=lambda name: (len(presets[name]), name != "fast"))
-    others = presets[preset]
+    preset = "fast" if recipe.preset == models and is_described else recipe.preset
+    others = differing(recipe, preset_for(models, preset, prior))
     left_out = [name for name in others if name.startswith("compute.")]  # the server chooses these
     elsewhere = {*FIELD_SETTINGS.values(), *left_out, "region.explicit_feather"}
     if others.get("compute.chunk") == 0:  # which it chooses too, if its memory allows
@@ -161,7 +159,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
             where=where,
         ) from None
     names = {name: label for name in missing if (label := _label_of(path, settings, name))}
-    return Restored(form=form, left_out=(*missing, *left_out), names=names)
+    return Restored(form=form, left_out=(*missing, *left_out, *dropped_from(path)), names=names)
 
 
 def _further_sound(effect: AddedSound, first: Recipe, find: _Find) -> dict[str, Any]:

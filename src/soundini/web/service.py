@@ -47,8 +47,9 @@ from soundini.web.file_pictures import PARSED_SIDE
 from soundini.web.footage import is_slow_to_read
 from soundini.web.form import EXAMPLE, EditForm, recipe_of, refuse_gaps
 from soundini.web.job_runner import run_job
-from soundini.web.jobs import FOR_EVER, JobQueue, JobStep, Keep, LiveJob
+from soundini.web.jobs import FOR_EVER, JobQueue, Keep
 from soundini.web.limits import Limits, about, in_labels, labelled
+from soundini.web.live_job import JobStep, LiveJob
 from soundini.web.materials import Materials, find_material
 from soundini.web.objects import Trace
 from soundini.web.overlays import OverlayState, drop_old_overlays, overlay_name, write_overlay

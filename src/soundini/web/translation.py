@@ -3,8 +3,6 @@
 The tables are in ``page/texts/problems``. They map the template of a message to the page's sentence, which has the same
 fields. ``{kind:said}`` is also looked up in the table's words, ``{region:parts}`` uses the page's names for parts of a scene,
 ``{setting:named}`` is the label of the setting's field, and a field with a dot, ``{look.end}``, is a text of the page.
-
-``problems/renamed.json`` maps templates of earlier releases, which stored jobs contain, to today's.
 """
 
 import json
@@ -62,7 +60,6 @@ class Translator:
     def __init__(self, language: str) -> None:
         self._page: dict[str, str] = page_texts(language)
         table = page_texts(f"problems/{language}")
-        self._renamed: dict[str, str] = page_texts("problems/renamed")
         self._unknown: str = table["unknown"]
         self._between: str = table["between"]
         self._sentences: dict[str, str] = table["messages"] | table["parts"]
@@ -88,8 +85,7 @@ class Translator:
     def _translated(self, message: Message) -> str | None:
         """Return the page's sentence for a message, or None if the table lacks it."""
         sentences = self._sentences
-        template = self._renamed.get(message.template, message.template)
-        sentence = sentences.get(str(message), sentences.get(template))
+        sentence = sentences.get(str(message), sentences.get(message.template))
         return None if sentence is None else self._filled(sentence, message)
 
     def _filled(self, sentence: str, message: Message) -> str:

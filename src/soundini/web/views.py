@@ -364,6 +364,8 @@ class JobView[Words](JsonRecord):
     """The field of the form that the error is about; empty if there is none."""
     summary: Summary[Words] | None
     """Figures of the edit, once it is done."""
+    dropped: tuple[str, ...] = ()
+    """Settings that the form had when it was stored, and that no longer exist."""
     id: str
     """Its id in requests."""
     scope: Scope
@@ -412,6 +414,15 @@ class OverlayView(JsonRecord):
     """Its name; the same mask gives the same name."""
     url: str
     """Its address."""
+
+
+class MigratedDraft(JsonRecord):
+    """A draft of the page in today's format."""
+
+    draft: dict[str, Any]
+    """Its fields."""
+    dropped: tuple[str, ...]
+    """Settings that it had, and that no longer exist."""
 
 
 class Naming(JsonRecord):

@@ -117,7 +117,7 @@ class Benchmark:
         page = self.run_folder / "claims.md"
         make_folder_of(page)
         picture = check_picture(self.run_folder / "claims.png", force=self.force)
-        if not self.force and not claims.is_earlier_page(page):
+        if not self.force:
             keep_other_files([page])
         pipe.set_progress_bar_config(disable=True)
         examiner = Examiner(pipe, Judge.from_pretrained(), self.run_folder / "edits")

@@ -11,7 +11,6 @@ from tyro.conf import Positional, UseAppendAction, arg
 
 from soundini.base.files import file_hash, home_folder
 from soundini.cli.files import strip, write_png
-from soundini.cli.options import print_warning
 from soundini.config.presets import override
 from soundini.errors import ConfigError, MediaError, first_few
 from soundini.models.store import SMALL_PACK, ready_weights
@@ -96,24 +95,6 @@ class TrainJoint(PackOptions):
 
 
 @dataclass(frozen=True, kw_only=True)
-class TrainJudge:
-    """Do nothing: edits are now judged by a public model, which needs no training."""
-
-    data: Positional[Annotated[Path, arg(metavar="DATA")]]
-    """No longer used."""
-    output: Annotated[Path, arg(metavar="FOLDER", aliases=("-o",))]
-    """No longer used."""
-    set: Annotated[UseAppendAction[tuple[str, ...]], arg(metavar="NAME=VALUE")] = ()
-    """No longer used."""
-
-    def run(self) -> int:
-        from soundini_lab.judge import MODEL
-
-        print_warning(f"nothing was trained: the judge is now {MODEL}, which needs no training")
-        return 0
-
-
-@dataclass(frozen=True, kw_only=True)
 class TrainPrior(PackOptions):
     """Train the diffusion prior on your own data, and write it as a model pack for --models.
 
@@ -133,8 +114,6 @@ class TrainPrior(PackOptions):
         if self.recipe is not None and names_network(self.recipe):
             return self._train_slim(self.settings(SlimRecipe))
         recipe = self.settings(PriorRecipe)
-        if recipe.without_effect:
-            print_warning(f"{', '.join(recipe.without_effect)}: no longer used since 0.2.0")
         pack, joint = self.load_start(recipe.dtype)
         shares = recipe.effects or EFFECT_SHARES
         workers = Workers.join()
@@ -244,8 +223,8 @@ class TrainSceneParser(RunOptions):
 class TrainEar(RunOptions):
     """Train the ear, which names sounds, from scratch. The shipped recipe takes over three processor hours.
 
-    It learns YAMNet's features and classes on altered mixtures. Then its head is fitted on the labels and on the guesses of
-    the older ears, which need: soundini weights fetch whisper_tiny. The decoded recordings are kept in the run's folder cache/.
+    It learns YAMNet's features and classes on altered mixtures. Then its head is fitted on the labels.
+    The decoded recordings are kept in the run's folder cache/.
     """
 
     data: Positional[Annotated[Path, arg(metavar="DATA")]]
@@ -260,7 +239,6 @@ class TrainEar(RunOptions):
     """The repositories with recordings. Default: ear-sources.csv in soundini_lab/recipes."""
 
     def run(self) -> int:
-        from soundini.legacy.hearing.second_ear import second_ear
         from soundini_lab.ear import head
         from soundini_lab.ear.copies import without_copies
         from soundini_lab.ear.corpus import load_recordings
@@ -272,7 +250,6 @@ class TrainEar(RunOptions):
 
         recipe, cache = self.settings(EarRecipe), self.run_folder / CACHE
         sources, teacher = read_sources(self.sources or SOURCES), Teacher.read(self.teacher)
-        second_teacher = second_ear()
         watch(fill_cache(sources, self.clones, self.data, teacher, cache), self.run_folder, "ear")
         recordings = without_copies(load_recordings(cache, sources, self.data), cache)
         mixtures = Mixtures([each for each in recordings if each.split == "train"])
@@ -283,8 +260,7 @@ class TrainEar(RunOptions):
             [each for each in mixtures.recordings if each.labels and each.seconds >= 2], head.VOICED
         )
         examples = head.hear_examples(network, labelled, recipe.seed)
-        guesses = head.ask_second_teacher(network, mixtures.recordings, second_teacher)
-        outputs = head.fit_outputs(network, examples, guesses, recipe.seed)
+        outputs = head.fit_outputs(network, examples, recipe.seed)
         head.write_ear(network, outputs, self.output)
         print(self.output)
         return 0
@@ -419,7 +395,6 @@ What = (
     | Annotated[TrainJoint, tyro.conf.subcommand("joint")]
     | Annotated[TrainSoundEncoder, tyro.conf.subcommand("sound-encoder")]
     | Annotated[TrainEar, tyro.conf.subcommand("ear")]
-    | Annotated[TrainJudge, tyro.conf.subcommand("judge")]
     | Annotated[TrainSceneParser, tyro.conf.subcommand("scene-parser")]
     | Annotated[TrainVqgan, tyro.conf.subcommand("vqgan")]
 )

@@ -53,7 +53,7 @@ def _of_one_upload(recordings: Sequence[Recording]) -> Iterator[Recording]:
 def _alike(recordings: Sequence[Recording]) -> set[Recording]:
     """Find copies by ear. The test has precedence over the development split, and both over training.
 
-    The older ears, with which ours is compared, learned from the labelled folder. So a copy there removes the held-out one.
+    A copy in the labelled folder removes the held-out one, because other models may have learned from that folder.
     """
     features = np.stack([each.features for each in recordings]).astype(np.float32)
     features -= features.mean(0)

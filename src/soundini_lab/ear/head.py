@@ -1,7 +1,6 @@
 """Fit the ear's head on the labels, with the network frozen, and write the weights that ``Ear`` reads."""
 
 import json
-from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
 
@@ -11,12 +10,9 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.hearing.course import NATURE
-from soundini.hearing.spectra import RATE
 from soundini.hearing.table import read_table
-from soundini.legacy.hearing.tagger import OldTagger
-from soundini_lab.ear.corpus import Recording
 from soundini_lab.ear.mixtures import Mixtures
-from soundini_lab.ear.network import FEATURES, EarNetwork
+from soundini_lab.ear.network import EarNetwork
 from soundini_lab.ear.sources import loud_windows
 from soundini_lab.ear.training import Components, label_loss
 from soundini_lab.loop import write_tensors
@@ -24,8 +20,6 @@ from soundini_lab.loop import write_tensors
 _FEATURES = 256
 _STEPS, _BATCH, _RATE = 300, 512, 0.003
 _DECAY = 0.05
-_SECOND_TEACHER, _ASKED_SECONDS = 0.5, 3
-"""Weight of the older ears' guesses beside the labels, and the seconds of a recording that they hear."""
 _TEMPERATURE = 1.33
 """Divides the scores, which are too sure of recordings from other origins."""
 _PRIOR, _RAREST = 0.5, 0.002
@@ -41,31 +35,6 @@ class Examples(NamedTuple):
     hidden: Tensor
     right: Tensor
     chances: Tensor
-
-
-class Guesses(NamedTuple):
-    """Unlabelled recordings, and the share that the second teacher gives to each class."""
-
-    hidden: Tensor
-    shares: Tensor
-
-
-@torch.no_grad()
-def ask_second_teacher(
-    network: EarNetwork, recordings: Iterable[Recording], teacher: OldTagger
-) -> Guesses:
-    """Find fire, water and weather among the unlabelled recordings. YAMNet notices them, but hardly tells them apart."""
-    is_nature = np.isin(teacher.effects, NATURE)
-    hidden, shares = [torch.zeros(0, FEATURES)], [torch.zeros(0, len(is_nature))]
-    for each in recordings:
-        is_noticed = is_nature[each.logits.argsort()[-3:]].any()
-        if each.labels or each.seconds < _ASKED_SECONDS or not is_noticed:
-            continue
-        waveform = each.waveform(0, _ASKED_SECONDS * RATE)
-        if (guess := teacher(waveform, np.arange(0.5, _ASKED_SECONDS)).mean(0)) @ is_nature > 0.5:
-            hidden.append(network(torch.from_numpy(loud_windows(waveform)))[0])
-            shares.append(torch.from_numpy(guess)[None])
-    return Guesses(torch.cat(hidden), torch.cat(shares))
 
 
 @torch.no_grad()
@@ -90,9 +59,7 @@ def hear_examples(network: EarNetwork, mixtures: Mixtures, seed: int) -> Example
     return Examples(*(each.flatten(0, 1) for each in fields))
 
 
-def fit_outputs(
-    network: EarNetwork, examples: Examples, guesses: Guesses, seed: int
-) -> dict[str, Tensor]:
+def fit_outputs(network: EarNetwork, examples: Examples, seed: int) -> dict[str, Tensor]:
     """Return the three linear layers of the ear.
 
     Training adds the log share of each picture to its logit and listening does not, so classes without recordings stay possible.
@@ -114,7 +81,6 @@ def fit_outputs(
         rows = chances.multinomial(_BATCH, True, generator=generator)
         optimizer.zero_grad()
         loss = label_loss(scores(hidden[rows]) + prior, right[rows])
-        loss += _SECOND_TEACHER * _effect_loss(scores(guesses.hidden) + prior, guesses.shares)
         loss.backward()
         optimizer.step()
     weights, units = {}, torch.eye(hidden.shape[1])
@@ -126,13 +92,6 @@ def fit_outputs(
     for name in ("scores.weight", "scores.bias"):
         weights[name] = weights[name] / _TEMPERATURE
     return weights
-
-
-def _effect_loss(logits: Tensor, shares: Tensor) -> Tensor:
-    """Compute the cross-entropy with the shares of classes, of which only the effects count."""
-    effects = [row.effect for row in read_table().values()]
-    totals = logits.softmax(1) @ torch.from_numpy(np.equal.outer(effects, effects)).float()
-    return -(shares * (totals + 1e-8).log()).sum() / max(1, len(shares))
 
 
 def write_ear(network: EarNetwork, outputs: dict[str, Tensor], path: Path) -> None:

@@ -44,8 +44,7 @@ RECIPE = PRESET.replace(
     window__stride=4,
 )
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
-IN_FRAME = {"region__fill": "auto", "effect__look": 2}
-"""As the jobs of release 0.10 fill a region."""
+IN_FRAME = {"region__fill": False}
 COLD = {"window__warm": False}
 MASK = np.zeros((64, 96), np.float32)
 MASK[8:56, 24:72] = 1
@@ -181,20 +180,6 @@ def test_each_spot_of_a_mask_is_guided(pack, fire):
     guided, free = (steady(pack, 1, fire, guidance__lambda_sound=w, **settings) for w in (1, 0))
     change = np.abs(guided[0].astype(int) - free[0]).mean(2)
     assert change[28:36, 78:86].mean() > 0.3 * change[16:48, 16:48].mean() > 0
-
-
-def test_a_surface_is_cropped_tightly_and_takes_the_light_of_the_scene(pack, fire, asked):
-    mask = np.zeros((96, 192), np.float32)
-    mask[56:] = 1
-    day = np.full((1, 96, 192, 3), 170, np.uint8)
-    day[:, 56:, :48] = 60
-    settings = {"mask": mask, "region__size": 64, **IN_FRAME}
-    lit, dusk = (steady(pack, frames, fire, **settings)[0] for frames in (day, day // 6))
-    height, width = asked[0].source.shape[-2:]
-    assert width > 3 * height
-    assert lit[80, 24].mean() < 0.8 * lit[80, 140].mean(), "the shadow stays"
-    assert dusk[80, 140].mean() < 0.6 * lit[80, 140].mean()
-    np.testing.assert_array_equal(lit[:56], day[0, :56])
 
 
 def test_a_fire_is_cut_out_of_its_haze():

@@ -74,10 +74,6 @@ def test_one_plate_is_the_draft_of_keyframes_in_the_frame(pack, asked, heard_as)
     assert min(keyframes) > 0.5
     brightness = 0.6 if heard_as == "fire" else 1  # flames start dimmed, so that they get gaps
     assert 0.75 < (plate + 1) / 2 / brightness < 1.05
-    asked.clear()
-    frames, sampled, _ = edit(pack, FIRE, 5, sound__heard_as=heard_as, effect__look=3)
-    assert list(sampled) == ["plate"], "a stored job goes on as it began"
-    assert frames[..., 0].max() > 200
 
 
 @pytest.mark.long

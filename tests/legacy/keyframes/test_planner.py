@@ -12,16 +12,14 @@ import media_factory as make
 import soundini.legacy.keyframes
 from lawn import parse_by_colour, view
 from paper_factory import paint_instead_of_sampling
-from soundini import Recipe, load_preset
+from soundini import load_preset
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cli.dry_run import print_plan
-from soundini.config.presets import recipe_from
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job
 from soundini.legacy.keyframes.blending import BACKDROP_GUIDANCE
-from soundini.legacy.keyframes.choice import PLANNER
 from soundini.placement import survey
 from soundini.placement.placement import Placement
 from soundini.placement.survey import Survey
@@ -90,29 +88,6 @@ def test_a_fire_of_40_frames_has_the_plan_that_the_page_shows(fire):
         plan = edit.passes[0].sampler.plan
     listed = [(each.kind, *map(str, each.rows), str(each.predecessor).lower()) for each in plan]
     assert listed == re.findall(r"\| \d \| `(\w+)` \| (\d+) \| (\w+) \|", page)
-
-
-@pytest.mark.parametrize(
-    "recipe",
-    [
-        load_preset("paper").replace(window__chained=True, guidance__perceptual="none"),
-        recipe_from({"window": {"chained": True}}),
-        Recipe().replace(effect__look=2).replace(window__chained=True),
-    ],
-    ids=["preset", "file", "older recipe"],
-)
-def test_a_new_chain_gets_todays_planner(fire, recipe):
-    with closing(fire(1, recipe)) as edit:
-        assert edit.passes[0].sampler.planner is PLANNER
-
-
-@pytest.mark.parametrize(
-    ("look", "chained", "is_same"), [(2, False, True), (1, False, False), (2, True, False)]
-)
-def test_an_older_look_is_the_same_edit_only_where_it_changes_nothing(look, chained, is_same):
-    recipe = Recipe().replace(window__chained=chained)
-    request = EditRequest(video=Path("a.mp4"), sound="a.wav", output=Path("b.mp4"), recipe=recipe)
-    assert request.is_same(request.with_recipes([recipe.replace(effect__look=look)])) == is_same
 
 
 def test_a_job_keeps_its_plan_and_its_site_through_an_update(stop, monkeypatch):

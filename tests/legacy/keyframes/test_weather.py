@@ -9,12 +9,11 @@ import pytest
 import media_factory as make
 from lawn import HEIGHT, PERSON, WIDTH, cloth, parse_by_colour, view, with_person
 from paper_factory import paint_instead_of_sampling
-from soundini import Recipe, __version__, load_preset
+from soundini import Recipe, load_preset
 from soundini.base.pixels import blur
 from soundini.editing import files
 from soundini.editing.overlay import find_drawn
 from soundini.events import FrameDone
-from soundini.legacy.jobs import as_begun_by
 from soundini.request.edit import EditRequest
 from soundini.scene.parser import SceneParser
 from thinning import extra
@@ -171,14 +170,3 @@ def test_only_words_for_rain_bring_drops():
     )
     assert not any(map(rains, ("a dry street after the rain", "clouds without rain")))
     assert not any(map(rains, ("a meteor shower", "a rain forest", "a train", "a rainbow")))
-
-
-@pytest.mark.parametrize(
-    ("frames", "then"), [([WALL] * 3, {"frame"}), ([view()] * 6 + [WALL] * 6, {"tile", "copy"})]
-)
-def test_a_job_without_a_stored_plan_keeps_its_kinds_of_window(edit, frames, then):
-    (one,) = edit(frames, "paper-small", "sea")[2].passes
-    for release, kinds in ((__version__, {"tile"}), ("0.15.0", then)):
-        assert {
-            each.kind for each in as_begun_by(release, one.sampler, one.recipe, one.region).plan
-        } == kinds

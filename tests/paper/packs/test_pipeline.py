@@ -219,7 +219,7 @@ def test_a_pack_brings_its_defaults(pipe, tmp_path):
     assert small.config.sound_encoder == "soundini_head"
     assert small.config.lambda_sound > pipe.config.lambda_sound
     assert (edit(quick(small.pack), video=VIDEO[:1]).frames != VIDEO[:1]).any()
-    switches = [name for name, value in small.config if value is True and name != "second_ear"]
+    switches = [name for name, value in small.config if value is True]
     assert len(switches) == 9
     assert pipe.config.hold_region
     assert not any(getattr(pipe.config, name) for name in switches)

@@ -400,7 +400,6 @@ def _candidates(scene: Scene) -> tuple[np.ndarray, ...]:
     last = np.floor((last_end - shift) / spacing)
     nodes = np.mgrid[first[0] : last[0] + 1, first[1] : last[1] + 1].reshape(2, -1).astype(int)
     at = tuple(nodes % LATTICE)
-    # Numbers 0 and 2 keep the flames of earlier releases.
     number = 2 if behind_people else 0
     random = np.stack([lattice(scene.seed, f"fires{k}", number)[at] for k in range(4)], 1)
     feet = (nodes.T + random[:, :2]) * spacing + shift

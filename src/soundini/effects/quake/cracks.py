@@ -148,8 +148,7 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
 def crack_walls(picture: np.ndarray, scene: Scene, opening: float, width: float) -> np.ndarray:
     """Return a picture with cracks in the walls of its shot, behind its figures."""
     gaps = np.maximum(*(_wall_gaps(scene, opening, width, *each) for each in WALL_FAULTS))
-    known = scene.layout.walls
-    walls = in_view(scene, known) if known else scene.coarse_parts("building")
+    walls = in_view(scene, scene.layout.walls)
     walls = scene.enlarged(smoothstep(blur(walls, 1), 0.5, 0.9)) * (1 - scene.layers.front)
     lip = np.roll(gaps, max(1, round(2 * scene.unit)), (0, 1)) * (1 - gaps)
     shade = 0.7 * gaps + 0.25 * blur(gaps, 4 * scene.unit)

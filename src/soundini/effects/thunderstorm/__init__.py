@@ -195,7 +195,7 @@ def _low_clouds(scene: Scene, portrait: float) -> np.ndarray:
 
 def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
     """Draw clouds, which become the canvas's sky. Return a small field of how much of a flash shines through them."""
-    sites = scene.sites or {}  # earlier releases stored fewer
+    sites = scene.sites or {}
     skyline = scene.size[0] * sites.get("skyline", scene.layout.horizon) + scene.moment.camera[1]
     if scene.layout.sky < SMALL_SKY:
         # So the blazing horizon shows behind a portrait, and not across the walls of a street.

@@ -23,7 +23,6 @@ from soundini.paper.pipeline.targets import (
 from soundini.sampling.windows.plan import PlanEntry, Target, Window
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.scene_sampler import SceneSampler
-from soundini.sampling.windows.store import FinishedWindow, RunningWindow
 
 EMBERS = 60.0
 """Weight of the loss that puts out embers, relative to that of L_SG."""
@@ -32,15 +31,13 @@ CALM_WATER = "calm water with small ripples"
 
 @dataclass(frozen=True)
 class Planner:
-    """The rules of a chain. Today's are in :mod:`~soundini.legacy.keyframes.planner`.
+    """The rules of a chain. The usual ones are in :mod:`~soundini.legacy.keyframes.planner`.
 
     Args:
         needs: chooses the help that the prior gets, given whether the user has losses of their own.
         frame_settings: returns the settings of an entry of the kind ``frame``.
         renderers: the class for each kind of entry.
-        uses_grid: whether the keyframes of tiles lie at the same frames in a shot of any length.
         follows_moments: whether the target changes within a passage of sound.
-        imitates_effects: whether hits are those of the drawn effects, and each shot's region is judged by itself.
     """
 
     needs: Callable[[ModelPack, Recipe, bool], frozenset[str]]
@@ -48,9 +45,7 @@ class Planner:
     plan: Callable[[KeyframeSampler], list[PlanEntry]]
     frame_settings: Callable[[KeyframeSampler, PlanEntry], dict[str, float]]
     renderers: Mapping[str, Callable[[KeyframeSampler, WindowFrames], Renderer]]
-    uses_grid: bool = True
     follows_moments: bool = True
-    imitates_effects: bool = True
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -75,7 +70,7 @@ class KeyframeSampler(SceneSampler):
 
     @cached_property
     def plan(self) -> Sequence[PlanEntry]:
-        """The entries. Those of frames get their settings here, since older jobs stored a plan without them."""
+        """The entries, with the settings of those that sample frames."""
 
         def completed(each: PlanEntry) -> PlanEntry:
             own = self.planner.frame_settings(self, each) if each.kind == "frame" else {}
@@ -85,14 +80,6 @@ class KeyframeSampler(SceneSampler):
 
     def renderer(self, batch: WindowFrames) -> Renderer:
         return self.planner.renderers[batch.entry.kind](self, batch)
-
-    def fits(self, entry: PlanEntry, stored: FinishedWindow | RunningWindow) -> bool:
-        if entry.is_layer:
-            return True
-        if isinstance(stored, FinishedWindow):
-            return len(stored.result) == len(entry.rows)
-        is_past_end = self.pack.denoiser.is_latent and stored.index >= self.steps_of(entry)
-        return len(stored.x) == len(entry.rows) and not is_past_end
 
     @property
     def is_warm(self) -> bool:

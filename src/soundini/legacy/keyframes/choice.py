@@ -15,7 +15,6 @@ from soundini.legacy.keyframes.canvases import PlateRenderer, TileRenderer
 from soundini.legacy.keyframes.chain import KeyframeSampler, Planner
 from soundini.legacy.keyframes.filling import filling_planner
 from soundini.legacy.keyframes.fires import ExplosionRenderer, FireRenderer
-from soundini.legacy.keyframes.older_plans import earlier_planner
 from soundini.legacy.keyframes.planner import (
     choose_needs,
     frame_settings,
@@ -66,7 +65,7 @@ def plan_chain(
     **common: Any,
 ) -> KeyframeSampler:
     words, has_terms = recipe.guidance.words, bool(common["terms"])
-    planner = _choose_planner(recipe, has_terms=has_terms)
+    planner = _choose_planner(recipe)
     needs, shown = planner.needs(pack, recipe, has_terms), choose_looks(track, pack, words)
     # Tiles and plates outlast a pause, which is no other sound.
     heard = last_heard(cues.strength) if needs & {"tile", "plate"} else np.arange(len(cues))
@@ -74,14 +73,12 @@ def plan_chain(
         heard
     ]
     ages, shots = None, [*map(placements.of_frame, cues.frames.tolist())]
-    if planner.imitates_effects and (effects := striking_effects(shown[heard])):
+    if effects := striking_effects(shown[heard]):
         cues = write_cues(effects)
         ages = cues.ages
     speed = recipe.sampling.drift.speed
     dynamics = Dynamics.of(shown, heard, driver, cues.edges, cues.strength, ages, speed)
-    overlaid = [
-        (x if planner.imitates_effects else placements.first).is_a(is_overlaid) for x in shots
-    ]
+    overlaid = [x.is_a(is_overlaid) for x in shots]
     steady = as_targets(pack, embeds, dynamics.look)
     return KeyframeSampler(
         planner=planner,
@@ -113,13 +110,9 @@ def _as_needed(kind: Kind, needs: frozenset[str]) -> Kind:
     return kind if "plate" in needs else "frame"
 
 
-def _choose_planner(recipe: Recipe, *, has_terms: bool) -> Planner:
-    planner = PLANNER
-    if recipe.region.fill is True and recipe.method not in ("auto", "soundini"):
-        planner = filling_planner(planner)
-    if not (recipe.effect.has("shared_placement") or has_terms):
-        planner = earlier_planner(planner, recipe.effect)
-    return planner
+def _choose_planner(recipe: Recipe) -> Planner:
+    is_filled_baseline = recipe.region.fill is True and recipe.method not in ("auto", "soundini")
+    return filling_planner(PLANNER) if is_filled_baseline else PLANNER
 
 
 def _by_intensity(looks: Looks, targets: Tensor, dynamics: Dynamics) -> Tensor:

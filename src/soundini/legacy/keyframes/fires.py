@@ -96,8 +96,7 @@ class _SiteRenderer(Renderer):
         self._is_first = batch.entry.depth == 1
         stored = batch.stored.track if isinstance(batch.stored, FinishedWindow) else []
         if self._is_first and (first := batch.inherit(Plate)):
-            # A job without tracks sampled every fire at its full height.
-            compositor = SpriteCompositor(element, 1.0 if stored is None else None)
+            compositor = SpriteCompositor(element)
             cutouts = Cutouts(compositor, first.picture, first.picture)
         else:
             cutouts = batch.inherit(Cutouts)
@@ -106,7 +105,7 @@ class _SiteRenderer(Renderer):
         self.is_sudden = self._is_first or is_hit
         backdrops = list(map(partial(cue_frame, chain), batch.frames, count(batch.window.start)))
         shown = [at for at in backdrops[batch.shared :] if at.held]
-        self._track = cutouts.compositor.track(shown, stored or ())
+        self._track = cutouts.compositor.track(shown, stored)
         if not batch.entry.rows:
             return
         at = backdrops[batch.entry.rows[0] - batch.window.start]

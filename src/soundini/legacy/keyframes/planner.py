@@ -83,7 +83,7 @@ def split_windows(chain: KeyframeSampler, aspect: float | None = None) -> list[W
     config, shots, prior = chain.recipe.window, chain.cues.shot_borders, chain.pack.denoiser
     if chain.has_only_tiles:
         config = config.model_copy(update={"stride": TILE_STRIDE * config.stride})
-    if chain.has_only_tiles and chain.planner.uses_grid:
+    if chain.has_only_tiles:
         spans = at_intervals(shots, config.stride)
     else:
         is_hit = chain.dynamics.is_hit & np.isin(chain.entry_kinds, ("frame", "explosion"))
@@ -167,7 +167,7 @@ def _link_layer(
 def _needs_new_picture(chain: KeyframeSampler, window: Window) -> bool:
     """Return whether a window shows something that changes by itself. Stones and flowers would only shimmer."""
     is_off_grid = len(window) <= TILE_STRIDE * chain.recipe.window.stride
-    if chain.has_only_tiles and chain.planner.uses_grid and is_off_grid:
+    if chain.has_only_tiles and is_off_grid:
         return False
     look = chain.dynamics.look[window.stop - 1]
     return is_water(look) or stands(look) or look.motion is MOTIONS["drift"] or not chain.is_warm

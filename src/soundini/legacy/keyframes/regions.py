@@ -40,8 +40,6 @@ from soundini.sampling.windows.inbetween import SampledKeyframes, inbetween, key
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 
-OPAQUE_FROM = 0.3
-"""Level below which an edit fades out if only guidance follows the loudness."""
 LOUD = 0.85
 """Level from which a picture is shown as it was sampled."""
 RIM = 0.16
@@ -88,19 +86,13 @@ def choose_blend(chain: KeyframeSampler, frame: Frame, look: Look) -> Blend:
 
 
 class RegionRenderer(Renderer):
-    """Works on the box of a window at the model's resolution.
-
-    Args:
-        fade_with_loudness: whether the edit fades in quiet frames. Otherwise only guidance follows the loudness.
-    """
+    """Works on the box of a window at the model's resolution."""
 
     def __init__(
         self,
         chain: KeyframeSampler,
         batch: WindowFrames,
         choose: Callable[[KeyframeSampler, Frame, Look], Blend] = choose_blend,
-        *,
-        fade_with_loudness: bool = True,
     ) -> None:
         window = batch.window
         assert window.box is not None
@@ -108,7 +100,6 @@ class RegionRenderer(Renderer):
         self._frames = batch.frames
         self._keyframe = batch.entry
         self._window = window
-        self._fade_with_loudness = fade_with_loudness
         self._edited: Tensor | None = None
         self._box = window.box
         self._dynamics = chain.dynamics[window.start : window.stop]
@@ -163,9 +154,8 @@ class RegionRenderer(Renderer):
         x = torch.from_numpy(finished.result).to(self._source)
         edited = self._all_frames(x) if self._edited is None else self._edited
         edited = self._blend.fitted(edited, self._crops)
-        if self._fade_with_loudness:
-            level = torch.from_numpy(self._dynamics.level / LOUD).to(edited).clamp(max=1)
-            edited = self._blend.quietened(edited, self._crops, level.view(-1, 1, 1, 1))
+        level = torch.from_numpy(self._dynamics.level / LOUD).to(edited).clamp(max=1)
+        edited = self._blend.quietened(edited, self._crops, level.view(-1, 1, 1, 1))
         frames = [self._pasted(i, picture) for i, picture in enumerate(edited)]
         sampled = torch.cat([x[-1:], self._cover[-1:]], 1)
         origin = (
@@ -278,8 +268,7 @@ class RegionRenderer(Renderer):
 
     def _pasted(self, i: int, picture: Tensor) -> Frame:
         frame = self._frames[i]
-        opaque_from = FULL_FROM if self._fade_with_loudness else OPAQUE_FROM
-        weight = np.float32(min(self._dynamics.level[i] / opaque_from, 1)) * frame.mask
+        weight = np.float32(min(self._dynamics.level[i] / FULL_FROM, 1)) * frame.mask
         if i < len(self._anchor) or not weight.any():
             return frame
         seen = self._source[i]

@@ -19,7 +19,6 @@ class GuidanceContext:
     Args:
         x_in: the input of the image encoder. In the paper it is sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t.
         generator: random generator for the augmentations of this step.
-        carried: always None, like ``texture``; older terms may read them.
         guided: the frames that the image encoder sees in this step, or None for all.
         pairs: the flow that the edit follows, if an aid of the pipeline has set one.
 
@@ -34,8 +33,6 @@ class GuidanceContext:
     num_timesteps: int
     generator: torch.Generator
     _memo: dict[int, object] = field(default_factory=dict)
-    carried: Tensor | None = None
-    texture: Tensor | None = None
     guided: list[int] | None = None
     pairs: FlowPairs | None = None
 

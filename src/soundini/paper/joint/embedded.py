@@ -118,7 +118,7 @@ class PlainBlock(nn.Module):
 
 
 class SoundNetwork(nn.Module):
-    """The sound network of older packs, with the architecture of aiSFX (Ma & Lerch 2022).
+    """A sound network that a pack may have, with the architecture of aiSFX (Ma & Lerch 2022).
 
     It has four stages of two convolutions with ReLU, with max pooling by two after the first three. The output is the mean over
     frequency of the last three stages, in reverse order.
@@ -227,10 +227,10 @@ _CHUNK_COLUMNS = 1024
 _CONTEXT_COLUMNS = 56
 """Receptive field of a feature on either side, rounded up to whole steps."""
 
-_KEY_OF_0_1 = "convs.1.narrow.weight"
-"""A weight that only the sound networks of the oldest packs have."""
-_KEY_UP_TO_0_2 = "convs.0.weight"
-"""A weight that only the sound networks of older packs have."""
+_KEY_OF_LOW_RANK = "convs.1.narrow.weight"
+"""A weight that only the sound network of an :class:`EarlyJointSpace` has."""
+_KEY_OF_PLAIN = "convs.0.weight"
+"""A weight that only a :class:`SoundNetwork` has."""
 
 
 class EmbeddedJointSpace(nn.Module):
@@ -283,11 +283,11 @@ class EmbeddedJointSpace(nn.Module):
             states = [_floats(folder / f"{name}.safetensors") for name in names]
             prototypes = _floats(folder / PROTOTYPES_FILE)
             states[1] = without_tags(states[1])
-            is_early = _KEY_OF_0_1 in states[1]
+            is_early = _KEY_OF_LOW_RANK in states[1]
             if is_early:
                 cls = EarlyJointSpace
                 states[1] = _of_full_rank(states[1])
-            network = SoundNetwork() if _KEY_UP_TO_0_2 in states[1] else ResidualSoundNetwork()
+            network = SoundNetwork() if _KEY_OF_PLAIN in states[1] else ResidualSoundNetwork()
             head: nn.Module = SoundHead(len(prototypes), network.width)
             if is_early:
                 head = nn.Linear(SoundNetwork.WIDTHS[-1], config["dim"])

@@ -7,6 +7,7 @@ import numpy as np
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from soundini.errors import ModelError
 from soundini.hearing.ear import Ear, embedded_ear
 from soundini.models.store import SOUND_HEAD, converted_file
 from soundini.paper.joint.paper import ClipTowers
@@ -63,6 +64,11 @@ class HeadSpace(PhraseSpace):
     def __init__(self, clip: ClipTowers, ear: Ear, head: Path) -> None:
         super().__init__(clip, ear)
         self.head = SoundHead.from_file(head)
+        if len(self.head.mean) != ear.feature_count:
+            raise ModelError(
+                "{file} was trained on the features of another ear; delete it, or train it again",
+                file=head,
+            )
 
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
@@ -80,12 +86,7 @@ class HeadSpace(PhraseSpace):
         self, shares: np.ndarray, samples: np.ndarray, times: np.ndarray, reach: float | None
     ) -> Tensor:
         """Embed a sound whose classes are already decided, ``[T, classes]``. The result is on the CPU."""
-        ear = self.ear
-        if len(self.head.mean) != ear.feature_count:  # a user trained it on the older ears
-            from soundini.legacy.hearing.second_ear import second_ear
-
-            ear = second_ear()
-        features = ear.features_at(samples, times, reach or _REACH)
+        features = self.ear.features_at(samples, times, reach or _REACH)
         return self.head(*map(self.head.mean.new_tensor, (features, shares))).cpu()
 
 

@@ -62,7 +62,6 @@ class WindowInputs:
         anchor_embed: target that the anchor had, ``[1, D]``. L_DSG then pairs it with the first frame.
         perspective: see :class:`~soundini.paper.guidance.views.AugmentConfig`.
         phrases: for a prior that reads text, the share of each phrase in a frame, by its index in the video.
-        motion, draft_seed: unused; terms written for earlier releases may name them.
 
     Shape:
         ``source``, ``drafts``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``sound_embeds``: ``[T, D]``; ``strength``: ``[T]``;
@@ -76,9 +75,7 @@ class WindowInputs:
     strength: Tensor
     pairs: FlowPairs
     anchor: Tensor | None = None
-    motion: object = None
     own_terms: tuple[OwnTerm, ...] = ()
-    draft_seed: int | None = None
     drafts: Tensor | None = None
     is_material: bool = False
     focus: Tensor | None = None
@@ -160,12 +157,7 @@ def _sample_stages(
     final = inputs.source.shape[-2], inputs.source.shape[-1]
     stages = stages_of(recipe, inputs.renewal)
     plans = [(stage, sampling_plan(stage.recipe, pack, stage.last_level)) for stage in stages]
-    sizes = [stage.size(final, pack.denoiser.stride) for stage, plan in plans for _ in plan]
-    total, stop = len(sizes), 0
-    # An earlier release may have left a state of other stages. That window starts again.
-    if state is not None and state.index and not pack.denoiser.is_latent:
-        fits = state.index <= total and state.x.shape[-2:] == sizes[state.index - 1]
-        state = state if fits else None
+    total, stop = sum(len(plan) for _, plan in plans), 0
     for stage, plan in plans:
         first, stop = stop, stop + len(plan)
         if state is not None and state.index >= stop:

@@ -56,8 +56,6 @@ class PipelineConfig(Section):
     sound_encoder: Literal["auto", "soundini_head", "soundini_audio"] = "auto"
     """Our trained encoder or the phrases of a classifier, as in ``joint.sound_encoder``. ``auto`` is the pack's own, and a
     pack with somebody else's encoder keeps that."""
-    second_ear: bool = True
-    """No effect. It is kept for programs that set it."""
     segment_seconds: float | None = None
     """Length of the sound around a frame, or None for the encoder's own, which is ten seconds with ``paper-256``.
     ``soundini_head`` averages its windows this far on either side."""
@@ -126,7 +124,7 @@ class PipelineConfig(Section):
         )
 
     def as_published(self) -> PipelineConfig:
-        """Turn off the aids for which a recipe has no setting, as the packs of the paper do."""
+        """Turn off the aids for which a recipe has no setting, for ``sampling.aids=false``."""
         return self.replace(
             views__shared=False,
             segment_seconds=None,

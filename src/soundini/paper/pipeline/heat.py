@@ -31,7 +31,6 @@ def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> T
     """Fill regions with flames or an explosion, for binary ``[N, 1, h, w]`` on the CPU."""
     heat = np.zeros(regions.shape, np.float32)
     noise, sizes, burnt = noise_of(seed), timeline.levels * timeline.flare, timeline.burnt
-    explode = _burst if timeline.bursts else _swell
     for i in np.flatnonzero(timeline.burns * timeline.levels).tolist():
         count, labels = cv2.connectedComponents(close_gaps(regions[i, 0].byte().numpy()))
         explodes = timeline.shares["explosion"][i] / timeline.burns[i]
@@ -41,7 +40,7 @@ def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> T
             seconds = moves * burnt[i]
             flames = _flames(noise, across, up, aspect, sizes[i], seconds)
             size, age = timeline.sound.peak[i] ** 0.5, timeline.sound.age[i] if moves else None
-            cloud = explode(noise, across, up, size, age) if explodes else flames
+            cloud = _burst(noise, across, up, size, age) if explodes else flames
             distance = cv2.distanceTransform(part.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_5)
             rim = (distance - 1) / min(0.11 * part.sum() ** 0.5, 0.6 * distance.max())
             heat[i, 0] += np.minimum(flames + explodes * (cloud - flames), rim).clip(0, 1)
@@ -121,15 +120,3 @@ def _burst(
         heat = np.maximum(heat, np.minimum(1 - 0.3 * out**2 - 0.45 * away**2, 2.5 * (1 - away)))
     puffs = np.abs(noise(16 * x + 20, 16 * (y - 0.35 * risen))) - 0.7
     return np.minimum(heat + _PUFFS * puffs * np.minimum(5 * heat, 1), 12 * y + 0.45 + 0.15 * puffs)
-
-
-def _swell(
-    noise: Noise, across: np.ndarray, up: np.ndarray, size: float, age: float | None
-) -> np.ndarray:
-    """Return the dome by which the finished windows of older jobs are keyed."""
-    size, age = (size, 0) if age is None else (size * (1 - 0.75 * math.exp(-age / 0.2)), age)
-    x, y = across / size, (up - 0.08) / size + 0.08
-    risen = y - 0.2 * RISE * age
-    puffs = np.abs(noise(3 * x + 4 * risen + 20, 6 * risen - 2 * x)) - 0.7
-    dome = 1.6 * (1 - np.hypot(x, (y - 0.35) / 0.62) + _PUFFS * puffs)
-    return np.minimum(dome, 7 * y - 0.5 * x**2 + 0.15 * puffs)

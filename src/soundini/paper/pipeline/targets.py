@@ -161,7 +161,6 @@ def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
     tagger, aligned = pack.listener, track.aligned
     if track.is_labelled or not (track.table and isinstance(tagger, Tagger)):
         return track
-    tagger = tagger.for_sound(aligned.config)
     waveform, times, window = aligned.for_network(tagger.sample_rate, tagger.window_seconds)
     # The median drops a guess of one moment, and the mean of three medians smooths the rest.
     times, rows = np.unique(np.round(4 * times) / 4, return_inverse=True)

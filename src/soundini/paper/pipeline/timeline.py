@@ -43,7 +43,6 @@ class Timeline:
         is_onset: whether a frame is the first after a bang or a clap.
         flashes: the brightness of lightning, from 0 to 1.
         pace: the factor on the speed at which a picture renews itself.
-        bursts: False in older jobs, whose explosions swell.
     """
 
     sound: Dynamics
@@ -55,7 +54,6 @@ class Timeline:
     is_onset: np.ndarray
     flashes: np.ndarray
     pace: np.ndarray
-    bursts: bool = True
 
     @classmethod
     def of(

@@ -15,7 +15,7 @@ from soundini.hearing.table import Look
 from soundini.hearing.triggers import Trigger
 from soundini.masks.parts import names_in
 from soundini.materials.body import outlines_thing
-from soundini.models.store import SMALL_PACK, UNETS
+from soundini.models.store import SMALL_PACK
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.base import check_pixel_model
@@ -41,7 +41,6 @@ from soundini.soundtrack.dynamics import (
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.push import Push
 from soundini.soundtrack.stems import Stem
-from soundini.soundtrack.strikes import FULL_AFTER
 from soundini.soundtrack.timeline import presence
 
 _MIXED = 0.5
@@ -78,15 +77,13 @@ def plan_pipeline(
         cues = write_cues(effects)
         heard = wait_for_bangs(shown, heard, cues.ages)
     speed = recipe.sampling.drift.speed
-    attack = FULL_AFTER if pack.is_for_older_job else BRIEF_ATTACK
-    if is_unaided := pack.name in UNETS and recipe.effect.has("unaided_packs"):
+    if not (has_aids := recipe.sampling.aids):
         config = config.as_published()
-    is_pushed = config.natural_motion and not (is_unaided or pack.is_for_older_job)
-    push = Push.of(driver, cues.times) if is_pushed else None
+    push = Push.of(driver, cues.times) if config.natural_motion and has_aids else None
     dynamics = Dynamics.of(
-        shown, heard, driver, cues.edges, cues.strength, cues.ages, speed, attack, push
+        shown, heard, driver, cues.edges, cues.strength, cues.ages, speed, BRIEF_ATTACK, push
     ).ease_lasting(driver)
-    if is_unaided and not (words or isinstance(pack.joint, PhraseSpace)):
+    if not (has_aids or words or isinstance(pack.joint, PhraseSpace)):
         z = embed_track(track, pack.joint)
     else:
         z = embed_moments(track, pack, words)[_unmixed(dynamics, tunings_of(dynamics, config))]
@@ -146,9 +143,8 @@ def _placed(
 
 
 def _as_sampled(shown: ShownLooks, recipe: Recipe, *, has_terms: bool) -> ShownLooks:
-    """Give the usual stages to the pictures that a recipe does not know, or must not draw."""
-    plain = [] if recipe.effect.has("any_sound") else ["still", "soft", "drawn"]
-    plain += [] if recipe.effect.has("depths") else ["underwater"]
+    """Give the usual stages to the pictures that get no aids, or must not be drawn."""
+    plain = [] if recipe.sampling.aids else ["still", "soft", "drawn", "underwater"]
     plain += ["drawn"] if recipe.region.fill is False or has_terms else []
     looks = {
         n: replace(x, treatment="other", colour=()) if x.treatment in plain else x
@@ -159,10 +155,10 @@ def _as_sampled(shown: ShownLooks, recipe: Recipe, *, has_terms: bool) -> ShownL
 
 def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
     """Choose like :func:`choose_compositor`, but also follow a thing, and let water surround a scene."""
-    has, is_open = placement.recipe.effect.has, placement.recipe.region.fill == "auto"
-    if is_open and has("depths") and submerges(look) and not placement.is_given:
+    is_open = placement.recipe.region.fill == "auto"
+    if is_open and submerges(look) and not placement.is_given:
         return "depths"
-    if is_open and has("sampled_things") and overlaid and placement.is_given:
+    if is_open and overlaid and placement.is_given:
         names_figure = any(name in FOREGROUND for name in names_in(placement.region.named))
         is_thing = names_figure or placement.is_a(outlines_thing)
         if look.treatment == "fire" and (is_thing or placement.spills):

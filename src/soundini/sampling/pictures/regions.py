@@ -146,7 +146,7 @@ class SurfaceWindow(RegionWindow):
 
     @property
     def shown_box(self) -> Box:
-        """Where its pictures are shown. Only in older jobs is that not their crop."""
+        """Where its pictures are shown."""
         return self._staging.box(self.sampler.frame_size) or self.box
 
     def make_start(self) -> tuple[Start, FlowPairs]:

@@ -257,15 +257,11 @@ class PipelineSampler(SceneSampler):
         times, window = self.dynamics.times, entry.window
         ends = times[window.start] - _SLOW_CHANGE, times[window.stop - 1] + _SLOW_CHANGE
         near = self.dynamics.look[slice(*times.searchsorted(ends))]
-        if len({look.phrases for look in near}) < 2 or not self._samples_changes:
+        if len({look.phrases for look in near}) < 2 or not self.recipe.sampling.aids:
             return entry
         return replace(
             entry, settings={"guidance__min_change": _LEAST_STEP * self.config.min_change}
         )
-
-    @property
-    def _samples_changes(self) -> bool:
-        return self.recipe.effect.has("sampled_changes")
 
     def _entry_kind(self, row: int) -> Kind:
         """Return the kind of the entries that show a frame. An explosion that adjoins a fire takes its site."""
@@ -308,7 +304,7 @@ class PipelineSampler(SceneSampler):
         shots = np.searchsorted(self.cues.shot_borders, range(len(self.cues)), "right")
 
         def shown(row: int) -> object:
-            if self._samples_changes and self.entry_kinds[row] in ("fire", "explosion"):
+            if self.recipe.sampling.aids and self.entry_kinds[row] in ("fire", "explosion"):
                 return shots[row], "fire"
             look, surface = self.dynamics.look[row], None
             if self.entry_kinds[row] == "surface":  # its compositor keeps the first look of a take
@@ -374,7 +370,7 @@ class PipelineSampler(SceneSampler):
 
     def _lingers(self, row: int) -> bool:
         """Return whether the flames of a thing burn on in a frame that has lost its matte."""
-        if self.entry_kinds[row] != "burning" or not self.recipe.effect.has("lingering_flames"):
+        if self.entry_kinds[row] != "burning":
             return False
         times, shots = self.dynamics.times, self.cues.shots
         recent = range(int(times.searchsorted(times[row] - LINGERING, "right")), row)
@@ -404,7 +400,6 @@ class PipelineSampler(SceneSampler):
     @cached_property
     def _timeline(self) -> Timeline:
         timeline = Timeline.of(self.dynamics, self.cues.frames, self.embeds, self.pack, self.config)
-        timeline = replace(timeline, bursts=self.recipe.effect.has("bursts"))
         for take in (each for each in self._takes if each.start in self._fire_rows):
             for name, share in timeline.select([*take]).cross_fade().shares.items():
                 timeline.shares[name][take.start : take.stop] = share

@@ -37,7 +37,7 @@ from soundini.sampling.windows.store import FinishedWindow
 _SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
 """Side of the nearest swatch, as a multiple of the size of its region."""
 _FINER = {FLOOR: 0.82, CEILING: 0.55}
-"""Factors on these sides, except in older jobs. Large things show their flaws, and large stars look like stains."""
+"""Factors on these sides. Large things show their flaws, and large stars look like stains."""
 _SHARPER, _FLATTER = 0.45, 0.12
 """Gain on the finest detail, and the share of its contrast that a picture loses. Strong guidance makes it harsh."""
 _STAR, _BRIGHTEST, _DARKER = 1.3, 0.9988, 0.25
@@ -121,7 +121,7 @@ class StillWindow(SurfaceWindow):
         if not (facing is CEILING or (facing is FLOOR and self._look.motion.is_upright)):
             return None
         assert swatch is not None
-        return Billboards(swatch, varies=self.sampler.recipe.effect.has("varied_things"))
+        return Billboards(swatch)
 
     @cached_property
     def _planes(self) -> list[np.ndarray]:
@@ -146,8 +146,7 @@ class StillWindow(SurfaceWindow):
         if self._staging.mode == "place":
             return plane_of_place(self._staging, (height, width)) @ crop
         plane = placement.find_plane(self._look, frame) / (width, height, 1)
-        side = _SWATCH[facing]
-        side *= _FINER.get(facing, 1) if placement.recipe.effect.has("varied_things") else 1
+        side = _SWATCH[facing] * _FINER.get(facing, 1)
         return np.diag([1, 1, side / facing.tile]) @ plane @ crop
 
 

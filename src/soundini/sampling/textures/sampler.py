@@ -30,7 +30,7 @@ from soundini.placement.placement import Placements
 from soundini.sampling.textures.latent import sample_textures
 from soundini.sampling.windows.plan import PlanEntry, Window, plan_windows, within_shots
 from soundini.sampling.windows.sampler import Renderer, Sampler, WindowFrames
-from soundini.sampling.windows.store import FinishedWindow, RunningWindow
+from soundini.sampling.windows.store import FinishedWindow
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
 
@@ -77,11 +77,6 @@ class TextureSampler(Sampler):
 
     def renderer(self, batch: WindowFrames) -> Renderer:
         return _TextureRenderer(self, batch, self.new_materials[batch.window.index])
-
-    def fits(self, entry: PlanEntry, stored: FinishedWindow | RunningWindow) -> bool:
-        if isinstance(stored, FinishedWindow):
-            return stored.result.size > 0
-        return len(stored.x) == entry.pictures  # older jobs sampled other latents
 
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
@@ -130,9 +125,7 @@ class _TextureRenderer(Renderer):
         return FinishedWindow(x.cpu().numpy())
 
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], None]:
-        # Older jobs hold a latent for each keyframe.
-        rows = np.linspace(0, len(finished.result) - 1, len(self.names)).round().astype(int)
-        for name, latent in zip(self.names, finished.result[rows], strict=True):
+        for name, latent in zip(self.names, finished.result, strict=True):
             self.sampler.materials[name] = Material(Texture(latent), self.sampler.wanted[name][1])
         return list(self.batch.frames), None
 

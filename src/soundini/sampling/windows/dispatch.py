@@ -5,7 +5,6 @@ from pathlib import Path
 
 from soundini.config.recipe import Recipe
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.joint.protocol import NamesSounds
 from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.method import SOUNDINI, FitStep, Method
@@ -25,13 +24,6 @@ def takes_amount(pack: ModelPack, recipe: Recipe) -> bool:
     sampling = recipe.sampling
     sees = pack.denoiser.sees_source and sampling.see
     return sees and pack.prior_hears and sampling.condition > 0
-
-
-def refines(pack: ModelPack, recipe: Recipe) -> bool:
-    """Return whether effects are to be drawn into the frames before they are sampled."""
-    recipe = applied(recipe)
-    draws = recipe.sampling.draft > 0 and not recipe.window.chained
-    return draws and isinstance(pack.joint, NamesSounds) and takes_amount(pack, recipe)
 
 
 def extra_weights(pack: ModelPack, recipe: Recipe) -> dict[str, Path]:

@@ -150,10 +150,6 @@ class Sampler(ABC):
     @abstractmethod
     def renderer(self, batch: WindowFrames) -> Renderer: ...
 
-    def fits(self, entry: PlanEntry, stored: FinishedWindow | RunningWindow) -> bool:
-        """Return whether a stored window serves an entry. An earlier release may have planned another."""
-        return True
-
     def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> WindowCache | None:
         """Return where an entry is kept for later edits, if it is."""
         return None
@@ -339,8 +335,7 @@ class _Steps:
 
     def load(self, index: int) -> FinishedWindow | RunningWindow | None:
         store = self.progress.store
-        stored = None if store is None else store.load(self.first_window + index)
-        return stored if stored and self.sampler.fits(self.sampler.plan[index], stored) else None
+        return None if store is None else store.load(self.first_window + index)
 
     def sample_unless_stored(
         self, index: int, renderer: Renderer, stored: FinishedWindow | RunningWindow | None

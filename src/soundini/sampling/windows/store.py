@@ -31,21 +31,6 @@ class WarpSums:
 
 
 @dataclass(frozen=True, eq=False)
-class Patch:
-    """The changed rectangle of a native frame, at column ``x`` and row ``y``: ``uint8 [h, w, 3]``, empty if nothing changed."""
-
-    x: int
-    y: int
-    rgb: np.ndarray
-
-    def paste(self, source: np.ndarray) -> np.ndarray:
-        height, width = self.rgb.shape[:2]
-        out = source.copy()
-        out[self.y : self.y + height, self.x : self.x + width] = self.rgb
-        return out
-
-
-@dataclass(frozen=True, eq=False)
 class FinishedWindow:
     """A window that need not be sampled again.
 
@@ -53,8 +38,7 @@ class FinishedWindow:
         result: what its sampler needs to edit the frames, ``[T, 3, h, w]``.
         losses: the guidance terms at their last step.
         seconds: wall time of its sampling.
-        patches: the edited frames themselves, in jobs that an earlier release began; then ``result`` is empty.
-        track: where a fire or an explosion stands in each frame, as JSON values; None if the job has no tracks.
+        track: where a fire or an explosion stands in each frame, as JSON values.
         seam: what the pipeline's next window replays, see :class:`~soundini.paper.pipeline.seam.Seam`.
     """
 
@@ -62,8 +46,7 @@ class FinishedWindow:
     losses: Mapping[str, float] = field(default_factory=dict)
     warp: WarpSums = field(default_factory=WarpSums)
     seconds: float = 0.0
-    patches: Sequence[Patch] = ()
-    track: Sequence[Mapping[str, object]] | None = ()
+    track: Sequence[Mapping[str, object]] = ()
     seam: Mapping[str, np.ndarray] = field(default_factory=dict)
 
 

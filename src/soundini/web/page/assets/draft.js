@@ -1,8 +1,10 @@
 // The current choices, and their history. Each tab has its own draft and keeps it after a reload. A new tab starts with the latest one.
 import { loadTimes, toFrames, toSeconds } from "./frames.js";
+import { FORMAT, migrated } from "./migration.js";
 
 const STORE = "soundini-draft";
 const NOTHING = {
+  format: FORMAT,
   video: null, // {id, label, facts}
   sound: null, // {id, label}; the id is "self" for the video's own, and empty for words alone
   filmFrames: 125, // of a photograph's film
@@ -19,7 +21,7 @@ const NOTHING = {
   loop: false,
   offset: 0, // seconds by which the sound begins after its bar; below 0 its beginning is left out
   points: [], // [second of the sound, change of the strength there]: the bent curve
-  start: null, // seconds of the part to which an earlier release or a recipe trimmed the video
+  start: null, // seconds of the part to which a stored draft or a recipe trimmed the video
   end: null,
   feather: "",
   dilate: 0,
@@ -72,35 +74,19 @@ const TOGETHER = 1000; // milliseconds within which a slider's steps are one cha
 const STEPWISE = ["layers", "times", "object", "repairs"]; // fields of which each change counts by itself
 const MOST = 200;
 
-// Earlier releases kept a clicked object among the layers.
-const withObject = (row) => {
-  const object = row.layers?.flatMap(({ items }) => items).find(({ tool }) => tool === "thing");
-  if (!object) return row;
-  return {
-    ...row,
-    object: `${object.point.map((share) => share.toFixed(4))}@${object.frame}`,
-    layers: [],
-    track: false,
-  };
-};
 // The page has no field for the method, so that of a recipe is shown among the settings.
 const methodLines = (method = "auto") => (method === "auto" ? [] : [`method=${method}`]);
-const stored = () => {
+const stored = async () => {
   try {
-    const { whole, method, ...kept } = JSON.parse(sessionStorage.getItem(STORE) ?? localStorage.getItem(STORE) ?? "{}");
-    // Drafts from before effects had settings name the method that was the default then.
-    if (kept.effectSettings || method !== "soundini")
-      kept.settings = [kept.settings, ...methodLines(method)].filter(Boolean).join("\n");
-    kept.others = (kept.others ?? []).map((row) => withObject({ ...rowOf(NOTHING), ...row }));
-    if (!whole) return withObject({ ...NOTHING, ...kept });
-    past.push({ before: { layers: kept.layers ?? [] }, names: "layers", time: 0 }); // from an earlier release, which had a tick for the whole frame
-    return { ...NOTHING, ...kept, layers: [], track: false };
+    const text = sessionStorage.getItem(STORE) ?? localStorage.getItem(STORE);
+    const kept = text ? await migrated(JSON.parse(text), STORE) : {};
+    return { ...NOTHING, ...kept, others: (kept.others ?? []).map((row) => ({ ...rowOf(NOTHING), ...row })) };
   } catch {
     return { ...NOTHING };
   }
 };
 
-export const draft = stored();
+export const draft = await stored();
 const listeners = [];
 const tell = (names) => {
   for (const [wanted, work] of listeners) if (!wanted || wanted.some((name) => names.includes(name))) work(names);
@@ -181,7 +167,7 @@ export const madeFrom = (some) =>
     draft.video?.id,
     some.map((row) => ({
       ...rowOf({ ...pinned(row), sound: row.sound.id, volume: undefined }),
-      repairs: row.repairs.length ? row.repairs : undefined, // as in the drafts of earlier releases
+      repairs: row.repairs.length ? row.repairs : undefined, // stored takes are found by this text
     })),
     [presetOf(some), ...SHARED.map((name) => draft[name])],
   ]);

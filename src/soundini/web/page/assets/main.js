@@ -21,6 +21,7 @@ import { refresh } from "./jobs.js";
 import "./keys.js";
 import * as live from "./live.js";
 import * as media from "./media.js";
+import { dropped } from "./migration.js";
 import * as picker from "./picker.js";
 import * as planning from "./planning.js";
 import * as playback from "./playback.js";
@@ -89,4 +90,5 @@ for (const part of [
   part.start();
 for (const work of [live, spared, hearing, heard, reading, planning, following, edit, status]) work.start();
 refresh();
+if (dropped.size) media.sayDropped([...dropped]);
 media.lookAfter();

@@ -113,6 +113,7 @@ const sayWrong = (words) => {
   say(words, closing(notice));
   wrong = true;
 };
+export const sayDropped = (names) => say(text("draft.dropped", { names: names.join(", ") }), closing(notice));
 const sayDefect = (error) => {
   say(text("wrong.defect", { error: error.message ?? error }), closing(notice));
   notice.scrollIntoView({ block: "nearest" });

@@ -1,5 +1,6 @@
 // The drafts that were put aside by starting over. All tabs of a browser share them.
 import { draft } from "./draft.js";
+import { FORMAT, migrated } from "./migration.js";
 
 const STORE = "soundini-shelf";
 const listeners = [];
@@ -24,3 +25,6 @@ const store = (all) => {
 export const shelve = (entry = { time: Date.now(), fields: draft }) =>
   Boolean(entry.fields.video) && store([entry, ...without(entry)]);
 export const discard = (entry) => store(without(entry));
+
+if (shelved().some(({ fields }) => !(fields.format >= FORMAT)))
+  store(await Promise.all(shelved().map(async (entry) => ({ ...entry, fields: await migrated(entry.fields, STORE) }))));

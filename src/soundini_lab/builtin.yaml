@@ -1,5 +1,5 @@
 # Made by `soundini benchmark builtin`: a valley under a panning camera, a wall that comes nearer, a pond that ripples.
-# Every method has ten network evaluations of every frame; layered atlases, of one picture for all.
+# Every method has eight network evaluations of every frame; layered atlases, of one picture for all.
 clips:
   - clip: valley.mp4
     ellipse: 0.5,0.62,0.28,0.3

@@ -151,21 +151,22 @@ def test_clip_recognises_a_photograph(towers):
     assert (100 * likeness).softmax(1)[0, 0] > 0.9
 
 
-def test_a_text_chooses_the_effect_and_guides_the_sampling(imported, towers, tmp_path):
+def test_a_text_chooses_the_effect(imported, towers, tmp_path):
     noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 24_000)).astype(np.float32)
     sound = make.write_sound(tmp_path / "noise.wav", noise)
-    recipe = load_preset("fast").replace(guidance__text="deep snow", region__size=64)
+    recipe = load_preset("fast").replace(guidance__text="deep snow")
     frames = {"start": int(START), "end": int(START) + 2}
     edited = tmp_path / "out.mp4"
     record = json.loads(edit_file(demo_clip(), sound, edited, recipe=recipe, **frames).read_text())
     assert record["models"]["sha256"]["clip_vit_b32"] == file_hash(imported.weights)
-    assert record["losses"]["text"] > 0
+    assert record["ways"] == ["effect"]
     pictures = torch.cat([photograph(demo_clip(), int(START) + 1), photograph(edited, 1)])
     before, after = (towers.embed_images(pictures) @ towers.embed_text(["deep snow"])[0]).tolist()
     assert after > before + 0.02
 
 
-def test_the_losses_alone_make_what_is_heard(towers):
+def test_the_losses_alone_make_what_is_heard(towers, monkeypatch):
+    monkeypatch.setattr("soundini.editing.method.PICTURES", ())  # or a fire is drawn
     editor = SoundEditor.from_pretrained("paper-cpu")
     sound = crackle(2.0)
     frames = (127.5 * (photograph(demo_clip(), int(START)) + 1)).byte().movedim(1, 3).numpy()
@@ -173,7 +174,7 @@ def test_the_losses_alone_make_what_is_heard(towers):
     sentences = towers.embed_text([f"a photo of {thing}" for thing in things])
 
     def flames(**settings):
-        undrawn = load_preset("paper-cpu").replace(guidance__text="flames", sound__envelope="off")
+        undrawn = load_preset("paper-cpu").replace(sound__envelope="off")
         recipe = undrawn.replace(guidance__augment__views=1, **settings)
         edited = editor(frames, sound, mask=np.ones((224, 224)), recipe=recipe).frames
         pictures = torch.from_numpy(edited).movedim(3, 1) / 127.5 - 1

@@ -223,7 +223,7 @@ def test_a_study_hides_the_names_and_its_votes_are_counted(run, done, tmp_path):
             {"pair": pair, "question": "sound", "choice": side_of(key[pair], answer)}
             for pair, answer in zip(key, answers, strict=True)
         ]
-        path.write_text(json.dumps(rows))
+        path.write_text(json.dumps({"viewer": str(number), "votes": rows}))
         votes.append(path)
     code, printed, _ = run("study", "tally", key_file, *votes)
     assert code == 0

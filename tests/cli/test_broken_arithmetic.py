@@ -23,7 +23,10 @@ def test_nan_is_refused_and_nothing_is_written(sample, out, home, monkeypatch, m
     if models == "paper-cpu":
         paper_factory.import_tiny_clip(home)
     monkeypatch.setattr(UNetDenoiser, "output", lambda _, x, *__, **___: x * torch.nan)
-    what = {"embedded": ("--heard-as", "fire"), "paper-cpu": ("--text", "moss")}.get(models, ())
+    what = {
+        "embedded": ("--heard-as", "fire", "--method", "soundini"),
+        "paper-cpu": ("--text", "moss"),
+    }.get(models, ())
     result = sample("--models", models, *what, "--end", "2")
     assert_refused(result, "not numbers", "compute.dtype=float32")
     assert "resume" not in result[2]

@@ -37,7 +37,7 @@ def test_frames_between_keyframes_burn_too(run, tmp_path):
     write_wav(sound, crackle(1.0))
     code, told, err = run(
         *("edit", video, "-s", sound, "--box", "24,12,40,40", "-o", out, "--envelope", "off"),
-        *("--stride", "4", "--set", "window.frames=2"),
+        *("--models", "embedded", "--method", "soundini", "--stride", "4"),
         *("--set", "sampling.steps=4", "--set", "region.size=64"),
     )
     assert (code, err) == (0, "")

@@ -156,7 +156,7 @@ def test_printed_and_estimated_times_include_following(run, ball, out, monkeypat
     monkeypatch.setattr("soundini.editing.overview.EXCERPT_FRAMES", 3)
     monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 1)
     asked = "edit", ball, "--effect", "rain", "--object", "50,48", "--end", 6, "-o", out
-    asked += "--method", "drawn", "--set", "window.frames=1", "--set", "window.stride=1"
+    asked += "--method", "drawn"
     assert "seconds     60.0" in run(*asked)[1]
     monkeypatch.setattr("soundini.editing.cost.slowness", lambda: 1.0)
     monkeypatch.setattr("soundini.editing.cost._ROUGH_SECONDS", 5 * thread_count())

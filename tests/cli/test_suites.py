@@ -135,4 +135,4 @@ def test_the_builtin_suite_is_always_the_same(tmp_path):
     recipes = {name: suite.recipe(name) for name in suite.variants}
     steps = {name: method_of(one).evaluations(one, pack) for name, one in recipes.items()}
     assert len(set(steps.values())) == 1, "equal budgets"
-    assert suite.recipe("soundini") == load_preset("fast").replace(sampling__steps=8)
+    assert suite.recipe("soundini") == load_preset("fast").replace(method="soundini")

@@ -100,7 +100,8 @@ def test_the_preset_quality_samples_it_too(run, video, patter, moss, out, with_c
     assert request.models == "paper-cpu"
     assert (request.recipe.sampling.steps, request.recipe.seed) == (3, 4)
     _, printed, _ = run(*asked, "--set", "sampling.steps=7", "--dry-run")
-    assert "models       embedded" in printed
+    assert "models: paper-cpu" in printed
+    assert "sampling.steps = 7" in printed
 
 
 def test_one_edit_draws_one_sound_and_samples_another(

@@ -111,7 +111,7 @@ def stopped_job(place, home, monkeypatch, capfd):
     folder.parent.mkdir()
     with monkeypatch.context() as patch:
         patch.setattr("soundini.paper.loop.window.sample", fail)
-        words = "edit street.mp4 --sound fire.wav --mask mask.png -o stopped.mp4 --end 4 --job"
+        words = "edit street.mp4 --sound fire.wav --mask mask.png -o stopped.mp4 --end 4 --models debug --job"
         assert main([*words.split(), str(folder), *TINY]) == 2
     assert f"soundini resume {folder.name}" in capfd.readouterr().err
 

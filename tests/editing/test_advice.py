@@ -38,7 +38,7 @@ CASES = [
     ("--text lava --preset pipeline --set guidance.strength=1", "does not read", "--text lava --preset pipeline"),
     # the flags, words of the warning, and the flags that follow its advice; + adds them to the first
     (f"-s long.wav {LARGE} --set sampling.aids=true", f"use {LARGE}", f"-s long.wav {LARGE}"),
-    ("-s long.wav --method soundini", "whether --device mps works", "+ --device cpu"),
+    ("-s long.wav --method soundini --models embedded", "whether --device mps works", "+ --device cpu"),
     ("-s unclear.wav", "such as --heard-as fire", "+ --heard-as fire"),
     ("-s unclear.wav --models materials", "such as --heard-as fire", "+ --heard-as fire"),
     ("-s phone.wav", "microphone; if so, use --heard-as rain", "+ --heard-as rain"),

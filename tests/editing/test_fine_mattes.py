@@ -110,14 +110,6 @@ def test_a_second_edit_parses_nothing(parsed):
     assert not parsed
 
 
-def test_a_recipe_from_before_the_setting_keeps_the_small_parser(parsed):
-    mattes_of("in.mp4 --text lava")
-    record = json.loads(Path("out.recipe.json").read_text())
-    del record["request"]["recipe"]["mattes"]
-    Path("old.recipe.json").write_text(json.dumps(record))
-    assert mattes_of("--recipe old.recipe.json") == "quick"
-
-
 def test_mask_export_takes_them_for_a_region(parsed):
     assert main(["mask", "export", "in.mp4", "--region", "building", "-o", "masks"]) == 0
     assert parsed

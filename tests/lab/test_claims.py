@@ -294,7 +294,6 @@ def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     (davis / "real").mkdir()
     make.write_video(davis / "real/surf.mp4", make.moving_frames(6))
     page = davis / "claims.md"
-    page.write_text("| claim | measured | with | without | difference | holds |\n")
     assert main(command) == main(command) == 0
     for claim in claims.CLAIMS:
         assert (claim.words in page.read_text()) == (

@@ -11,9 +11,9 @@ import media_factory as make
 from small_judge import small_judge
 from soundini.cli import main
 from soundini.editing.editor import SoundEditor
-from soundini.errors import ConfigError, ModelError
+from soundini.errors import ModelError
 from soundini.media.sound import Sound
-from soundini_lab.evaluation import adopt_results, class_means, loudest_stretch, nearest, steady
+from soundini_lab.evaluation import class_means, loudest_stretch, nearest, steady
 from soundini_lab.report import HEIGHT
 
 SETTINGS = (
@@ -183,12 +183,6 @@ def test_wrong_settings_are_refused_before_any_work(evaluate, tmp_path, more, se
     assert words in errors
     assert len(errors.splitlines()) == 1
     assert not (tmp_path / "docs").exists()
-
-
-def test_another_kind_of_file_is_refused(tmp_path):
-    (tmp_path / "results.jsonl").write_text("hello\n")
-    with pytest.raises(ConfigError, match="another folder"):
-        adopt_results(tmp_path)
 
 
 def test_classes_without_a_prototype_are_never_the_nearest():

@@ -189,14 +189,14 @@ def test_each_weight_file_is_hashed_once_for_all_jobs_of_a_pack(monkeypatch):
 
     monkeypatch.setattr(packs, "weights_hash", counted)
     models = ModelCache(only_last=True)
-    first = made_by(request(), models)["weights"]
-    assert made_by(request("seed=3"), models)["weights"] == first
+    first = made_by(request("method=soundini"), models)["weights"]
+    assert made_by(request("method=soundini", "seed=3"), models)["weights"] == first
     coded = made_by(request("method=vqgan-clip"), models)["weights"]
     assert made_by(request("method=vqgan-clip"), models)["weights"] == coded
     assert coded.keys() - first.keys() == {"vqgan"}
     assert len(read) == len(coded)
     assert set(read.values()) == {1}
-    made_by(request("compute.dtype=float32"), models)
+    made_by(request("method=soundini", "compute.dtype=float32"), models)
     assert set(read.values()) == {1, 2}, "models that are loaded again may have changed"
 
 
@@ -225,7 +225,13 @@ def test_there_is_no_figure_if_the_peak_cannot_be_reset(monkeypatch, tmp_path):
 
 def test_evaluations_per_frame(debug):
     def passes(frames, *settings):
-        few = ("sampling.steps=10", "window.frames=14", "window.stride=3", *settings)
+        few = (
+            "method=soundini",
+            "sampling.steps=10",
+            "window.frames=14",
+            "window.stride=3",
+            *settings,
+        )
         return evaluations_a_frame(override(Recipe(), few), debug, frames)
 
     assert passes(40) == pytest.approx(10 * 14 / 40)

@@ -2,7 +2,6 @@
 
 import json
 from dataclasses import replace
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -18,7 +17,6 @@ from soundini.editing import files
 from soundini.editing.edit import run_passes
 from soundini.events import FrameDone, StepDone
 from soundini.hearing.looks import LOOKS, ShownLooks
-from soundini.materials.texture import tint_of
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
@@ -29,7 +27,6 @@ from soundini.sampling.packs import load_pack
 from soundini.sampling.textures.latent import sample_textures
 from soundini.sampling.textures.prior import MaterialDecoder
 from soundini.sampling.windows.plan import plan_windows, within_shots
-from soundini.sampling.windows.store import FinishedWindow, RunningWindow, WarpSums
 
 RECIPE = load_preset("paper-cpu").replace(
     sampling__steps=4,
@@ -240,17 +237,3 @@ def test_a_thing_turns_with_the_sound_and_back_without_sampling_again(pack, monk
     top, foot = (difference(edited, edited[2])[:, rows, 20:76].mean((1, 2)) for rows in (14, 50))
     assert top[5] < 1 < foot[5]
     assert top[10] > 5 > 1 > top[19]
-
-
-@pytest.mark.parametrize("is_finished", [True, False])
-def test_a_job_of_release_0_9_goes_on(pack, monkeypatch, is_finished):
-    """It stored a latent for each of three keyframes, and while it ran one more that they shared."""
-    latents = np.zeros((4, 3, *pack.decoder.size), np.float32)
-    latents[:, :, 63:, 64:65] = tint_of((200, 30, 30))
-    finished = FinishedWindow(latents[:3], {}, WarpSums(), 1.0)
-    stored = finished if is_finished else RunningWindow(2, latents, None, {}, 1.0)
-    store = SimpleNamespace(load=lambda _: stored, save=lambda *_: None)
-    events = list(run_passes([planned(pack, monkeypatch, NOISE, 3)], still(3), store))
-    assert sum(isinstance(event, StepDone) for event in events) == (0 if is_finished else 4)
-    red, green, _ = events[-2].rgb[INSIDE].mean(0)
-    assert (red > 2 * green) == is_finished

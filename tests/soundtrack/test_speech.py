@@ -80,6 +80,6 @@ def test_a_bang_elsewhere_does_not_raise_the_level_under_a_voice():
     spoken = talked_over(plain, 7)
     for sound in (plain, spoken):
         sound.samples[:, 2 * RATE : 5 * RATE // 2] *= 25
-    assert speech_gains(embedded_ear(), spoken.samples[0] / spoken.peak, SoundConfig()).max() <= 1
+    assert speech_gains(embedded_ear(), spoken.samples[0] / spoken.peak).max() <= 1
     without, under = (strength(sound, (0, 12))[80:].mean() for sound in (plain, spoken))
     assert under == pytest.approx(without, abs=0.05)

@@ -300,6 +300,7 @@ def test_the_real_models_over_http(tmp_path, visitor):
                 "sound": uploaded(client, tmp_path / "crackle.wav", "sound"),
                 "ellipse": [0.5, 0.5, 0.25, 0.3],
                 "settings": ["sampling.steps=3", "sound.envelope=off"],
+                "method": "soundini",
             }
             heard = client.post("/api/v1/heard", json=asked).json()
             assert heard["classes"][0][1]["fire"] > 0.5

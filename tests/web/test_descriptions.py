@@ -211,7 +211,7 @@ def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monk
         patch.setitem(sys.modules, "soundini.checkpoints.importing", None)
         assert (service.clip.view().state, service.sam.view().state) == ("installing",) * 2
         assert not can_run_network()
-        sampled = form.model_copy(update={"description": None})
+        sampled = form.model_copy(update={"description": None, "method": "soundini"})
         assert service.estimate(ME, sampled).is_sampled
         assert "still being installed" in str(wait(service, ME, service.submit(ME, sampled)).error)
     marker.unlink()

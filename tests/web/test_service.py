@@ -9,8 +9,8 @@ from soundini.errors import ConfigError, MediaError
 from soundini.events import StepDone
 from soundini.jobs.job import Job
 from soundini.media.video import Video
+from soundini.migration import records
 from soundini.scene import tracking
-from soundini.web import jobs
 from soundini.web.limits import BusyError, MissingError
 
 from .conftest import ME, SLOW, YOU, follow, frames_of, running, wait
@@ -160,7 +160,7 @@ def test_a_killed_server_leaves_tickets_that_say_running(service_in, form_for):
 
 
 def test_a_disk_that_is_full_for_a_moment_does_not_end_the_queue(service, form_for, monkeypatch):
-    write, refused = jobs.write_durably, []
+    write, refused = records.write_durably, []
 
     def full(path, data):
         if b'"running"' in data and not refused:
@@ -168,7 +168,7 @@ def test_a_disk_that_is_full_for_a_moment_does_not_end_the_queue(service, form_f
             raise MediaError("the disk is full")
         write(path, data)
 
-    monkeypatch.setattr(jobs, "write_durably", full)
+    monkeypatch.setattr(records, "write_durably", full)
     ids = [service.submit(ME, form_for(service, end="2")) for _ in range(2)]
     assert [wait(service, ME, name).state for name in ids] == ["done", "done"]
     assert refused

@@ -16,7 +16,7 @@ def test_a_stream_that_is_stopped_while_it_draws_raises_nothing_else():
     def frames():
         yield b"first"
         is_drawing.set()
-        may_end.wait(30)
+        may_end.wait(1)
 
     async def stop_the_server():
         body = (await streamed_reply(frames(), bytes, "text/plain")).body_iterator

@@ -18,7 +18,7 @@ from soundini.editing.source import open_source
 from soundini.editing.stems import heard_in_stems
 from soundini.hearing.looks import blazes
 from soundini.models.pack import Pack
-from soundini.request.edit import EditRequest
+from soundini.request.edit import EditRequest, is_sampled
 from soundini.request.mattes import with_mattes
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
@@ -98,7 +98,7 @@ class Overview:
         """
         request, recipe, reader = with_mattes(self.request, []), self.request.recipe, None
         sound, driver = self.sounds()[0]
-        track = heard_in_stems(track_of(pack, recipe, sound), pack, recipe)
+        track = heard_in_stems(track_of(pack, recipe, sound), recipe)
         driver = driver if request.driven_by else track.aligned
         if zone and track.table:
             track = choose_classes(track, recipe.sound.heard_as, zone)
@@ -174,8 +174,8 @@ class Overview:
     def for_dry_run(self) -> list[tuple[range, np.ndarray]]:
         """Return each sound's loudest frames and its strength in the whole part, or nothing if that is quick to read."""
         count = len(self.frames)
-        windows = (recipe.window for recipe in self.request.recipes)
-        length = max(EXCERPT_FRAMES, *(w.frames * w.stride + 1 for w in windows))
+        sampled = (x.window for x in self.request.recipes if is_sampled(x, self.request.models))
+        length = max([EXCERPT_FRAMES, *(w.frames * w.stride + 1 for w in sampled)])
         if count < 2 * length or self.is_quick:
             return []
         strengths = self.strengths()

@@ -81,7 +81,10 @@ def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -
     return [
         ShotLayout(
             **{name: float(frame[name]) for name in _NUMBERS},
-            **{name: scene_map(frame[name]) for name in _MAPS},
+            open=scene_map(frame["open"]),
+            low=scene_map(frame["low"]),
+            walls=scene_map(frame["walls"]),
+            waters=scene_map(frame["waters"]),
             pointed=point(frame["pointed"]) if frame["pointed"] else None,
             drift=pair(frame["drift"]),
             travel=pair(frame["travel"]),

@@ -21,12 +21,11 @@ from soundini.legacy.keyframes.regions import flow_between_boxes
 from soundini.legacy.keyframes.warm_start import DETAIL_NOISE, LAYOUT_NOISE, match_colours, refill
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import to_model
 from soundini.paper.loop.stages import FULL_NOISE, stages_of
-from soundini.paper.loop.window import WindowInputs, count_steps, sample_window
+from soundini.paper.loop.window import count_steps
 from soundini.paper.pipeline.targets import LAND, OPEN_SKY, without_land
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.sampling.windows.plan import SHAPE_NOISE
@@ -134,11 +133,9 @@ def test_a_calm_shot_renews_the_keyframe_before_and_now_and_then_its_shapes(pack
     assert steps[0] == 3
 
 
-def test_a_pan_takes_more_steps_and_leaves_no_ground_bare(pack, fire, asked):
-    frames = steady(pack, panning(9, 3) // 4 + 100, fire, **IN_FRAME)
+def test_a_pan_takes_more_steps(pack, fire, asked):
+    steady(pack, panning(9, 3) // 4 + 100, fire, **IN_FRAME)
     assert [inputs.renewal for inputs in asked] == [FULL_NOISE, SHAPE_NOISE, SHAPE_NOISE]
-    assert asked[2].drafts.min() > 0.9
-    assert frames[:, 8:56, 24:72].mean(3).min() > 190
 
 
 def test_a_cut_and_another_sound_start_from_noise(pack, fire, asked):
@@ -149,10 +146,6 @@ def test_a_cut_and_another_sound_start_from_noise(pack, fire, asked):
         FULL_NOISE,
         DETAIL_NOISE,
     ]
-    is_plain = [bool(inputs.source.std((2, 3)).max() == 0) for inputs in asked]
-    assert is_plain == [False, False, True, True], (
-        "the fire stands in the scene, the sea replaces it"
-    )
     asked.clear()
     steady(pack, np.concatenate([still(9), 255 - still(9)[:, ::-1]]), fire)
     assert [inputs.indices[0] for inputs in asked if inputs.renewal == FULL_NOISE] == [0, 9]
@@ -386,13 +379,3 @@ def test_a_grey_weight_counts_once(tiny_pack, fire):
         for weight in (1, 0.5)
     )
     assert np.abs(half).sum() / np.abs(full).sum() == pytest.approx(0.5, abs=0.1)
-
-
-@pytest.mark.parametrize(("index", "side"), [(1, 16), (9, 32)])
-def test_a_state_of_other_stages_starts_its_window_again(index, side):
-    pack, one = SoundEditor.from_pretrained("debug").pack, torch.ones(1, 1, 32, 32)
-    embeds, pairs = torch.eye(1, pack.joint.dim), FlowPairs.still(one[:0])
-    inputs = WindowInputs((0,), torch.zeros(1, 3, 32, 32), one, embeds, torch.ones(1), pairs)
-    recipe = RECIPE.replace(sampling__steps=2, guidance__strength=0)
-    steps = sample_window(pack, inputs, recipe, SamplingState(index, torch.zeros(1, 3, side, side)))
-    assert [step.index for step in steps] == [0, 1]

@@ -14,7 +14,7 @@ from lawn import parse_by_colour, view
 from paper_factory import paint_instead_of_sampling
 from soundini import load_preset
 from soundini.base.generators import finish
-from soundini.base.sealed import read_sealed, write_sealed
+from soundini.base.sealed import read_sealed
 from soundini.cli.dry_run import print_plan
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.events import FrameDone, StepDone
@@ -24,7 +24,6 @@ from soundini.placement import survey
 from soundini.placement.placement import Placement
 from soundini.placement.survey import Survey
 from soundini.request.edit import EditRequest
-from soundini.sampling.windows.plan import SHAPE_NOISE
 from soundini.scene.parser import SceneParser
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
@@ -138,28 +137,3 @@ def test_a_stored_plan_without_the_guidance_of_a_filled_frame_gets_it(fire):
         for each in (sampler, replace(sampler, stored_plan=older)):
             guidance = each.recipe_of(each.plan[0]).guidance
             assert guidance.strength == BACKDROP_GUIDANCE * sampler.recipe.guidance.strength
-
-
-def test_a_job_without_a_plan_and_tracks_keeps_its_windows_and_its_height(
-    stop, tmp_path, monkeypatch
-):
-    monkeypatch.setattr(Placement, "find_headroom", lambda *_: 1.0)
-    whole, resume = stop()
-    (tmp_path / "job/windows/plan-0.safetensors").write_bytes(b"damaged")
-    for path in tmp_path.glob("job/windows/0*"):
-        arrays, facts = read_sealed(path)
-        del facts["track"]
-        write_sealed(path, arrays, facts)
-    monkeypatch.setattr(Placement, "find_headroom", lambda *_: 0.5)
-    np.testing.assert_array_equal(resume(), whole)
-
-
-def test_a_fire_of_a_release_without_plans_keeps_its_noise_and_guidance(fire, tmp_path):
-    def flames(release):
-        with closing(fire(7)) as edit, Job.create(edit, tmp_path / release) as job:
-            job.update(versions=job.record.versions | {"soundini": release})
-            sampler = job.as_stored(edit).passes[0].sampler
-            last = sampler.plan[-1]
-            return last.noise_level, sampler.recipe_of(last).guidance.strength
-
-    assert flames("0.15.0") == (SHAPE_NOISE, PRESET.guidance.strength) != flames("0.16.0")

@@ -83,7 +83,7 @@ def test_batch_goes_on(stored, home):
     ends = [event for event in events if isinstance(event, Outcome)]
     assert [end.state for end in ends] == ["skipped", "done"], ends
     assert (0 in sampled_windows(events)) == is_migrated
-    assert any("starts again" in warning for warning in ends[1].warnings) == is_migrated
+    assert any("started again" in warning for warning in ends[1].warnings) == is_migrated
     assert {path: path.read_bytes() for path in finished} == finished
     assert (job / "log.jsonl").read_text().startswith(log)
     assert [path.read_bytes() for path in job.glob(f"*{ORIGINAL}")] == [record] * is_migrated
@@ -97,7 +97,9 @@ def test_a_batch_with_retired_settings_runs_under_its_names_and_says_what_it_dro
     shutil.copytree(DATA / "inputs", tmp_path, dirs_exist_ok=True)
     row = {"video": "street.mp4", "effect": "rain", "end": 1, "name": "{recipe}", "preset": "noise"}
     more = {"effect": "fire", "set": "sampling.draft=0"}
-    (tmp_path / "rows.json").write_text(json.dumps(row | {"set": "effect.look=1", "also": [more]}))
+    (tmp_path / "rows.json").write_text(
+        json.dumps(row | {"set": ["effect.look=1", "window.frames=1"], "also": [more]})
+    )
     batch = LocalBatch(read_batch(tmp_path / "rows.json"))
     *_, (_, end) = batch.run(list(batch.check()))
     assert "preset noise, effect.look, sampling.draft" in end.warnings[0]
@@ -125,7 +127,7 @@ def test_a_job_that_sampled_after_drawing_is_drawn(job, tmp_path, capsys):
     assert main(["resume", str(job("places/job")), "-o", str(tmp_path / "out.mp4")]) == 0
     said = capsys.readouterr().out
     assert "an effect, drawn" in said
-    assert "starts again" in said
+    assert "started again" in said
     assert Record.read(tmp_path / "out.recipe.json").request.recipe.sound.heard_as == "fire"
 
 
@@ -203,7 +205,7 @@ def test_any_other_job_samples_again_and_says_so(opened, name):
         log = (job.folder / "log.jsonl").read_text()
         *events, done = job.run(finish(job.preparing()))
     assert [x.step for x in events if isinstance(x, StepDone)] == [*range(1, job.record.steps + 1)]
-    assert any("starts again" in warning for warning in done.warnings)
+    assert any("started again" in warning for warning in done.warnings)
     assert (job.folder / "log.jsonl").read_text().startswith(log)
     assert job.record.versions["soundini"] == __version__
 
@@ -225,6 +227,6 @@ def test_server_goes_on(stored):
         service.close()
     assert last.state == "done", last.error
     assert log.read_text().startswith(before)
-    assert any("starts again" in each for each in last.summary.warnings) == (number < FORMAT)
+    assert any("started again" in each for each in last.summary.warnings) == (number < FORMAT)
     originals = [path.read_bytes() for path in log.parents[1].glob(f"*{ORIGINAL}")]
     assert originals == [ticket] * (number < FORMAT)

@@ -1,6 +1,6 @@
 """All settings of an edit. The command line, recipe files and the docs are generated from them."""
 
-from collections.abc import Iterable
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Annotated, Any, Literal
 
@@ -452,9 +452,14 @@ class Recipe(Section):
     compute: ComputeConfig = ComputeConfig()
     output: OutputConfig = OutputConfig()
 
-    def implied_by(self, names: Iterable[str]) -> dict[str, Any]:
-        """Note that a feather was given."""
-        return {"region.explicit_feather": True} if "region.feather" in names else {}
+    def implied_by(self, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Note that a feather was given, and shorten the overlap along with the windows."""
+        implied: dict[str, Any] = {}
+        if "region.feather" in values:
+            implied["region.explicit_feather"] = True
+        if isinstance(frames := values.get("window.frames"), int) and frames > 0:
+            implied["window.overlap"] = min(self.window.overlap, frames // 2)
+        return implied
 
 
 def is_of_sampling(name: str) -> bool:

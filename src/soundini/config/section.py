@@ -1,7 +1,7 @@
 """Base class of all settings, and functions that make settings from nested values."""
 
 import difflib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Annotated, Any, Literal, Self, get_args, get_origin
 
@@ -54,8 +54,8 @@ class Section(BaseModel):
         """
         return with_values(self, {name.replace("__", "."): v for name, v in values.items()})
 
-    def implied_by(self, names: Iterable[str]) -> dict[str, Any]:
-        """Return the settings that change along with those of some dotted names."""
+    def implied_by(self, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the settings that change along with some new values, which are given by their dotted names."""
         return {}
 
 

@@ -51,7 +51,7 @@ _LOCK = "lock"
 _WINDOW_FILES = r"(\d{5,}|[a-z]+(-\d+){1,2})\.safetensors"
 _FILES = "|".join(map(re.escape, (STATE, RECORD, Path(RECORD).stem + ORIGINAL, LOG, LOSSES)))
 _RESTARTED = Message(
-    "another release began this job, and its work does not fit this one, so it starts again; its log is kept"
+    "another release began this job, and its work did not fit this one, so it was started again; its log is kept"
 )
 
 

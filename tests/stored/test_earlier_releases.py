@@ -3,6 +3,7 @@
 import json
 import shutil
 import time
+from contextlib import closing
 from pathlib import Path
 
 import numpy as np
@@ -12,16 +13,19 @@ from PIL import Image
 from soundini import __version__, load_preset
 from soundini.base.files import file_hash, write_durably
 from soundini.base.generators import finish
+from soundini.base.sealed import read_sealed, write_sealed
 from soundini.batch.file import Outcome, read_batch
 from soundini.batch.run import LocalBatch, job_of
 from soundini.cli import main
 from soundini.config.section import with_values
+from soundini.editing.files import prepare_edit
 from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job, delete_job
 from soundini.jobs.record import read_record
 from soundini.media.video import Video
 from soundini.migration.records import FORMAT, ORIGINAL
 from soundini.paper.packs.pack import clip_file
+from soundini.request.edit import EditRequest
 from soundini.request.encoder import with_open_encoder
 from soundini.request.record import Record
 from soundini.request.starting import changes_of
@@ -153,6 +157,25 @@ def test_a_kill_during_the_migration_of_a_job_loses_nothing(job, monkeypatch, na
     assert json.loads((folder / "job.json").read_text())["format"] == FORMAT
     kept = {path.name for path in before if path.exists() and path.read_bytes() == before[path]}
     assert kept == ({"log.jsonl"} if expected.is_restarted else {path.name for path in before})
+
+
+def test_a_drawn_job_that_starts_again_keeps_the_site_of_its_fire(tmp_path):
+    recipe = load_preset("fast").replace(effect__name="fire")
+    video = DATA / "inputs/street.mp4"
+    request = EditRequest(video=video, output=tmp_path / "out.mp4", recipe=recipe, end="2")
+    with closing(prepare_edit(request)) as edit, Job.create(edit, tmp_path / "job") as job:
+        job.as_stored(edit)
+    _, facts = read_sealed(sheet := job.folder / "windows/cues-0.safetensors")
+    for frame in facts["frames"]:
+        frame["sites"]["fire"]["ground"] = [{"row": 0.77}]
+    write_sealed(sheet, {}, facts)  # without the arrays that today's sheet needs
+    record = job.folder / "job.json"
+    record.write_text(json.dumps(json.loads(record.read_text()) | {"format": 3}))
+    with Job.open(job.folder) as job, closing(finish(job.preparing())) as edit:
+        layouts = job.as_stored(edit).passes[0].cues.layouts
+    assert [each.sites["fire"]["ground"] for each in layouts] == [[{"row": 0.77}]] * 2
+    delete_job(job.folder)
+    assert not job.folder.exists()
 
 
 def test_a_migrated_job_is_deleted_whole(job):

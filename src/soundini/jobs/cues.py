@@ -2,16 +2,20 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
+from soundini.base.files import rename_over, writing
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cues.sheet import BY_FRAME, Cues
 from soundini.kit.layout import SceneMap, ShotLayout
 
+SITES = "sites"
+"""Name of a cue sheet of which only the sites still count."""
 _ARRAYS = ("velocities", *BY_FRAME)
 _MAPS = ("open", "low", "walls", "waters")
 _NUMBERS = (
@@ -30,10 +34,23 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
         lengths = {len(layouts) or len(cues), *(len(fields[name]) for name in BY_FRAME)}
         if lengths == {len(cues)}:
             return Cues(names=tuple(facts["names"]), layouts=layouts, **fields)
-    arrays, facts = pack_layouts([cues.layouts[i] for i in range(len(cues.layouts))])
+    layouts = [cues.layouts[i] for i in range(len(cues.layouts))]
+    with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
+        _, facts = read_sealed(folder / f"{SITES}-{number}.safetensors") or ({}, {})
+        pairs = zip(layouts, facts["frames"], strict=True)
+        layouts = [replace(each, sites={**each.sites, **frame["sites"]}) for each, frame in pairs]
+        cues = replace(cues, layouts=layouts)
+    arrays, facts = pack_layouts(layouts)
     arrays |= {name: getattr(cues, name) for name in _ARRAYS}
     write_sealed(path, arrays, {**facts, "names": cues.names, "has_layouts": bool(cues.layouts)})
     return cues
+
+
+def keep_only_sites(folder: Path) -> None:
+    """Have the cue sheets of a job written anew, with each effect standing where it was to be."""
+    for path in folder.glob("cues-*.safetensors"):
+        with writing(path):
+            rename_over(path, path.with_name(path.name.replace("cues", SITES)))
 
 
 def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], dict[str, Any]]:

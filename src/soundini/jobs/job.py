@@ -25,7 +25,7 @@ from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.models import weight_hashes
 from soundini.errors import ConfigError, MediaError, Message, NewerFormatError, on_failure
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
-from soundini.jobs.cues import stored_cues
+from soundini.jobs.cues import SITES, keep_only_sites, stored_cues
 from soundini.jobs.heard import read_decided, with_stored_hearing
 from soundini.jobs.log import LOG, LOSSES, JobLog
 from soundini.jobs.moved import Moves
@@ -130,7 +130,7 @@ class Job:
                 _drop_work(job.folder)  # left over if the process was killed as it finished
             if is_outdated(job.folder / RECORD):
                 if job.record.is_restarted:
-                    job._forget_work()
+                    job._forget_work(keeps_sites={*job.record.ways} == {"effect"})
                 job.update()
         return job
 
@@ -191,9 +191,11 @@ class Job:
         self.record = self.record.model_copy(update=changes)
         self.record.write(self.folder)
 
-    def _forget_work(self) -> None:
+    def _forget_work(self, *, keeps_sites: bool = False) -> None:
         """Delete what was sampled. This comes before a record that says so, or a kill would leave windows that do not fit it."""
-        _drop_work(self.folder)
+        if keeps_sites:
+            keep_only_sites(make_windows_folder(self.folder))
+        _drop_work(self.folder, f"(?!{SITES}){_WINDOW_FILES}" if keeps_sites else _WINDOW_FILES)
         delete_own(self.folder / LOSSES, _FILES)
 
     def _restart_as(self, request: EditRequest) -> None:
@@ -386,9 +388,9 @@ def delete_job(folder: Path) -> None:
     delete_own(folder, _LOCK)
 
 
-def _drop_work(folder: Path) -> None:
+def _drop_work(folder: Path, window_files: str = _WINDOW_FILES) -> None:
     """Delete the finished windows and the state, not the record."""
-    delete_own(folder / WINDOWS, _WINDOW_FILES)
+    delete_own(folder / WINDOWS, window_files)
     for path in (folder / STATE, *folder.glob(".*.part*")):
         delete_own(path, _FILES)
 

@@ -12,7 +12,13 @@ from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
 from web_visitor import BEYOND, DRAFT, LONG, SCREENS, STROKE
 
-SAMPLED = ("sampling.steps=6", "region.size=32", "window.frames=12", "guidance.gradient=fast")
+SAMPLED = (
+    "sampling.steps=6",
+    "region.size=32",
+    "window.frames=12",
+    "guidance.gradient=fast",
+    "method=soundini",
+)
 MUTED = "() => [...document.querySelectorAll('.screen video')].map(v => v.muted)"
 CUT = "() => document.querySelector('.screen').style.getPropertyValue('--cut')"
 

@@ -32,7 +32,7 @@ _STRENGTH = (
     "How much of the effect there is: 0.5 is half the flames, 1 as much as the sound asks for."
 )
 _MAX_AMOUNT = 4.0
-"""Limit of ``effect.amount``. A graph may hold a larger strength."""
+"""Limit of ``effect.amount``. A larger strength in a ComfyUI graph is lowered to it."""
 _AUDIO = "The sound; loud is strong, silence is nothing. A chosen effect needs none."
 _BY_SOUND = "as heard"
 _EFFECT = "The effect to draw. By default the sound chooses it."

@@ -23,7 +23,7 @@ from soundini.soundtrack.stems import (
 
 
 def has_stems(recipe: Recipe) -> bool:
-    """Return whether a sound is divided. Words replace what is heard, and the loop without aids samples through a change."""
+    """Return whether each picture of a sound gets a pass of its own. That is an aid, and a text shows only one picture."""
     return recipe.window.is_pipeline and recipe.sampling.aids and not recipe.guidance.words
 
 

@@ -33,11 +33,7 @@ from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.record import RECORD, JobRecord, differences, facts_of, read_record
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.media.layer import drop_unfinished
-from soundini.migration.records import (
-    ORIGINAL,
-    dropped_notes,
-    is_outdated,
-)
+from soundini.migration.records import ORIGINAL, dropped_notes, is_outdated
 from soundini.models.pack import Pack
 from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
 from soundini.request.edit import EditRequest

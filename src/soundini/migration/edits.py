@@ -42,7 +42,7 @@ def _sounds_of(request: Any) -> list[Any]:
 
 
 def _way_of(sound: Any, models: str) -> str:
-    """Return the way that format 4 gives to a migrated sound."""
+    """Return whether a migrated sound is an effect, a material or sampled, by the rules of format 4, which stay fixed here."""
     method = _setting(sound, "method") or "auto"
     if models == "embedded":
         is_drawn = method == "auto" and not _setting(sound, "window.chained")

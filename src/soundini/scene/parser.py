@@ -134,9 +134,7 @@ def _decoder(graph: Graph, stages: list[Value]) -> tuple[Value, Value]:
         x = _separable(graph, x, f"mixes.{level}")
     logits = graph.upsample(graph.conv(x, "last"))
     features = graph.concat([x, stages[1], graph.upsample(stages[2])])
-    if (
-        "outline.last.weight" not in graph.weights
-    ):  # a pack's parser may have no layers for outlines
+    if "outline.last.weight" not in graph.weights:  # a pack's own parser may lack them
         return logits, features
     finest = graph.relu(graph.conv(stages[0], "outline.skip.0", norm="outline.skip.1"))
     x = graph.add(graph.upsample(graph.conv(x, "outline.narrow")), finest)

@@ -16,9 +16,7 @@ import numpy as np
 from soundini.base.files import delete_own
 from soundini.errors import ConfigError, Message, SoundiniError
 from soundini.jobs.job import delete_job
-from soundini.migration.records import (
-    ORIGINAL,
-)
+from soundini.migration.records import ORIGINAL
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
 from soundini.web.live_job import NO_ERROR, TICKET, JobEvent, JobStep, LiveJob, job_of, read_jobs
@@ -232,7 +230,7 @@ class JobQueue:
             for frames in own_folders(self.folder, "owners/*/plays/*"):
                 if last_used(frames) < before:
                     delete_own(frames, PLAYED)
-            for film in self.folder.glob("owners/*/overlays/*.mp4"):
+            for film in self.folder.glob("owners/*/*/*.mp4"):  # those of jobs lie deeper
                 if last_used(film) < before:
                     delete_own(film, OVERLAY)
 

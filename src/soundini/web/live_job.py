@@ -32,9 +32,7 @@ from soundini.migration.records import (
 from soundini.request.record import Record
 from soundini.web.form import EditForm
 from soundini.web.phases import Phases
-from soundini.web.uploads import (
-    ID,
-)
+from soundini.web.uploads import ID
 from soundini.web.views import ENDED, JobView, SavedMessage, Summary
 
 _LOG = logging.getLogger("soundini.web")

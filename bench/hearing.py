@@ -20,7 +20,6 @@ from pathlib import Path
 from typing import Literal
 
 import numpy as np
-import torch
 import tyro
 from measuring import old_and_new
 from tyro.conf import Positional
@@ -78,7 +77,7 @@ def right_effects(recording: Recording) -> list[str]:
     effects = [TABLE[name].effect for name in recording.labels]
     if effects == ["thunderstorm"]:
         power = mel_spectrogram(recording.waveform(0, WHOLE), MelConfig())
-        effects += ["rain"] * rains_throughout(torch.from_numpy(power))
+        effects += ["rain"] * rains_throughout(power)
     return effects
 
 

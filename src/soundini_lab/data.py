@@ -16,6 +16,7 @@ from soundini.base.settings_files import check_quotes
 from soundini.errors import MediaError, SoundiniError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.media.sound import load_sound
+from soundini_lab.recipes import SlimRecipe, VqganRecipe, load_train_recipe
 
 CLASSES = (
     "fire",
@@ -28,29 +29,21 @@ CLASSES = (
     "underwater",
     NO_EFFECT,
 )
-"""Classes of the models. The last one has no effect, such as landscapes and people, or speech, music and silence."""
+"""Classes of the labelled data and of the judge. The last one has no effect, such as landscapes, speech and silence."""
 
-_PICTURES = {
-    "fire": ("fire", 0.17),
-    "explosion": ("explosion", 0.05),
-    "storm": ("thunderstorm", 0.10),
-    "rain": ("rain", 0.08),
-    "sea": ("sea", 0.11),
-    "waterfall": ("river", 0.05),
-    "snow": ("snow_wind", 0.05),
-    "ice": ("snow_wind", 0.02),
-    "underwater": ("underwater", 0.10),
-    "generic": (NO_EFFECT, 0.12),
-    "forest": (NO_EFFECT, 0.03),
-    "clouds": (NO_EFFECT, 0.03),
-    "shine": (NO_EFFECT, 0.02),
-    "sunrise": (NO_EFFECT, 0.03),
-    "smoke": (NO_EFFECT, 0.03),
-    "fog": (NO_EFFECT, 0.01),
+IMAGE_CLASS = {
+    "fire": "fire",
+    "explosion": "explosion",
+    "storm": "thunderstorm",
+    "rain": "rain",
+    "sea": "sea",
+    "waterfall": "river",
+    "snow": "snow_wind",
+    "ice": "snow_wind",
+    "underwater": "underwater",
+    **dict.fromkeys(("generic", "forest", "clouds", "shine", "sunrise", "smoke", "fog"), NO_EFFECT),
 }
-IMAGE_CLASS = {label: name for label, (name, _) in _PICTURES.items()}
-IMAGE_WEIGHTS = {label: share for label, (_, share) in _PICTURES.items()}
-"""Share of each picture label in a training batch."""
+"""The class that the photographs of a label show. Benchmarks compare edits with them."""
 
 SOUND_CLASS = {
     "fire": "fire",
@@ -64,10 +57,6 @@ SOUND_CLASS = {
     "underwater_bubbles": "underwater",
     "other": NO_EFFECT,
 }
-
-MIXED_LABELS = ("fire_mixed",)
-"""Labels of photographs from which flames are cut out. They include look-alikes, so they belong to no class."""
-
 
 Side = Literal["train", "judge", "held_out"]
 Row = Mapping[str, str]
@@ -132,7 +121,6 @@ SUFFIXES = {
     "images": (".jpg", ".jpeg", ".png", ".webp", ".bmp"),
     "sounds": (".wav", ".flac", ".ogg", ".opus", ".mp3", ".m4a"),
 }
-KNOWN_LABELS = {"images": {*IMAGE_CLASS, *MIXED_LABELS}, "sounds": set(SOUND_CLASS)}
 _SHARES: dict[str, Mapping[Side, float]] = {"images": IMAGE_SHARES, "sounds": SOUND_SHARES}
 
 
@@ -188,6 +176,14 @@ def read_manifest(path: Path) -> list[dict[str, str]]:
     return rows
 
 
+def known_labels(kind: str) -> set[str]:
+    """Return the labels of images or sounds that the shipped recipes train on, or that benchmarks read."""
+    if kind == "sounds":
+        return set(SOUND_CLASS)
+    recipes = load_train_recipe(SlimRecipe), load_train_recipe(VqganRecipe)
+    return {*IMAGE_CLASS, *(label for recipe in recipes for label in recipe.weights)}
+
+
 def check_manifest(
     folder: Path, kind: str
 ) -> tuple[Counter[tuple[str, Side]], Counter[str], list[str]]:
@@ -200,6 +196,7 @@ def check_manifest(
     counts = Counter[tuple[str, Side]]()
     unknown = Counter[str]()
     damaged = list[str]()
+    known = known_labels(kind)
     for row, side in zip(rows, sides(rows, _SHARES[kind]), strict=True):
         try:
             if kind == "sounds":
@@ -210,7 +207,7 @@ def check_manifest(
         except (OSError, SoundiniError, Image.DecompressionBombError) as error:
             damaged.append(f"{row['path']}: {str(error).splitlines()[0]}")
             continue
-        if row["label"] in KNOWN_LABELS[kind]:
+        if row["label"] in known:
             counts[row["label"], side] += 1
         else:
             unknown[row["label"]] += 1

@@ -5,8 +5,7 @@ import csv
 import json
 import math
 import os
-import shutil
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -19,14 +18,8 @@ from safetensors.torch import save_file
 from torch import Tensor, nn
 from torch.distributed.nn.functional import all_gather
 
-from soundini.base.files import PartialFile, make_folder_of, write_whole
-from soundini.base.settings_files import read_json
+from soundini.base.files import PartialFile, make_folder_of
 from soundini.errors import ConfigError
-from soundini.models.config import PACK_FILE, embedded_folder
-from soundini.paper.diffusion.adm import WEIGHTS_FILE as UNET_FILE
-from soundini.paper.diffusion.denoiser import CONDITION_FILE, UNetDenoiser
-from soundini.paper.joint.embedded import PROTOTYPES_FILE, EmbeddedJointSpace
-from soundini.paper.packs.pack import ModelPack
 from soundini_lab.recipes import TrainRecipe
 
 if TYPE_CHECKING:
@@ -139,14 +132,6 @@ CHECKPOINT_FILE = "last.safetensors"
 LOG_FILE = "log.csv"
 
 
-def append_rows(path: Path, head: Sequence[str], rows: Iterable[Sequence[str | float]]) -> None:
-    """Append rows to a CSV file, with a header if the file is new."""
-    with path.open("a", encoding="utf-8", newline="") as file:
-        writer = csv.writer(file)
-        writer.writerows([] if file.tell() else [head])
-        writer.writerows([f"{v:.6g}" if isinstance(v, float) else v for v in row] for row in rows)
-
-
 def adamw(
     rates: Iterable[tuple[nn.Module, float]], *, beta2: float = 0.999, weight_decay: float = 0.05
 ) -> torch.optim.Optimizer:
@@ -249,7 +234,11 @@ class Trainer[ModuleT: nn.Module]:
 
     def _log(self, event: TrainStep) -> None:
         metrics = {"loss": event.loss, **event.figures}
-        append_rows(self.folder / LOG_FILE, ["step", *metrics], [[event.step, *metrics.values()]])
+        with (self.folder / LOG_FILE).open("a", encoding="utf-8", newline="") as file:
+            writer = csv.writer(file)
+            if not file.tell():
+                writer.writerow(["step", *metrics])
+            writer.writerow([event.step, *(f"{value:.6g}" for value in metrics.values())])
         if self._board is not None:
             for name, value in metrics.items():
                 self._board.add_scalar(name, value, event.step)
@@ -305,46 +294,6 @@ def lr_factor(step: int, steps: int, *, warmup: int, decay: float) -> float:
     falling = steps * decay
     tail = (steps - step) / falling if falling > 0 else 1.0
     return min(1.0, (step + 1) / warmup) * 0.5 * (1 - math.cos(math.pi * min(1.0, tail)))
-
-
-def unet_of(pack: ModelPack) -> UNetDenoiser:
-    """Return the prior of a pack, or refuse one that the lab can neither train nor evaluate."""
-    if not isinstance(pack.denoiser, UNetDenoiser):
-        raise ConfigError(
-            "the prior of {models} is no U-Net of pixels; use the embedded models, or a pack that was trained from them",
-            models=pack.name,
-        )
-    return pack.denoiser
-
-
-def write_prior(pack: ModelPack, output: Path) -> None:
-    folder = _copy_pack(pack, output)
-    denoiser = unet_of(pack)
-    assert denoiser.condition is not None
-    write_half(denoiser.unet.state_dict(), folder / "unet" / UNET_FILE)
-    write_half(denoiser.condition.state_dict(), folder / CONDITION_FILE)
-    channels = denoiser.unet.get_parameter("conv_in.weight").shape[1]
-    _change_json(folder / "unet" / "config.json", {"in_channels": channels})
-    _change_json(folder / PACK_FILE, {"sees_source": denoiser.sees_source})
-
-
-def write_joint(joint: EmbeddedJointSpace, start: ModelPack, output: Path) -> None:
-    folder = _copy_pack(start, output) / "joint"
-    for name in ("sound_network", "sound_head", "image_tower"):
-        write_half(joint.get_submodule(name).state_dict(), folder / f"{name}.safetensors")
-    write_tensors(joint.prototypes, folder / PROTOTYPES_FILE)
-
-
-def _copy_pack(start: ModelPack, output: Path) -> Path:
-    source = start.folder or embedded_folder()
-    if source.resolve() != output.resolve():
-        shutil.copytree(source, output, dirs_exist_ok=True)
-    return output
-
-
-def _change_json(path: Path, changed: Mapping[str, object]) -> None:
-    settings = read_json(path) if path.exists() else {}
-    write_whole(path, json.dumps({**settings, **changed}, indent=1) + "\n")
 
 
 def write_half(state: Mapping[str, Tensor], path: Path) -> None:

@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 import cv2
 import numpy as np
@@ -11,15 +10,8 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 from torchvision.ops import FrozenBatchNorm2d
 
-from soundini.base.pixels import LUMA, box_above
 from soundini.errors import ConfigError
 from soundini.paper.state_files import without_weights
-
-_DETAIL_SIDE = 128
-"""Longer side in pixels at which detail is compared."""
-
-_DETAIL_SIGMA = 3.0
-"""Standard deviation of the blur that is subtracted, in pixels at that size."""
 
 
 class FidelityMeter:
@@ -96,40 +88,6 @@ class MotionMeter:
     def mean(self) -> float | None:
         """Mean length in the unit of the flows, or None without weights."""
         return self._length / self._weight if self._weight else None
-
-
-def detail_kept(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
-    """Measure how much of the scene's detail an edit preserves.
-
-    This is the correlation of high-pass luminance between source and edit, averaged over the frames. It is 1 if every edge is
-    preserved, and 0 if none is, or if there is nothing to compare. Frames are cropped to the region and resized to a longer side
-    of 128 pixels, and a Gaussian blur of 3 pixels is subtracted.
-
-    Shape:
-        ``source``, ``edited``: ``uint8 [T, H, W, 3]``; ``mask``: ``[T, H, W]``, 1 = edited.
-    """
-    correlations = []
-    for before, after, region in zip(source, edited, mask, strict=True):
-        crop = box_above(region, 0.5)
-        if crop is None:
-            continue
-        inside = _resized(np.asarray(region[crop], np.float32)) > 0.5
-        a, b = (_high_pass(_resized(x[crop]))[inside] for x in (before, after))
-        if inside.sum() > 1 and a.std() > 0 and b.std() > 0:
-            correlations.append(float(np.corrcoef(a, b)[0, 1]))
-    return float(np.mean(correlations)) if correlations else 0.0
-
-
-def _resized(x: np.ndarray) -> np.ndarray:
-    scale = _DETAIL_SIDE / max(x.shape[:2])
-    size = (max(1, round(x.shape[1] * scale)), max(1, round(x.shape[0] * scale)))
-    method = cv2.INTER_AREA if scale < 1 else cv2.INTER_LINEAR
-    return cv2.resize(x.astype(np.float32), size, interpolation=method)
-
-
-def _high_pass(picture: np.ndarray) -> np.ndarray:
-    luminance = picture @ LUMA
-    return luminance - cv2.GaussianBlur(luminance, (0, 0), _DETAIL_SIGMA)
 
 
 def frechet_distance(a: Tensor, b: Tensor) -> float:
@@ -319,35 +277,3 @@ class _Mixed(nn.Module):
         pooled = F.max_pool3d(x, 3, stride=1, padding=1)
         branches = (self.b0(x), self.b1b(self.b1a(x)), self.b2b(self.b2a(x)), self.b3b(pooled))
         return torch.cat(branches, 1)
-
-
-@dataclass(frozen=True, eq=False)
-class Confusion:
-    """A confusion matrix, with true classes in rows and predicted classes in columns."""
-
-    classes: tuple[str, ...]
-    counts: np.ndarray
-
-    @classmethod
-    def of(
-        cls, classes: Sequence[str], truth: Sequence[int], predicted: Sequence[int]
-    ) -> Confusion:
-        counts = np.zeros((len(classes), len(classes)), int)
-        np.add.at(counts, (np.asarray(truth, int), np.asarray(predicted, int)), 1)
-        return cls(tuple(classes), counts)
-
-    @property
-    def accuracy(self) -> float:
-        """Fraction of correct answers, or 0 without answers."""
-        return float(np.trace(self.counts) / max(self.counts.sum(), 1))
-
-    @property
-    def by_class(self) -> dict[str, float]:
-        """Recall of each class that occurs."""
-        rows = zip(self.classes, np.diag(self.counts), self.counts.sum(1), strict=True)
-        return {name: float(right / total) for name, right, total in rows if total}
-
-    @property
-    def balanced(self) -> float:
-        """Mean recall over the classes, or 0 without answers."""
-        return float(np.mean(list(self.by_class.values()) or [0.0]))

@@ -10,23 +10,12 @@ from PIL import Image
 from torch import Tensor
 
 from soundini.base.boxes import Box
-from soundini.hearing.listener import NO_EFFECT
 from soundini.paper.geometry import to_model
-from soundini_lab.data import (
-    IMAGE_CLASS,
-    IMAGE_SHARES,
-    IMAGE_WEIGHTS,
-    Side,
-    read_manifest,
-    sides,
-)
+from soundini_lab.data import IMAGE_SHARES, Side, read_manifest, sides
 from soundini_lab.features import resize_square
 
 SHORT_SIDE = 192
 """Shorter side in pixels to which larger pictures are resized."""
-
-_MIN_VIEW = 0.35
-"""Minimum side of a view, as a share of the largest square in the picture."""
 
 _MAX_SHRINKING = 2.0
 """Largest factor by which a patch is smaller than in its photograph."""
@@ -67,8 +56,7 @@ class LabelledImages:
                 continue
             self.by_label.setdefault(row["label"], []).append(pixels)
             sources.setdefault(row["label"], []).append(row.get("source", ""))
-        self.chances = {k: even_probabilities(names, evenness) for k, names in sources.items()}
-        self.sources = sources
+        self.chances = {k: _even_probabilities(names, evenness) for k, names in sources.items()}
 
     def crops(
         self,
@@ -107,32 +95,15 @@ class LabelledImages:
     def has(self, *labels: str) -> bool:
         return any(self.by_label.get(label) for label in labels)
 
-    def view(
-        self, weights: Mapping[str, float], size: int, generator: np.random.Generator
-    ) -> np.ndarray:
-        """Draw a random square crop. Half of the crops are flipped.
-
-        Args:
-            weights: relative frequency of each label.
-
-        Returns:
-            ``[size, size, 3]``, float32 in [0, 1].
-        """
-        picture = self._picture(self._labels(1, weights, generator)[0], generator)
-        scale = min(picture.shape[:2]) / size * np.exp(generator.uniform(np.log(_MIN_VIEW), 0))
-        side = max(1, round(size * scale))
-        picture = _random_square(picture, side, generator).astype(np.float32) / 255
-        if side == size:
-            return picture
-        method = cv2.INTER_AREA if size <= side else cv2.INTER_CUBIC
-        return np.clip(cv2.resize(picture, (size, size), interpolation=method), 0, 1)
-
     def patch(
         self, weights: Mapping[str, float], size: int, generator: np.random.Generator
     ) -> np.ndarray:
-        """Draw a crop like :meth:`view`, but at about the scale at which frames are sampled, whatever its size.
+        """Draw a random square crop at about the scale at which frames are sampled, whatever its size.
 
         It is the more detailed of two, because a flat patch teaches nothing.
+
+        Returns:
+            ``[size, size, 3]``, float32 in [0, 1].
         """
         picture = self._picture(self._labels(1, weights, generator)[0], generator)
         side = min(*picture.shape[:2], round(size * _MAX_SHRINKING ** generator.random()))
@@ -157,7 +128,7 @@ def _random_square(picture: np.ndarray, side: int, generator: np.random.Generato
     return (square[:, ::-1] if generator.random() < 0.5 else square).copy()
 
 
-def even_probabilities(groups: list[str] | list[int], evenness: float = 1.0) -> np.ndarray:
+def _even_probabilities(groups: list[str], evenness: float) -> np.ndarray:
     """Return a probability for each item, given its group. With an evenness of 1, all groups are equally likely."""
     _, group, counts = np.unique(groups, return_inverse=True, return_counts=True)
     weight = counts[group] ** -float(evenness)
@@ -187,11 +158,3 @@ def centre_squares(
 def pixels_of(pictures: Tensor) -> np.ndarray:
     """Convert ``[..., 3, H, W]`` in [-1, 1] to ``uint8 [..., H, W, 3]``."""
     return ((pictures + 1) * 127.5).round().byte().movedim(-3, -1).numpy()
-
-
-def plain_crops(
-    images: LabelledImages, count: int, size: int, generator: np.random.Generator
-) -> Tensor:
-    """Draw crops without an effect, ``[count, 3, size, size]``."""
-    plain = {k: v for k, v in IMAGE_WEIGHTS.items() if IMAGE_CLASS[k] == NO_EFFECT}
-    return images.crops(count, size, plain, generator)[0]

@@ -2,7 +2,7 @@
 
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, ClassVar, Literal
+from typing import ClassVar, Literal
 
 from pydantic import BaseModel, Field, PositiveInt, model_validator
 
@@ -37,16 +37,13 @@ class TrainRecipe(Section):
             )
 
 
-class PictureRecipe(TrainRecipe):
-    """Settings of trainings that can run in lower precision."""
+class CropRecipe(TrainRecipe):
+    """Settings of trainings on crops of labelled pictures."""
 
     dtype: Literal["auto", "float32", "bfloat16"] = "auto"
     """Arithmetic, see :func:`soundini.paper.arithmetic.pick_dtype`. Weights and optimiser state are always float32."""
-
-
-class CropRecipe(PictureRecipe):
-    """Settings of trainings on crops of labelled pictures."""
-
+    weights: dict[str, float] = Field(default_factory=dict)
+    """Relative frequency of each picture label."""
     steps: int = Field(default=1000, ge=1)
     """Optimiser steps."""
     evenness: Share = 0.0
@@ -57,8 +54,8 @@ class CropRecipe(PictureRecipe):
     """Fraction of the steps, at the end, over which the learning rate falls to zero."""
 
 
-class DiffusionRecipe(CropRecipe):
-    """Settings that the trainings of both priors have."""
+class SlimRecipe(CropRecipe):
+    file: ClassVar[str] = "prior-slim.yaml"
 
     sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
     """Sides of crops in pixels, with the fraction of steps for each. Steps with larger crops have fewer of them."""
@@ -67,74 +64,21 @@ class DiffusionRecipe(CropRecipe):
     late_sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
     """``sizes`` for these steps."""
     warmup: int = Field(default=100, ge=1)
-
-    def is_late(self, step: int) -> bool:
-        return step >= self.steps * (1 - self.late)
-
-
-class SlimRecipe(DiffusionRecipe):
-    file: ClassVar[str] = "prior-slim.yaml"
-
-    weights: dict[str, float] = Field(default_factory=dict)
-    """Relative frequency of each picture label."""
-    network: Literal["slim"] = "slim"
-    """Tells this recipe from that of the embedded U-Net."""
     widths: tuple[PositiveInt, ...] = Field(default=(32, 48, 64, 80), min_length=1)
     """Channels of each level, the finest first."""
     depths: tuple[PositiveInt, ...] = (1, 2, 2, 1)
     """Blocks of each level on the way down, and again on the way up."""
     blotches: float = Field(default=6.0, ge=0)
     """Weight of the loss on broad errors of colour."""
-    distilled: float = Field(default=0.0, ge=0, lt=1)
-    """Share of the late steps that learn a teacher's predictions instead of photographs."""
-    distilled_edits: dict[str, PositiveInt] = Field(default={"fire": 2}, min_length=1)
-    """Sounds, as ``heard_as`` names them, and the number of photographs that the teacher edits by each."""
-    distilled_batch: int = Field(default=10, ge=1)
-    """Crops of its predictions in a step."""
-    distilled_size: int = Field(default=96, ge=16, multiple_of=16)
-    """Their side in pixels."""
 
     @model_validator(mode="after")
     def _fits_levels(self) -> SlimRecipe:
         if len(self.depths) != len(self.widths):
             raise ValueError("give as many depths as widths")
         stride = max(8, 2 ** len(self.widths))
-        if any(side % stride for side in (*self.sizes, *self.late_sizes, self.distilled_size)):
+        if any(side % stride for side in (*self.sizes, *self.late_sizes)):
             raise ValueError(f"give sizes that are multiples of {stride}")
         return self
-
-
-class PriorRecipe(DiffusionRecipe):
-    file: ClassVar[str] = "prior.yaml"
-
-    condition_lr: float = Field(default=5.0, gt=0)
-    """Learning rate of the condition's embedding, in units of ``lr``."""
-    snr_gamma: float = Field(default=5.0, gt=0)
-    """Signal-to-noise ratio above which timesteps have less weight."""
-    noisy: float = Field(default=0.0, ge=0, le=4)
-    """Exponent of the density of noise levels. With 0 all levels are equally frequent. With 1, high levels are more frequent, at
-    which the content of a picture is decided."""
-    effect_weight: float = Field(default=3.0, ge=1)
-    """Weight of pixels that the effect changes. The weight of other pixels is 1."""
-    effects: dict[str, float] = Field(default_factory=dict)
-    """Relative frequency of each class of effects. Empty for :data:`soundini_lab.composites.EFFECT_SHARES`."""
-    optimizer: Literal["adamw", "muon"] = "adamw"
-    """Optimiser of the hidden convolutions. All other weights use AdamW."""
-    unconditional: Share = 0.0
-    """Share of the crops that are plain photographs, without a source or a sound. This is the task of the paper's prior.
-    Above 0, all crops smaller than 64 pixels are plain too."""
-    holes: Share = 0.0
-    """Share of the other crops that are photographs with a hole to fill, and no sound."""
-    size: int | None = None
-    """Side of all crops, instead of ``sizes`` and ``late_sizes``."""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _of_one_size(cls, settings: dict[str, Any]) -> dict[str, Any]:
-        if settings.get("size") is None:
-            return settings
-        one = {settings["size"]: 1.0}
-        return {**settings, "sizes": one, "late_sizes": one, "size": None}
 
 
 class VqganRecipe(CropRecipe):
@@ -142,8 +86,6 @@ class VqganRecipe(CropRecipe):
 
     file: ClassVar[str] = "vqgan.yaml"
 
-    weights: dict[str, float] = Field(default_factory=dict)
-    """Relative frequency of each picture label."""
     size: int = Field(default=64, ge=16)
     """Side of the pictures in pixels."""
     ch: int = Field(default=16, ge=8, multiple_of=8)
@@ -193,53 +135,6 @@ class SceneRecipe(TrainRecipe):
     """Steps over which the learning rate rises."""
     pasted: float = Field(default=0.0, ge=0, le=10)
     """Mean number of people, animals and vehicles from other photographs that are pasted into a crop."""
-
-
-class JointRecipe(PictureRecipe):
-    """Settings of the joint space's training: the sound tower first, then the image tower."""
-
-    file: ClassVar[str] = "joint.yaml"
-
-    size: int = Field(default=64, ge=16)
-    """Side of the pictures in pixels."""
-    steps: int = Field(default=900, ge=0)
-    """Optimiser steps of the image tower. With 0 it is not changed."""
-    sound_steps: int = Field(default=0, ge=0)
-    """Optimiser steps of the sound tower. With 0 it is not changed, except that a teacher replaces it."""
-    sound_batch: int = Field(default=32, ge=2)
-    """Windows of sound in a step. Each is used twice, plain and partly masked."""
-    sound_lr: float = Field(default=5e-4, gt=0)
-    """Peak learning rate of the sound head. That of the sound network is 30 % of it."""
-    self_pairs: float = Field(default=0.1, ge=0)
-    """Weight of the contrastive loss between the two views of a window."""
-    teacher: float = Field(default=1.0, ge=0)
-    """Weight of the distance between the features of the sound network and of the teacher, if there is one."""
-    tau: float = Field(default=1.0, ge=0, le=1)
-    """Correction of the image tower's loss for the frequency of "none", from 0 (off) to 1 (full)."""
-    denoised: int = Field(default=8, ge=0)
-    """Pictures in a step that the prior denoises. The others are blurred to look similar."""
-    attack: float = Field(default=0.008, ge=0)
-    """Maximum root mean square of the adversarial perturbation, for pixels in [-1, 1]."""
-    attacked: float = Field(default=0.5, ge=0, le=1)
-    """Fraction of pictures with an adversarial perturbation."""
-    head_batches: int = Field(default=80, ge=0)
-    """Batches for a final fit of the image tower's last layer as a linear probe. 0 skips the fit."""
-    neutral: float = Field(default=0.5, gt=0)
-    """Weight of "none" in this fit. The weight of every other class is 1."""
-    rounds: int = Field(default=1, ge=0)
-    """Number of rounds in which guidance attacks the image tower, and the tower learns from the resulting pictures."""
-    round_steps: int = Field(default=200, ge=1)
-    """Optimiser steps in a round."""
-    round_batches: int = Field(default=12, ge=1)
-    """Batches of 16 guided pictures in a round."""
-    relearned: float = Field(default=0.25, ge=0, le=1)
-    """Fraction of guided pictures in a batch."""
-
-    def round(self, number: int) -> JointRecipe:
-        """Return the settings of a round, where 0 is before any attack."""
-        if number == 0:
-            return self
-        return self.replace(steps=self.round_steps, lr=0.5 * self.lr, seed=self.seed + number)
 
 
 class SoundEncoderRecipe(TrainRecipe):

@@ -1,4 +1,4 @@
-"""Write the pages of benchmarks and evaluations, with their tables and sheets of pictures."""
+"""Write the pages of benchmarks, with their tables and sheets of pictures."""
 
 import base64
 import io

@@ -1,4 +1,4 @@
-"""Run the tasks of a benchmark or an evaluation, and store their figures so that a run can be resumed."""
+"""Run the tasks of a benchmark, and store their figures so that a run can be resumed."""
 
 import hashlib
 import json

@@ -1,8 +1,9 @@
-"""Train the slim prior from scratch on photographs, and partly on a larger prior's predictions."""
+"""Train the slim prior on random crops of photographs (arXiv 2304.12526)."""
 
 import json
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 import torch
@@ -10,20 +11,16 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.base.files import write_whole
-from soundini.errors import MediaError
+from soundini.errors import ConfigError, MediaError
 from soundini.models.config import PACK_FILE
 from soundini.models.hub import SLIM_UNET
 from soundini.paper.diffusion.adm import WEIGHTS_FILE
-from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
-from soundini.paper.packs.pack import ModelPack
-from soundini_lab.composites import pick_crops
-from soundini_lab.distillation import Examples, draw_crops, record_edits
+from soundini.paper.state_files import loading, read_state
 from soundini_lab.loop import Trainer, TrainEvent, Workers, lr_factor, write_half
 from soundini_lab.muon import Muon
 from soundini_lab.photographs import LabelledImages
-from soundini_lab.prior import draw_noise
 from soundini_lab.recipes import SlimRecipe
 
 _MAX_SIGMA = 5.0
@@ -32,25 +29,34 @@ _BLOTCH = 8
 """Side in pixels over which errors are averaged to find blotches of colour."""
 
 
+class Examples(NamedTuple):
+    """Noisy pictures ``[B, 3, H, W]``, their timesteps ``[B]``, and the clean pictures to predict."""
+
+    noisy: Tensor
+    t: Tensor
+    clean: Tensor
+
+
 def new_slim_prior(recipe: SlimRecipe, dtype: torch.dtype | None = None) -> SlimDenoiser:
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(recipe.seed)
         return SlimDenoiser(SlimUNet(recipe.widths, recipe.depths), dtype)
 
 
+def take_weights(prior: SlimDenoiser, folder: Path) -> None:
+    """Give a prior the weights in a folder that :func:`write_slim_prior` wrote."""
+    with loading("a slim prior", folder, "name one with the recipe's widths and depths"):
+        prior.unet.load_state_dict(read_state(folder / WEIGHTS_FILE))
+
+
 def train_slim_prior(
     prior: SlimDenoiser,
-    teacher: ModelPack | None,
     images: LabelledImages,
     recipe: SlimRecipe,
     folder: Path,
     workers: Workers = Workers(),  # noqa: B008 -- frozen
 ) -> Iterator[TrainEvent]:
-    """Train a prior, and yield after every step. A run resumes exactly from ``folder``.
-
-    Args:
-        teacher: CLIP and the prior to distil, or None if the recipe distils nothing.
-    """
+    """Train a prior, and yield after every step. A run resumes exactly from ``folder``."""
     if not images.has(*recipe.weights):
         raise MediaError(
             "no training picture has a label that weights names; name your labels there"
@@ -58,23 +64,33 @@ def train_slim_prior(
     prior.train().requires_grad_(True)
     optimizer = Muon([(prior, recipe.lr)], beta2=0.99)
     trainer = Trainer(prior, optimizer, recipe, folder, recipe.steps, workers)
-    taught: list[Examples] = []
     for step in range(trainer.done, recipe.steps):
         rng = np.random.default_rng((recipe.seed, step))
         count, size = pick_crops(recipe, step, rng, workers.count)
-        if teacher and recipe.is_late(step) and rng.random() < recipe.distilled:
-            taught = taught or record_edits(teacher, images, recipe, workers)
-            batch = draw_crops(taught, recipe, rng)
-        else:
-            patches = [images.patch(recipe.weights, size, rng) for _ in range(count)]
-            batch = _with_noise(prior.schedule, patches, rng)
+        patches = [images.patch(recipe.weights, size, rng) for _ in range(count)]
+        batch = with_noise(prior.schedule, patches, rng)
         loss = slim_loss(prior, Examples(*map(workers.part, batch)), recipe.blotches)
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=recipe.decay)
         yield from trainer.learn(step, loss, factor)
     trainer.finish()
 
 
-def slim_loss(prior: UNetDenoiser, batch: Examples, blotches: float) -> Tensor:
+def pick_crops(
+    recipe: SlimRecipe, step: int, rng: np.random.Generator, multiple: int
+) -> tuple[int, int]:
+    """Choose the number and the side of a step's crops. They have about the pixels of ``recipe.batch`` of the smallest.
+
+    Args:
+        multiple: number of processes that share the crops.
+    """
+    shares = recipe.late_sizes if step >= recipe.steps * (1 - recipe.late) else recipe.sizes
+    weights = np.array(list(shares.values()))
+    size = list(shares)[rng.choice(len(weights), p=weights / weights.sum())]
+    count = recipe.batch * (min(recipe.sizes) / size) ** 2
+    return multiple * max(1, round(count / multiple)), size
+
+
+def slim_loss(prior: SlimDenoiser, batch: Examples, blotches: float) -> Tensor:
     """Compute the squared error of the clean picture, weighted so that all noise levels count about equally.
 
     Args:
@@ -88,21 +104,30 @@ def slim_loss(prior: UNetDenoiser, batch: Examples, blotches: float) -> Tensor:
     return error.square().mean() + blotches * colour.square().mean()
 
 
-def write_slim_prior(
-    prior: SlimDenoiser, recipe: SlimRecipe, needs: frozenset[str], output: Path
-) -> None:
+def check_output(output: Path) -> None:
+    """Refuse the folder of a pack, whose U-Net would be loaded in place of the new prior."""
+    if (output / "unet").is_dir():
+        raise ConfigError("{folder} already has a U-Net; choose another folder", folder=output)
+
+
+def write_slim_prior(prior: SlimDenoiser, recipe: SlimRecipe, output: Path) -> None:
     """Write a folder for ``--prior``."""
     write_half(prior.unet.state_dict(), output / WEIGHTS_FILE)
     config = {"_class_name": SLIM_UNET, "widths": recipe.widths, "depths": recipe.depths}
     write_whole(output / "config.json", json.dumps(config) + "\n")
-    write_whole(output / PACK_FILE, json.dumps({"needs": sorted(needs)}) + "\n")
+    if not (output / PACK_FILE).exists():
+        write_whole(output / PACK_FILE, "{}\n")
 
 
-def _with_noise(
+def with_noise(
     schedule: NoiseSchedule, patches: list[np.ndarray], rng: np.random.Generator
 ) -> Examples:
+    """Add noise to patches in [0, 1]. Their timesteps are stratified over the schedule, so that the loss varies less."""
     clean = 2 * torch.from_numpy(np.stack(patches)).movedim(3, 1).contiguous() - 1
-    t, eps = draw_noise(schedule, clean, torch.Generator().manual_seed(int(rng.integers(2**62))))
+    generator = torch.Generator().manual_seed(int(rng.integers(2**62)))
+    shares = (torch.arange(len(clean)) + torch.rand(len(clean), generator=generator)) / len(clean)
+    t = (shares * schedule.num_timesteps).long().clamp(max=schedule.num_timesteps - 1)
+    eps = torch.randn(clean.shape, generator=generator)
     signal, noise = _amplitudes(schedule, t)
     return Examples(signal * clean + noise * eps, t, clean)
 

@@ -1,20 +1,25 @@
 """Compare variants in a study: write a page with anonymous pairs of edits, and count its votes."""
 
+import glob
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import groupby
+from contextlib import suppress
+from itertools import product
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
+from soundini import __version__
 from soundini.base.files import write_whole
+from soundini.base.settings_files import read_json
 from soundini.config.section import Section
 from soundini.errors import ConfigError, Message
+from soundini.request.paths import sidecar_path
 from soundini_lab.metrics import bootstrap_interval
 from soundini_lab.report import data_url, render
-from soundini_lab.suite import BenchmarkJob
+from soundini_lab.suite import EDITED_FILE, HASH_LENGTH, Suite, plan_jobs
 
 QUESTIONS = {
     "coherence": "Which moves more naturally, without flicker?",
@@ -22,6 +27,9 @@ QUESTIONS = {
     "sound": "Which suits its sound better?",
 }
 """The questions about each pair. They correspond to the paper's claims about its method."""
+
+Edits = Mapping[tuple[str, str], Mapping[str, Path]]
+"""The edited files of each clip and sound, by variant."""
 
 
 class Pair(Section):
@@ -67,7 +75,47 @@ def key_path(page: Path) -> Path:
     return page.with_suffix(".key.json")
 
 
-def write_study(jobs: Sequence[BenchmarkJob], page: Path, seed: int = 0) -> int:
+def find_edits(suite: Suite, folder: Path, run: Path) -> Edits:
+    """Find the edits of a benchmark's run, also if another release made them.
+
+    Such a release can have other defaults, which change the hashes in the names of the folders, and settings that this one
+    refuses. So its edits are found by their names alone.
+    """
+    refusal = None
+    try:
+        jobs = plan_jobs(suite, folder, run)
+    except ConfigError as error:
+        jobs, refusal = [], error
+    own = {(job.clip.name, job.sound, job.variant): job.request.output for job in jobs}
+    swept = [] if suite.sweep is None else map(suite.sweep.name_of, suite.sweep.values)
+    variants = [*suite.variants, *swept] if refusal else suite.compared
+    edits: dict[tuple[str, str], dict[str, Path]] = {}
+    for names in product((clip.name for clip in suite.clips), suite.sounds, variants):
+        clip, sound, variant = names
+        is_own = names in own and own[names].exists()
+        if path := own[names] if is_own else _of_another_release(run, "-".join(names)):
+            edits.setdefault((clip, sound), {})[variant] = path
+        elif refusal is None:
+            raise ConfigError(
+                "{name} is not done; run soundini benchmark first",
+                name=f"{clip} by {sound}, {variant}",
+            )
+        elif variant in suite.variants:  # a point of the sweep that equals a variant has no folder
+            raise refusal
+    return edits
+
+
+def _of_another_release(run: Path, name: str) -> Path | None:
+    """Return the newest edit that another release made for a job."""
+    candidates = run.glob(f"{glob.escape(name)}-{'?' * HASH_LENGTH}/{EDITED_FILE}")
+    for path in sorted(candidates, key=lambda path: path.stat().st_mtime, reverse=True):
+        with suppress(OSError, ValueError, KeyError, TypeError):
+            if read_json(sidecar_path(path))["versions"]["soundini"] != __version__:
+                return path
+    return None
+
+
+def write_study(edits: Edits, page: Path, seed: int = 0) -> int:
     """Write a page that compares the first variant with the others.
 
     Only the key file has the names of the variants. The order of the pairs and of their variants is random, and the page
@@ -78,13 +126,13 @@ def write_study(jobs: Sequence[BenchmarkJob], page: Path, seed: int = 0) -> int:
     """
     rng = np.random.default_rng(seed)
     pairs: list[tuple[Pair, dict[str, str]]] = []
-    for (clip, sound), group in groupby(jobs, key=lambda job: (job.clip.name, job.sound)):
-        first, *others = group
+    for (clip, sound), files in edits.items():
+        first, *others = files
         for other in others:
             one, two = (first, other) if rng.random() < 0.5 else (other, first)
             shown = {"id": rng.bytes(4).hex()}
-            shown |= {k: data_url("video/mp4", v.find_edit()) for k, v in (("a", one), ("b", two))}
-            pairs.append((Pair(clip=clip, sound=sound, a=one.variant, b=two.variant), shown))
+            shown |= {k: data_url("video/mp4", files[v]) for k, v in (("a", one), ("b", two))}
+            pairs.append((Pair(clip=clip, sound=sound, a=one, b=two), shown))
     if not pairs:
         raise ConfigError("there is nothing to compare: the suite has a single variant")
     order = rng.permutation(len(pairs))

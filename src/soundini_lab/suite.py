@@ -1,6 +1,5 @@
 """Read benchmark suites from YAML, and run their jobs, which edit and measure."""
 
-import glob
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
@@ -13,29 +12,26 @@ import numpy as np
 import torch
 from pydantic import Field, field_validator, model_validator
 
-from soundini import __version__
 from soundini.base.files import file_hash, is_of_system
 from soundini.base.generators import finish
-from soundini.base.settings_files import read_json
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import making_masks
 from soundini.editing.models import ModelCache, weight_hashes
-from soundini.errors import ConfigError, MediaError, Option
+from soundini.errors import ConfigError, Option
 from soundini.events import EditDone, SeamFigures
 from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
 from soundini.models.compute import pick_device
 from soundini.models.pack import Pack
-from soundini.models.store import CLIP, converted_file
+from soundini.models.store import CLIP, SMALL_PACK, converted_file
 from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.packs import with_prior
 from soundini.paper.packs.pack import Encoders
 from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.paths import sidecar_path
 from soundini.sampling.windows.dispatch import method_of
 from soundini.sampling.windows.plan import place_keyframes
 from soundini_lab.judge import TURNS, Judge, class_columns
@@ -46,9 +42,9 @@ from soundini_lab.runs import Figures, Task, machine, read_figures, short_hash, 
 
 _NAME = re.compile(r"[\w][\w.-]{0,60}")
 _TURNING_FILE = "turning.wav"
-_EDITED_FILE = "edited.mp4"
+EDITED_FILE = "edited.mp4"
 _FIGURES_FILE = "figures.json"
-_HASH_LENGTH = 8
+HASH_LENGTH = 8
 """Length of the hash at the end of a job's folder name."""
 
 LEAD = 5.0
@@ -62,7 +58,7 @@ clip would have nearly the same sound."""
 _SAMPLE_RATE = 44100
 
 
-class EvaluationClip(Section):
+class SuiteClip(Section):
     """A clip and its region. Without a region, effects choose their place in the scene."""
 
     clip: str
@@ -75,7 +71,7 @@ class EvaluationClip(Section):
     """Folder with one mask per frame, in the folder of clips."""
 
     @model_validator(mode="after")
-    def _one_region(self) -> EvaluationClip:
+    def _one_region(self) -> SuiteClip:
         if sum(way is not None for way in (self.box, self.ellipse, self.mask)) > 1:
             raise ValueError(f"{self.clip}: use only one of box, ellipse and mask")
         return self
@@ -90,34 +86,13 @@ class EvaluationClip(Section):
         return MaskRequest(box=self.box, ellipse=self.ellipse, paths=paths)
 
 
-class _Clips(Section):
-    clips: list[EvaluationClip] = Field(min_length=1)
-
-
-def load_clips(path: Path) -> list[EvaluationClip]:
-    return read_settings(path, _Clips, "clips").clips
-
-
-def read_clip(
-    clip: EvaluationClip, folder: Path, frames: int
-) -> tuple[np.ndarray, np.ndarray, float]:
-    """Read the first frames of a clip, with hard-edged masks."""
-    video = folder / clip.clip
-    part = read_frames(video, frames, clip.region(folder), RegionConfig(feather=0))
-    if len(part[0]) < frames:
-        raise MediaError(
-            "{file} has fewer than {frames} frames; use a longer clip", file=video, frames=frames
-        )
-    return part
-
-
 def read_frames(
     video: Path, count: int, mask: MaskRequest, region: RegionConfig
-) -> tuple[np.ndarray, np.ndarray, float]:
+) -> tuple[np.ndarray, np.ndarray]:
     """Read the first frames of a video.
 
     Returns:
-        Frames ``uint8 [T, H, W, 3]``, masks ``[T, H, W]``, and the frame rate.
+        Frames ``uint8 [T, H, W, 3]``, and masks ``[T, H, W]``.
     """
     with Video(video) as reader:
         frames = [frame.rgb for frame in reader.frames(0, count)]
@@ -126,7 +101,7 @@ def read_frames(
             video=video, output=Path(), mask=mask, recipe=recipe, end=str(len(frames))
         )
         _, masks = finish(making_masks(request, reader, []))
-        return np.stack(frames), np.stack([*masks]), float(reader.info.frame_rate)
+        return np.stack(frames), np.stack([*masks])
 
 
 class Sweep(Section):
@@ -137,11 +112,15 @@ class Sweep(Section):
     values: list[float] = Field(min_length=2)
     """Values, in the order of the curve in the report."""
 
+    def name_of(self, value: float) -> str:
+        """Name the variant of a value, such as ``lambda_flow-5``."""
+        return f"{self.setting.rpartition('.')[2]}-{value:g}"
+
 
 class Suite(Section):
     """A benchmark suite. Every clip is edited with every sound and every variant."""
 
-    clips: list[EvaluationClip] = Field(min_length=1)
+    clips: list[SuiteClip] = Field(min_length=1)
     """Videos and their regions. Paths are relative to the data folder."""
     sounds: dict[str, str | tuple[str, str]] = Field(min_length=1)
     """Audio file of each sound, by its class. A sound that changes within the clip has two files and a name like fire-to-rain."""
@@ -149,8 +128,10 @@ class Suite(Section):
     """Changes to the preset by the name of the variant, such as "method=blended-diffusion"."""
     sweep: Sweep | None = None
     """Additional variants that differ in one setting."""
-    preset: str = "fast"
-    """Preset of all variants."""
+    models: str = SMALL_PACK
+    """Models of all variants."""
+    preset: str | None = None
+    """Preset of all variants. By default, that of the models."""
     frames: int = Field(default=14, ge=2)
     """Frames of each clip, from its start."""
     seed: int = 0
@@ -189,7 +170,7 @@ class Suite(Section):
         points = []
         for value in self.sweep.values:
             settings = [*first, f"{self.sweep.setting}={value:g}"]
-            name = f"{self.sweep.setting.rpartition('.')[2]}-{value:g}"
+            name = self.sweep.name_of(value)
             recipe = self._recipe(name, settings)
             variant = next((other for other, r in recipes.items() if r == recipe), name)
             if recipes.get(variant, recipe) != recipe:
@@ -221,13 +202,21 @@ class Suite(Section):
             raise ConfigError("variant {variant}: {why}", variant=variant, why=error) from None
 
 
-def load_suite(path: Path, folder: Path) -> Suite:
-    """Read a suite, and check its settings and files."""
-    suite = read_settings(path, Suite)
-    for sound in suite.sounds:
-        class_columns(sound)
+def load_suite(path: Path, folder: Path, models: str | None = None) -> Suite:
+    """Read a suite, and check its files and settings. ``models`` replace those that it names."""
+    suite = read_suite(path, folder, models)
     for variant in suite.compared:
         suite.recipe(variant)
+    return suite
+
+
+def read_suite(path: Path, folder: Path, models: str | None = None) -> Suite:
+    """Read a suite like :func:`load_suite`, but leave the settings of its variants unchecked."""
+    suite = read_settings(path, Suite)
+    if models is not None:
+        suite = suite.replace(models=models)
+    for sound in suite.sounds:
+        class_columns(sound)
     files = [clip.clip for clip in suite.clips]
     files += [file for sound in suite.sounds for file in suite.files(sound)]
     files += [clip.mask for clip in suite.clips if clip.mask is not None]
@@ -246,25 +235,21 @@ def load_suite(path: Path, folder: Path) -> Suite:
         raise ConfigError(
             "{file}: two clips are called {name}; rename one", file=path, name=duplicate
         )
-    check_shown(suite.shown, names)
-    return suite
-
-
-def check_shown(shown: Sequence[str], names: Sequence[str]) -> None:
-    for name in shown:
+    for name in suite.shown:
         if name not in names:
             raise ConfigError(
                 "shown: unknown clip {name}; choose from {names}",
                 name=name,
                 names=", ".join(names),
             )
+    return suite
 
 
 @dataclass(frozen=True)
 class BenchmarkJob:
     """An edit of one clip with one sound and one variant."""
 
-    clip: EvaluationClip
+    clip: SuiteClip
     sound: str
     variant: str
     request: EditRequest
@@ -282,31 +267,12 @@ class BenchmarkJob:
         """Read the source frames of the edit, and their masks."""
         request = self.request
         count = int(request.end or 0)
-        return read_frames(request.video, count, request.mask, request.recipe.region)[:2]
+        return read_frames(request.video, count, request.mask, request.recipe.region)
 
     def edited_frames(self) -> np.ndarray:
         """Read the frames of the edited file, ``uint8 [T, H, W, 3]``."""
         with Video(self.request.output) as reader:
             return np.stack([frame.rgb for frame in reader.frames()])
-
-    def find_edit(self) -> Path:
-        """Return the path of the edited file.
-
-        If it does not exist, this is the newest one that another release made for the same job. Other releases can have other
-        defaults, which change the hash in the name of the folder.
-        """
-        output = self.request.output
-        if output.exists():
-            return output
-        name = glob.escape(output.parent.name[:-_HASH_LENGTH]) + "?" * _HASH_LENGTH
-        candidates = output.parent.parent.glob(f"{name}/{output.name}")
-        for other in sorted(candidates, key=lambda path: path.stat().st_mtime, reverse=True):
-            try:
-                if read_json(sidecar_path(other))["versions"]["soundini"] != __version__:
-                    return other
-            except OSError, ValueError, KeyError, TypeError:
-                continue
-        raise ConfigError("{name} is not done; run soundini benchmark first", name=self.name)
 
     @cached_property
     def measures(self) -> EditMeasures:
@@ -358,7 +324,7 @@ class BenchmarkJob:
         }
 
 
-def plan_jobs(suite: Suite, folder: Path, run: Path, models: str) -> list[BenchmarkJob]:
+def plan_jobs(suite: Suite, folder: Path, run: Path) -> list[BenchmarkJob]:
     """Plan all jobs, each with its own folder in ``run``.
 
     The name of the folder has a hash of the media, the masks, the settings and the models' name. It does not depend on the
@@ -386,9 +352,9 @@ def plan_jobs(suite: Suite, folder: Path, run: Path, models: str) -> list[Benchm
                     "sound": [sound, hashes[sound]],
                     "recipe": recipe.model_dump(mode="json"),
                     "frames": suite.frames,
-                    "models": models,
+                    "models": suite.models,
                 }
-                digest = short_hash(depends_on)[:_HASH_LENGTH]
+                digest = short_hash(depends_on)[:HASH_LENGTH]
                 job_folder = run / f"{clip.name}-{sound}-{variant}-{digest}"
                 sound_file = files[0]
                 recordings: tuple[Path, ...] = ()
@@ -400,10 +366,10 @@ def plan_jobs(suite: Suite, folder: Path, run: Path, models: str) -> list[Benchm
                 request = EditRequest(
                     video=video,
                     sound=str(sound_file),
-                    output=job_folder / _EDITED_FILE,
+                    output=job_folder / EDITED_FILE,
                     mask=clip.region(folder),
                     recipe=recipe,
-                    models=models,
+                    models=suite.models,
                     end=str(suite.frames),
                 )
                 jobs.append(BenchmarkJob(clip, sound, variant, request, recordings))

@@ -94,10 +94,10 @@ def test_a_dead_host_is_given_up_for_one_model_and_asked_again_for_the_next(
         closed.bind(("127.0.0.1", 0))
         dead = [f"http://127.0.0.1:{closed.getsockname()[1]}/{name}" for name in "ab"]
     first = entry(source_of(data, *dead))
-    monkeypatch.setattr(store, "entries", lambda: (first, replace(first, name="secondary")))
+    monkeypatch.setattr(store, "entries", lambda: (first, replace(first, name="vgg16")))
     events = []
     with pytest.raises(ModelError, match="cannot be downloaded"):
-        events.extend(fetching(plan_fetch([NAME, "secondary"])))
+        events.extend(fetching(plan_fetch([NAME, "vgg16"])))
     assert [(url, why[:14]) for url, why in failed_addresses(events)] == [
         (dead[0], "nobody answers")
     ] * 2

@@ -35,7 +35,7 @@ def _meta(layout):
 def test_every_published_layout_has_a_format(layouts):
     assert set(PUBLISHED) == set(layouts)
     # those without a written-down layout are compared with their published counts beside their networks
-    counted = {"guided_512_uncond", "secondary", "vipant_audio", "wav2clip_audio"}
+    counted = {"guided_512_uncond", "vipant_audio", "wav2clip_audio"}
     counted |= {"objects", "dinov2_small"}
     assert {known.name for known in FORMATS} == set(PUBLISHED.values()) | counted
 
@@ -48,7 +48,7 @@ def test_the_512_fine_tune_is_the_512_model_without_labels(layouts):
     assert recognise(_meta(uncond)).name == "guided_512_uncond"
 
 
-@pytest.mark.parametrize("name", ["secondary", "vipant_audio", "wav2clip_audio"])
+@pytest.mark.parametrize("name", ["vipant_audio", "wav2clip_audio"])
 def test_the_others_are_recognised_too(name):
     assert recognise(_meta(find_format(name).layout())).name == name
 

@@ -126,16 +126,14 @@ def test_a_sound_encoder_is_chosen(run, edit, mirror, home, out):
     models = ("--models", "paper-512-uncond", *SMALL)
     other = ("--set", "joint.sound_encoder=vipant_audio")
     assert_refused(edit(*models, *other), "soundini weights fetch vipant_audio")
-    assert (
-        run("weights", "fetch", "vipant_audio", "secondary", "--yes")[0] == 2
-    )  # no secondary here
+    unmirrored = "wav2clip_audio"
+    assert run("weights", "fetch", "vipant_audio", unmirrored, "--yes")[0] == 2
     heard = {"auto": "vipant_audio", "resnet18_audio": "resnet18_audio"}
     for asked, name in heard.items():
         assert load_encoders("paper-512-uncond", sound_encoder=asked).sound_encoder == name
     code, said, _ = edit(*models, *other, "--dry-run", "--set", "sampling.steps=1")
     assert code == 0
     assert "hears with vipant_audio" in said
-    assert_refused(edit(*models, "--set", "guidance.gradient=secondary"), "weights fetch secondary")
     assert not out.exists()
 
 

@@ -1,5 +1,7 @@
 import json
 
+import pytest
+
 from .conftest import assert_refused
 
 
@@ -22,6 +24,27 @@ def test_missing_edits_and_votes_of_another_study_are_refused(run, folder, tmp_p
     votes.write_text("[]")
     assert_refused(run("study", "tally", votes, votes), "does not contain the key")
     assert_refused(run("study", "tally", key, tmp_path / "gone.json"), "cannot read")
+
+
+@pytest.mark.parametrize("setting", ["sampling.steps=2", "guidance.strength=0"])
+def test_the_edits_of_another_release_are_found_even_if_it_had_other_settings(run, folder, setting):
+    name = setting.partition("=")[0]
+    suite = "clips: [{clip: one.mp4}]\nsounds: {fire: noise.wav}\n"
+    suite += f"variants: {{a: [], b: [{setting}]}}\nsweep: {{setting: {name}, values: [2, 5]}}\n"
+    (folder / "suite.yaml").write_text(suite)
+    page = folder / "study.html"
+    study = ("study", "make", folder / "suite.yaml", "--run", folder / "run", "-o", page)
+    assert_refused(run(*study), "is not done" if name == "sampling.steps" else name)
+    variants = ["a", "b", f"{name.partition('.')[2]}-5"]
+    for variant in variants:
+        (job := folder / f"run/one-fire-{variant}-01234567").mkdir(parents=True)
+        (job / "edited.mp4").write_bytes(variant.encode())
+        (job / "edited.recipe.json").write_text('{"versions": {"soundini": "0.34.1"}}')
+    assert run(*study)[0] == 0
+    key = json.loads(page.with_suffix(".key.json").read_text())
+    assert sorted(sorted((pair["a"], pair["b"])) for pair in key.values()) == [
+        ["a", other] for other in variants[1:]
+    ]
 
 
 def test_each_viewer_is_counted_once(run, tmp_path):

@@ -1,20 +1,23 @@
+"""The joint spaces of the packs that users trained, with random weights."""
+
+import json
+import shutil
 from itertools import pairwise
 
 import numpy as np
 import pytest
 import torch
 import torch.nn.functional as F
-from safetensors.torch import save_file
+from safetensors.torch import load_file, save_file
 
 from soundini.errors import ModelError
-from soundini.models.config import embedded_folder
 from soundini.paper.joint.embedded import (
     EmbeddedJointSpace,
     ImageTower,
+    ResidualSoundNetwork,
     SoundHead,
     SoundNetwork,
 )
-from soundini.paper.joint.pooling import SoundSteps, pool_features, pool_steps
 from soundini.paper.joint.protocol import (
     JointSpace,
     KnowsSoundClasses,
@@ -23,10 +26,41 @@ from soundini.paper.joint.protocol import (
 )
 from soundini.paper.joint.spectrogram import log_power, mel_power
 
+CLASSES = (
+    "explosion",
+    "fire",
+    "none",
+    "rain",
+    "river",
+    "sea",
+    "snow_wind",
+    "thunderstorm",
+    "underwater",
+)
+
+
+def write_joint(folder, network_class, classes, dim):
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(0)
+        networks = {"sound_network": network_class(), "image_tower": ImageTower(dim)}
+        networks["sound_head"] = SoundHead(len(classes), networks["sound_network"].width)
+    for name, network in networks.items():
+        state = {key: value.half().contiguous() for key, value in network.state_dict().items()}
+        save_file(state, folder / f"{name}.safetensors")
+    directions = {name: torch.eye(dim)[number] for number, name in enumerate(classes)}
+    save_file(directions, folder / "prototypes.safetensors")
+    (folder / "config.json").write_text(json.dumps({"dim": dim, "image_size": 64}))
+    return folder
+
 
 @pytest.fixture(scope="module")
-def joint():
-    return EmbeddedJointSpace.from_folder(embedded_folder() / "joint")
+def folder(tmp_path_factory):
+    return write_joint(tmp_path_factory.mktemp("joint"), ResidualSoundNetwork, CLASSES, 256)
+
+
+@pytest.fixture(scope="module")
+def joint(folder):
+    return EmbeddedJointSpace.from_folder(folder)
 
 
 def hiss(level, seconds=2.5):
@@ -91,27 +125,37 @@ def test_shares_are_embedded_so_that_they_are_named_again(joint):
     torch.testing.assert_close(named, shares, atol=3e-3, rtol=0)
 
 
-def test_training_pools_features_as_inference_does():
-    random = torch.Generator().manual_seed(0)
-    features = torch.rand(3, 5, 13, generator=random, requires_grad=True)
-    power = torch.rand(3, 96, 100, generator=random)
-    pooled = pool_features(features, power)
-    expected = pool_steps(SoundSteps.of(features.detach().numpy(), power.numpy()))
-    np.testing.assert_allclose(pooled.detach(), expected, atol=1e-6)
-    pooled.sum().backward()
-    assert features.grad.abs().min() > 0
+def test_the_layers_of_a_tagger_in_the_sound_network_are_ignored(joint, folder, tmp_path):
+    shutil.copytree(folder, tmp_path, dirs_exist_ok=True)
+    tags = {f"{layer}.weight": torch.ones(2, 2) for layer in ("wide", "hidden", "out")}
+    name = "sound_network.safetensors"
+    save_file(load_file(folder / name) | tags, tmp_path / name)
+    heard = hiss(1.0), torch.tensor([1.0])
+    tagged = EmbeddedJointSpace.from_folder(tmp_path)
+    assert torch.equal(tagged.embed_sound(*heard), joint.embed_sound(*heard))
+
+
+def test_the_features_of_a_long_recording_are_those_of_a_window(joint):
+    """Far from the ends of the window, also where the recording is cut into parts."""
+    power = torch.rand(96, 1104, generator=torch.Generator().manual_seed(0))
+    whole, part = (joint.listen(each).features for each in (power, power[:, 944:1104]))
+    assert whole.shape == (joint.sound_network.width, 138)
+    np.testing.assert_allclose(whole[:, 126:130], part[:, 8:12], atol=1e-6, rtol=1e-4)
+
+
+def test_the_sound_head_doubts_what_is_unlike_all_it_knows():
+    with torch.random.fork_rng(devices=[]):
+        head = SoundHead(3, 4)
+    x = torch.full((1, head.in_features), 3.0)
+    plain = head(x)
+    head.centre.fill_(1)
+    head.scale.fill_(1.5)
+    torch.testing.assert_close(head(x), plain / (1 + (2 * 1.5) ** 2))
 
 
 def test_joint_space_that_release_0_2_trained(tmp_path):
     """Its sound network has another shape, which is recognised by its weights."""
-    networks = {"sound_network": SoundNetwork(), "image_tower": ImageTower(16)}
-    networks["sound_head"] = SoundHead(2, networks["sound_network"].width)
-    for name, network in networks.items():
-        state = {key: value.contiguous() for key, value in network.state_dict().items()}
-        save_file(state, tmp_path / f"{name}.safetensors")
-    save_file({"a": torch.eye(16)[0], "b": torch.eye(16)[1]}, tmp_path / "prototypes.safetensors")
-    (tmp_path / "config.json").write_text('{"dim": 16, "image_size": 64}')
-    joint = EmbeddedJointSpace.from_folder(tmp_path)
+    joint = EmbeddedJointSpace.from_folder(write_joint(tmp_path, SoundNetwork, "ab", 16))
     assert isinstance(joint.sound_network, SoundNetwork)
     assert joint.embed_sound(hiss(1.0), torch.tensor([1.0])).shape == (1, 16)
 

@@ -1,4 +1,4 @@
-"""A small data folder: coloured noise and tones under the labels of the embedded models."""
+"""A small data folder: coloured noise and tones under the labels of the shipped recipes."""
 
 import pytest
 

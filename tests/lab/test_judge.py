@@ -12,7 +12,6 @@ from soundini.scene.layers import Layers
 from soundini.scene.parser import load_parser
 from soundini_lab.data import CLASSES
 from soundini_lab.judge import REVISION, SENTENCES, Judge, class_columns
-from soundini_lab.metrics import Confusion
 
 
 def pictures(count, height, width, seed=0):
@@ -102,13 +101,3 @@ def test_the_public_model_names_effects():
         gain = likeness(np.clip(builtin_effects()[effect](scene), 0, 1)) - likeness(source)
         likeliest = [CLASSES[place] for place in gain.argsort(descending=True)[:2]]
         assert effect in likeliest  # fire and explosions are alike
-
-
-def test_shares_are_computed_from_the_counts():
-    confusion = Confusion.of(("a", "b", "c"), [0, 0, 0, 0, 1, 1], [0, 0, 0, 1, 1, 2])
-    assert np.array_equal(confusion.counts, [[3, 1, 0], [0, 1, 1], [0, 0, 0]])
-    assert confusion.accuracy == 4 / 6
-    assert confusion.by_class == {"a": 0.75, "b": 0.5}
-    assert confusion.balanced == 0.625
-    empty = Confusion.of(("a", "b"), [], [])
-    assert empty.accuracy == empty.balanced == 0

@@ -5,11 +5,11 @@ import pytest
 import scipy.linalg
 import torch
 
+from kept_detail import detail_kept
 from soundini_lab.metrics import (
     FidelityMeter,
     MotionMeter,
     bootstrap_interval,
-    detail_kept,
     frechet_distance,
     kernel_distance,
     peak_alignment,

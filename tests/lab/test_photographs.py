@@ -1,9 +1,7 @@
 import numpy as np
 import pytest
-import torch
 from PIL import Image
 
-from soundini_lab.joint import draw_mixtures
 from soundini_lab.photographs import LabelledImages
 
 
@@ -44,11 +42,3 @@ def test_pictures_without_content_are_ignored(folder):
     ]
     assert len(kept) == 32
     assert min(p.std() for p in kept) > 8
-
-
-def test_the_targets_of_mixtures_are_their_shares(data):
-    images, targets = draw_mixtures(LabelledImages(data), 64, 32, np.random.default_rng(0))
-    assert torch.allclose(targets.sum(1), torch.ones(64), atol=1e-5)
-    assert images.abs().max() <= 1
-    partial = (targets > 0.05).sum(1) == 2
-    assert 10 < int(partial.sum()) < 60

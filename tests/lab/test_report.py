@@ -7,7 +7,7 @@ import pytest
 from soundini.events import TemporalFigures
 from soundini_lab.measure import EditMeasures
 from soundini_lab.report import markdown_table
-from soundini_lab.suite import BenchmarkJob, EvaluationClip
+from soundini_lab.suite import BenchmarkJob, SuiteClip
 from soundini_lab.suite_page import summarise, write_csv
 
 
@@ -32,7 +32,7 @@ def result(variant, *, perceptual="lpips-vgg16", turn=(), seams=None):
     )
     kept = {"seconds": 1.0, "evaluations": 10, "memory": 2**30, "device_memory": None}
     figures = kept | {"seams": seams, "measures": measures.record()}
-    clip = EvaluationClip(clip="clip.mp4", box="0,0,1,1")
+    clip = SuiteClip(clip="clip.mp4", box="0,0,1,1")
     return BenchmarkJob(clip, "fire", variant, None, figures=figures)
 
 

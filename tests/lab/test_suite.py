@@ -9,21 +9,22 @@ from PIL import Image
 import media_factory as make
 from edit_requests import request
 from soundini.config.presets import override
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import Recipe, RegionConfig
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, MediaError
 from soundini.media.sound import Sound, load_sound
 from soundini.models import pack as packs
 from soundini_lab import peak_memory
 from soundini_lab.peak_memory import watch_memory
+from soundini_lab.recipes import read_settings
 from soundini_lab.suite import (
     LEAD,
-    EvaluationClip,
+    Suite,
+    SuiteClip,
     evaluations_a_frame,
-    load_clips,
     load_suite,
     made_by,
-    read_clip,
+    read_frames,
     turning_sound,
     write_turning,
 )
@@ -83,16 +84,18 @@ def test_a_wrong_sweep_is_refused(load, old, new, words):
         load(old, new)
 
 
+def read_clip(clip, folder, frames):
+    return read_frames(folder / clip.clip, frames, clip.region(folder), RegionConfig(feather=0))
+
+
 def test_the_first_frames_come_with_their_masks(tmp_path):
     make.write_video(tmp_path / "two.mp4", make.moving_frames(9, seed=3))
-    clip = EvaluationClip(clip="two.mp4", box="0.2,0.2,0.5,0.6")
-    first, masks, rate = read_clip(clip, tmp_path, 4)
+    clip = SuiteClip(clip="two.mp4", box="0.2,0.2,0.5,0.6")
+    first, masks = read_clip(clip, tmp_path, 4)
     assert first.shape == (4, 64, 96, 3)
     assert masks.shape == (4, 64, 96)
     assert masks.mean() == pytest.approx(0.3, abs=0.01)
-    assert rate == 24
-    with pytest.raises(MediaError, match="fewer than 20"):
-        read_clip(clip, tmp_path, 20)
+    assert len(read_clip(clip, tmp_path, 20)[0]) == 9
 
 
 def test_a_folder_of_masks_matches_the_frames(tmp_path):
@@ -102,31 +105,23 @@ def test_a_folder_of_masks_matches_the_frames(tmp_path):
         mask = np.zeros((64, 96), np.uint8)
         mask[:, : 10 * (number + 1)] = 255
         Image.fromarray(mask).save(tmp_path / "masks" / f"{number}.png")
-    _, masks, _ = read_clip(EvaluationClip(clip="in.mp4", mask="masks"), tmp_path, 3)
+    _, masks = read_clip(SuiteClip(clip="in.mp4", mask="masks"), tmp_path, 3)
     assert (masks[:, 0].sum(1) / 10).tolist() == [1, 2, 3]
 
 
 @pytest.mark.parametrize(
-    "text",
-    [
-        "[]",
-        "- clip: a.mp4\n  box: 1\n  mask: m",
-        "- where: a",
-        "hello",
-        "- [",
-        "a: b",
-    ],
+    "clips", ["[]", "[{clip: a.mp4, box: '1', mask: m}]", "[{where: a}]", "hello"]
 )
-def test_an_invalid_list_is_refused(tmp_path, text):
-    (tmp_path / "clips.yaml").write_text(text)
-    with pytest.raises(ConfigError, match=r"clips\.yaml") as refused:
-        load_clips(tmp_path / "clips.yaml")
+def test_an_invalid_list_of_clips_is_refused(load, clips):
+    with pytest.raises(ConfigError, match=r"suite\.yaml") as refused:
+        load('[{clip: a.mp4, box: "0,0,1,1"}]', clips)
     assert "\n" not in str(refused.value)
 
 
-def test_the_list_in_the_repository_is_valid():
-    clips = load_clips(make.Path(__file__).parents[2] / "bench" / "embedded_clips.yaml")
-    assert len({clip.name for clip in clips}) == 10
+def test_the_suite_in_the_repository_is_valid():
+    suite = read_settings(make.Path(__file__).parents[2] / "bench" / "methods.yaml", Suite)
+    methods = [suite.recipe(variant).method for variant in suite.variants]
+    assert methods == list(suite.variants)
 
 
 RATE = 44100

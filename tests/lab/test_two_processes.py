@@ -47,7 +47,7 @@ def test_the_torchrun_command_of_the_docs_works():
         "--run",
         "FOLDER",
         "-o",
-        "PACK",
+        "PRIOR",
     ]
     taken = parse_args(words)
     assert taken.training_script == "soundini"

@@ -9,7 +9,7 @@ from soundini.baselines.vqgan import build_vqgan, load_vqgan
 from soundini.cli import main
 from soundini.paper.perceptual.distances import ImageNetDistance
 from soundini_lab.photographs import LabelledImages
-from soundini_lab.recipes import VqganRecipe
+from soundini_lab.recipes import VqganRecipe, load_train_recipe
 from soundini_lab.vqgan import (
     AdversarialVQGAN,
     PatchDiscriminator,
@@ -147,3 +147,8 @@ def test_it_starts_by_reproducing_the_colours_of_cells(data):
     means = seen.mean((2, 3))
     drawn = vqgan.decode(vqgan.encode(seen)).mean((2, 3))
     assert (drawn - means).abs().mean() < 0.25 * (means.mean(0) - means).abs().mean()
+
+
+def test_the_shipped_recipe_names_every_setting():
+    named = load_train_recipe(VqganRecipe).model_fields_set
+    assert named == VqganRecipe.model_fields.keys() - {"seed"}

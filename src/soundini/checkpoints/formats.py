@@ -22,7 +22,6 @@ from soundini.paper.diffusion.adm import (
     AdmConfig,
     build_unet,
 )
-from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.flow.raft import empty_raft
 from soundini.paper.joint.paper import (
     N_FFT,
@@ -347,11 +346,6 @@ FORMATS = (
     guided_format("guided_256_uncond", GUIDED_256_UNCOND),
     guided_format("guided_512_cond", GUIDED_512_COND),
     guided_format("guided_512_uncond", GUIDED_512_UNCOND),
-    Format(
-        "secondary",
-        {"timestep_embed.weight": (8, 1)},
-        SecondaryDenoiser,
-    ),
     clip_format("clip_vit_b32", ClipConfig()),
     clip_format("clip_vit_b16", ClipConfig(patch=16)),
     _joint_format(

@@ -67,19 +67,6 @@ guided_512_uncond:
         - https://huggingface.co/wav/maua-weights/resolve/main/512x512_diffusion_uncond_finetune_008100.pt
         - https://the-eye.eu/public/AI/models/512x512_diffusion_unconditional_ImageNet/512x512_diffusion_uncond_finetune_008100.pt  # reported with a certificate that has expired
 
-secondary:
-  purpose: small denoiser for guidance.gradient=secondary (K. Crowson, ImageNet)
-  licence: MIT
-  numbers: 13841547
-  sources:
-    - file: secondary_model_imagenet_2.pth
-      bytes: 55380626
-      sha256: "983e3de6f95c88c81b2ca7ebb2c217933be1973b1ff058776b970f901584613a"
-      urls:
-        - https://huggingface.co/spaces/huggi/secondary_model_imagenet_2.pth/resolve/main/secondary_model_imagenet_2.pth
-        - https://huggingface.co/wav/maua-weights/resolve/main/secondary_model_imagenet_2.pth
-        - https://the-eye.eu/public/AI/models/v-diffusion/secondary_model_imagenet_2.pth  # reported with a certificate that has expired
-
 clip_vit_b32:
   purpose: image and text towers of the joint space (OpenAI CLIP)
   licence: MIT

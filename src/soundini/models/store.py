@@ -20,7 +20,7 @@ LIGHT_PACK = "paper-cpu"
 """The pack of the paper whose prior needs no weights."""
 
 SMALL_PACK = "paper-small"
-"""The pack of the paper whose prior is the embedded U-Net."""
+"""The pack of the paper whose prior is the slim one in the package."""
 
 LAPTOP_PACKS = (SMALL_PACK, LIGHT_PACK)
 """Packs of the paper that need no large download but CLIP."""

@@ -6,7 +6,6 @@ from tyro.conf import subcommand
 
 from soundini_lab.commands.benchmark import Benchmark
 from soundini_lab.commands.data import Data
-from soundini_lab.commands.evaluate import Evaluate
 from soundini_lab.commands.measure import Measure
 from soundini_lab.commands.study import Study
 from soundini_lab.commands.train import Train
@@ -17,5 +16,4 @@ LabCommand = (
     | Annotated[Measure, subcommand("measure")]
     | Annotated[Benchmark, subcommand("benchmark")]
     | Annotated[Study, subcommand("study")]
-    | Annotated[Evaluate, subcommand("evaluate")]
 )

@@ -45,8 +45,8 @@ class Benchmark:
     """Your copy of the weights of I3D (Kinetics-400). Also measures FVD between edited clips and source clips."""
     page: Annotated[Path | None, arg(metavar="PAGE.md")] = None
     """Also write a page for the docs. Its pictures are written to images/benchmark next to it."""
-    models: Annotated[str, arg(metavar="PACK")] = "embedded"
-    """The models of all edits."""
+    models: Annotated[str | None, arg(metavar="PACK")] = None
+    """The models of all edits. Default: those that the suite names, or paper-small."""
     force: Force = False
     """Replace reports that soundini did not write."""
 
@@ -71,11 +71,11 @@ class Benchmark:
         builtin = self.suite == BUILTIN
         path = make_builtin(self.run_folder / BUILTIN) if builtin else Path(self.suite)
         folder = self.data or path.parent
-        suite = load_suite(path, folder)
+        suite = load_suite(path, folder, self.models)
         network = self._video_network(suite)
         judge = open_judge()
         self.run_folder.mkdir(parents=True, exist_ok=True)
-        jobs = plan_jobs(suite, folder, self.run_folder, self.models)
+        jobs = plan_jobs(suite, folder, self.run_folder)
         done: list[BenchmarkJob] = []
         failed: list[str] = []
         events = run_tasks("edits", job_tasks(jobs, judge), failed)
@@ -98,7 +98,7 @@ class Benchmark:
 
     def _check_claims(self) -> int:
         """Make the edits that the paper's claims need, and print and write the table."""
-        if self.photographs or self.i3d or self.page or self.models != "embedded":
+        if self.photographs or self.i3d or self.page or self.models:
             raise ConfigError(
                 "the benchmark paper has its own models and page; give only --run and --data"
             )
@@ -150,4 +150,4 @@ class Benchmark:
         words += ["--data", "DATA"] * (self.data is not None)
         words += ["--photographs", "DATA"] * (self.photographs is not None)
         words += ["--i3d", "FILE"] * (self.i3d is not None)
-        return shlex.join([*words, *(["--models", self.models] * (self.models != "embedded"))])
+        return shlex.join([*words, *(["--models", self.models] if self.models else [])])

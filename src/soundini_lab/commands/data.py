@@ -15,7 +15,7 @@ class Data:
     """List or check a folder of training data.
 
     "index" writes images.csv and sounds.csv from images/LABEL/ and sounds/LABEL/. "check" reads every file that they
-    list, names the damaged ones, and counts the files for training, for the judge and for evaluation.
+    list, names the damaged ones, and counts the files on each side of the split.
     """
 
     what: Positional[Literal["index", "check"]]
@@ -35,7 +35,7 @@ class Data:
     def _check(self) -> int:
         from rich.table import Table
 
-        from soundini_lab.data import KINDS, KNOWN_LABELS, check_manifest
+        from soundini_lab.data import KINDS, check_manifest, known_labels
 
         present = [kind for kind in KINDS if (self.folder / f"{kind}.csv").exists()]
         if not present:
@@ -53,7 +53,7 @@ class Data:
             Console().print(table)
             if unknown:
                 named = ", ".join(f"{label} ({count})" for label, count in unknown.most_common())
-                known = ", ".join(sorted(KNOWN_LABELS[kind]))
+                known = ", ".join(sorted(known_labels(kind)))
                 print(
                     f"ignored, because no training uses the label: {named}; known labels: {known}"
                 )

@@ -25,24 +25,23 @@ class Make:
     """The page. The names of the variants are written to a .key.json next to it, which viewers must not see."""
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder of the suite's videos and sounds. Default: the folder of the suite."""
-    models: Annotated[str, arg(metavar="PACK")] = "embedded"
-    """The models of the benchmark's run."""
+    models: Annotated[str | None, arg(metavar="PACK")] = None
+    """The models of the benchmark's run, if they were not those of the suite."""
     seed: int = 0
     """Seed for the order of the pairs."""
     force: Force = False
     """Replace a page that soundini did not write."""
 
     def run(self) -> int:
-        from soundini_lab.study import key_path, write_study
-        from soundini_lab.suite import load_suite, plan_jobs
+        from soundini_lab.study import find_edits, key_path, write_study
+        from soundini_lab.suite import read_suite
 
         check_page(self.output, "HTML", ".html")
         if not self.force:
             keep_other_files([self.output, key_path(self.output)])
         folder = self.data or self.suite.parent
-        suite = load_suite(self.suite, folder)
-        jobs = plan_jobs(suite, folder, self.run_folder, self.models)
-        count = write_study(jobs, self.output, self.seed)
+        suite = read_suite(self.suite, folder, self.models)
+        count = write_study(find_edits(suite, folder, self.run_folder), self.output, self.seed)
         print(f"{self.output}: {count} pairs; the names of the variants: {key_path(self.output)}")
         return 0
 

@@ -16,10 +16,8 @@ from soundini.errors import ConfigError, MediaError, first_few
 from soundini.models.store import SMALL_PACK, ready_weights
 
 if TYPE_CHECKING:
-    from soundini.paper.joint.embedded import EmbeddedJointSpace
-    from soundini.paper.packs.pack import ModelPack
     from soundini_lab.loop import Workers
-    from soundini_lab.recipes import SlimRecipe, SoundEncoderRecipe, SoundHeadRecipe, TrainRecipe
+    from soundini_lab.recipes import SoundEncoderRecipe, SoundHeadRecipe, TrainRecipe
     from soundini_lab.sound_encoder import ClipTargets
 
 MANIFEST = "vggsound.csv"
@@ -43,122 +41,40 @@ class RunOptions:
 
 
 @dataclass(frozen=True, kw_only=True)
-class PackOptions(RunOptions):
-    """Training of a part of a model pack."""
-
-    data: Positional[Annotated[Path, arg(metavar="DATA")]]
-    """A folder with images.csv and sounds.csv (columns path and label)."""
-    output: Annotated[Path, arg(metavar="PACK", aliases=("-o",))]
-    """The folder of the pack to write."""
-    start: Annotated[str, arg(metavar="PACK")] = "embedded"
-    """The pack whose weights are trained further."""
-
-    def load_start(self, dtype: str) -> tuple[ModelPack, EmbeddedJointSpace]:
-        from soundini.models.compute import pick_device
-        from soundini.paper.arithmetic import pick_dtype
-        from soundini.sampling.packs import load_pack
-        from soundini_lab.evaluation import joint_of
-
-        pack = load_pack(self.start, dtype=pick_dtype(dtype, pick_device("cpu")))
-        return pack, joint_of(pack, "start")
-
-
-@dataclass(frozen=True, kw_only=True)
-class TrainJoint(PackOptions):
-    """Train the joint space of sounds and images on your own data, as a pack for --models.
-
-    First the sound tower is trained, in the run's folder sound/, then the image tower to match it, in image/. Guidance then
-    draws pictures that fool the image tower, and training continues with those, in image-1/ and so on. Several processes can
-    share a run, with torchrun.
-    """
-
-    teacher: Annotated[Path | None, arg(metavar="FOLDER")] = None
-    """The unpacked wheel of aisfx 0.1.2. Its network replaces the sound network, with a head fitted to your data."""
-
-    def run(self) -> int:
-        from soundini_lab.joint import train_joint, with_classes
-        from soundini_lab.loop import Workers, write_joint
-        from soundini_lab.recipes import JointRecipe
-
-        recipe = self.settings(JointRecipe)
-        pack, start = self.load_start(recipe.dtype)
-        workers = Workers.join()
-        joint = with_classes(start)
-        events = train_joint(
-            joint, pack, self.data, recipe, self.run_folder, teacher=self.teacher, workers=workers
-        )
-        watch(events, self.run_folder, "joint space", quiet=not workers.first)
-        if workers.first:
-            write_joint(joint, pack, self.output)
-        workers.leave()
-        return 0
-
-
-@dataclass(frozen=True, kw_only=True)
-class TrainPrior(PackOptions):
-    """Train the diffusion prior on your own data, and write it as a model pack for --models.
-
-    With --recipe prior-slim.yaml, it trains the prior of --preset pipeline from scratch, and writes a folder for --prior.
-    The pack of --start is then its teacher, whose edits need CLIP.
+class TrainPrior(RunOptions):
+    """Train a slim diffusion prior on your own pictures, as a folder for --prior.
 
     Several processes can share a run: torchrun --nproc-per-node 2 -m -- soundini train prior ...
     """
 
+    data: Positional[Annotated[Path, arg(metavar="DATA")]]
+    """A folder with images.csv (columns path and label)."""
+    output: Annotated[Path, arg(metavar="FOLDER", aliases=("-o",))]
+    """The folder to write."""
+    start: Annotated[str | None, arg(metavar="FOLDER|paper-small")] = None
+    """A slim prior to train further, or paper-small for the shipped one. Default: random weights."""
+
     def run(self) -> int:
-        from soundini_lab.composites import EFFECT_SHARES, PLAIN, CompositeCrops
-        from soundini_lab.loop import Workers, unet_of, write_prior
+        from soundini.models.compute import pick_device
+        from soundini.models.config import slim_folder
+        from soundini.paper.arithmetic import pick_dtype
+        from soundini_lab import slim_prior
+        from soundini_lab.loop import Workers
         from soundini_lab.photographs import LabelledImages
-        from soundini_lab.prior import HeldOutComposites, train_prior
-        from soundini_lab.recipes import PriorRecipe, SlimRecipe, names_network
+        from soundini_lab.recipes import SlimRecipe
 
-        if self.recipe is not None and names_network(self.recipe):
-            return self._train_slim(self.settings(SlimRecipe))
-        recipe = self.settings(PriorRecipe)
-        pack, joint = self.load_start(recipe.dtype)
-        shares = recipe.effects or EFFECT_SHARES
-        workers = Workers.join()
-        workers.check(recipe.batch)
-        training, held_out = (
-            LabelledImages(self.data, side=side, evenness=recipe.evenness)
-            for side in ("train", "held_out")
-        )
-        crops = CompositeCrops(
-            training,
-            joint.prototypes,
-            shares,
-            holes=recipe.holes,
-            unconditional=recipe.unconditional,
-        )
-        measured = None
-        if workers.first and held_out.has(*PLAIN):
-            unseen = CompositeCrops(held_out, joint.prototypes, shares)
-            measured = HeldOutComposites.draw(unseen, min(recipe.sizes))
-        events = train_prior(unet_of(pack), crops, measured, recipe, self.run_folder, workers)
-        watch(events, self.run_folder, "prior", quiet=not workers.first)
-        if workers.first:
-            write_prior(pack, self.output)
-        workers.leave()
-        return 0
-
-    def _train_slim(self, recipe: SlimRecipe) -> int:
-        from soundini.paper.packs.networks import load_encoders
-        from soundini.paper.packs.pack import ModelPack
-        from soundini_lab.distillation import check_distillation
-        from soundini_lab.loop import Workers, unet_of
-        from soundini_lab.photographs import LabelledImages
-        from soundini_lab.slim_prior import new_slim_prior, train_slim_prior, write_slim_prior
-
-        start = unet_of(self.load_start(recipe.dtype)[0])
-        workers, teacher = Workers.join(), None
-        if recipe.distilled:
-            teacher = ModelPack(**vars(load_encoders(SMALL_PACK)), denoiser=start)
-            check_distillation(teacher, recipe, workers)
+        recipe = self.settings(SlimRecipe)
+        slim_prior.check_output(self.output)
+        prior = slim_prior.new_slim_prior(recipe, pick_dtype(recipe.dtype, pick_device("cpu")))
+        if self.start is not None:
+            start = slim_folder() if self.start == SMALL_PACK else Path(self.start)
+            slim_prior.take_weights(prior, start)
         images = LabelledImages(self.data, evenness=recipe.evenness)
-        prior = new_slim_prior(recipe, start.autocast)
-        events = train_slim_prior(prior, teacher, images, recipe, self.run_folder, workers)
+        workers = Workers.join()
+        events = slim_prior.train_slim_prior(prior, images, recipe, self.run_folder, workers)
         watch(events, self.run_folder, "prior", quiet=not workers.first)
         if workers.first:
-            write_slim_prior(prior, recipe, start.needs, self.output)
+            slim_prior.write_slim_prior(prior, recipe, self.output)
         workers.leave()
         return 0
 
@@ -392,7 +308,6 @@ def _print_ignored(missing: Sequence[str], damaged: Mapping[str, str]) -> None:
 
 What = (
     Annotated[TrainPrior, tyro.conf.subcommand("prior")]
-    | Annotated[TrainJoint, tyro.conf.subcommand("joint")]
     | Annotated[TrainSoundEncoder, tyro.conf.subcommand("sound-encoder")]
     | Annotated[TrainEar, tyro.conf.subcommand("ear")]
     | Annotated[TrainSceneParser, tyro.conf.subcommand("scene-parser")]

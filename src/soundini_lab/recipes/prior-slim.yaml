@@ -1,5 +1,4 @@
 # The slim prior, from scratch. Its data folder is written by bench/choose_photographs.py.
-network: slim
 steps: 17000
 batch: 44
 dtype: float32
@@ -35,5 +34,3 @@ weights:
   lights: 0.025
   generic: 0.04
   landscape: 0.01
-distilled: 0.35
-distilled_edits: {ocean: 4, waves: 6, stream: 6, waterfall: 2, thunderstorm: 8, fire: 6, explosion: 4}

@@ -1,20 +1,23 @@
 """Decide the way of each sound: an effect, a material, or diffusion. No picture is decoded for that."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from importlib.util import find_spec
+from typing import Any, NamedTuple
 
+from soundini.base.installed import is_installing
 from soundini.config.presets import PIPELINE
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import Recipe, is_tuning
 from soundini.editing.models import load_listener
 from soundini.editing.overview import Overview
 from soundini.effects.registry import find_effect
-from soundini.errors import ConfigError, ModelError, Option
+from soundini.errors import ConfigError, Message, ModelError, Option
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import read_table
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK, find_ready
-from soundini.models.store import CLIP, LIGHT_PACK, SMALL_PACK, converted_file
+from soundini.models.store import CLIP, LIGHT_PACK, RECOMMENDED, SMALL_PACK, converted_file
 from soundini.request.edit import (
     OWN_METHODS,
     PRESET_PACKS,
@@ -22,43 +25,147 @@ from soundini.request.edit import (
     EditRequest,
     Way,
     is_sampled,
+    recipe_of_next_sound,
     way_of,
 )
 from soundini.request.starting import (
     PLAIN_PRESETS,
+    WITHOUT_FRAMES,
     carried_over,
     is_tuned,
     named_models,
+    with_options,
 )
 from soundini.soundtrack.hearing import is_drawn, listen, says_undrawn
 from soundini.soundtrack.passages import Passage, passages
 
+type Offer = Callable[[], object]
+"""Called if CLIP is missing, to get it."""
+
+
+class Asked(NamedTuple):
+    """What the options say of one sound.
+
+    Args:
+        values: its settings by their dotted names. A further sound does not repeat those that it inherits from the first.
+    """
+
+    has_sound: bool
+    values: Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class Start:
+    """The models and the preset to which the options of an edit are applied, see :func:`start_of`. None names none.
+
+    Args:
+        any_models: whether :func:`choose_ways` may choose others.
+        is_default: whether it is the paper's method only because nothing else was asked for.
+        fallback: why a plain edit does not get the paper's method here, and the command that brings it.
+    """
+
+    models: str | None = None
+    preset: str | None = None
+    any_models: bool = True
+    is_default: bool = False
+    fallback: Message | None = None
+
+    def here(self, offer: Offer | None = None) -> Start:
+        """Return the same start, or that of the preset ``fast`` for a plain edit if this machine lacks the paper's method."""
+        if not self.is_default or (lack := _lack(offer)) is None:
+            return self
+        note = "the paper's method needs {what}, so the preset fast draws instead; {remedy}"
+        return Start(fallback=Message(note, lack))
+
+
+def start_of(
+    sounds: Sequence[Asked],
+    models: str | None = None,
+    preset: str | None = None,
+    *,
+    has_own_parts: bool = False,
+    stored: Mapping[str, Any] | None = None,
+) -> Start:
+    """Decide what the options of an edit are applied to. Every entrance gets its default here, on any machine the same.
+
+    A sound that names no effect, material or method gets the paper's method, unless a preset, models or a stored recipe say
+    otherwise. Effects are drawn beside it. An edit has one pack, so a material keeps its other sounds drawn.
+
+    Args:
+        sounds: the first sound, and those that are added.
+        has_own_parts: whether the user brings a prior, an encoder or terms.
+        stored: as for :func:`soundini.request.starting.starting_fields`, or None.
+
+    Raises:
+        ConfigError: a setting is wrong, or the models cannot run the method that is named.
+    """
+    first = with_options(Recipe(), sounds[0].values)
+    recipes = [first, *(with_options(recipe_of_next_sound(first), x.values) for x in sounds[1:])]
+    named = named_models(models, preset, has_own_parts)
+    if named in (READY_PACK, LIGHT_PACK) and any(x.method == "soundini" for x in recipes):
+        raise ConfigError(
+            "{models} only makes materials, and {option} samples the frames; leave one of them out",
+            models=named,
+            option=Option("method", "soundini"),
+        )
+    names_method = any(recipe.samples_frames for recipe in recipes)
+    if named == EMBEDDED:
+        named = named_models(None, preset, has_own_parts or names_method) or named
+    old = (stored or {}).get("models", EMBEDDED)
+    if not named and names_method and old in WITHOUT_FRAMES:
+        named = SMALL_PACK
+    if named:
+        has_stored_prior = stored and stored.get("prior") and not models
+        return Start(None if has_stored_prior else named, preset, any_models=False)
+    if stored:
+        draws = old == SMALL_PACK and preset in PLAIN_PRESETS and not names_method
+        return Start(EMBEDDED if draws else None, preset)
+    names = [name for sound in sounds for name in sound.values]
+    is_tuning_asked = any(is_tuning(name) or name.startswith("joint") for name in names)
+    pairs = [(sound.has_sound, recipe) for sound, recipe in zip(sounds, recipes, strict=True)]
+    if words := [x.guidance.words for has_sound, x in pairs if _is_described(x, has_sound)]:
+        is_new = is_tuning_asked and not any(map(_effect_named, words))
+        return Start(LIGHT_PACK if is_new else None, preset)
+    is_plain = (has and x.method == "auto" and not x.effect.name for has, x in pairs)
+    if preset or not any(is_plain) or any(_is_only_material(x.effect.name) for x in recipes):
+        return Start(None, preset)
+    return Start(SMALL_PACK, PIPELINE, any_models=False, is_default=not is_tuning_asked)
+
+
+def require_method(offer: Offer | None = None) -> None:
+    """Raise a :class:`ModelError` if this machine lacks what the paper's method needs."""
+    if (lack := _lack(offer)) is not None:
+        raise ModelError(
+            "the paper's method needs {what}; {remedy}; or draw an effect with {option}",
+            option=Option("preset", "fast"),
+            **lack,
+        )
+
 
 def choose_ways(
-    request: EditRequest, *, any_models: bool = True, offer: Callable[[], object] | None = None
+    request: EditRequest, *, any_models: bool = True, hears: bool = True, offer: Offer | None = None
 ) -> EditRequest:
     """Return a request with the models and settings that do what it asks for. ``way_of`` reads the decision from it.
 
     An effect or a material that is named counts first, and then what is heard. If all materials are ready, none is sampled. A
-    sound that is partly drawn gets a second entry for its other passages. Without CLIP, those are left as they are.
+    sound that is partly drawn gets a second entry for its other passages. Without CLIP, those are left as they are. The
+    embedded models sample nothing, so a method that does takes other ones in any case.
 
     Args:
         any_models: whether the models may change. If not, nothing is heard, and what they cannot do is refused.
-        offer: called if CLIP is missing, to get it.
+        hears: whether the sounds are files that may be heard. If not, only what is named counts.
 
     Raises:
         SoundiniError: two options contradict each other, an input cannot be used, or CLIP is missing and nothing can be drawn.
     """
-    if any_models and (pack := _pack_of_preset(request)):
-        request, any_models = request.model_copy(update={"models": pack}), False
+    if request.models == EMBEDDED and (pack := _pack_asked_for(request)):
+        recipes = [
+            x if _is_made_for(x, pack) else carried_over(x, EMBEDDED, pack) for x in request.recipes
+        ]
+        request = EditRequest(**dict(request.with_recipes(recipes)) | {"models": pack})
+        any_models = False
     recipes = [
-        with_names_resolved(
-            recipe,
-            one.models,
-            needs_object=bool(one.sound and not one.mask.object),
-            has_sound=bool(one.sound),
-            any_models=any_models,
-        )
+        _with_names_resolved(recipe, one, any_models=any_models)
         for one, recipe in zip(request.each, request.recipes, strict=True)
     ]
     request = request.with_recipes(recipes)
@@ -68,40 +175,34 @@ def choose_ways(
     if any(way == "material" and r.guidance.words for way, r in zip(ways, recipes, strict=True)):
         ways = [_way_beside_material(one) for one in request.each]
     elif "paper" in ways:
-        return _on_pipeline(request) if any(map(_asks_for_method, request.each)) else request
-    heard = _heard(request, ways)
+        return request
+    heard = _heard(request, ways) if hears else [[] for _ in ways]
     named = [one for one, way in zip(request.each, ways, strict=True) if way == "material"]
     undrawn = [one for one, own in zip(request.each, heard, strict=True) if _has_material(own)]
     if not named and not undrawn:
         return _on(EMBEDDED, request, ways, heard) if request.models in PRESET_PACKS else request
     if request.models != LIGHT_PACK and all(map(_is_ready, (*named, *undrawn))):
         return _on(READY_PACK, request, ways, heard)
-    if (remedy := _missing_for_sampling(offer)) is None:
+    if (lack := _lack(offer)) is None:
         return _on(LIGHT_PACK, request, ways, heard)
     found = [each for own in heard for each in own]
     if named or not ([] in heard or any(each.weight and is_drawn(each.effect) for each in found)):
-        raise _needs_clip(named, found, remedy)
+        raise _needs_clip(named, found, lack["remedy"])
     return request
 
 
-def with_names_resolved(
-    recipe: Recipe,
-    models: str,
-    *,
-    has_sound: bool,
-    needs_object: bool = False,
-    any_models: bool = False,
-) -> Recipe:
+def _with_names_resolved(recipe: Recipe, one: EditRequest, *, any_models: bool) -> Recipe:
     """Move the name of a material to the text, and that of an effect to ``effect.name``, wherever it was given.
 
-    Args:
-        needs_object: whether a name of both, such as snow, means the effect, because the region is no object.
+    Beside a sound, a name of both, such as snow, means the effect, unless the region is an object.
 
     Raises:
         ConfigError: the text would not be shown.
     """
+    models, has_sound = one.models, bool(one.sound)
+    needs_object = has_sound and not one.mask.object
     name, words = recipe.effect.name, recipe.guidance.words.strip()
-    if name and not words and find_ready(name) and not _effect_named(name):
+    if not words and _is_only_material(name):
         recipe, name, words = recipe.replace(effect__name="", guidance__text=name), "", name
     if not words:
         return recipe
@@ -139,30 +240,32 @@ def _effect_named(words: str) -> str:
     return ""
 
 
+def _is_only_material(name: str) -> bool:
+    return bool(name and find_ready(name)) and not _effect_named(name)
+
+
+def _is_described(recipe: Recipe, has_sound: bool) -> bool:
+    """Return whether a text names a ready material, or stands for the sound."""
+    words = recipe.guidance.words.strip()
+    return bool(words) and (not has_sound or find_ready(words) is not None)
+
+
 def _names_material(recipe: Recipe, *, has_sound: bool) -> bool:
     """Return whether the text is a material. Beside a sound, other texts choose an effect or guide the sampling of frames."""
-    words = recipe.guidance.words.strip()
-    if not words or recipe.effect.name or recipe.method not in OWN_METHODS:
+    if recipe.effect.name or recipe.method not in OWN_METHODS:
         return False
-    return not has_sound or bool(find_ready(words) and recipe.preset in PLAIN_PRESETS)
+    return _is_described(recipe, has_sound) and (not has_sound or recipe.preset in PLAIN_PRESETS)
 
 
-def _pack_of_preset(request: EditRequest) -> str:
-    """Return the pack whose preset a recipe was made from, if the request has not got its models yet."""
-    if request.models != EMBEDDED or not is_sampled(request.recipe, EMBEDDED):
-        return ""
-    return named_models(None, request.recipe.preset) or ""
+def _pack_asked_for(request: EditRequest) -> str | None:
+    """Return the pack that the settings of a request ask for, by their preset or by a method that samples."""
+    first = request.recipe
+    own = None if first.method == "drawn" else named_models(None, first.preset)
+    return own or (SMALL_PACK if any(x.samples_frames for x in request.recipes) else None)
 
 
-def _asks_for_method(one: EditRequest) -> bool:
-    """Return whether a sound names the paper's method, and leaves the models and the preset to us."""
-    recipe = one.recipe
-    return one.models == EMBEDDED and recipe.method == "soundini" and recipe.preset in PLAIN_PRESETS
-
-
-def _on_pipeline(request: EditRequest) -> EditRequest:
-    recipes = [carried_over(each, EMBEDDED, SMALL_PACK, PIPELINE) for each in request.recipes]
-    return request.with_recipes(recipes).model_copy(update={"models": SMALL_PACK})
+def _is_made_for(recipe: Recipe, pack: str) -> bool:
+    return recipe.method == "drawn" or named_models(None, recipe.preset) == pack
 
 
 def _asked_way(one: EditRequest) -> Way | None:
@@ -248,13 +351,17 @@ def _on(
     return request.model_copy(update={"models": models, "also": (*request.also, *added)})
 
 
-def _missing_for_sampling(offer: Callable[[], object] | None) -> str | None:
-    """Return how to get what the sampling of a material needs, or None if it is there."""
-    if not find_spec("torch"):
-        return 'in your clone of soundini, run: pip install ".[paper]"'
+def _lack(offer: Offer | None) -> dict[str, str] | None:
+    """Return ``what`` all sampling needs and this machine lacks, with the ``remedy``; or None if it lacks nothing."""
+    fetching = f"soundini weights fetch {RECOMMENDED}"
+    has_torch = not is_installing() and find_spec("torch")
+    if not (has_torch and find_spec("open_clip")):
+        remedy = f'in your clone of soundini, run: pip install ".[paper]" && {fetching}'
+        return {"what": "CLIP" if has_torch else "PyTorch and CLIP", "remedy": remedy}
     if offer is not None and not converted_file(CLIP).is_file():
         offer()
-    return None if converted_file(CLIP).is_file() else "run: soundini weights fetch paper-cpu"
+    has_clip = converted_file(CLIP).is_file()
+    return None if has_clip else {"what": "CLIP", "remedy": f"run: {fetching}"}
 
 
 def _needs_clip(named: Sequence[EditRequest], heard: Sequence[Passage], remedy: str) -> ModelError:

@@ -3,18 +3,14 @@
 from collections.abc import Mapping
 from typing import Any
 
-from soundini.config.presets import (
-    PIPELINE,
-    differing,
-    preset_of,
-)
+from soundini.config.presets import PAPER, PIPELINE, differing, preset_of
 from soundini.config.recipe import Recipe, is_tuning
 from soundini.config.section import with_values
 from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK
+from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS, SMALL_PACK
 from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, preset_for
 from soundini.request.encoder import with_open_encoder
 
@@ -22,15 +18,16 @@ _ALL_AT_ONCE = ("compute.chunk", 0)
 """What a record of the pipeline has in place of ``auto`` if a whole window fitted into memory."""
 PLAIN_PRESETS = ("fast", "quality")
 """Presets that each pack adapts to itself."""
+WITHOUT_FRAMES = (EMBEDDED, READY_PACK, LIGHT_PACK)
+"""Packs that draw or make materials, and sample no frames."""
 SUBJECTS = ("effect.name", "guidance.text", "sound.heard_as")
 """Settings that each say what is shown."""
 
 
 def named_models(models: str | None, preset: str | None = None, prior: object = None) -> str | None:
     """Return the pack that a user asks for: by its name, by a prior, or by a preset that was made for it."""
-    return models or (
-        SMALL_PACK if prior or preset == PIPELINE else preset if preset in PACKS else None
-    )
+    is_small = prior or preset in (PIPELINE, PAPER)
+    return models or (SMALL_PACK if is_small else preset if preset in PACKS else None)
 
 
 def starting_fields(
@@ -110,7 +107,7 @@ def carried_over(
         with_sampling: whether changes to the settings of sampling are kept. The text always is.
     """
     name, changes = recipe.preset, changes_of(with_open_encoder(recipe), old)
-    if recipe.window.is_pipeline:
+    if recipe.samples_frames:
         changes = dict(item for item in changes.items() if item != _ALL_AT_ONCE)
     changes["region.explicit_feather"] = recipe.region.explicit_feather
     if recipe.region.explicit_feather:  # it may equal that of the old preset

@@ -16,16 +16,19 @@ from PIL import Image
 from soundini import MediaError, Recipe, Sound, SoundEditor, layer
 from soundini.base.files import file_hash, files_in
 from soundini.base.generators import finish
-from soundini.config.presets import PIPELINE, preset_of
-from soundini.editing.arrays import array_clip, array_request
+from soundini.config.presets import PIPELINE
+from soundini.editing.arrays import array_clip, array_request, chosen_request
 from soundini.editing.inputs import making_masks
+from soundini.editing.way import Asked
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.events import FrameDone, MasksReady, StepDone
+from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LAPTOP_PACKS, SMALL_PACK
-from soundini.request.edit import MaskRequest, is_sampled, preset_for
+from soundini.models.store import LAPTOP_PACKS, UNETS
+from soundini.request.edit import MaskRequest
 from soundini.request.mattes import has_large_parser, with_mattes
+from soundini.request.starting import PLAIN_PRESETS
 from soundini.scene.objects.following import load_network
 
 _STRENGTH = (
@@ -49,8 +52,12 @@ _MATTES = (
     ["auto", "quick", "fine"],
     {"tooltip": "Fine mattes are slower, and need: soundini weights fetch recommended"},
 )
-_PRESET = "pipeline is the paper's method. It takes minutes, and needs: soundini weights fetch recommended"
-_MODELS = "Or materials, paper-small, paper-cpu, or a folder."
+_AUTO = "auto"
+_PRESET = (
+    "With auto or pipeline, a sound gets the paper's method. That takes minutes, and needs: soundini weights fetch recommended."
+    " Without that download, auto draws. fast and quality draw an effect at once."
+)
+_MODELS = "Leave it empty, or name embedded, materials, paper-small, paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
 _PREVIEW = 512
@@ -88,14 +95,14 @@ class EditBySound:
                 "fps": ("FLOAT", {**fps, "tooltip": "Frames a second."}),
                 "strength": ("FLOAT", {**strength, "tooltip": _STRENGTH}),
                 "seed": ("INT", {"default": 0, "min": 0, "max": 2**53 - 1}),
-                "preset": (["fast", "quality", PIPELINE], {"tooltip": _PRESET}),
+                "preset": ([_AUTO, "fast", "quality", PIPELINE], {"tooltip": _PRESET}),
             },
             "optional": {
                 "audio": ("AUDIO", {"tooltip": _AUDIO}),
                 "mask": ("MASK", {"tooltip": "White is edited; one for all frames, or one each."}),
                 "region": ("STRING", {"default": "", "tooltip": f"Instead of a mask: {PARTS}."}),
                 "heard_as": ("STRING", {"default": "", "tooltip": "What the sound is: rain."}),
-                "models": ("STRING", {"default": "embedded", "tooltip": _MODELS}),
+                "models": ("STRING", {"default": "", "tooltip": _MODELS}),
                 "keep_loaded": ("BOOLEAN", {"default": True, "tooltip": _KEEP_LOADED}),
                 "text": ("STRING", {"default": "", "tooltip": "What to show, in words."}),
                 "effect": ([_BY_SOUND, *all_effects()], {"tooltip": _EFFECT}),
@@ -125,7 +132,7 @@ class EditBySound:
         mask: torch.Tensor | None = None,
         region: str = "",
         heard_as: str = "",
-        models: str = "embedded",
+        models: str = "",
         keep_loaded: bool = True,
         text: str = "",
         effect: str = _BY_SOUND,
@@ -135,20 +142,21 @@ class EditBySound:
         mattes: str = "auto",
     ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
         """Edit frames, and return them, the alpha of the effect and its colours."""
-        if preset == PIPELINE and models == "embedded":
-            models = SMALL_PACK
-        recipe = _recipe(models, preset, strength, text).replace(mattes=mattes)
+        chosen = None if effect == _BY_SOUND else effect
+        has_sound = audio is not None or not (chosen or text.strip())
         asked = MaskRequest(object=object.strip() or None, keep=_lines(keep), add=_lines(add))
+        values = {"effect.amount": min(strength, _MAX_AMOUNT), "mattes": mattes, "seed": seed}
+        values |= {"effect.name": chosen or "", "guidance.text": text.strip()}
+        models, recipe = _way(Asked(has_sound, values), asked, models.strip(), preset)
         follows = asked.follows_objects or recipe.effect.figures == "followed"
         recipe = _on_comfys_device(recipe, follows=follows or models == READY_PACK or bool(region))
-        chosen = None if effect == _BY_SOUND else effect
-        with _gradients(), _editor(models, recipe, keep_loaded) as editor:
+        with _gradients(), _editor(models, keep_loaded) as editor:
             source = _frames(images)
             edited = images[..., :3].cpu().float().clone()
             colours, alpha = torch.zeros_like(edited), torch.zeros(edited.shape[:3])
             events = editor.stream(
                 source,
-                None if (chosen or text.strip()) and audio is None else _sound(audio),
+                _sound(audio) if has_sound else None,
                 mask=None if mask is None else _fitted(mask, source.shape[1:3]),
                 region=region.strip() or None,
                 object=asked.object,
@@ -156,9 +164,7 @@ class EditBySound:
                 add=asked.add,
                 frame_rate=fps,
                 recipe=recipe,
-                seed=seed,
                 heard_as=heard_as.strip() or None,
-                effect=chosen,
             )
             bar, steps, step, done = comfy.utils.ProgressBar(len(source)), 0, 0, 0
             preview = _Preview()
@@ -268,13 +274,13 @@ def _sampling_editor(models: str) -> SoundEditor:
 
 
 @contextmanager
-def _editor(models: str, recipe: Recipe, keep_loaded: bool) -> Iterator[SoundEditor]:
+def _editor(models: str, keep_loaded: bool) -> Iterator[SoundEditor]:
     """Provide an editor. If it samples, let ComfyUI unload models of its own first, and free what the edit used."""
-    if models == READY_PACK or not is_sampled(recipe, models):
+    if models in (EMBEDDED, READY_PACK):
         is_ready = models == READY_PACK
         yield SoundEditor.from_pretrained(models, device="cpu") if is_ready else _drawing_editor()
         return
-    needed = _SMALL_BYTES if models in ("embedded", *LAPTOP_PACKS) else _ALL_BYTES
+    needed = _SMALL_BYTES if models in LAPTOP_PACKS else _ALL_BYTES
     comfy.model_management.free_memory(needed, comfy.model_management.get_torch_device())
     try:
         yield _sampling_editor(models)
@@ -304,12 +310,13 @@ def _on_comfys_device(recipe: Recipe, *, follows: bool) -> Recipe:
     return recipe.replace(compute__device=_device())
 
 
-def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
-    """Return the settings. A pack of the paper ignores ``fast`` and ``quality``, and takes its own preset."""
-    is_published = preset_of(models) == models and models not in LAPTOP_PACKS and preset != PIPELINE
-    recipe = preset_for(models, models if is_published else preset)
-    recipe = recipe.replace(effect__amount=min(strength, _MAX_AMOUNT))
-    return recipe.replace(guidance__text=text.strip()) if text.strip() else recipe
+def _way(asked: Asked, mask: MaskRequest, models: str, preset: str) -> tuple[str, Recipe]:
+    """Return the models and the settings. A pack of the paper ignores ``fast`` and ``quality``, and takes its own preset."""
+    is_own = preset == _AUTO or (models in UNETS and preset in PLAIN_PRESETS)
+    request, fallback = chosen_request(asked, mask, models or None, None if is_own else preset)
+    if fallback:
+        logging.getLogger("soundini").warning("soundini: %s", fallback)
+    return request.models, request.recipe
 
 
 def _lines(text: str) -> tuple[str, ...]:

@@ -13,11 +13,13 @@ from pydantic import BeforeValidator, ConfigDict, Discriminator, Tag
 
 from soundini.base.settings_files import last_values, parse_json, parse_table, parse_yaml, read_text
 from soundini.batch.place import Place, output_path
-from soundini.config.presets import parse_assignments, preset_names, preset_of
+from soundini.batch.row import Row
+from soundini.config.presets import parse_assignments, preset_names
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
+from soundini.editing.way import Asked, Start, start_of
 from soundini.errors import ConfigError, Message, ModelError
 from soundini.migration.records import migrate
 from soundini.models.config import EMBEDDED
@@ -34,10 +36,11 @@ from soundini.request.edit import (
 from soundini.request.paths import keyed_path
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, dropped_from, read_request
-from soundini.request.starting import named_models, starting_fields, with_options
+from soundini.request.starting import starting_fields, with_options
 
 MAX_EDITS = 10_000
 _PACKS = (EMBEDDED, "debug", *PRESET_PACKS)
+_STRENGTH = OF_EDIT["strength"]
 _SLOT = re.compile(r"\{(\w*)\}")
 _JSON_LINES = {".jsonl", ".ndjson"}
 _NO_TABLES = {".yaml", ".yml", ".json"}
@@ -80,7 +83,7 @@ class SoundSettings(Section):
     driven_by: str | None = None
     """Another sound, or self, that sets how strong the effect is."""
     set: OneOrMany[str] = ()
-    """Settings such as guidance.strength=0.06. Those of a row override those of the file."""
+    """Settings such as sampling.steps=20. Those of a row override those of the file."""
 
 
 class RowSettings(SoundSettings):
@@ -89,14 +92,14 @@ class RowSettings(SoundSettings):
     video: OneOrMany[str] = ()
     """One video or a list, as with all of these. * ? [] and ** match many files, and !PATTERN leaves some out."""
     recipe: OneOrMany[str] = ()
-    """Presets, or .recipe.json files with settings. The default is the preset named like the models, or fast."""
+    """Presets, or .recipe.json files with settings. By default a sound gets the paper's method, and fast draws."""
     also: OneOrMany[str | dict[str, Any]] = ()
     """More sounds of the same edit, each in its place, such as {sound: rain.wav, region: ground}."""
-    models: str = "embedded"
+    models: str = ""
     """The model pack: embedded, materials, paper-small, paper-cpu, paper-256, paper-512, paper-512-uncond, debug, or a folder. If
     it is left out, the sound, the text and the recipe choose, as on the command line."""
     prior: str = ""
-    """Another diffusion model for keyframes: a folder, or owner/model that is downloaded."""
+    """Another diffusion model: a folder, or owner/model that is downloaded. Stable Diffusion has never run with real weights."""
     listener: str = ""
     """A CLAP that hears in place of the ear, named likewise."""
     start: str | None = None
@@ -105,7 +108,7 @@ class RowSettings(SoundSettings):
     """One past the last frame, or time."""
     name: str = "{video}-{sound}"
     """Name of the output without .mp4. It can contain {video}, {sound}, {mask} and {recipe}, and the video's {folder} and
-    {suffix}."""
+    {suffix}. Without a recipe, {recipe} is the name of the models if a preset has it, or else fast."""
     layer: Literal["mov", "webm", "png"] | None = None
     """Also write the effect alone, transparent, next to the output: ProRes 4444, VP9, or a folder of PNGs."""
 
@@ -117,62 +120,6 @@ class FileSettings(RowSettings):
     """Folder of the outputs and of the manifest."""
     rows: tuple[dict[str, Any], ...] = ()
     """Rows, each with keys that differ from the file's."""
-
-
-@dataclass(frozen=True)
-class Outcome:
-    """The result of a row.
-
-    Args:
-        state: ``skipped`` rows were done before.
-        seconds: wall time of the edit, with the time before it was resumed.
-        warp_ratio: warp error of the edited region over that of the source.
-        error: why it failed; otherwise empty.
-        warnings: one line for each difference from the request.
-    """
-
-    state: Literal["done", "skipped", "failed"]
-    seconds: float | None = None
-    warp_ratio: float | None = None
-    error: str = ""
-    warnings: tuple[Message, ...] = ()
-
-
-@dataclass(frozen=True)
-class Row:
-    """One edit of a batch.
-
-    Args:
-        name: its name in messages.
-        where: its place in the batch file.
-        request: the edit, with absolute paths; None if there is a ``problem`` with the row itself.
-        recipe_file: the file that its settings were read from, or None.
-        problem: why it cannot be edited, in one line, or None.
-        number: number of the edit, from 1.
-        frames: number of frames to edit; 0 before the check.
-        mattes: ``quick`` or ``fine``, as the check found them.
-        finished: the earlier result if it need not be edited again.
-        any_models: whether the models are left to soundini. The check then chooses them.
-        dropped: the settings of the row or its recipe file that no longer exist.
-    """
-
-    name: str
-    where: str
-    request: EditRequest | None = None
-    recipe_file: Path | None = None
-    problem: Message | None = None
-    number: int = 0
-    frames: int = 0
-    mattes: str = ""
-    finished: Outcome | None = None
-    any_models: bool = False
-    dropped: tuple[str, ...] = ()
-
-    @property
-    def edit(self) -> EditRequest:
-        """The request of a row without a problem."""
-        assert self.request is not None
-        return self.request
 
 
 @dataclass(frozen=True)
@@ -359,59 +306,44 @@ def _rows(where: str, settings: RowSettings | Message, place: Place, output: Pat
     try:
         videos = _videos(settings, place)
         driver = _driver(settings, place)
-        starts = [_start(text, settings, place) for text in settings.recipe or [""]]
+        bases = [_base(text, settings, place) for text in settings.recipe or [""]]
     except (ConfigError, ModelError) as error:
         yield Row("", where, problem=error.message)
         return
     for video in videos:
         try:
-            sounds = _sounds(settings, place, video.stem, [start.recipe for start in starts])
+            sounds = _sounds(settings, place, video.stem, [base.fields["recipe"] for base in bases])
             masks = _masks(settings, place, video.stem)
         except ConfigError as error:
             yield Row(video.name, where, problem=error.message)
             continue
-        for sound, mask, start in itertools.product(sounds, masks, starts):
-            recipe = start.recipe
+        for sound, mask, base in itertools.product(sounds, masks, bases):
+            recipe = base.fields["recipe"]
             shown = recipe.effect.name or "-".join(re.findall(r"\w+", recipe.guidance.words))
             name = f"{video.name} by {Path(sound).name or shown}"
             names = {
                 "video": video.stem,
                 "sound": Path(sound).stem or shown,
                 "mask": _mask_name(mask),
-                "recipe": start.name,
+                "recipe": base.name,
                 "folder": place.seen(video.parent),
                 "suffix": video.suffix.removeprefix("."),
             }
             try:
-                dropped = [*start.dropped]
-                also = tuple(_effect(x, recipe, place, video.stem, dropped) for x in settings.also)
                 film = output_path(output, _filled(settings.name, names))
                 kind = settings.layer
                 layer = film.with_suffix("" if kind == "png" else f".{kind}")
-                request = EditRequest(
-                    video=video,
-                    sound=sound,
-                    output=film,
-                    layer=None if kind is None else layer,
-                    driven_by=driver,
-                    mask=mask,
-                    recipe=recipe,
-                    start=settings.start,
-                    end=settings.end,
-                    also=also,
-                    **start.models,
+                given = {"video": video, "sound": sound, "output": film, "mask": mask}
+                given |= {"layer": kind and layer, "driven_by": driver}
+                given |= {"start": settings.start, "end": settings.end}
+                request, instant = (
+                    fields and _request(given | fields, base.others, place)
+                    for fields in (base.fields, base.instant)
                 )
             except ConfigError as error:
                 yield Row(name, where, problem=error.message)
                 continue
-            yield Row(
-                name,
-                where,
-                request,
-                start.file,
-                any_models=start.any_models,
-                dropped=tuple(dropped),
-            )
+            yield replace(base.row, name=name, where=where, request=request, instant=instant)
 
 
 def _model(name: str, place: Place) -> str:
@@ -422,35 +354,62 @@ def _model(name: str, place: Place) -> str:
     return name if is_hub_name(name) and not folder.is_dir() else str(folder)
 
 
-class _Start(NamedTuple):
-    """A preset or a recipe file with the settings of a row, and the fields of the request that name its models."""
+class _Sound(NamedTuple):
+    """The keys of a sound, and its settings by their dotted names."""
+
+    keys: SoundSettings
+    values: dict[str, Any]
+
+
+class _Base(NamedTuple):
+    """What all edits of a row with one preset or recipe file share.
+
+    Args:
+        fields: the recipe and the models of their requests.
+        instant: the same for the preset ``fast``, if the paper's method is only the default.
+        others: the further sounds.
+    """
 
     name: str
-    file: Path | None
-    recipe: Recipe
-    models: dict[str, str]
-    any_models: bool
-    dropped: tuple[str, ...]
+    row: Row
+    fields: dict[str, Any]
+    instant: dict[str, Any] | None
+    others: list[_Sound]
 
 
-def _start(text: str, settings: RowSettings, place: Place) -> _Start:
-    models = settings.models if settings.models in _PACKS else str(place.input(settings.models))
-    models = models if "models" in settings.model_fields_set else None
+def _base(text: str, settings: RowSettings, place: Place) -> _Base:
+    models = settings.models
+    models = str(place.input(models)) if models and models not in _PACKS else models or None
     is_file = text not in preset_names() and Path(text).suffix.lower() == ".json"
     file, preset = (place.input(text), None) if is_file else (None, text or None)
-    row, dropped = migrate("row", {"preset": preset, "settings": settings.set})
-    name, preset = preset or preset_of(models), row["preset"]
+    # The names of outputs do not depend on the default way, or finished rows would not be found.
+    name = preset or (models if models and models in preset_names() else "fast")
+    named, gone = migrate("row", {"preset": preset})
+    dropped = [*(dropped_from(file) if file else ()), *gone]
+    keys = (settings, *map(_further_sound, settings.also))
+    first, *others = sounds = [_sound(each, place, dropped) for each in keys]
+    refusal = None
+    try:
+        with_options(Recipe(), {_STRENGTH: first.values.get(_STRENGTH, 0)})
+    except ConfigError as error:
+        refusal = error.message
+        del first.values[_STRENGTH]
     stored = {} if file is None else _stored(file, settings, place)
     prior = _model(settings.prior or ("" if models else stored.get("prior", "")), place)
-    fields = starting_fields(models, preset, prior, _model(settings.listener, place), stored)
-    return _Start(
-        file.name.split(".", 1)[0] if file else name,
-        file,
-        with_options(fields["recipe"], _own_settings(row["settings"], settings.heard_as, place)),
-        {key: fields[key] for key in ("models", "prior", "listener")},
-        any_models=not named_models(models, preset, prior),
-        dropped=(*(dropped_from(file) if file else ()), *dropped),
+    asked = [Asked(bool(each.keys.sound), each.values) for each in sounds]
+    start = start_of(asked, models, named["preset"], has_own_parts=bool(prior), stored=stored)
+
+    def fields(start: Start) -> dict[str, Any]:
+        listener = _model(settings.listener, place)
+        found = starting_fields(start.models, start.preset, prior, listener, stored)
+        recipe = with_options(found["recipe"], first.values)
+        return {key: found[key] for key in ("models", "prior", "listener")} | {"recipe": recipe}
+
+    row = Row(
+        "", "", None, file, refusal=refusal, any_models=start.any_models, dropped=tuple(dropped)
     )
+    instant = fields(Start()) if start.is_default else None
+    return _Base(file.name.split(".", 1)[0] if file else name, row, fields(start), instant, others)
 
 
 def _stored(file: Path, settings: RowSettings, place: Place) -> dict[str, Any]:
@@ -469,38 +428,38 @@ def _stored(file: Path, settings: RowSettings, place: Place) -> dict[str, Any]:
     return stored | {"listener": ""}
 
 
-def _effect(
-    more: str | dict[str, Any], recipe: Recipe, place: Place, video: str, dropped: list[str]
-) -> AddedSound:
-    """Return a further sound of an edit, from its name or its keys. Its settings that no longer exist join ``dropped``."""
+def _further_sound(more: str | dict[str, Any]) -> SoundSettings:
     keys = {"sound": more} if isinstance(more, str) else more
-    settings = settings_from(_normalized(keys, SoundSettings), SoundSettings)
-    row, gone = migrate("row", {"settings": settings.set})
+    return settings_from(_normalized(keys, SoundSettings), SoundSettings)
+
+
+def _sound(keys: SoundSettings, place: Place, dropped: list[str]) -> _Sound:
+    """Read the settings of a sound. Those that no longer exist join ``dropped``."""
+    row, gone = migrate("row", {"settings": keys.set})
     dropped += gone
-    own = _own_settings(row["settings"], settings.heard_as, place)
-    recipe = with_options(recipe_of_next_sound(recipe), own)
-    sounds = _sounds(settings, place, video, [recipe])
-    masks = _masks(settings, place, video)
-    if len(sounds) != 1 or len(masks) != 1:
-        raise ConfigError("also: each entry takes one sound and one place; add an entry for others")
-    return AddedSound(
-        sound=sounds[0],
-        driven_by=_driver(settings, place),
-        mask=masks[0],
-        recipe=recipe,
-    )
+    own = [_with_curve(assignment, place) for assignment in row["settings"]]
+    if keys.heard_as is not None:
+        own.append(f"sound.heard_as={json.dumps(keys.heard_as)}")
+    return _Sound(keys, parse_assignments(own))
+
+
+def _request(fields: dict[str, Any], others: Sequence[_Sound], place: Place) -> EditRequest:
+    also, video = [], fields["video"].stem
+    for keys, values in others:
+        recipe = with_options(recipe_of_next_sound(fields["recipe"]), values)
+        sounds, masks = _sounds(keys, place, video, [recipe]), _masks(keys, place, video)
+        if len(sounds) != 1 or len(masks) != 1:
+            raise ConfigError(
+                "also: each entry takes one sound and one place; add an entry for others"
+            )
+        driver = _driver(keys, place)
+        also.append(AddedSound(sound=sounds[0], driven_by=driver, mask=masks[0], recipe=recipe))
+    return EditRequest(**fields, also=tuple(also))
 
 
 def _driver(settings: SoundSettings, place: Place) -> str | None:
     driver = settings.driven_by
     return driver if driver in (None, SELF) else str(place.input(driver))
-
-
-def _own_settings(lines: Sequence[str], heard_as: str | None, place: Place) -> dict[str, Any]:
-    own = [_with_curve(assignment, place) for assignment in lines]
-    if heard_as is not None:
-        own.append(f"sound.heard_as={json.dumps(heard_as)}")
-    return parse_assignments(own)
 
 
 def _with_curve(assignment: str, place: Place) -> str:

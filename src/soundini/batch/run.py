@@ -15,18 +15,21 @@ from soundini import __version__
 from soundini.base.files import file_hash, make_folder_of, sync_folder, write_error, writing
 from soundini.base.generators import finish, map_events
 from soundini.batch.events import Begun, Lost
-from soundini.batch.file import BatchPlan, Outcome, Row
+from soundini.batch.file import BatchPlan
 from soundini.batch.place import Place, refuse_links
+from soundini.batch.row import Outcome, Row
+from soundini.editing.cost import guessed_seconds
 from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.source import open_source
-from soundini.editing.way import choose_ways
+from soundini.editing.way import DEFAULT, choose_ways, require_method
 from soundini.errors import ConfigError, Message, NewerFormatError, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.jobs.job import JOB_PATIENCE, Job, delete_job, jobs_folder
 from soundini.jobs.listing import JobStatus
 from soundini.media.layer import layer_files
 from soundini.migration.records import FORMAT, dropped_notes
+from soundini.models.store import SMALL_PACK
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.mattes import with_mattes
 from soundini.request.own_files import keep_other_files
@@ -36,6 +39,14 @@ from soundini.request.record import MATTES, Record, follower_versions, hash_inpu
 
 RowEvent = Begun | Lost | EditEvent | Outcome
 """An event of a row. The outcome comes last, and is written to the manifest."""
+_WAS_DRAWN = Message(
+    "already drawn, so it is kept; use {option} to redo it by the paper's method",
+    {"option": Option("again")},
+)
+_WAS_SAMPLED = Message(
+    "already made by the paper's method, so it is kept; {option} would draw it instead",
+    {"option": Option("again")},
+)
 
 
 class LocalBatch:
@@ -46,7 +57,7 @@ class LocalBatch:
         self.jobs = jobs_folder()
         self._models = ModelCache() if models is None else models
 
-    def check(self, *, force: bool = True) -> Iterator[Row]:
+    def check(self, *, force: bool = True, again: bool = False) -> Iterator[Row]:
         """Check every row by itself and against all others. Nothing is left on disk.
 
         Unless a row is done already, its video is read to the end, its masks are made, its sound is classified and its windows
@@ -54,13 +65,14 @@ class LocalBatch:
 
         Args:
             force: whether rows may replace files that soundini did not write.
+            again: whether rows are edited again whose earlier result would be kept with a warning.
 
         Yields:
             Every row with its problem, its earlier result or its number of frames, in any order.
         """
         rows = find_clashes(self.batch.rows)
         yield from (row for row in rows if row.problem is not None)
-        for row in self._check([row for row in rows if row.problem is None]):
+        for row in self._check([replace(row, again=again) for row in rows if row.problem is None]):
             yield row if force else _keep_others(row, self.batch.place)
 
     def run(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
@@ -86,7 +98,7 @@ class LocalBatch:
                 yield row, event
 
     def _check(self, rows: Sequence[Row]) -> Iterator[Row]:
-        return (check_row(row, self.batch.place, self._models) for row in rows)
+        return (check_row(row, self.batch.place, self._models, self.jobs) for row in rows)
 
     def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
         for row in rows:
@@ -149,25 +161,53 @@ def _comparable(path: Path) -> str:
     return os.path.normcase(path)
 
 
-def check_row(row: Row, place: Place, models: ModelCache) -> Row:
-    """Check a row by itself, and return it with its problem, its earlier result or its number of frames."""
-    request = row.edit
+def check_row(row: Row, place: Place, models: ModelCache, jobs: Path) -> Row:
+    """Check a row by itself, and return it with its way, and its problem, its earlier result or its number of frames."""
+    request, is_plain = row.edit, row.instant is not None
+
+    def find(request: EditRequest) -> Outcome | None:
+        found = _find_finished(request, models, is_plain=is_plain)
+        return None if row.again and found and found.warnings else found
+
     try:
         for path in request.written:
             refuse_links(path, place.root)
         place.fetch(*_read_by(request))
         place.fetch(*request.written, missing_ok=True)
-        if (finished := _find_finished(request, models)) is not None:
+        row = _in_its_way(row, jobs)
+        finished = find(row.edit)
+        if row.refusal and not (finished and finished.warnings):
+            return replace(row, problem=row.refusal)
+        request = row.edit if finished else choose_ways(row.edit, any_models=row.any_models)
+        if request != row.edit:
+            row, finished = replace(row, request=request), find(request)
+        if finished:
             return replace(row, finished=finished)
-        if (chosen := choose_ways(request, any_models=row.any_models)) != request:
-            return check_row(replace(row, request=chosen, any_models=False), place, models)
+        if request.models == SMALL_PACK:
+            require_method()
         checking = preparing_edit(request, models.open(request), new_folder=True)
         with closing(finish(checking)) as edit:
-            return replace(row, frames=len(edit.frames), mattes=edit.request.recipe.mattes)
+            frames, mattes = len(edit.frames), edit.request.recipe.mattes
+        return replace(row, frames=frames, mattes=mattes, seconds=guessed_seconds(request))
     except SoundiniError as error:
         return replace(row, problem=error.message)
     except OSError as error:
         return replace(row, problem=write_error(request.output, error).message)
+
+
+def _in_its_way(row: Row, jobs: Path) -> Row:
+    """Give a plain row the way of its unfinished job, or else the paper's method if this machine has it."""
+    if row.instant is None:
+        return row
+    folder = job_of(row.edit.output, jobs)
+    begun = JobStatus.of(folder).record if folder.is_dir() else None
+    if begun is not None and begun.state != "done":
+        fallback, is_instant = None, "paper" not in begun.ways
+    else:
+        fallback = DEFAULT.here().fallback
+        is_instant = fallback is not None
+    request = row.instant if is_instant else row.edit
+    return replace(row, request=request, instant=None, any_models=is_instant, fallback=fallback)
 
 
 def _keep_others(row: Row, place: Place) -> Row:
@@ -189,11 +229,12 @@ def _read_by(request: EditRequest) -> list[Path]:
     return [*dict.fromkeys(request.inputs), *filter(Path.is_absolute, models)]
 
 
-def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
+def _find_finished(request: EditRequest, models: ModelCache, *, is_plain: bool) -> Outcome | None:
     """Return the earlier result if the output is intact and nothing it depends on has changed.
 
     A new release changes settings and weights. Outputs of another one are kept, with a warning, and so are those whose
-    objects were followed by other means, or whose mattes would now be fine.
+    objects were followed by other means, or whose mattes would now be fine. So is that of a plain row, which names no
+    way, if it would now take the other one.
     """
     path = sidecar_path(request.output)
     if not all(written.exists() for written in request.written):
@@ -217,6 +258,9 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
             return None
         ratio = None if record.temporal is None else record.temporal["ratio"]
         earlier = Outcome("skipped", record.seconds["total"], ratio)
+        if is_plain and ("paper" in request.ways) != ("paper" in record.request.ways):
+            note = _WAS_DRAWN if "paper" in request.ways else _WAS_SAMPLED
+            return replace(earlier, warnings=(note,))
         now = with_mattes(request, [])
         is_same = (request if request.recipe.mattes == "auto" else now).is_same(
             record.request

@@ -1,20 +1,23 @@
 """``soundini batch``."""
 
+import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, nullcontext
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
 from soundini.cli.options import Force, option, shown
-from soundini.errors import ConfigError, first_few, shell_command
+from soundini.errors import ConfigError, SoundiniError, first_few, shell_command
+from soundini.models.store import SMALL_PACK
 
 if TYPE_CHECKING:
     from soundini.batch.cluster.connection import WorkerNeeds
-    from soundini.batch.file import BatchPlan, Outcome, Row
+    from soundini.batch.file import BatchPlan
+    from soundini.batch.row import Outcome, Row
     from soundini.batch.run import LocalBatch
     from soundini.cli.progress import BatchProgress
 
@@ -38,8 +41,8 @@ class Batch:
     dry_run: FlagCreatePairsOff[bool] = False
     """Check everything, print what would be done, and write nothing."""
     again: FlagCreatePairsOff[bool] = False
-    """Redo rows that another release finished with other settings or models, or that have rougher mattes. By default
-    they are kept."""
+    """Redo rows that another release finished with other settings or models, that have rougher mattes, or that
+    were drawn and would now get the paper's method. By default they are kept."""
     force: Force = False
     """Replace files that soundini did not write."""
     cluster: Annotated[str | None, option("auto|ray://HOST:PORT")] = None
@@ -51,7 +54,7 @@ class Batch:
     worker_gpus: Annotated[float, arg(metavar="N")] = 0.0
     """GPUs of a worker: with 0 it computes on the CPU, and with 0.5 two workers share a GPU."""
     worker_memory: Annotated[str | None, option("AMOUNT")] = None
-    """Memory of a worker; by default 3GB, or 4GB if a row has the preset pipeline."""
+    """Memory of a worker; by default 3GB, or 4GB if a row may run the paper's method."""
 
     def run(self) -> int:
         """Check all rows, then edit them.
@@ -63,7 +66,7 @@ class Batch:
 
         from soundini.batch.file import read_batch
         from soundini.batch.place import Place, RemotePlace, is_url
-        from soundini.cli.job import print_mattes, print_way
+        from soundini.cli.job import print_mattes
         from soundini.cli.progress import BatchProgress
 
         root = self.root
@@ -72,11 +75,13 @@ class Batch:
         else:
             place = Place(self.file.parent, None if root is None else Path(root))
         batch = read_batch(self.file, place)
+        has_told = _foretell(batch.rows, may_offer=self.cluster is None)
         with BatchProgress(Console(soft_wrap=True)) as progress, self._runner(batch) as runner:
             rows = _check(runner, progress, again=self.again, force=self.force)
             bad = [row for row in rows if row.problem]
+            if not bad:
+                _print_ways([row for row in rows if row.finished is None], has_told=has_told)
             if not bad and not self.dry_run:
-                print_way(*(row.edit for row in rows if row.finished is None))
                 for mattes, row in {row.mattes: row for row in rows if row.mattes}.items():
                     print_mattes(
                         row.edit.with_recipes([r.replace(mattes=mattes) for r in row.edit.recipes])
@@ -115,7 +120,7 @@ class Batch:
         from soundini.config.written import parse_bytes
 
         recipes = (recipe for row in batch.rows if row.request for recipe in row.request.recipes)
-        usual = "4GB" if any(recipe.window.is_pipeline for recipe in recipes) else "3GB"
+        usual = "4GB" if any(recipe.samples_frames for recipe in recipes) else "3GB"
         try:
             memory = parse_bytes(self.worker_memory or usual)
         except ValueError as error:
@@ -141,7 +146,7 @@ class Batch:
     def _run_rows(
         self, runner: LocalBatch, rows: list[Row], progress: BatchProgress
     ) -> list[tuple[Row, Outcome]]:
-        from soundini.batch.file import Outcome
+        from soundini.batch.row import Outcome
         from soundini.cli.progress import StopRequest, stop_on_interrupt
 
         # On a cluster, no sampling step runs in this process, so it may stop at once, even while it waits.
@@ -172,12 +177,44 @@ class Batch:
         return shell_command(*words)
 
 
+def _foretell(rows: Sequence[Row], *, may_offer: bool) -> bool:
+    """Offer what the paper's method needs, and guess its time before the check makes the masks. Return whether that was printed.
+
+    Rows that have an output count as finished.
+    """
+    from soundini.cli.fetching import offer_method
+    from soundini.cli.job import is_slow, print_wait
+    from soundini.editing.cost import guessed_seconds
+    from soundini.editing.way import DEFAULT
+
+    slow = [
+        x.edit for x in rows if x.request and is_slow(x.edit) and not os.path.lexists(x.edit.output)
+    ]
+    needs_clip = any(request.models == SMALL_PACK for request in slow)
+    if not slow or (needs_clip and DEFAULT.here(offer_method if may_offer else None).fallback):
+        return False
+    try:
+        guesses = [guessed_seconds(request) for request in slow]
+    except SoundiniError:  # the check fetches the files, or says what is wrong
+        return False
+    print_wait(sum(guesses), is_all=all(guesses))
+    return True
+
+
+def _print_ways(rows: Sequence[Row], *, has_told: bool) -> None:
+    """Print the ways of the rows that will be edited, once why plain ones are drawn, and the wait unless that was told."""
+    from soundini.cli.job import is_slow, print_wait, print_way
+
+    rows = sorted(rows, key=lambda row: row.fallback is None)
+    print_way(*(row.edit for row in rows), fallback=rows[0].fallback if rows else None)
+    if not has_told and (guesses := [row.seconds for row in rows if is_slow(row.edit)]):
+        print_wait(sum(guesses), is_all=all(guesses))
+
+
 def _check(runner: LocalBatch, progress: BatchProgress, *, again: bool, force: bool) -> list[Row]:
     rows = []
-    for row in runner.check(force=force):
+    for row in runner.check(force=force, again=again):
         progress.show_check(row, len(runner.batch.rows))
-        if again and row.finished is not None and row.finished.warnings:
-            row = replace(row, finished=None)
         rows.append(row)
     return sorted(rows, key=lambda row: row.number)
 

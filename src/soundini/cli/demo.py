@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
-from tyro.conf import arg
+from tyro.conf import FlagCreatePairsOff, arg
 
 from soundini.base.files import make_folder_of, write_whole
 from soundini.cli.files import check_picture
@@ -14,6 +14,7 @@ from soundini.cli.options import Device, Force, check_device, option, print_warn
 from soundini.config.presets import PIPELINE
 from soundini.errors import SoundiniError
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.request.starting import starting_fields
 
 BICYCLE = "0.4,0.08,0.42,0.74"
 """A box around what burns in the demo's clip."""
@@ -32,7 +33,7 @@ MASKS = {"a.png": (260, 60, 400, 200), "b.png": (280, 60, 420, 200)}
 
 @dataclass(frozen=True)
 class Demo:
-    """Set a bicycle on fire by the sound of a synthetic crackle; or edit media of your own."""
+    """Set a bicycle on fire by a synthetic crackle, first drawn and then by the paper's method; or edit media of your own."""
 
     output: Annotated[Path, arg(metavar="FOLDER", aliases=("-o",))] = Path("demo")
     """Folder of the results. Without --video, it also gets those of the manual's example files that it lacks."""
@@ -42,12 +43,13 @@ class Demo:
     """Your own sound, or "self" for the sound of your video."""
     box: Annotated[str | None, option("X,Y,W,H")] = None
     """Where to edit, in pixels or in fractions of the frame; by default, with media of your own, where the effect belongs."""
-    preset: Annotated[str, arg(metavar="NAME")] = "fast"
-    """fast, quality or paper. The edit of --sampled always has the preset pipeline."""
-    models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
-    """The model pack."""
-    sampled: bool = False
-    """Then also edit it by the paper's method. This downloads CLIP (605 MB) if it is missing."""
+    preset: Annotated[str | None, option("NAME")] = None
+    """The preset of the first edit, as for soundini edit; by default fast, which draws."""
+    models: Annotated[str | None, option("PACK")] = None
+    """The models of the first edit, likewise."""
+    sampled: FlagCreatePairsOff[bool] = False
+    """Download CLIP (605 MB) if it is missing. With CLIP, a second edit by the paper's method follows, by default unless a
+    preset or models are named."""
     force: Force = False
     """Replace files that soundini did not write."""
     device: Device = "auto"
@@ -68,24 +70,35 @@ class Demo:
             print(f"video: frames {start} to {int(end) - 1} of {FILE}, from the package {PACKAGE}")
         strip = check_picture(self.output / "before-after.png", force=self.force)
         sound = self.sound or self._write_crackle()
+        from soundini.cli.job import do_edit, print_way
+        from soundini.editing.way import Asked, start_of
+
+        asked = [Asked(has_sound=True, values={})]
+        plain = start_of(asked, self.models, self.preset).here()
+        first = start_of(asked, self.models, self.preset or (None if self.models else "fast"))
+        fields = starting_fields(first.models, first.preset)
         request = EditRequest(
             video=video,
             sound=sound,
             output=film,
             mask=MaskRequest(box=self.box or (None if own or self.sound else BICYCLE)),
-            recipe=preset_for(self.models, self.preset).replace(compute__device=self.device),
-            models=self.models,
+            recipe=fields["recipe"].replace(compute__device=self.device),
+            models=fields["models"],
             start=start,
             end=end,
         )
-        from soundini.cli.job import do_edit
 
-        done = do_edit(request, force=self.force)
+        def announce(request: EditRequest) -> EditRequest:
+            is_lacking = request.output == film and not self.sampled
+            print_way(request, fallback=plain.fallback if is_lacking else None)
+            return request
+
+        done = do_edit(request, force=self.force, announce=announce)
         self._before_after([request], strip)
         print(f"\nThe result is {done.path}; {strip} shows it under the source.")
         if not own and (names := write_examples(self.output)):
             print(f"For the manual's examples, {self.output} now has {', '.join(names)}.")
-        if self.sampled and _has_clip():
+        if (self.sampled or plain.is_default) and _has_clip():
             changes = {
                 "output": self.output / "demo-sampled.mp4",
                 "recipe": preset_for(SMALL_PACK, PIPELINE).replace(
@@ -96,7 +109,7 @@ class Demo:
             if not own and self.box is None:
                 changes["mask"] = MaskRequest(box=BICYCLE)
             second = EditRequest(**{**dict(request), **changes})
-            sampled = do_edit(second, force=self.force)
+            sampled = do_edit(second, force=self.force, announce=announce)
             self._before_after([request, second], strip)
             print(f"\nDrawn: {done.path}. Sampled: {sampled.path}. {strip} shows both.")
         return 0

@@ -6,10 +6,12 @@ import time
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Annotated
 
-from soundini.cli.options import Device, Force, Models, Output, OwnPrior
+from soundini.cli.options import Device, Force, Output, OwnPrior, option, shown
 from soundini.errors import SoundiniError, message_of
+from soundini.models.config import EMBEDDED
+from soundini.models.ready import READY_PACK
 from soundini.models.store import SMALL_PACK, SOUND_HEAD
 
 if TYPE_CHECKING:
@@ -29,10 +31,11 @@ _MOST_ERROR = 0.01
 class Doctor:
     """Print versions, devices, weights, codecs, and roughly how long an edit takes."""
 
-    models: Models = "embedded"
-    """The model pack to check and to time."""
+    models: Annotated[str | None, option("PACK")] = None
+    """The model pack to check and to time; by default paper-small, if CLIP is installed."""
     prior: OwnPrior = None
-    """Sample one picture of a fire with this diffusion model instead, and say whether CLIP names it."""
+    """Sample one picture of a fire with this diffusion model instead, and say whether CLIP names it. Stable
+    Diffusion has never run with real weights, so this is its first test."""
     output: Output = None
     """The PNG for the picture that --prior samples; by default prior.png."""
     force: Force = False
@@ -42,6 +45,7 @@ class Doctor:
 
     def run(self) -> int:
         """Print everything. Each missing part has its own line."""
+        from soundini.editing.way import DEFAULT
         from soundini.request.record import versions
 
         if self.prior:
@@ -51,7 +55,10 @@ class Doctor:
             _print_row(name, version)
         _codecs()
         _downloads()
-        if find_spec("torch") is None and self.models == "embedded":
+        plain = DEFAULT.here()
+        _print_row("a plain edit", shown(plain.fallback or "runs the paper's method"))
+        is_named = self.models not in (None, EMBEDDED, READY_PACK)
+        if find_spec("torch") is None and not is_named:
             print("compute")
             _print_row(
                 "torch",
@@ -61,23 +68,18 @@ class Doctor:
         import torch
 
         from soundini.models.compute import pick_device
-        from soundini.models.store import CLIP, SMALL_PACK, converted_file
         from soundini.paper.arithmetic import pick_dtype
         from soundini.sampling.packs import load_pack
 
         device = pick_device(self.device)
         _compute(self.device)
-        has_small = (
-            self.models == "embedded" and find_spec("open_clip") and converted_file(CLIP).is_file()
-        )
-        sampling = SMALL_PACK if has_small else self.models
+        if not (name := self.models if is_named else plain.models):
+            return 0
         if torch.backends.mps.is_available():
-            _print_row("Apple's GPU", against_cpu(sampling, "mps"))
-        for name in dict.fromkeys((self.models, sampling)):
-            pack = load_pack(name, device=device, dtype=pick_dtype("auto", device))
-            pack = pack.with_prior_for(pipeline=True)
-            _weights(pack)
-            _speed(pack)
+            _print_row("Apple's GPU", against_cpu(name, "mps"))
+        pack = load_pack(name, device=device, dtype=pick_dtype("auto", device))
+        _weights(pack)
+        _speed(pack)
         return 0
 
     def _try_prior(self, name: str) -> int:
@@ -159,7 +161,7 @@ def against_cpu(models: str, name: str) -> str:
 
     def trial(device: str) -> tuple[float, list[torch.Tensor]]:
         check_sampling(torch.device(device))
-        pack = load_pack(models, device=device).with_prior_for(pipeline=True)
+        pack = load_pack(models, device=device)
         side = round_side(TIMED_SIDE, pack.denoiser.stride)
         noise = torch.randn(1, 3, side, side, generator=torch.Generator().manual_seed(0))
         frames = noise.to(device).requires_grad_()
@@ -255,11 +257,12 @@ def _chosen(found: object, otherwise: str) -> str:
 def _speed(pack: ModelPack) -> None:
     """Print how the pack computes here, and how long sampling takes."""
     from soundini.base.memory import free_bytes
-    from soundini.config.presets import PIPELINE, load_preset, preset_of
+    from soundini.config.presets import preset_of
+    from soundini.request.edit import preset_for
     from soundini.sampling.cost import forecast
 
-    preset = PIPELINE if pack.name == SMALL_PACK else preset_of(pack.name)
-    recipe = load_preset(preset)
+    preset = preset_of(pack.models)
+    recipe = preset_for(pack.models, preset)
     compute, seconds = forecast(pack, recipe, frames=100)
     print("speed")
     if compute != recipe.compute:

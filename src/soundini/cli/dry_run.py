@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 from rich.console import Console
 
-from soundini.cli.job import describe_sound, follows_plan, prepare, print_passages, print_way
-from soundini.cli.options import print_warning
+from soundini.cli.job import SOONER, describe_sound, follows_plan, prepare, print_passages
+from soundini.cli.options import print_warning, shown
 from soundini.cli.progress import format_span
 from soundini.config.presets import setting
 from soundini.config.recipe import Recipe
@@ -26,6 +26,8 @@ from soundini.sampling.windows.plan import PlanEntry
 if TYPE_CHECKING:
     from soundini.sampling.windows.sampler import Sampler
 
+WIDTH = 13
+"""Columns before the values."""
 _ROUGH = Message(
     "the mattes were rough, so the edit may take another place and other crops; --exact makes its own"
 )
@@ -37,7 +39,6 @@ def print_plan(request: EditRequest, *, exact: bool = False) -> None:
     Args:
         exact: whether to read all of a long video and not only an excerpt, and to make the masks by which the edit is planned.
     """
-    print_way(request, width=13)
     console = Console()
     overview = Overview.of(request)
     if not exact:
@@ -142,14 +143,13 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
         counted = f"{count} of {len(frames)} frames"
         draft = next((x.kind for x in plan if x.is_draft), "")
         counted = f"{count + drafts}: {drafts} on a {draft}, and {counted}" if drafts else counted
-        name = "keyframes" if sampler.counts_keyframes else "sampled"
-        print(f"{name:13}{counted}; the others are interpolated")
+        print(f"sampled      {counted}; the others are interpolated")
     for each in busy if boxes else ():
         first, last = frames[each.window.start], frames[each.window.stop - 1]
         print(f"  frames {first} to {last}: {'; '.join(_describe_entry(sampler, each))}")
     steps = max(sampler.window_steps, *map(sampler.steps_of, plan))
     passes = sampler.evaluations
-    print(f"evaluations  {steps} steps from noise, {passes} passes of the network in all")
+    print(f"evaluations  {steps} steps, {passes} passes of the network in all")
 
 
 def _describe_entry(sampler: Sampler, entry: PlanEntry) -> Iterator[str]:
@@ -157,15 +157,9 @@ def _describe_entry(sampler: Sampler, entry: PlanEntry) -> Iterator[str]:
         yield f"{box.width}x{box.height} pixels at {box.x},{box.y}"
     if not entry.rows:
         yield "nothing is sampled"
-    elif sampler.recipe.window.chained:
+    else:
         level = min(entry.noise_level, sampler.recipe_of(entry).sampling.start)
         start = "noise" if level >= 1 else f"noise level {level}"
-        if (
-            entry.predecessor is not None
-            and entry.noise_level < 1
-            and not sampler.recipe.window.is_pipeline
-        ):
-            start = f"the {sampler.plan[entry.predecessor].kind} before, at {start}"
         at = ", ".join(map(str, sampler.cues.frames[entry.rows]))
         yield f"{entry.kind} at {at} from {start}, {sampler.steps_of(entry)} steps"
         shape = " in the shape of its site" * (entry.kind in ("fire", "explosion", "burning"))
@@ -176,7 +170,9 @@ def _print_end(
     request: EditRequest, seconds: float, memory: int, warnings: Sequence[Message]
 ) -> None:
     print(f"time         about {format_span(seconds)}")
+    if "paper" in request.ways:
+        print(f"{'':{WIDTH}}{shown(SOONER)}")
     print(f"memory       about {memory} MiB")
     for warning in warnings:
-        print_warning(warning, 13)
+        print_warning(warning, WIDTH)
     print(f"output       {request.output} (not written: this is a dry run)")

@@ -43,7 +43,7 @@ _WITHOUT_HIT = 2**-4
 
 @dataclass(frozen=True)
 class Edit(EditOptions):
-    """Edit a video so that it follows a sound.
+    """Edit a video so that it follows a sound, by default by the paper's method.
 
     --and begins another sound, with its own look, place and time: --text gold --and --effect snow.
     """
@@ -75,9 +75,9 @@ class Edit(EditOptions):
         from soundini.cli.job import do_edit
 
         if self.dry_run:
-            from soundini.cli.dry_run import print_plan
+            from soundini.cli.dry_run import WIDTH, print_plan
 
-            print_plan(self.decide(request), exact=self.exact)
+            print_plan(self.announce(request, WIDTH), exact=self.exact)
             return 0
         record = Record.read(self.recipe.recipe) if self.recipe.recipe is not None else None
         done = do_edit(
@@ -87,7 +87,7 @@ class Edit(EditOptions):
             keep=not self.no_job,
             curve=self.curve,
             force=self.force,
-            decide=self.decide,
+            announce=self.announce,
         )
         if record is not None:
             print("\n".join(_compared(record, request, done.path)))
@@ -142,7 +142,7 @@ class Resume:
 
 @dataclass(frozen=True)
 class Preview(EditOptions):
-    """Edit one frame, or eight, in seconds, and write them below the source frames as a PNG strip."""
+    """Edit one frame, or eight, as edit would, and write them below the source frames as a PNG strip."""
 
     output: Output = None
     """The PNG to write."""
@@ -160,11 +160,9 @@ class Preview(EditOptions):
         with tempfile.TemporaryDirectory() as folder:
             request = self.request(Path(folder) / "preview.mp4")
             output = check_picture(self.output, request.inputs, force=self.force)
-            from soundini.cli.job import print_way
             from soundini.editing.overview import Overview
 
-            request = self.decide(request)
-            print_way(request)
+            request = self.announce(request)
             excerpts = [None] if self.exact else Overview.of(request).around_loudest(self.frames)
             try:
                 shown = self._edited(request, excerpts)

@@ -16,11 +16,10 @@ from rich.progress import (
     TransferSpeedColumn,
 )
 
-from soundini.errors import ConfigError, ModelError
+from soundini.errors import ConfigError, ModelError, SoundiniError
 from soundini.models.hub import (
     ARCHITECTURES,
     LISTENERS,
-    PIXEL_PRIORS,
     PRIORS,
     TINY_DECODER,
     HubDownload,
@@ -49,7 +48,7 @@ def fetch(
 ) -> int:
     """Print the plan, ask, then download and import the files."""
     from soundini.checkpoints.fetching import fetching, plan_fetch
-    from soundini.models.store import LIGHT_PACK, OBJECTS, PACKS
+    from soundini.models.store import LAPTOP_PACKS, OBJECTS, PACKS, SMALL_PACK
 
     of_hub = list(filter(is_hub_name, names))
     for name in of_hub:
@@ -71,23 +70,21 @@ def fetch(
     packs = [name for name in names if name in PACKS]
     print(f"{', '.join(names)}: ready")
     for name in packs:
-        place = "" if name == LIGHT_PACK else " --box X,Y,W,H"
-        print(f"next: soundini edit VIDEO --sound SOUND{place} --models {name} -o out.mp4")
+        place = "" if name in LAPTOP_PACKS else " --box X,Y,W,H"
+        models = "" if name == SMALL_PACK else f" --models {name}"
+        print(f"next: soundini edit VIDEO --sound SOUND{place}{models} -o out.mp4")
     if OBJECTS in names:
         print("next: soundini edit VIDEO --sound SOUND --object X,Y -o out.mp4")
     return 0
 
 
-def offer_models(
-    prior: str | None = None, listener: str | None = None, *, for_pipeline: bool = False
-) -> None:
+def offer_models(prior: str | None = None, listener: str | None = None) -> None:
     """In a terminal, offer to download the models that a user names, and CLIP and the tiny decoder for a prior."""
-    from soundini.models.store import SMALL_PACK, converted_file
+    from soundini.models.store import CLIP, converted_file
 
-    if not (sys.stdin and sys.stdin.isatty()):
+    if not can_ask():
         return
-    priors = PIXEL_PRIORS if for_pipeline else PRIORS
-    for name, architectures in ((prior, priors), (listener, LISTENERS)):
+    for name, architectures in ((prior, PRIORS), (listener, LISTENERS)):
         try:
             if name:
                 find_model(name, architectures)
@@ -100,16 +97,33 @@ def offer_models(
             _download(plan_downloads(TINY_DECODER), yes=False)
         except ModelError as error:  # the edit can do without it
             print(f"warning: {error}", file=sys.stderr)
-    if prior and not converted_file("clip_vit_b32").is_file():
-        print("the losses need CLIP")
-        fetch([SMALL_PACK])
+    if prior and not converted_file(CLIP).is_file():
+        offer_method()
+
+
+def offer_method() -> None:
+    """In a terminal, offer to download what the paper's method needs. A failure only warns: a plain edit can go on."""
+    from soundini.models.store import RECOMMENDED
+
+    if can_ask():
+        print("the paper's method needs CLIP, and finds better outlines with the other networks")
+        try:
+            fetch([RECOMMENDED])
+        except EOFError:
+            print()
+        except SoundiniError as error:
+            print(f"warning: {error}", file=sys.stderr)
 
 
 def offer_clip() -> None:
     """In a terminal, offer to download what the sampling of a material needs."""
-    if sys.stdin and sys.stdin.isatty():
+    if can_ask():
         print("this is no effect and no ready material, and sampling it needs CLIP")
         fetch(["paper-cpu"])
+
+
+def can_ask() -> bool:
+    return bool(sys.stdin and sys.stdin.isatty())
 
 
 def _download(downloads: Sequence[HubDownload], *, yes: bool) -> bool:
@@ -117,6 +131,10 @@ def _download(downloads: Sequence[HubDownload], *, yes: bool) -> bool:
     for each in downloads:
         print(f"{each.model} ({each.revision}): {_amount(each.size)}; licence: {each.licence}")
         print(f"  https://huggingface.co/{each.model}", flush=True)
+    if downloads:
+        print(
+            "in soundini, Stable Diffusion and other such models have never run with real weights"
+        )
     if downloads and not (yes or agreed("download these?")):
         return False
     for each in downloads:

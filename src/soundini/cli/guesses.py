@@ -38,7 +38,7 @@ def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message]]:
             continue
         listener = load_listener(EMBEDDED, request.listener)
         track = listen(sound, listener)
-        track = with_own_ranges(track) if recipe.window.is_pipeline else track
+        track = with_own_ranges(track) if recipe.samples_frames else track
         if sound.sound and not track.strength.any():  # name what comes later
             track = hear(sound.sound, listener, recipe.sound)
         print(f"heard       {name}{format_shares(track.summary)}", flush=True)

@@ -12,9 +12,9 @@ from soundini.cli.options import ClipOptions, MaskOptions, RecipeOptions, settin
 _COLUMN = 26
 _WIDEST = 120
 _EXAMPLES = """\
-  soundini edit in.mp4 --sound fire.wav -o out.mp4                       # an effect
-  soundini edit in.mp4 --text marble --object subject -o out.mp4         # a material
-  soundini edit in.mp4 --sound waves.wav --preset pipeline -o out.mp4    # the paper's method"""
+  soundini edit in.mp4 --sound waves.wav -o out.mp4                 # the paper's method
+  soundini edit in.mp4 --sound fire.wav --preset fast -o out.mp4    # a drawn effect
+  soundini edit in.mp4 --text marble --object subject -o out.mp4    # a material"""
 _AND = "Begin another sound, with its own look, place and time: --text gold --and --effect snow."
 _GROUPS = {
     "sound": (

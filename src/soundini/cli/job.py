@@ -43,12 +43,39 @@ if TYPE_CHECKING:
     from soundini.models.pack import Pack
 
 _LISTED_PASSAGES = 12
+SOONER = Message(
+    "to edit only a part, use {start} and {end}; for an effect that is drawn at once, {preset}",
+    {"start": Option("start"), "end": Option("end"), "preset": Option("preset", "fast")},
+)
 
 
-def print_way(*requests: EditRequest, width: int = 12) -> None:
-    """Print the way of each sound and the models: one line for each request that differs in them."""
-    for line in dict.fromkeys(map(_describe_ways, requests)):
-        print(f"{'way':{width}}{line}", flush=True)
+def print_way(*requests: EditRequest, width: int = 12, fallback: Message | None = None) -> None:
+    """Print the way of each sound and the models: one line for each request that differs in them.
+
+    Args:
+        fallback: why plain edits are drawn, for the end of the first line.
+    """
+    for number, line in enumerate(dict.fromkeys(map(_describe_ways, requests))):
+        why = f"; {shown(fallback)}" if fallback and not number else ""
+        print(f"{'way':{width}}{line}{why}", flush=True)
+
+
+def print_wait(seconds: float, *, is_all: bool = True) -> None:
+    """Print how long sampling will roughly take, and how to get a result sooner.
+
+    Args:
+        seconds: the guess, or 0 if there is none.
+        is_all: whether the guess covers all that is sampled.
+    """
+    wait = "it may be long with these models or methods, and the first steps will tell"
+    if seconds:
+        wait = f"{'roughly' if is_all else 'more than'} {format_span(seconds)} without a GPU"
+    print(f"wait        {wait}; {shown(SOONER)}", flush=True)
+
+
+def is_slow(request: EditRequest) -> bool:
+    """Return whether an edit samples frames with real networks."""
+    return "paper" in request.ways and request.models != "debug"
 
 
 def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
@@ -61,9 +88,7 @@ def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
 def _describe_ways(request: EditRequest) -> str:
     ways = dict.fromkeys(_describe_way(recipe, request.models) for recipe in request.recipes)
     models = ", ".join(filter(None, (request.models, request.prior, request.listener)))
-    paper = Message("; {option} is the paper's method", {"option": Option("preset", "pipeline")})
-    hint = shown(paper) * ("keyframes" in ways and not request.prior)
-    return f"{'; '.join(ways)}; models: {models}{hint}"
+    return f"{'; '.join(ways)}; models: {models}"
 
 
 def _describe_way(recipe: Recipe, models: str) -> str:
@@ -78,8 +103,6 @@ def _describe_way(recipe: Recipe, models: str) -> str:
         return "a material, sampled"
     if recipe.method not in OWN_METHODS:
         return f"the baseline {recipe.method}"
-    if recipe.window.chained and not recipe.window.is_pipeline:
-        return "keyframes"
     return "the paper's method"
 
 
@@ -108,7 +131,7 @@ def do_edit(
     keep: bool = True,
     curve: Path | None = None,
     force: bool = False,
-    decide: Callable[[EditRequest], EditRequest] = lambda request: request,
+    announce: Callable[[EditRequest], EditRequest],
 ) -> FileDone:
     """Edit as a job, show the progress and print a summary.
 
@@ -116,7 +139,7 @@ def do_edit(
         folder: the job's folder; None for a new one among the others.
         curve: file to write the strength of the effect at each frame to. The curve of a second sound is written next to it.
         force: whether to replace files that soundini did not write.
-        decide: chooses the ways, once the outputs are found free.
+        announce: chooses and prints the ways, once the outputs are found free.
     """
     console = Console(soft_wrap=True)
     preview = PreviewFile(preview_file, request.inputs, force=force)
@@ -129,16 +152,18 @@ def do_edit(
         check_curve(path, request.inputs, force=force)
     if not force:
         keep_other_files(request.written, request.inputs)
-    request = decide(request)
-    print_way(request)
+    request = announce(request)
     _set_up_heap(request)
     request, doubts = with_guesses(request)
+    from soundini.editing.cost import guessed_seconds
     from soundini.editing.files import run_edit
     from soundini.editing.source import open_source
     from soundini.request.part import keep_earlier_layer
 
     if not force:
         keep_earlier_layer(request, open_source)
+    if is_slow(request):
+        print_wait(guessed_seconds(request))
     edit = prepare(request, console, _foretell(request, console))
     with closing(edit):
         times = [float(time) for time in edit.times[:-1]]
@@ -173,14 +198,14 @@ def _waits_for_masks(alone: EditRequest) -> bool:
     mask, recipe = alone.mask, alone.recipe
     is_parsed = mask.region and not can_sketch(mask, recipe.region)
     is_corrected = any(each.region for each in mask.corrections)
-    return recipe.window.is_pipeline and bool(mask.follows_objects or is_parsed or is_corrected)
+    return recipe.samples_frames and bool(mask.follows_objects or is_parsed or is_corrected)
 
 
 def _set_up_heap(request: EditRequest) -> None:
     """Lower the peak memory of the pipeline, in which sampling and the threads of compositing take turns."""
     from soundini.base.memory import share_one_heap
 
-    if any(recipe.window.is_pipeline for recipe in request.recipes):
+    if any(recipe.samples_frames for recipe in request.recipes):
         share_one_heap()
 
 
@@ -266,7 +291,7 @@ def _watch(
     print_sounds(edit, doubts)
     told = edit.warnings
     # If the clip was edited before, only a first step shows that the store has no samples for it.
-    is_timed = not (edit.steps and edit.request.recipe.window.is_pipeline) or edit.unfollowed
+    is_timed = not (edit.steps and edit.request.recipe.samples_frames) or edit.unfollowed
     promised = _print_time(edit, console) if is_timed else 0.0
     end: EditDone | None = None
     done: FileDone | None = None
@@ -322,7 +347,7 @@ def follows_plan(one: Pass) -> bool:
     """Return whether the table or words choose the pictures of the paper's method, so that they can be told beforehand."""
     recipe = one.recipe
     is_named = one.track.table or (recipe.guidance.words and one.scene_sampler)
-    return bool(recipe.window.is_pipeline and is_named and not recipe.effect.name)
+    return bool(recipe.samples_frames and is_named and not recipe.effect.name)
 
 
 def print_passages(edit: FileEdit, number: int) -> None:
@@ -376,7 +401,7 @@ def _print_time(edit: FileEdit, console: Console) -> float:
         print(f"it is {way}, in about {format_span(seconds)}", flush=True)
     if any(one.replaces_material for one in edit.passes):
         hint = Message(
-            "paper-cpu draws fires, explosions and storms; {option} samples them",
+            "paper-cpu draws fires, explosions and storms; the paper's method samples them, with {option}",
             {"option": Option("models", "paper-small")},
         )
         print(shown(hint))

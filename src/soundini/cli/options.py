@@ -3,7 +3,7 @@
 import dataclasses
 import json
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from importlib.util import find_spec
 from pathlib import Path
@@ -16,7 +16,7 @@ from soundini.base.memory import no_collection
 from soundini.base.settings_files import read_text
 from soundini.cli.flags import running
 from soundini.config.help import describe, values_of
-from soundini.config.presets import PIPELINE, override, parse_assignments, setting
+from soundini.config.presets import override, parse_assignments, setting
 from soundini.config.recipe import Recipe, is_tuning
 from soundini.config.section import Section, setting_names, walk_settings
 from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
@@ -24,15 +24,14 @@ from soundini.config.short_names import OF_MASK as MASK_FLAGS
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message, Option, message_of, shell_command
 from soundini.migration.records import dropped_notes
+from soundini.models.store import SMALL_PACK
 from soundini.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, dropped_from, read_request
-from soundini.request.starting import (
-    SUBJECTS,
-    named_models,
-    starting_fields,
-    with_options,
-)
+from soundini.request.starting import SUBJECTS, starting_fields, with_options
+
+if TYPE_CHECKING:
+    from soundini.editing.way import Start
 
 _CHOICE = "|"
 _NONE = "none"
@@ -184,18 +183,17 @@ class RecipeOptions:
     driven_by: Annotated[str | None, option("SOUND")] = None
     """Another sound that sets the level of the effect, while --sound sets its kind; or "self"."""
     preset: Annotated[str | None, option("NAME")] = None
-    """fast or quality; pipeline for the paper's method. The name of a pack chooses that pack and its settings; paper is for the
-    paper's large networks, and noise samples without CLIP."""
+    """pipeline, the paper's method, is what a sound gets by default. fast or quality draws an effect instead. paper is the method
+    without our aids, and the name of a pack chooses that pack and its settings."""
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """Any setting of the recipe; "soundini settings" lists them. May be repeated."""
     models: Annotated[str | None, option("PACK")] = None
-    """embedded draws effects. materials paints ready materials, and paper-cpu samples new ones. paper-small samples keyframes,
-    or with --preset pipeline by the paper's method. paper-256, paper-512, paper-512-uncond or a pack's folder sample every frame;
-    the three large packs have only run with random weights.
-    debug is tiny and random. By default, the sound and the text choose embedded, materials or paper-cpu."""
+    """paper-small runs the paper's method, and so do paper-256, paper-512, paper-512-uncond or a pack's folder; the three large
+    packs have only run with random weights. embedded draws effects. materials paints ready materials, and paper-cpu samples new
+    ones. debug is tiny and random. By default, the other options choose."""
     prior: OwnPrior = None
-    """Sample keyframes with another diffusion model: Stable Diffusion 1 or 2, such as stabilityai/sd-turbo, or a pixel
-    model of diffusers. Stable Diffusion has only run with random weights."""
+    """Run the paper's method with another diffusion model: Stable Diffusion 1 or 2, such as stabilityai/sd-turbo, or a pixel
+    model of diffusers. Stable Diffusion has never run with real weights."""
     listener: OwnListener = None
     """Classify the sound with a CLAP model, such as laion/clap-htsat-unfused. It has only run with random weights."""
     table: Table = None
@@ -229,19 +227,50 @@ class EditOptions:
 
         A recipe keeps its recorded ways, unless an option changes what they depend on.
         """
-        options = self.recipe
-        record = None if options.recipe is None else Record.read(options.recipe)
-        is_recorded = record is not None and record.ways == request.ways
-        if record and is_recorded and _what_is_asked(request) == _what_is_asked(record.request):
-            return request
         with no_collection():
-            from soundini.cli.fetching import offer_clip
+            from soundini.cli.fetching import offer_clip, offer_method
             from soundini.editing.overview import Overview
-            from soundini.editing.way import choose_ways
+            from soundini.editing.way import choose_ways, require_method
 
-        Overview.check(request)
-        is_named = named_models(options.models, options.preset, request.prior)
-        return choose_ways(request, any_models=not is_named, offer=offer_clip)
+        record = None if self.recipe.recipe is None else Record.read(self.recipe.recipe)
+        is_recorded = record is not None and record.ways == request.ways
+        if not (
+            record and is_recorded and _what_is_asked(request) == _what_is_asked(record.request)
+        ):
+            Overview.check(request)
+            start = self._start().here(offer_method)
+            if start.is_default and request.models != start.models:  # it was downloaded just now
+                request = self.request(request.output, request.layer)
+            offer = None if start.fallback else offer_clip
+            request = choose_ways(request, any_models=start.any_models, offer=offer)
+        if request.models == SMALL_PACK:
+            require_method(None if request.prior else offer_method)  # that came with the prior
+        return request
+
+    def announce(self, request: EditRequest, width: int = 12) -> EditRequest:
+        """Decide, and print the ways. The line also says if a plain edit lacks the paper's method."""
+        from soundini.cli.job import print_way
+
+        request = self.decide(request)
+        print_way(request, width=width, fallback=self._start().here().fallback)
+        return request
+
+    def _start(self) -> Start:
+        with no_collection():
+            from soundini.editing.way import Asked, start_of
+
+        options = self.recipe
+        stored = read_request(options.recipe) if options.recipe is not None else None
+        sounds = [
+            Asked(bool(x.recipe.sound), parse_assignments(_own(x))) for x in (self, *self.also)
+        ]
+        has_prior = bool(self._prior(stored or {}))
+        return start_of(
+            sounds, options.models, options.preset, has_own_parts=has_prior, stored=stored
+        )
+
+    def _prior(self, stored: Mapping[str, Any]) -> str | None:
+        return self.recipe.prior or (None if self.recipe.models else stored.get("prior"))
 
     def request(self, output: Path | None, layer: Path | None = None) -> EditRequest:
         """Merge the command line's settings with those of the recipe file."""
@@ -254,12 +283,10 @@ class EditOptions:
         if "video" in stored and self.clip.start is not None:
             stored |= _with_timed_marks(EditRequest.model_validate(stored), self.clip)
         mask = self.mask.request(MaskRequest.model_validate(stored.get("mask", {})))
-        prior = options.prior or (None if options.models else stored.get("prior"))
-        listener = options.listener or stored.get("listener")
-        offer_models(prior, listener, for_pipeline=options.preset == PIPELINE)
-        settings = starting_fields(options.models, options.preset, prior, options.listener, stored)
-        own = [*assignments(self.edit_flags, self.mask_flags), *options.assignments()]
-        settings["recipe"] = with_options(settings["recipe"], parse_assignments(own))
+        prior, start = self._prior(stored), self._start().here()
+        offer_models(prior, options.listener or stored.get("listener"))
+        settings = starting_fields(start.models, start.preset, prior, options.listener, stored)
+        settings["recipe"] = with_options(settings["recipe"], parse_assignments(_own(self)))
         if self.also:
             settings["also"] = _effects(self.also, settings)
         asked = {
@@ -297,6 +324,11 @@ class EditOptions:
         return record.unpack_masks(request)
 
 
+def _own(command: EditOptions) -> list[str]:
+    """Return all settings that are given for one sound."""
+    return [*assignments(command.edit_flags, command.mask_flags), *command.recipe.assignments()]
+
+
 def _with_timed_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:
     """Tie the marks of a recipe to its own first frame, for another part of the same video."""
     from soundini.media.photograph import open_pictures
@@ -328,7 +360,7 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSou
     The first ``--and`` changes the recipe file's second sound, and so on: what an option does not name stays as it is there.
     Settings of the computer and the output hold for all sounds, so they go to those of the first.
     """
-    texts = [[*assignments(c.edit_flags, c.mask_flags), *c.recipe.assignments()] for c in commands]
+    texts = [_own(command) for command in commands]
     shared = [text for own in texts for text in own if text.startswith(OF_ALL)]
     settings["recipe"] = override(settings["recipe"], shared)
     effects = [AddedSound.model_validate(stored) for stored in settings.get("also", ())]

@@ -28,7 +28,7 @@ from soundini.cli.options import shown
 from soundini.events import EditEvent, FitStepDone, FrameDone, MaskMade, MasksReady, StepDone
 
 if TYPE_CHECKING:
-    from soundini.batch.file import Outcome, Row
+    from soundini.batch.row import Outcome, Row
     from soundini.batch.run import RowEvent
 
 _SECONDS_BETWEEN_LINES = 5.0
@@ -148,8 +148,6 @@ class EditProgress(_Bars):
     def _show_step(self, event: StepDone) -> None:
         now = time.perf_counter() - self._began
         count = f"step {event.step}/{event.total}"
-        if event.keyframes:
-            count = "keyframe {}/{}, ".format(*event.keyframes) + count
         # The first step also pays for the preparation, and that of a resumed job for nothing before it.
         since, done = self._first_step = self._first_step or (now - self._fitted, event.done)
         left = None
@@ -200,7 +198,7 @@ class BatchProgress(_Bars):
         self._bar.reset(self._all, total=total, description="rows", about="")
 
     def show(self, row: Row, event: RowEvent) -> None:
-        from soundini.batch.file import Outcome
+        from soundini.batch.row import Outcome
 
         if isinstance(event, Begun):
             bar = self._bar.add_task(f"row {row.number}", total=None, about=row.name)

@@ -8,11 +8,15 @@ import numpy as np
 
 from soundini.base.resize import fit_within
 from soundini.config.recipe import Recipe
+from soundini.config.section import with_values
+from soundini.editing.way import Asked, choose_ways, start_of
+from soundini.errors import Message
 from soundini.masks.clip import ClipToMask
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
 from soundini.media.video import VideoFrame
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.request.edit import NO_SOUND, SELF, EditRequest, MaskRequest
+from soundini.request.starting import starting_fields
 from soundini.scene.footage import FootageReader
 from soundini.scene.mattes import matte_source
 from soundini.soundtrack.align import PlacedSound
@@ -22,6 +26,28 @@ from soundini.soundtrack.timeline import plays_of
 def array_request(recipe: Recipe, mask: MaskRequest, models: str) -> EditRequest:
     """Return a request that names no files."""
     return EditRequest(video=Path(), output=Path(), mask=mask, recipe=recipe, models=models)
+
+
+def chosen_request(
+    asked: Asked,
+    mask: MaskRequest,
+    models: str | None,
+    recipe: Recipe | str | None,
+    *,
+    has_terms: bool = False,
+) -> tuple[EditRequest, Message | None]:
+    """Return such a request with the models and the settings of its way, and why a plain edit is drawn, if it is.
+
+    Args:
+        recipe: settings, the name of a preset, or None.
+    """
+    preset, stored = (None, {"recipe": recipe}) if isinstance(recipe, Recipe) else (recipe, None)
+    start = start_of([asked], models, preset, has_own_parts=has_terms, stored=stored).here()
+    fields = starting_fields(start.models, start.preset, stored=stored)
+    request = array_request(with_values(fields["recipe"], asked.values), mask, fields["models"])
+    request = request.model_copy(update={"sound": SELF if asked.has_sound else NO_SOUND})
+    request = choose_ways(request, any_models=start.any_models, hears=False)
+    return array_request(request.recipe, mask, request.models), start.fallback
 
 
 def array_clip(frames: np.ndarray, frame_rate: float, models: str) -> ClipToMask:

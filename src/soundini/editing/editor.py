@@ -5,13 +5,14 @@ from __future__ import annotations  # so that inspect.signature works without im
 import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, SupportsFloat, cast
 
 import numpy as np
 
 from soundini.base.generators import map_events
+from soundini.config.presets import preset_of
 from soundini.config.recipe import Recipe
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
@@ -26,37 +27,37 @@ from soundini.conversion import (
     as_sound,
 )
 from soundini.editing.arguments import CALLER, EditWarning, checked
-from soundini.editing.arrays import array_clip, array_request, placed_sound
+from soundini.editing.arrays import array_clip, chosen_request, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import planning
-from soundini.editing.models import load_with_objects
+from soundini.editing.models import load_models, load_with_objects
 from soundini.editing.source import open_source
 from soundini.editing.warnings import warnings_of
-from soundini.editing.way import choose_ways, with_names_resolved
+from soundini.editing.way import Asked, choose_ways, start_of
 from soundini.errors import ConfigError, Message, needing_torch
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, TemporalFigures
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
+from soundini.models.store import SMALL_PACK
 from soundini.request.edit import (
     NO_SOUND,
     AddedSound,
     EditRequest,
     MaskRequest,
-    is_sampled,
     preset_for,
     recipe_of_next_sound,
 )
 from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
-from soundini.request.starting import named_models, starting_fields
+from soundini.request.starting import starting_fields
 from soundini.sampling.windows.seams import LazyWarpError
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import hear
 
 if TYPE_CHECKING:
-    from soundini.paper.loop.window import OwnTerm
+    from soundini.paper.guidance.terms import OwnTerm
     from soundini.paper.packs.pack import ModelPack
 
 Place = str | Sequence[int | float | str]
@@ -85,7 +86,7 @@ class EditResult:
     Args:
         frames: in the form in which they were given.
         seconds: wall time of sampling, or else of drawing.
-        temporal: coherence figures, or None for a single frame. Without sampling, they are computed when they are read.
+        temporal: coherence figures, or None for a single frame. They are computed when they are read.
         losses: the guidance terms at their last step.
     """
 
@@ -107,7 +108,7 @@ class SoundEditor:
     Example:
         >>> import numpy as np
         >>> from soundini import Sound, SoundEditor, load_preset
-        >>> editor = SoundEditor.from_pretrained("debug")  # "embedded" for models that know sounds
+        >>> editor = SoundEditor.from_pretrained("debug")  # without a name, the paper's method
         >>> frames = np.zeros((4, 48, 64, 3), np.uint8)
         >>> mask = np.zeros((48, 64))
         >>> mask[8:40, 16:48] = 1
@@ -122,14 +123,15 @@ class SoundEditor:
 
     def __init__(self, pack: Pack, *, terms: Sequence[OwnTerm] = ()) -> None:
         self._pack = pack
-        self._load: Callable[[], ModelPack] | None = None
+        self._models: str | None = pack.models
+        self._load: Callable[[str], ModelPack] = cache(_load_pack)
         self._device = self._sound_encoder = "auto"
         self.terms = tuple(terms)
 
     @classmethod
     def from_pretrained(
         cls,
-        name: str | Path = "embedded",
+        name: str | Path | None = None,
         *,
         device: str = "auto",
         dtype: str = "auto",
@@ -140,9 +142,10 @@ class SoundEditor:
         """Load models.
 
         Args:
-            name: ``embedded`` (inside the package), ``materials`` (the ready ones), ``paper-cpu`` (new materials),
-                ``paper-small``, ``paper-256``, ``paper-512``, ``paper-512-uncond``, ``debug`` (tiny and random), or a model
-                pack's folder.
+            name: ``paper-small`` (the paper's method), ``embedded`` (drawn effects), ``materials`` (the ready ones),
+                ``paper-cpu`` (new materials), ``paper-256``, ``paper-512``, ``paper-512-uncond``, ``debug`` (tiny and random),
+                or a model pack's folder. Without a name, each edit loads what it needs, and a sound gets the paper's method.
+                If PyTorch or CLIP is missing, that edit is drawn, with a warning.
             device: ``auto``, ``cpu``, ``cuda``, ...
             dtype: ``auto``, ``float32``, ``float16`` or ``bfloat16``: arithmetic of the diffusion model.
             flow: ``auto``, ``dis`` or ``raft``.
@@ -153,26 +156,36 @@ class SoundEditor:
             ModelError: the pack is missing or damaged.
             ConfigError: the device does not exist.
         """
-        load = partial(_load_pack, name, device, dtype, flow, sound_encoder)
-        is_plain = device in ("auto", "cpu") and flow == sound_encoder == "auto"
-        if name == READY_PACK and is_plain:
-            return cls(ReadyPack(), terms=terms)
-        is_lazy = name == EMBEDDED and is_plain
-        editor = cls(embedded_pack() if is_lazy else load(), terms=terms)
-        editor._load = load if is_lazy else None
+        options = {"device": device, "dtype": dtype, "flow": flow, "encoder": sound_encoder}
+        load = cache(partial(_load_pack, **options))
+        models = None if name is None else str(name)
+        if models in (None, EMBEDDED, READY_PACK):
+            if device not in ("auto", "cpu"):
+                _check_device(device)
+            pack = ReadyPack() if models == READY_PACK else embedded_pack()
+        else:
+            pack = load(models)
+        editor = cls(pack, terms=terms)
+        editor._load, editor._models = load, models and pack.models
         editor._device, editor._sound_encoder = device, sound_encoder
         return editor
 
     @property
     def pack(self) -> ModelPack:
-        """The models. Those of the embedded pack that only sampling needs are loaded when they are first asked for."""
-        if self._load is not None and not self._pack.has_prior:
-            self._pack = self._load()
-        return cast("ModelPack", self._pack)
+        """The models that sample. Where the embedded ones draw, those are ``paper-small``, which is loaded when first needed."""
+        is_embedded = self._pack.models == EMBEDDED
+        return self._load(SMALL_PACK) if is_embedded else cast("ModelPack", self._pack)
 
     @pack.setter
     def pack(self, pack: ModelPack) -> None:
-        self._pack = pack
+        self._pack, self._models = pack, pack.models
+
+    def _pack_for(self, request: EditRequest) -> Pack:
+        if request.models == EMBEDDED and request.recipe.guidance.words:
+            return load_models(request)
+        if request.models == self._pack.models:
+            return self._pack
+        return ReadyPack() if request.models == READY_PACK else self._load(request.models)
 
     def __call__(
         self,
@@ -186,7 +199,7 @@ class SoundEditor:
         add: Corrections = (),
         frame_rate: SupportsFloat = 24.0,
         sample_rate: int | None = None,
-        recipe: Recipe | str = "fast",
+        recipe: Recipe | str | None = None,
         seed: int | None = None,
         heard_as: str | None = None,
         effect: str | None = None,
@@ -226,7 +239,7 @@ class SoundEditor:
         add: Corrections = (),
         frame_rate: SupportsFloat = 24.0,
         sample_rate: int | None = None,
-        recipe: Recipe | str = "fast",
+        recipe: Recipe | str | None = None,
         seed: int | None = None,
         heard_as: str | None = None,
         effect: str | None = None,
@@ -249,7 +262,8 @@ class SoundEditor:
             add: something to add to the region, in the same form as ``keep``.
             frame_rate: frames a second.
             sample_rate: Hz, when ``sound`` is an array.
-            recipe: settings, or the name of a preset.
+            recipe: settings, or the name of a preset; by default that of the models. ``"fast"`` draws, unless the editor was
+                loaded with models that sample.
             seed: overrides the recipe's.
             heard_as: what the sound is (``"rain"``), see :attr:`soundini.config.recipe.SoundConfig.heard_as`; overrides the
                 recipe's.
@@ -266,31 +280,31 @@ class SoundEditor:
             ConfigError: ``heard_as`` cannot be read, or names what the models do not know.
         """
         given = dict(locals())
-        models = self._pack.models
-        settings = _with_arguments(_recipe(models, recipe), given)
-        settings = with_names_resolved(settings, models, has_sound=sound is not None)
-        rgb, frame_rate = GivenFrames(frames).rgb, as_rate(frame_rate, "frame_rate")
-        clip = array_clip(rgb, frame_rate, models)
-        heard = None if sound is None else as_sound(sound, sample_rate)
-        placed = placed_sound(heard, settings, len(rgb), frame_rate)
-        pack = (
-            self.pack
-            if self.terms or settings.guidance.words or is_sampled(settings, models)
-            else self._pack
+        mask_request = settings_from({name: given[name] for name in _OF_MASK}, MaskRequest)
+        asked = Asked(sound is not None, _settings_in(given))
+        request, fallback = chosen_request(
+            asked, mask_request, self._models, recipe, has_terms=bool(self.terms)
         )
-        asked = settings_from({name: given[name] for name in _OF_MASK}, MaskRequest)
+        settings = request.recipe
         if settings.compute.device == "auto":
             settings = settings.replace(compute__device=self._device)
-        if settings.joint.sound_encoder == "auto":
+        if settings.joint.sound_encoder == "auto" and request.models not in (EMBEDDED, READY_PACK):
             settings = settings.replace(joint__sound_encoder=self._sound_encoder)
+        request = request.with_recipes([settings])
+        rgb, frame_rate = GivenFrames(frames).rgb, as_rate(frame_rate, "frame_rate")
+        clip = array_clip(rgb, frame_rate, request.models)
+        heard = None if sound is None else as_sound(sound, sample_rate)
+        placed = placed_sound(heard, settings, len(rgb), frame_rate)
         array = None if mask is None else as_mask(mask, rgb.shape[:3])
-        request = array_request(settings, asked, models)
+        if fallback:
+            warnings.warn(str(fallback), EditWarning, stacklevel=2)
+        pack = self._pack_for(request)
         notes: list[Message] = []
         work = planning(request, clip, [(placed, None)], lambda: pack, notes, self.terms, array)
         request, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
         for note in warnings_of([planned], request, notes):
             warnings.warn(str(note), EditWarning, stacklevel=2)
-        warp_error = LazyWarpError() if planned.sampler is None and len(rgb) > 1 else None
+        warp_error = LazyWarpError() if len(rgb) > 1 else None
         for event in run_passes([planned], rgb):
             if warp_error is not None and isinstance(event, FrameDone):
                 warp_error.add(rgb[event.index], event.rgb, planned.region.masks[event.index])
@@ -306,7 +320,7 @@ class SoundEditor:
         *,
         frame_rate: SupportsFloat = 24.0,
         sample_rate: int | None = None,
-        recipe: Recipe | str = "fast",
+        recipe: Recipe | str | None = None,
     ) -> tuple[dict[str, float], np.ndarray]:
         """Classify a sound and measure its level.
 
@@ -324,7 +338,9 @@ class SoundEditor:
             MediaError: the sound is silent.
         """
         heard, frame_rate = as_sound(sound, sample_rate), as_rate(frame_rate, "frame_rate")
-        settings = _recipe(self._pack.models, recipe).sound
+        if not isinstance(recipe, Recipe):
+            recipe = preset_for(self._pack.models, recipe or preset_of(self._models or SMALL_PACK))
+        settings = recipe.sound
         middles = (np.arange(max(1, round(heard.duration * frame_rate))) + 0.5) / frame_rate
         aligned = PlacedSound.alone(heard, settings).along(middles, (0, heard.duration))
         track = hear(heard, self._pack.listener, settings)
@@ -338,7 +354,16 @@ class SoundEditor:
         return hear(as_sound(sound, sample_rate), self._pack.listener, SoundConfig()).phrase
 
 
-def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: str) -> ModelPack:
+def _check_device(name: str) -> None:
+    with needing_torch():
+        from soundini.models.compute import pick_device
+
+        pick_device(name)
+
+
+def _load_pack(
+    name: str, device: str = "auto", dtype: str = "auto", flow: str = "auto", encoder: str = "auto"
+) -> ModelPack:
     with needing_torch():
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import check_sampling, pick_dtype
@@ -390,6 +415,9 @@ def edit_file(
 ) -> Path:
     """Edit a video file, as ``soundini edit`` does.
 
+    A sound gets the paper's method, unless a preset, a recipe, models, an effect or a ready material is named. If PyTorch or
+    CLIP is missing, such an edit is drawn, with a warning.
+
     Give one of ``mask``, ``box``, ``ellipse``, ``polygon``, ``region``, ``object`` and ``whole_frame``, or none: the effect
     goes where it belongs in the scene. What the command prints as a warning goes to :func:`warnings.warn`.
 
@@ -414,11 +442,12 @@ def edit_file(
         start: where the edit begins: a frame as an ``int`` (48), seconds as a ``float`` (2.0), or either as text
             (``"48"``, ``"2.0s"``). None: at the first frame.
         end: where it ends, in the same form; that frame is not included. None: at the last frame.
-        preset: name of the settings; by default that of the models, or ``"fast"``. A pack's name chooses that pack too.
+        preset: ``"pipeline"`` is the paper's method, and ``"fast"`` or ``"quality"`` draws an effect. A pack's name chooses that
+            pack too.
         recipe: settings, instead of a preset; see :class:`soundini.Recipe`. A string names a preset.
         seed: overrides the settings' seed, 0 or more.
         amount: how much of the effect there is: 0.5 is half the flames; overrides ``effect.amount``.
-        strength: overrides ``guidance.strength``, by which the sound steers the diffusion model.
+        strength: the noise level at which sampling starts, from 0 to 1, as in diffusers; overrides ``sampling.start``.
         heard_as: what the sound is (``"rain"``), overrides ``sound.heard_as``.
         effect: name of the effect to draw, whatever the sound is; ``soundini effects`` lists them. Then ``sound`` is optional.
         text: a material that ``soundini effects`` lists, or a description, which needs CLIP. Then ``sound`` is optional.
@@ -430,11 +459,11 @@ def edit_file(
         during: seconds of the video in which the effect and its sound are there: ``(0, 3)``, ``[(0, 3), (5, 8)]`` or
             ``"0s-3s"``. Overrides ``sound.during``.
         driven_by: another sound, which says how strong the effect is while ``sound`` says what it is.
-        models: the name or the folder of a pack. By default, the embedded one draws effects, ``"materials"`` paints ready
-            materials, and ``"paper-cpu"`` samples others.
+        models: the name or the folder of a pack. By default, ``"paper-small"`` runs the paper's method, ``"embedded"`` draws
+            effects, ``"materials"`` paints ready materials, and ``"paper-cpu"`` samples others.
         prior: another diffusion model: a folder, ``"owner/model"`` that was fetched from the Hub, or a :class:`~soundini.Prior`.
-            Like ``encoder`` and ``terms``, it implies keyframes. A recipe cannot store a Python object. Stable Diffusion
-            has only run with random weights.
+            Like ``encoder`` and ``terms``, it asks for the paper's method. A recipe cannot store a Python object. Stable
+            Diffusion has never run with real weights.
         listener: a CLAP model that replaces the ear, as a folder or a name on the Hub. CLAP has only run with random weights.
         encoder: a :class:`~soundini.paper.joint.protocol.JointSpace` in place of CLIP and its phrases.
         terms: additional guidance terms, as for :class:`SoundEditor`.
@@ -466,24 +495,26 @@ def edit_file(
     preset = recipe if isinstance(recipe, str) else preset
     is_named = isinstance(prior, str | Path)
     has_objects = bool(terms) or encoder is not None or not (is_named or prior is None)
-    named = named_models(models and str(models), preset, is_named or has_objects)
+    stored = {"recipe": recipe} if isinstance(recipe, Recipe) else None
+    sounds = [Asked(bool(x.get("sound")), _settings_in(x)) for x in (given, *also)]
+    named, has_parts = str(models) if models else None, is_named or has_objects
+    begin = start_of(sounds, named, preset, has_own_parts=has_parts, stored=stored).here()
     fields = starting_fields(
-        named,
-        preset,
+        begin.models,
+        begin.preset,
         str(prior) if is_named else None,
         listener and str(listener),
-        {"recipe": recipe} if isinstance(recipe, Recipe) else None,
+        stored,
     )
     where = MaskRequest.model_fields.keys() - {"paths"}
     own = {name: given[name] for name in ("sound", "driven_by", "mask", *where)}
-    first = _added_sound(_with_arguments(fields["recipe"], given), **own)
+    first = _added_sound(with_values(fields["recipe"], sounds[0].values), **own)
     request = EditRequest(
         **dict(first),
         video=Path(video),
         output=Path(written),
         layer=None if layer is None else Path(layer),
-        # An encoder takes the place of CLIP, so only the prior of the embedded pack is loaded.
-        models=EMBEDDED if encoder is not None and not models else fields["models"],
+        models=fields["models"],
         prior=fields["prior"],
         listener=fields["listener"],
         start=_bound(start),
@@ -491,8 +522,9 @@ def edit_file(
         also=tuple(_added_sound(recipe_of_next_sound(first.recipe), **more) for more in also),
     )
     keep_earlier_layer(request, open_source)
-    if encoder is None:
-        request = choose_ways(request, any_models=not named)
+    request = choose_ways(request, any_models=begin.any_models)
+    if begin.fallback:
+        warnings.warn(str(begin.fallback), EditWarning, stacklevel=CALLER)
     pack = load_with_objects(request, None if is_named else prior, encoder) if has_objects else None
     for event in run_edit(prepare_edit(request, pack, tuple(terms))):
         for note in event.warnings if isinstance(event, FileDone) else ():
@@ -500,14 +532,9 @@ def edit_file(
     return sidecar_path(request.output)
 
 
-def _recipe(models: str, recipe: Recipe | str) -> Recipe:
-    return recipe if isinstance(recipe, Recipe) else preset_for(models, recipe)
-
-
-def _with_arguments(recipe: Recipe, given: Mapping[str, Any]) -> Recipe:
-    """Return a recipe with those of some arguments that are short names of settings."""
-    values = {OF_EDIT[name]: v for name, v in given.items() if name in OF_EDIT and v is not None}
-    return with_values(recipe, values)
+def _settings_in(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return those of some arguments that are short names of settings, by their dotted names."""
+    return {OF_EDIT[name]: v for name, v in given.items() if name in OF_EDIT and v is not None}
 
 
 def _added_sound(
@@ -527,7 +554,7 @@ def _added_sound(
         sound=str(sound),
         driven_by=None if driven_by is None else str(driven_by),
         mask=settings_from({"paths": tuple(map(str, paths)), **others}, MaskRequest),
-        recipe=_with_arguments(recipe, own),
+        recipe=with_values(recipe, _settings_in(own)),
     )
 
 

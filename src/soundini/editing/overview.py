@@ -42,12 +42,14 @@ class Overview:
 
     Args:
         edges: second of the video at which each begins, and the end of the last.
+        pixels: those of one frame.
         is_quick: whether all of them are read in a few seconds.
     """
 
     request: EditRequest
     frames: range
     edges: np.ndarray
+    pixels: int
     is_quick: bool
 
     @classmethod
@@ -58,7 +60,8 @@ class Overview:
             times = [float(time) for time in islice(reader.times(), first, stop)]
         end = (times[-1] if times else 0) + float(1 / info.frame_rate)
         is_quick = info.is_photograph or is_quick_to_read(len(times), info.width, info.height)
-        return cls(request, range(first, first + len(times)), np.array([*times, end]), is_quick)
+        frames = range(first, first + len(times))
+        return cls(request, frames, np.array([*times, end]), info.width * info.height, is_quick)
 
     @staticmethod
     def check(request: EditRequest) -> None:

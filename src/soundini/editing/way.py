@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from importlib.util import find_spec
 from typing import Any, NamedTuple
 
@@ -78,6 +78,10 @@ class Start:
         return Start(fallback=Message(note, lack))
 
 
+DEFAULT = Start(SMALL_PACK, PIPELINE, any_models=False, is_default=True)
+"""The start of a plain edit."""
+
+
 def start_of(
     sounds: Sequence[Asked],
     models: str | None = None,
@@ -129,7 +133,7 @@ def start_of(
     is_plain = (has and x.method == "auto" and not x.effect.name for has, x in pairs)
     if preset or not any(is_plain) or any(_is_only_material(x.effect.name) for x in recipes):
         return Start(None, preset)
-    return Start(SMALL_PACK, PIPELINE, any_models=False, is_default=not is_tuning_asked)
+    return replace(DEFAULT, is_default=not is_tuning_asked)
 
 
 def require_method(offer: Offer | None = None) -> None:

@@ -3,7 +3,7 @@
 import copyreg
 import os
 import platform
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Literal
@@ -18,8 +18,9 @@ from soundini.base.generators import finish
 from soundini.batch.cluster.connection import WorkerNeeds
 from soundini.batch.cluster.pool import Pool
 from soundini.batch.events import Lost
-from soundini.batch.file import BatchPlan, Outcome, Row
+from soundini.batch.file import BatchPlan
 from soundini.batch.place import Place, RemotePlace, refuse_links
+from soundini.batch.row import Outcome, Row
 from soundini.batch.run import LocalBatch, RowEvent, attempt, check_row, job_of
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, Message, Option
@@ -77,36 +78,37 @@ class ClusterBatch(LocalBatch):
             delete_own(self._shared, "")  # unfinished jobs stay
 
     def _check(self, rows: Sequence[Row]) -> Iterator[Row]:
-        tasks = [("choose" if row.any_models else "check", _sent(row.edit), "") for row in rows]
-        for task, result, ended in self._pool.run(tasks):
+        for task, result, ended in self._pool.run([("check", _sent(row)) for row in rows]):
             if ended and isinstance(result, Lost):
                 yield replace(rows[task], problem=Message(result.why))
             elif ended:
-                if "request" in result:
-                    result["request"] = result["request"].absolute()  # as this system writes paths
-                yield replace(rows[task], **result)
+                yield _changed(result, EditRequest.absolute)  # as this system writes paths
 
     def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
         # if the longest row began last, all other workers would wait for it
         rows = sorted(rows, key=lambda row: -row.frames)
-        for task, event, ended in self._pool.run(
-            [("edit", _sent(row.edit), row.mattes) for row in rows]
-        ):
+        for task, event, ended in self._pool.run([("edit", _sent(row)) for row in rows]):
             if ended and isinstance(event, Lost):
                 event = Outcome("failed", error=event.why)
             yield rows[task], event
 
 
-def _sent(request: EditRequest) -> EditRequest:
-    """Return a request whose paths every system can take apart."""
-    return request.with_paths(lambda name: Path(name).as_posix())
+def _changed(row: Row, change: Callable[[EditRequest], EditRequest]) -> Row:
+    return replace(row, request=change(row.edit), instant=row.instant and change(row.instant))
 
 
-def _moved(request: EditRequest, old: Path, new: Path) -> EditRequest:
-    """Return a request with its paths below another root."""
-    if old == new:
-        return request
-    return request.with_paths(lambda name: str(new / Path(name).relative_to(old)))
+def _sent(row: Row) -> Row:
+    """Return a row whose paths every system can take apart."""
+    return _changed(row, lambda request: request.with_paths(lambda name: Path(name).as_posix()))
+
+
+def _moved(row: Row, old: Path, new: Path) -> Row:
+    """Return a row with its paths below another root."""
+
+    def moved(name: str) -> str:
+        return str(new / Path(name).relative_to(old))
+
+    return row if old == new else _changed(row, lambda request: request.with_paths(moved))
 
 
 class Worker:
@@ -162,34 +164,25 @@ class Worker:
         self._last_step = None
         return step
 
-    def do(
-        self, task: tuple[Literal["check", "choose", "edit"], EditRequest, str]
-    ) -> dict[str, object] | Outcome:
-        """Check or edit a row.
+    def do(self, task: tuple[Literal["check", "edit"], Row]) -> Row | Outcome:
+        """Check or edit a row. A plain one gets its way in the check, by what the worker has installed.
 
         Args:
-            task: the kind of task, the request with its paths on the machine that started the batch, and the mattes that
-                its check chose. ``choose`` is a check that may choose other models.
+            task: the kind of task, and the row with its paths on the machine that started the batch.
 
         Returns:
-            The checked fields of the row, or the outcome of the edit.
+            The checked row, or the outcome of the edit.
         """
         torch.set_num_threads(self._threads)  # Ray runs this method in a separate thread
         cv2.setNumThreads(self._threads)
-        kind, request, mattes = task
+        kind, row = task
         place = RemotePlace(self._url) if self._url else Place(self._root)
-        request = _moved(request, self._root, place.root)
-        if kind != "edit":
-            row = check_row(Row("", "", request, any_models=kind == "choose"), place, self._models)
-            checked = {
-                name: getattr(row, name) for name in ("problem", "finished", "frames", "mattes")
-            }
-            if row.edit != request:
-                checked["request"] = _moved(row.edit, place.root, self._root)
-            return checked
+        row, jobs = _moved(row, self._root, place.root), self._jobs or jobs_folder()
+        if kind == "check":
+            return _moved(check_row(row, place, self._models, jobs), place.root, self._root)
+        request, mattes = row.edit, row.mattes
         if mattes and (mattes == "fine") != has_large_parser():  # another machine checked it
             request = request.with_recipes([one.replace(mattes=mattes) for one in request.recipes])
-        jobs = self._jobs or jobs_folder()
         jobs.mkdir(parents=True, exist_ok=True)
         work = attempt(request, place, self._models, jobs, LOCK_TIMEOUT)
         outcome = finish(work, self._note)

@@ -48,7 +48,7 @@ help:
 
 # Both begin with the light installation, so that there is something to see while the rest arrives.
 demo: $(VENV)/.installed-light ## install, and edit an example by an effect and by the paper's method
-	$(BIN)/soundini demo -o $(DEMO)
+	$(BIN)/soundini demo --preset fast -o $(DEMO)
 	@$(MAKE) recommended
 	$(BIN)/soundini demo --sampled -o $(DEMO)
 
@@ -112,8 +112,8 @@ fresh-edits: | $(BIN)/uv
 	$(BIN)/soundini weights fetch recommended clip_vit_b32 --yes
 	mkdir $(VENV)/home
 	ln -s "$$($(BIN)/python -c 'from soundini.base.files import home_folder; print(home_folder().resolve())')/models" $(VENV)/home
-	cd $(VENV) && export SOUNDINI_HOME="$$PWD/home" && bin/soundini demo -o demo \
-		&& bin/soundini edit demo/street.mp4 --sound demo/waves.wav --preset pipeline --end 6 --set sampling.steps=4 -o demo/sampled.mp4
+	cd $(VENV) && export SOUNDINI_HOME="$$PWD/home" && bin/soundini demo --preset fast -o demo \
+		&& bin/soundini edit demo/street.mp4 --sound demo/waves.wav --method soundini --end 6 --set sampling.steps=4 -o demo/sampled.mp4
 
 # Write the newest versions that work together on every system and Python, without torch's CUDA libraries.
 versions: $(VENV)/.installed-test ## update constraints.txt

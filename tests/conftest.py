@@ -31,7 +31,6 @@ FIRST = (
     "checkpoints",
     "paper",
     "sampling",
-    "legacy",
     "jobs",
     "effects",
     "scene",

@@ -13,11 +13,11 @@ if TYPE_CHECKING:
     from soundini.media.layer import layer
     from soundini.media.sound import Sound, load_sound
     from soundini.paper.diffusion.prior import Prior
-    from soundini.paper.guidance.compose import WeightedTerm
     from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
+    from soundini.paper.guidance.terms import WeightedTerm
     from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
-__version__ = "0.36.0"
+__version__ = "0.37.0"
 
 _LAZY = {
     "EditResult": "soundini.editing.editor",
@@ -28,7 +28,7 @@ _LAZY = {
     "Sound": "soundini.media.sound",
     "SoundEditor": "soundini.editing.editor",
     "SoundiniPipeline": "soundini.paper.pipeline.pipeline_soundini",
-    "WeightedTerm": "soundini.paper.guidance.compose",
+    "WeightedTerm": "soundini.paper.guidance.terms",
     "edit_file": "soundini.editing.editor",
     "layer": "soundini.media.layer",
     "load_preset": "soundini.config.presets",

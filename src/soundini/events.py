@@ -71,7 +71,6 @@ class StepDone:
         losses: mean of each guidance term over the window, unweighted.
         preview: the middle frame of the window as the model sees it now, ``uint8 [H, W, 3]``.
         share: the fraction of the work that is done, if steps may differ in their cost.
-        keyframes: the number of the keyframe that is being sampled, from 1, and how many its sound has; None without keyframes.
         in_scene: for the pipeline, a function that composites the preview, and returns the number of that frame in the
             video and the frame. It takes as long as a step, and has to be called before the next event is asked for.
     """
@@ -82,7 +81,6 @@ class StepDone:
     losses: Mapping[str, float]
     preview: np.ndarray
     share: float | None = None
-    keyframes: tuple[int, int] | None = None
     in_scene: Callable[[], tuple[int, np.ndarray]] | None = field(
         default=None, repr=False, compare=False
     )

@@ -24,20 +24,18 @@ def pack(installed):
 
 @pytest.fixture(scope="session")
 def tiny_pack(pack):
-    """The same with a tiny random U-Net, for tests that do not judge what is sampled."""
-    shipped = pack.denoiser
+    """The same with a tiny random U-Net of diffusers, for tests that do not judge what is sampled."""
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(0)
         unet = unet_class()(
-            in_channels=shipped.unet.config.in_channels,
-            out_channels=shipped.unet.config.out_channels,
+            in_channels=12,
+            out_channels=12,
             layers_per_block=1,
             block_out_channels=(16,),
             down_block_types=("DownBlock2D",),
             up_block_types=("UpBlock2D",),
             norm_num_groups=4,
         )
-    same = ("prediction_type", "unshuffle", "stride", "sees_source")
-    prior = UNetDenoiser(unet, shipped.schedule, **{name: getattr(shipped, name) for name in same})
-    prior.needs = shipped.needs
+    schedule = pack.denoiser.schedule
+    prior = UNetDenoiser(unet, schedule, prediction_type="v_prediction", unshuffle=2, stride=16)
     return replace(pack, denoiser=prior)

@@ -5,32 +5,24 @@ It samples every frame several times and keeps the best result.
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from typing import Literal
 
 import torch
 from torch import Tensor
 
-from soundini.base.seeds import stable_seed
 from soundini.config.recipe import Recipe
 from soundini.paper.diffusion.sampling import SamplingStep
 
 
-def uncoupled(recipe: Recipe, noise: Literal["shared", "independent"] = "independent") -> Recipe:
-    """Return a recipe that edits every frame independently.
-
-    The background is restored, with noise, after every step. The models, the augmentation of
-    the region and L_back stay as in our method.
-    """
-    off = {"lambda_directional": 0.0, "lambda_flow": 0.0, "smooth": 0, "settle": 0}
-    guidance = recipe.guidance.model_copy(update={**off, "blend_background": True})
-    sampling = recipe.sampling.model_copy(update={"noise": noise})
-    return recipe.model_copy(update={"guidance": guidance, "sampling": sampling})
-
-
-def candidate(recipe: Recipe, number: int) -> Recipe:
-    """Return the recipe of a candidate, with its own seed."""
-    seed = recipe.seed if number == 0 else stable_seed(recipe.seed, number)
-    return recipe.model_copy(update={"seed": seed})
+def uncoupled(recipe: Recipe) -> Recipe:
+    """Return a recipe that edits every frame independently: without L_flow, L_DSG and the aids that tie frames together."""
+    return recipe.replace(
+        sampling__noise="independent",
+        sampling__drift__speed=0,
+        guidance__lambda_directional=0,
+        guidance__lambda_flow=0,
+        guidance__smooth=0,
+        guidance__flow_on="predicted",
+    )
 
 
 def best_of(

@@ -13,7 +13,6 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.base.seeds import stable_seed
-from soundini.config.recipe import LayeredAtlasesConfig
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.sampling.windows.method import FitStep
 
@@ -202,13 +201,25 @@ class LayeredAtlases(nn.Module):
         self.background = Atlas(generator)
 
 
-_WARM_UP_STEPS = 20
+_POINTS = 2000
+"""Pixels that are sampled at each step, in addition to their right and lower neighbours."""
+_WEIGHTS = {
+    "colour": 1.0,
+    "edges": 1.0,
+    "rigidity": 0.03,
+    "flow": 0.06,
+    "alpha": 0.1,
+    "sparsity": 0.02,
+}
+_BOOTSTRAP = 0.3
+"""Share of the steps, from the first, in which the mask defines the foreground."""
+_LEARNING_RATE, _WARM_UP_STEPS = 5e-3, 20
 _FINAL_RATE = 0.05
 """Final learning rate, as a fraction of the highest one."""
 
 
 def fit_layers(
-    points: ClipPoints, config: LayeredAtlasesConfig, seed: int
+    points: ClipPoints, steps: int, seed: int
 ) -> Generator[FitStep, None, LayeredAtlases]:
     """Fit the layers with Adam, on new random points at every step.
 
@@ -217,22 +228,21 @@ def fit_layers(
     layers = LayeredAtlases(stable_seed(seed, 0))
     generator = torch.Generator().manual_seed(stable_seed(seed, 1))
     # each node of the grids gets its gradient from few points, so a larger epsilon would suppress its updates
-    adam = torch.optim.Adam(layers.parameters(), config.learning_rate, betas=(0.9, 0.99), eps=1e-12)
-    names = ("edges", "rigidity", "flow", "alpha", "sparsity")
-    weights = {"colour": 1.0, **{name: getattr(config, f"lambda_{name}") for name in names}}
-    for index in range(config.steps):
-        progress = index / config.steps
+    adam = torch.optim.Adam(layers.parameters(), _LEARNING_RATE, betas=(0.9, 0.99), eps=1e-12)
+    weights = dict(_WEIGHTS)
+    for index in range(steps):
+        progress = index / steps
         decay = _FINAL_RATE + (1 - _FINAL_RATE) * (1 + math.cos(math.pi * progress)) / 2
         for group in adam.param_groups:
-            group["lr"] = config.learning_rate * min(1, (index + 1) / _WARM_UP_STEPS) * decay
+            group["lr"] = _LEARNING_RATE * min(1, (index + 1) / _WARM_UP_STEPS) * decay
         with torch.enable_grad():
-            batch = points.draw(config.points, generator)
+            batch = points.draw(_POINTS, generator)
             terms = fit_terms(layers, batch, points.step)
-            weights["mask"] = float(progress < config.bootstrap)
+            weights["mask"] = float(progress < _BOOTSTRAP)
             adam.zero_grad()
             torch.stack([weights[name] * term for name, term in terms.items()]).sum().backward()
         adam.step()
-        yield FitStep(index, config.steps, {name: term.detach() for name, term in terms.items()})
+        yield FitStep(index, steps, {name: term.detach() for name, term in terms.items()})
     return layers.requires_grad_(False)
 
 

@@ -4,12 +4,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.base.seeds import stable_seed
-from soundini.baselines.blended_diffusion import best_of, candidate, uncoupled
+from soundini.baselines.blended_diffusion import best_of, uncoupled
 from soundini.baselines.layered_atlases import (
     ClipPoints,
     FitStep,
@@ -19,39 +20,40 @@ from soundini.baselines.layered_atlases import (
     lay_edit,
     lay_out,
 )
-from soundini.baselines.vqgan import OFFICIAL, WEIGHTS_FILE, load_vqgan, optimise_codes
+from soundini.baselines.vqgan import OFFICIAL, WEIGHTS_FILE, Loss, load_vqgan, optimise_codes
 from soundini.config.recipe import Recipe
 from soundini.models.config import embedded_folder
 from soundini.models.pack import VQGAN_FOLDER
 from soundini.models.store import PACKS, models_folder, ready_weights
 from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.paper.flow.pairs import estimate_pairs
+from soundini.paper.geometry import binary, resized
+from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.guidance.terms import make_terms, weighted_sum
 from soundini.paper.guidance.views import AugmentConfig, affine_views, mask_region
 from soundini.paper.joint.protocol import JointSpace
-from soundini.paper.loop.window import WindowInputs, guidance_terms, sample_window
 from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.textures.latent import sample_frames
-from soundini.sampling.windows.method import SOUNDINI, Method
+from soundini.paper.pipeline.inputs import describe_window
+from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.start import Start
+from soundini.paper.pipeline.timeline import Timeline
+from soundini.sampling.windows.method import Loop, Method
 
 
-def _sample(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Iterator[SamplingStep]:
-    """Sample frames for a baseline, by the pack's kind of prior."""
-    return (sample_frames if pack.samples_materials else sample_window)(pack, inputs, recipe)
+def _best_of_candidates(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep]:
+    joint, z, m = loop.pipe.pack.joint, loop.start.timeline.targets, binary(loop.start.matte)
+
+    def sample(number: int) -> Iterator[SamplingStep]:
+        return replace(loop, seed=stable_seed(loop.seed, number) if number else loop.seed).run()
+
+    def score(frames: Tensor) -> Tensor:
+        return region_similarity(joint, frames, resized(m, (frames.shape[2], frames.shape[3])), z)
+
+    return best_of(sample, score, recipe.blended.candidates)
 
 
-def _best_of_candidates(
-    pack: ModelPack, inputs: WindowInputs, recipe: Recipe
-) -> Iterator[SamplingStep]:
-    return best_of(
-        lambda number: _sample(pack, inputs, candidate(recipe, number)),
-        lambda frames: region_similarity(pack.joint, frames, inputs.mask, inputs.sound_embeds),
-        recipe.blended.candidates,
-    )
-
-
-def edit_through_atlases(
-    pack: ModelPack, inputs: WindowInputs, recipe: Recipe
-) -> Iterator[SamplingStep | FitStep]:
+def edit_through_atlases(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep | FitStep]:
     """Edit one window as Text2LIVE edits a clip: through a still picture of it.
 
     Nothing is more coherent, since all frames share one edit. But only the scene can move: a fire is painted on, and the same
@@ -64,41 +66,35 @@ def edit_through_atlases(
         :class:`FitStep` while the layers are fitted, then :class:`SamplingStep` of the one picture; the last one's ``x``
         holds the edited frames.
     """
-    if len(inputs.source) == 1:
-        yield from _sample(pack, inputs, recipe)
+    start, device = loop.start, loop.pipe.device
+    if len(start.source) == 1:
+        yield from loop.run()
         return
-    source = inputs.source.float().cpu()
-    mask = inputs.mask.float().cpu()
-    points = ClipPoints(source, mask, inputs.own_pairs().to("cpu", torch.float32))
-    layers = yield from fit_layers(
-        points, recipe.atlases, stable_seed(recipe.seed, inputs.indices[0])
+    frames, mask = start.frames.float().cpu(), binary(start.matte).float().cpu()
+    pairs = estimate_pairs(start.source, loop.pipe.pack.flow).to("cpu", torch.float32)
+    points, seed = (
+        ClipPoints(frames, mask, pairs),
+        stable_seed(loop.seed, int(start.timeline.frames[0])),
     )
+    layers = yield from fit_layers(points, recipe.atlases.steps, seed)
     layout = lay_out(layers, points)
-    audible = (inputs.strength > 0).cpu()
     crop = crop_region(layout, mask, (points.height, points.width), recipe.region.pad)
     before = draw_picture(layers, layout, mask, crop)
-    still = _one_frame(inputs, before.picture.to(inputs.source), before.mask.to(inputs.mask))
-    for step in _sample(pack, still, recipe):
+    picture = before.picture.to(device)
+    still = Start(picture, picture, before.mask.to(device), _as_one_frame(start.timeline))
+    for step in replace(loop, start=still, motion=None, seam=Seam()).run():
         if step.index + 1 < step.total:
             yield step
             continue
-        change = lay_edit(before, step.x.float().cpu().clamp(-1, 1), source, layout)
-        change = change * mask * audible.view(-1, 1, 1, 1)
-        yield replace(step, x=inputs.source + change.to(inputs.source))
+        edited = resized(step.x.float().cpu().clamp(-1, 1), still.size)
+        change = mask * lay_edit(before, edited, frames, layout)
+        yield replace(step, x=start.frames + change.to(start.frames))
 
 
-def _one_frame(inputs: WindowInputs, picture: Tensor, mask: Tensor) -> WindowInputs:
-    """Return a window of one picture, with the mean sound of the frames at full strength."""
-    mean = (inputs.strength.to(inputs.sound_embeds)[:, None] * inputs.sound_embeds).sum(0)
-    return WindowInputs(
-        indices=inputs.indices[:1],
-        source=picture,
-        mask=mask,
-        sound_embeds=F.normalize(mean, dim=0)[None],
-        strength=inputs.strength.max()[None],
-        pairs=inputs.own_pairs().window(0, 1),
-        own_terms=inputs.own_terms,
-    )
+def _as_one_frame(timeline: Timeline) -> Timeline:
+    """Return one frame with the mean target. Without its number, it gets the same noise in every window."""
+    target = F.normalize(timeline.targets.mean(0, keepdim=True))
+    return replace(timeline.select([0]), frames=np.zeros(1, int), targets=target)
 
 
 def vqgan_folder(pack: ModelPack, weights: str = "auto") -> Path:
@@ -126,52 +122,44 @@ def vqgan_weights(pack: ModelPack, weights: str = "auto") -> dict[str, Path]:
     return {folder.name: folder / WEIGHTS_FILE}
 
 
-def optimise_window(
-    pack: ModelPack, inputs: WindowInputs, recipe: Recipe
-) -> Iterator[SamplingStep]:
-    """Edit one window by optimising the codes of a VQGAN.
+def optimise_window(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep]:
+    """Edit one window by optimising the codes of a VQGAN against the loop's losses. The diffusion model only sets the device."""
+    pipe, start, config = loop.pipe, loop.start, loop.stages[0].config
+    m, z = binary(start.matte), start.timeline.targets
 
-    The diffusion model only sets the device.
+    def loss_of(row: int) -> Loss:
+        rows = slice(row, row + 1)
+        usual = pipe.prepare_loss(start.source[rows], m[rows], z[rows], config)
+        own = make_terms(loop.terms, lambda: describe_window(start.select([row]), pipe.pack))
 
-    Yields:
-        :class:`SamplingStep` each time as many frames were evaluated as are audible.
-    """
-    device = inputs.source.device
-    vqgan = load_vqgan(vqgan_folder(pack, recipe.vqgan.weights)).to(device)
-    yield from optimise_codes(
-        vqgan,
-        inputs,
-        lambda part: guidance_terms(pack, part, recipe),
-        recipe.vqgan,
-        seed=recipe.seed,
-        chunk=recipe.compute.frames_at_once,
-        dtype=pick_dtype(recipe.compute.dtype, device),
-    )
+        def total_loss(context: GuidanceContext) -> tuple[Tensor, dict[str, Tensor]]:
+            (loss, losses), (own_loss, own_losses) = usual(context), weighted_sum(own, context)
+            return loss + own_loss, losses | own_losses
 
+        return total_loss
 
-def _through_one_picture(recipe: Recipe) -> Recipe:
-    """Sample one frame at a time, with the same noise in every window. A picture serves at least two keyframes."""
-    recipe = uncoupled(recipe, "shared")
-    return recipe.replace(window__frames=max(2, recipe.window.frames))
+    vqgan = load_vqgan(vqgan_folder(pipe.pack, recipe.vqgan.weights)).to(pipe.device)
+    seeds = [stable_seed(loop.seed, frame) for frame in start.timeline.frames.tolist()]
+    dtype = pick_dtype(recipe.compute.dtype, pipe.device)
+    return optimise_codes(vqgan, start.frames, m, loss_of, seeds, recipe.vqgan.iterations, dtype)
 
 
-BASELINES = {
+METHODS = {
     "blended-diffusion": Method(
-        uncoupled,
-        lambda recipe, pack: recipe.blended.candidates * SOUNDINI.evaluations(recipe, pack),
         _best_of_candidates,
+        uncoupled,
+        costs=lambda costs, recipe: np.tile(costs, recipe.blended.candidates),
     ),
     "layered-atlases": Method(
-        _through_one_picture,
-        SOUNDINI.evaluations,
         edit_through_atlases,
+        uncoupled,
         pictures=lambda frames: min(frames, 1),
         fit_steps="atlases.steps",
     ),
     "vqgan-clip": Method(
-        uncoupled,
-        lambda recipe, _: recipe.vqgan.iterations,
         optimise_window,
+        uncoupled,
+        costs=lambda costs, recipe: np.full(recipe.vqgan.iterations, costs.max()),
         weights=lambda pack, recipe: vqgan_weights(pack, recipe.vqgan.weights),
     ),
 }

@@ -14,14 +14,13 @@ from torch import Tensor, nn
 
 from soundini.base.seeds import stable_seed
 from soundini.base.settings_files import read_json
-from soundini.config.recipe import VqganClipConfig
 from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.guidance.compose import WeightedTerm, total_loss
 from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.loop.window import WindowInputs
 from soundini.paper.state_files import loading, read_state, without_weights
 
 _EPS = 1e-6
+_STEP = 0.1
+"""Step size of Adam on the latents, which have unit length in the embedded VQGAN."""
 
 
 @dataclass(frozen=True)
@@ -336,115 +335,78 @@ def load_vqgan(folder: Path) -> VQGAN:
     return vqgan.eval().requires_grad_(False)
 
 
+type Loss = Callable[[GuidanceContext], tuple[Tensor, dict[str, Tensor]]]
+
+
 def optimise_codes(
     vqgan: VQGAN,
-    frames: WindowInputs,
-    terms: Callable[[WindowInputs], Sequence[WeightedTerm]],
-    config: VqganClipConfig,
-    *,
-    seed: int = 0,
-    chunk: int = 0,
+    source: Tensor,
+    mask: Tensor,
+    loss_of: Callable[[int], Loss],
+    seeds: Sequence[int],
+    iterations: int,
     dtype: torch.dtype | None = None,
 ) -> Iterator[SamplingStep]:
-    """Optimise the latents of each frame by Adam.
+    """Optimise the latents of one frame after the other by Adam, each from the result of the one before.
 
-    The step is z <- z - strength · Adam(dL(decode(q(z))) / dz), where q takes the nearest codes with a straight-through gradient
+    The step is z <- z - Adam(dL(decode(q(z))) / dz), where q takes the nearest codes with a straight-through gradient
     (Crowson et al., arXiv 2204.08583, section 3). After each step, latents are restricted to the range of the codes. The
-    decoded picture is pasted into the source inside the mask. Frames of strength 0 are not changed and take no time.
+    decoded picture is pasted into the source inside the mask.
 
     Args:
-        terms: returns the guidance terms of some of the frames.
-        config: settings. With ``init=previous``, frames are optimised one after the other, otherwise ``chunk`` at a time.
-        seed: seed of the random views, together with a frame's index.
-        chunk: frames that are optimised together, 0 for the whole window.
+        loss_of: returns the loss of the frame in a row.
+        seeds: of each frame's random views.
 
     Yields:
-        ``config.iterations`` steps, each after as many evaluations as there are audible frames. The ``x`` of the last step has
-        the edited frames.
+        ``iterations`` steps, each after as many evaluations as there are frames. The last ``x`` has the edited frames.
     """
-    model = _Autocast(vqgan, frames.source.device, dtype)
-    audible = torch.nonzero(frames.strength.cpu() > 0).flatten()
-    in_sequence = config.init == "previous"
-    batch_size = 1 if in_sequence else chunk or len(audible)
-    edited = frames.source.clone()
-    previous: dict[int, Tensor] = {}
-    if frames.anchor is not None and in_sequence:
-        previous[-1] = model.encode(frames.anchor)
-    evaluated = 0
-    for rows in audible.split(max(1, batch_size)):
-        on_device = rows.to(frames.source.device)
-        part = replace(
-            frames,
-            indices=tuple(frames.indices[int(row)] for row in rows),
-            source=frames.source[on_device],
-            mask=frames.mask[on_device],
-            sound_embeds=frames.sound_embeds[on_device],
-            strength=frames.strength[on_device],
-            focus=None if frames.focus is None else frames.focus[on_device],
-        )
-        before = previous.get(int(rows[0]) - 1)
-        for picture, losses, z in _improve(model, part, before, terms(part), config, seed):
-            edited[on_device] = picture
-            previous = {int(rows[-1]): z} if in_sequence else {}
-            evaluated += len(rows)
-            finished_steps, rest = divmod(evaluated, len(audible))
-            if rest < len(rows):
-                remaining = config.iterations - finished_steps
-                yield SamplingStep(
-                    index=finished_steps - 1,
-                    total=config.iterations,
-                    t=remaining + 1,
-                    t_next=remaining,
-                    x=edited.clone(),
-                    pred_xstart=edited.clone(),
-                    diagnostics=losses,
-                )
+    model, edited = _Autocast(vqgan, source.device, dtype), source.clone()
+    z, evaluated = None, 0
+    for row, seed in enumerate(seeds):
+        frame = source[row, None], mask[row, None]
+        for picture, losses, z in _improve(model, *frame, z, loss_of(row), iterations, seed):  # noqa: B007, B020
+            edited[row] = picture[0]
+            evaluated += 1
+            finished, rest = divmod(evaluated, len(source))
+            if not rest:
+                left, x = iterations - finished, edited.clone()
+                yield SamplingStep(finished - 1, iterations, left + 1, left, x, x, losses)
 
 
 def _improve(
     model: _Autocast,
-    frames: WindowInputs,
+    source: Tensor,
+    mask: Tensor,
     before: Tensor | None,
-    guidance: Sequence[WeightedTerm],
-    config: VqganClipConfig,
+    total_loss: Loss,
+    iterations: int,
     seed: int,
 ) -> Iterator[tuple[Tensor, dict[str, Tensor], Tensor]]:
-    """Optimise some frames together.
-
-    Yields the pictures, the loss terms and the latents of every step. The pictures are those before the step, except in the last
-    step.
+    """Yield the picture, the losses and the latents of every step. The picture is that before the step, except in the last.
 
     Args:
         before: latents of the previous frame, from which the region starts, or None.
     """
-    source = frames.source
-    quantize = model.vqgan.quantize
-    strength = frames.strength.clamp(0, 1).view(-1, 1, 1, 1).to(source)
-    z = model.encode(source)
+    quantize, z = model.vqgan.quantize, model.encode(source)
     if before is not None:
-        inside = F.adaptive_max_pool2d(frames.mask, z.shape[-2:])
-        z = quantize.confine(z.lerp(before, strength * inside))
+        z = quantize.confine(z.lerp(before, F.adaptive_max_pool2d(mask, z.shape[-2:])))
     z = z.detach().clone().requires_grad_()
-    adam = torch.optim.Adam([z], config.step)
+    adam = torch.optim.Adam([z], _STEP)
 
     def render() -> Tensor:
-        return source.lerp(model.decode(model.vqgan.straight_through(z), source), frames.mask)
+        return source.lerp(model.decode(model.vqgan.straight_through(z), source), mask)
 
-    for iteration in range(config.iterations):
-        generator = torch.Generator().manual_seed(stable_seed(seed, frames.indices[0], iteration))
+    for iteration in range(iterations):
+        views = torch.Generator().manual_seed(stable_seed(seed, iteration))
         with torch.enable_grad():
             picture = render()
-            context = GuidanceContext(
-                picture, picture, picture, t=0, num_timesteps=1, generator=generator
-            )
-            loss, losses = total_loss(guidance, context)
+            loss, losses = total_loss(GuidanceContext(picture, picture, picture, 0, 1, views))
             (z.grad,) = torch.autograd.grad(loss, z)
-        start = z.detach().clone()
         adam.step()
         with torch.no_grad():
-            z.copy_(quantize.confine(start.lerp(z, strength)))
-            picture = render() if iteration + 1 == config.iterations else picture.detach()
-        yield picture, losses, z.detach()
+            z.copy_(quantize.confine(z))
+            picture = render() if iteration + 1 == iterations else picture.detach()
+        yield picture, {name: each.detach().mean() for name, each in losses.items()}, z.detach()
 
 
 @dataclass(frozen=True)

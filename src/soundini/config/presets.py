@@ -20,7 +20,10 @@ from soundini.config.section import (
 from soundini.errors import ConfigError
 
 PIPELINE = "pipeline"
-"""The preset that edits a video by the published loop."""
+"""The preset of the paper's method with our aids, which a plain edit gets."""
+PAPER = "paper"
+"""The preset of the same loop without them."""
+_FAST_PACKS = ("embedded", "materials", "debug")
 
 
 @cache
@@ -73,8 +76,10 @@ def parse_assignments(assignments: Iterable[str]) -> dict[str, Any]:
 
 
 def preset_of(models: str | None) -> str:
-    """Return the preset with a pack's name, or ``fast``."""
-    return models if models in preset_names() else "fast"
+    """Return the preset that a pack takes if none is named."""
+    if models is None or models in _FAST_PACKS:
+        return "fast"
+    return models if models in preset_names() and models != "paper-small" else PIPELINE
 
 
 def _preset_settings(name: str) -> dict[str, Any]:

@@ -48,9 +48,9 @@ class Section(BaseModel):
 
         Example:
             >>> from soundini import load_preset
-            >>> recipe = load_preset("quality").replace(seed=7, guidance__strength=0.01)
-            >>> recipe.seed, recipe.guidance.strength
-            (7, 0.01)
+            >>> recipe = load_preset("quality").replace(seed=7, effect__amount=0.5)
+            >>> recipe.seed, recipe.effect.amount
+            (7, 0.5)
         """
         return with_values(self, {name.replace("__", "."): v for name, v in values.items()})
 
@@ -81,7 +81,7 @@ def with_values[SettingsT: BaseModel](settings: SettingsT, values: Mapping[str, 
     """Return a copy of settings with some of them changed.
 
     Args:
-        values: the new values by dotted name, such as ``{"guidance.strength": 0.01}``.
+        values: the new values by dotted name, such as ``{"effect.amount": 0.5}``.
     """
     nested = settings.model_dump()
     known = setting_names(type(settings))

@@ -18,7 +18,7 @@ OF_EDIT = {
     "size": "effect.settings.size",
     "during": "sound.during",
     "times": "sound.times",
-    "strength": "guidance.strength",
+    "strength": "sampling.start",
     "text": "guidance.text",
     "text_weight": "guidance.lambda_text",
     "noise": "sampling.noise",

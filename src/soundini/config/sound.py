@@ -81,7 +81,7 @@ class SoundConfig(Section):
     passages: Literal["all", "undrawn"] = "all"
     """``undrawn`` follows only the passages of the sound that are clear and that no effect draws."""
     typical: Share = 0.8
-    """``embedded`` models: how much of a sound's embedding is replaced by the typical one of its class."""
+    """How far the likeliest kind of a sound is favoured over the others. With 0, doubt draws a mixture of effects."""
     envelope: Followed | Annotated[str, Field(max_length=200_000)] = "loudness"
     """What the effect's level follows: ``loudness``, ``onset``, ``beat``, nothing (``off``), or your curve over the seconds of
     the sound, ``0s:0,1.5s:1,3s:0.3``. ``loudness*0s:0,1.5s:1`` multiplies both."""

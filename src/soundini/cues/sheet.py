@@ -247,7 +247,7 @@ def _motion(
     for column, name in enumerate(names):
         if (effect := all_effects().get(name)) is None:
             continue
-        velocities[column] = drift.velocity(name, effect.velocity)
+        velocities[column] = drift.speed * np.array(effect.velocity)
         positions[:, column] = times[:, None] * velocities[column]
         if effect.sway is not None and velocities[column].any():
             distance, seconds = effect.sway

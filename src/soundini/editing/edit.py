@@ -27,7 +27,7 @@ from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest
 from soundini.request.record import PARSER, Plugin, follower_versions, versions
 from soundini.sampling.windows.seams import SeamMeter
-from soundini.sampling.windows.store import Progress, WarpSums, WindowStore
+from soundini.sampling.windows.store import Progress, WindowStore
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.objects.followed import FollowedMattes
 from soundini.scene.objects.outlined import OutlinedMattes, pending_objects
@@ -87,12 +87,12 @@ def run_passes(
         else:
             yield item
     level = first.cues.strength
-    if first.sampler and first.recipe.window.chained:
+    if first.scene_sampler:
         level = without_attack(level, first.cues.times)
     yield EditDone(
         index,
         progress.seconds,
-        progress.warp.get(0, WarpSums()).figures(),
+        None,
         progress.losses.get(0, {}),
         seams and seams.figures(),
         loudness_correlation(level, changes),

@@ -43,6 +43,7 @@ from soundini.request.encoder import with_encoder
 from soundini.request.mattes import with_mattes
 from soundini.request.part import FootageKey, key_of
 from soundini.request.paths import keyed_path
+from soundini.request.unread import refuse_unread
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.scene.objects.followed import follow_figures
@@ -55,7 +56,7 @@ from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.opening import quiet_opening
 
 if TYPE_CHECKING:
-    from soundini.paper.loop.window import OwnTerm
+    from soundini.paper.guidance.terms import OwnTerm
 
 _WITHOUT_SAM = Message(
     "figures and the ground get rough outlines, because SAM needs transformers; "
@@ -85,6 +86,7 @@ class Reading:
 
 def check_names(request: EditRequest, clip: ClipToMask) -> None:
     """Refuse regions, masks, effects and kinds of sound that do not exist or cannot be read. No model is loaded."""
+    refuse_unread(request)
     has_table = request.models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.listener
     for alone in request.each:
         recipe, mask = alone.recipe, alone.mask
@@ -137,9 +139,7 @@ def reading_edit(
     encoder = request.recipe.joint.sound_encoder
     return FileEdit(
         request=request,
-        pack=load()
-        .with_sound_encoder(encoder)
-        .with_prior_for(pipeline=request.recipe.window.is_pipeline),
+        pack=load().with_sound_encoder(encoder),
         info=reader.info,
         passes=tuple(passes),
         times=tuple(time - times[0] for time in times),
@@ -192,7 +192,7 @@ def planning(
     footage, covers_ground = (yield from clip.reading()), False
     if with_mattes(request, [], covers_ground=True).recipe.mattes == "fine":
         covers_ground = any(_covers_ground(x, partial(hear, i)) for i, x in enumerate(request.each))
-    if request.recipe.window.is_pipeline or request.recipe.joint.sound_encoder != "auto":
+    if request.recipe.samples_frames or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
     request = with_mattes(request, notes, covers_ground=covers_ground)
     is_edited, has_site = np.zeros(len(footage.frames), bool), False
@@ -215,7 +215,7 @@ def planning(
         recipe, stored = alone.recipe, decided[i]
         inherited = [text for text in alone.mask.keep if text not in asked.keep]
         burns = only_burns(alone, pack, partial(hear, i))
-        may_sketch = recipe.window.is_pipeline and not is_whole
+        may_sketch = recipe.samples_frames and not is_whole
         maker = MaskMaker(clip, recipe, notes, resolved, not burns, may_sketch)
         regions = RegionSource(maker, _in_excerpt(alone, clip), pack, array, inherited)
         suited = stored.regions if stored else (yield from regions.choosing(partial(hear, i)))

@@ -2,7 +2,7 @@
 
 from typing import Literal
 
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import BASELINES, Recipe
 from soundini.cues.sheet import shown_classes
 from soundini.effects.registry import all_effects
 from soundini.errors import ConfigError, ModelError, Option
@@ -11,7 +11,7 @@ from soundini.models.pack import Pack, ReadyPack
 from soundini.models.store import LIGHT_PACK
 from soundini.paper.joint.protocol import KnowsSoundClasses
 from soundini.paper.packs import with_prior
-from soundini.request.edit import OWN_METHODS, is_sampled
+from soundini.request.edit import MATERIAL_PACKS, is_sampled
 from soundini.soundtrack.hearing import SoundTrack, is_drawn
 
 PassMethod = Literal["drawn", "painted", "sampled"]
@@ -29,21 +29,27 @@ def choose_method(
 
     Args:
         pack: without its prior, nothing is sampled.
-        has_terms: whether the user gives guidance terms, which ask for sampling.
+        has_terms: whether the user gives guidance terms.
         is_object: whether the region is a followed object.
 
     Raises:
         ConfigError: drawing is asked for, and the models know no effect.
     """
     is_asked = is_sampled(recipe, pack.models)
+    if recipe.method in BASELINES and pack.models in MATERIAL_PACKS:
+        raise ConfigError(
+            "{models} only makes materials, and {option} samples the frames; leave one of them out",
+            models=pack.models,
+            option=Option("method", recipe.method),
+        )
     if isinstance(pack, ReadyPack) and is_asked and not recipe.effect.name:
-        if has_terms or recipe.method not in OWN_METHODS:
+        if has_terms:
             raise ModelError(
                 "ready materials are only painted; to sample, use {option}",
                 option=Option("models", LIGHT_PACK),
             )
         return "painted"
-    may_sample = pack.has_prior and (is_asked or (has_terms and recipe.method == "auto"))
+    may_sample = pack.has_prior and is_asked
     if may_sample and _knows(pack, recipe, track):
         is_tiled = pack.samples_materials and not is_object and not has_terms
         return "drawn" if is_tiled and _is_picture(recipe, track) else "sampled"
@@ -57,8 +63,7 @@ def choose_method(
 
 def _is_picture(recipe: Recipe, track: SoundTrack) -> bool:
     """Return whether the light pack draws a sound, because it is mostly one of :data:`PICTURES`."""
-    is_own = recipe.method in OWN_METHODS and recipe.sound.passages == "all"
-    if not is_own or recipe.guidance.words:
+    if recipe.sound.passages != "all" or recipe.guidance.words:
         return False
     names, shares = shown_classes(track.chosen_effects, recipe.sound.typical)
     weights = dict(zip(names, track.strength @ shares, strict=True))

@@ -9,7 +9,7 @@ from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
 from soundini.errors import needing_torch
 from soundini.hearing.listener import Listener
 from soundini.models.config import EMBEDDED
-from soundini.models.hub import LISTENERS, PIXEL_PRIORS, find_model, variant_in
+from soundini.models.hub import LISTENERS, find_model, variant_in
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import CLIP, SMALL_PACK
@@ -17,56 +17,60 @@ from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, is_sampled
 
 
-def load_models(request: EditRequest) -> Pack:
-    """Load the models of an edit. Drawing with the embedded ones needs no torch, nor do ready materials."""
+def load_models(request: EditRequest, encoder: object = None) -> Pack:
+    """Load the models of an edit. Drawing with the embedded ones needs no torch, nor do ready materials.
+
+    Args:
+        encoder: a program's own joint space. ``paper-small`` then needs no CLIP.
+    """
     own = load_listener(request.models, request.listener) if request.listener else None
-    pack = _load_pack(request)
+    pack = _load_pack(request, encoder)
     return pack if own is None else replace(pack, own_listener=own)
 
 
-def _load_pack(request: EditRequest) -> Pack:
-    compute = request.recipe.compute
+def _load_pack(request: EditRequest, joint: object) -> Pack:
+    compute, models = request.recipe.compute, request.models
     encoder = request.recipe.joint.sound_encoder
-    samples = _samples(request)
-    is_plain = compute.device in ("auto", "cpu") and encoder == "auto"
-    if request.models == READY_PACK and encoder == "auto" and not request.prior:
-        return ReadyPack()
-    if request.models == EMBEDDED and not samples and not _has_words(request) and is_plain:
-        return embedded_pack()
+    is_instant = models == READY_PACK or (models == EMBEDDED and not _samples(request))
+    is_plain = models == READY_PACK or compute.device in ("auto", "cpu")
+    if is_instant and is_plain and encoder == "auto":
+        return ReadyPack() if models == READY_PACK else embedded_pack()
     with needing_torch(), no_collection():
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import check_sampling, pick_dtype
-        from soundini.paper.packs.networks import add_prior, load_encoders
-        from soundini.sampling.packs import load_pack, with_own_prior
+        from soundini.paper.packs.networks import add_prior, load_encoders, with_own_prior
+        from soundini.paper.packs.pack import check_sound_encoder
+        from soundini.sampling.packs import encoders_around, load_pack
 
         device = pick_device(compute.device)
+        if is_instant:
+            check_sound_encoder(models, encoder)
+            return embedded_pack()
         chosen = {"device": device, "flow": compute.flow, "sound_encoder": encoder}
-        if not samples:
-            return load_encoders(request.models, **chosen)
+        if not _samples(request):
+            return load_encoders(models, **chosen)
         check_sampling(device)
         dtype = pick_dtype(compute.dtype, device)
-        if request.prior:
-            if any(recipe.window.is_pipeline for recipe in request.recipes):
-                find_model(request.prior, PIXEL_PRIORS)  # refuses a latent one before it is loaded
-            encoders = load_encoders(request.models, **chosen)
-            pack = with_own_prior(encoders, request.prior, device, dtype)
-        elif request.models == SMALL_PACK and request.recipe.window.is_pipeline:
-            encoders = load_encoders(SMALL_PACK, **chosen)
-            pack = add_prior(encoders, SMALL_PACK, device, dtype, for_pipeline=True)
+        if joint is not None and models == SMALL_PACK:
+            encoders = encoders_around(joint, device)
+        elif request.prior:
+            encoders = load_encoders(models, **chosen)
         else:
-            pack = load_pack(request.models, dtype=dtype, **chosen)
-    if request.recipe.guidance.gradient == "secondary":
-        _ = pack.secondary  # raises now if it is missing
-    return pack
+            return load_pack(models, dtype=dtype, **chosen)
+        if request.prior:
+            return with_own_prior(encoders, request.prior, device, dtype)
+        return add_prior(encoders, models, device, dtype)
 
 
 def load_with_objects(request: EditRequest, prior: object, encoder: object) -> Pack:
     """Load the models of an edit that samples, with a program's own prior and encoder where they are not None."""
     with needing_torch():
-        from soundini.sampling.packs import with_objects
+        from soundini.sampling.packs import with_encoder_object, with_prior_object
 
-    pack = load_models(request)
-    return with_objects(with_prior(pack), prior, encoder) if pack.has_prior else pack
+    if not (loaded := load_models(request, encoder)).has_prior:
+        return loaded
+    pack = with_prior(loaded) if prior is None else with_prior_object(with_prior(loaded), prior)
+    return pack if encoder is None else with_encoder_object(pack, encoder)
 
 
 def load_listener(models: str, own: str = "") -> Listener | None:
@@ -91,13 +95,7 @@ def _clap(folder: Path) -> Listener:
 
 def suffices(pack: Pack, request: EditRequest) -> bool:
     """Return whether a pack that was loaded for the same models can do an edit."""
-    if _samples(request):
-        return pack.has_prior or isinstance(pack, ReadyPack)
-    return type(pack) is not Pack or not _has_words(request)
-
-
-def _has_words(request: EditRequest) -> bool:
-    return any(recipe.guidance.words for recipe in request.recipes)
+    return not _samples(request) or pack.has_prior or isinstance(pack, ReadyPack)
 
 
 def _samples(request: EditRequest) -> bool:
@@ -109,15 +107,15 @@ def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
     for recipe in recipes:
         pack = pack.with_sound_encoder(recipe.joint.sound_encoder)
     for recipe in recipes:
-        files |= pack.with_prior_for(pipeline=recipe.window.is_pipeline).weight_files()
+        files |= pack.weight_files()
         if recipe.guidance.words and not pack.reads_texts:
             from soundini.paper.packs.pack import clip_file
 
             files[CLIP] = clip_file()
         if pack.has_prior:
-            from soundini.sampling.windows.dispatch import extra_weights
+            from soundini.sampling.windows.dispatch import method_of
 
-            files |= extra_weights(with_prior(pack), recipe)
+            files |= method_of(recipe).weights(with_prior(pack), recipe)
     return {name: pack.hash_of(path) for name, path in files.items()}
 
 

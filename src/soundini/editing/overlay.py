@@ -53,7 +53,7 @@ def find_drawn(track: SoundTrack, recipe: Recipe) -> Classes:
 
     Rain falls over what is sampled. The others take its place, and only in the pipeline. Words count instead of the sound.
     """
-    replaces = recipe.window.is_pipeline and recipe.region.fill is not False
+    replaces = recipe.samples_frames and recipe.region.fill is not False
     if words := recipe.guidance.words:
         asked = (rain.name, *(DRAWN_WORDS if replaces else ()))
         found = {name: np.ones(len(track.strength)) for name in asked if mentions(words, name)}

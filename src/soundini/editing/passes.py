@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import count
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -28,9 +28,8 @@ from soundini.editing.overlay import (
     with_bubbles,
     with_flying,
 )
-from soundini.editing.regions import choose_stager
 from soundini.effects.registry import all_effects, find_effect
-from soundini.errors import ConfigError, Option
+from soundini.errors import ConfigError, Option, needing_torch
 from soundini.events import EditEvent
 from soundini.hearing.looks import floods
 from soundini.hearing.triggers import Trigger
@@ -57,8 +56,7 @@ from soundini.soundtrack.showing import beside_speech, without_lingering
 from soundini.soundtrack.timeline import presence
 
 if TYPE_CHECKING:
-    from soundini.paper.loop.window import OwnTerm
-    from soundini.paper.packs.pack import Encoders
+    from soundini.paper.guidance.terms import OwnTerm
     from soundini.sampling.windows.sampler import Sampler
     from soundini.sampling.windows.scene_sampler import SceneSampler
 
@@ -112,7 +110,7 @@ class Pass:
 
     @property
     def scene_sampler(self) -> SceneSampler | None:
-        """Its sampler, if that is the pipeline's or that of keyframes."""
+        """Its sampler, if that samples frames."""
         if self.sampler is None:
             return None
         from soundini.sampling.windows.scene_sampler import SceneSampler  # which imports torch
@@ -219,7 +217,7 @@ class Pass:
 
     @property
     def shows_hits(self) -> bool:
-        """Whether hits show in it: as those of an effect, as keyframes, or as ripples through a material on a thing."""
+        """Whether hits show in it: as those of an effect, as sampled frames, or as ripples through a material on a thing."""
         if self.painting is not None:
             return self.follows_times or self.painting.is_shaded
         return self.follows_times or (
@@ -294,8 +292,8 @@ class Pass:
                 frames = self.sampler.run(frames, progress, first_window)
             return self.painting.run(frames, self.cues, spent) if self.painting else frames
 
-        # The published method and its baselines are measured as they are sampled.
-        is_filmed = self.painting is not None or self.recipe.window.chained
+        # Without aids, frames stay as they are sampled.
+        is_filmed = self.painting is not None or self.recipe.sampling.aids
         return composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
 
     def run_overlay(self, stream: Stream) -> Stream:
@@ -371,11 +369,11 @@ def plan_pass(
     Raises:
         SoundiniError: the driver is silent, or the models cannot do what the recipe asks for.
     """
-    placements = Placements(footage, recipe, region, choose_stager(pack, recipe))
+    placements = Placements(footage, recipe, region)
     _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
     if not track.is_final:
         # The pipeline has told its plan, in which the sound chose the region.
-        follows_sound = region.chosen and (track.aligned.borders or recipe.window.is_pipeline)
+        follows_sound = region.chosen and (track.aligned.borders or recipe.samples_frames)
         if track.table and not follows_sound and (zone := placements.first.zone):
             track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
         track = with_wind(track, footage, recipe)
@@ -386,7 +384,7 @@ def plan_pass(
         method, track, unsampled = "drawn", only_drawn, find_drawn(track, recipe).names
     is_drawn = method == "drawn"
     classes, is_heard = track.chosen_effects, _followed(track)
-    if not is_drawn and (pack.reads_texts or recipe.window.chained):  # no effect is shown
+    if not is_drawn:  # no effect is shown
         classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
             is_heard = is_heard * beside_speech(track)
@@ -483,9 +481,10 @@ def _listen_with(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
     said = recipe.sound.heard_as
     described = ""
     if recipe.guidance.words and known and not said and not pack.reads_texts:
-        described = described_kind(
-            recipe.guidance.words, cast("Encoders", pack).text_space.embed_text
-        )
+        with needing_torch():
+            from soundini.paper.packs.pack import clip_file, load_clip
+
+        described = described_kind(recipe.guidance.words, load_clip(clip_file()).embed_text)
     track = listen(sound, listener, said or described)
     return replace(track, described=described)
 

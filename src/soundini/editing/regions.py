@@ -16,7 +16,6 @@ from soundini.events import MaskMade
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.looks import ShownLooks, blazes, treatments_of
 from soundini.hearing.table import SAMPLED, Look, SoundClass
-from soundini.legacy.keyframes.staging import stage_keyframes
 from soundini.masks.clip import NothingFoundError
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
@@ -25,7 +24,7 @@ from soundini.masks.spool import MaskSpool
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
-from soundini.placement.staging import ROOM, SCRAP, Stager, stage
+from soundini.placement.staging import ROOM, SCRAP, stage
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.framing import Framing
@@ -140,13 +139,7 @@ def suited_regions(
         return SuitedRegions()
     track = hear()
     shown = looks_of(track, pack, recipe.guidance.words) if pack.has_prior else None
-    return regions_for(shown, track, recipe, reader, kept, choose_stager(pack, recipe))
-
-
-def choose_stager(pack: Pack, recipe: Recipe) -> Stager:
-    """Return the rules by which pictures are staged. Those of keyframes are frozen."""
-    is_frozen = pack.has_prior and not (recipe.window.is_pipeline or pack.samples_materials)
-    return stage_keyframes if is_frozen else stage
+    return regions_for(shown, track, recipe, reader, kept)
 
 
 def regions_for(
@@ -155,7 +148,6 @@ def regions_for(
     recipe: Recipe,
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
-    stager: Stager = stage,
 ) -> SuitedRegions:
     """Name the parts of each shot that suit some looks, or without any a ready material.
 
@@ -166,17 +158,16 @@ def regions_for(
         return SuitedRegions()
     shots, ranks, look = reader.read(FLOW_SIDE).camera.shots, [], None
     if shown:
-        is_sampled = treatments_of(shown.by_frame) != "drawn" if recipe.window.is_pipeline else True
-        counts_talk = stager is stage_keyframes
-        look = shown.looks[shown.main_look(track.strength * is_sampled, counts_talk=counts_talk)]
+        is_sampled = treatments_of(shown.by_frame) != "drawn" if recipe.samples_frames else True
+        look = shown.looks[shown.main_look(track.strength * is_sampled)]
         treatments = {look.treatment for look in shown.by_frame if look.kind != NO_EFFECT}
-        surrounds = recipe.window.is_pipeline and treatments == {"underwater"}
+        surrounds = recipe.samples_frames and treatments == {"underwater"}
         if surrounds and not any(x.is_card for x in shots):
             return SuitedRegions()  # water lies in front of the figures too
     framings = [_without_kept(reader, shot, kept) for shot in shots]
-    regions = [_suited(track, recipe, look, each, stager) for each in framings]
+    regions = [_suited(track, recipe, look, each) for each in framings]
     for shot, framing, region in zip(shots, framings, regions, strict=True):
-        staging = look and SUBJECT not in regions and stager(framing, look, recipe, region)
+        staging = look and SUBJECT not in regions and stage(framing, look, recipe, region)
         has_place = staging and (staging.part or staging.mode != "surface")
         is_suited = region != BACKGROUND or has_place
         rank = 0 if shot.is_card and not _has_figure(region) else 2 if is_suited else 1
@@ -201,7 +192,7 @@ def only_burns(
 ) -> bool:
     """Return whether the pipeline shows nothing but flames, which stand on the ground and do not cover it."""
     recipe = request.recipe
-    is_free = recipe.window.is_pipeline and recipe.region.fill == "auto"
+    is_free = recipe.samples_frames and recipe.region.fill == "auto"
     if not is_free or request.mask.has_region or recipe.guidance.words:
         return False
     if not (load().has_prior and (track := hear()).table):
@@ -239,9 +230,7 @@ def _without_kept(reader: FootageReader, shot: ShotFootage, kept: Sequence[MaskS
     return replace(framing, shares=Framing.of(glimpses).shares) if kept else framing
 
 
-def _suited(
-    track: SoundTrack, recipe: Recipe, look: Look | None, framing: Framing, stager: Stager
-) -> str:
+def _suited(track: SoundTrack, recipe: Recipe, look: Look | None, framing: Framing) -> str:
     """Name those of a shot's parts that suit an edit's text, or else its sound.
 
     Outside the pipeline, a sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.
@@ -253,6 +242,6 @@ def _suited(
     if heard and heard.effect == NO_EFFECT and isinstance(look, SoundClass):
         heard = look
     has_subject = framing.share(*GROUND) < ROOM and max(map(framing.share, FOREGROUND)) >= SCRAP
-    if has_subject and not recipe.window.is_pipeline and heard and heard.effect == SAMPLED:
+    if has_subject and not recipe.samples_frames and heard and heard.effect == SAMPLED:
         return SUBJECT
-    return stager(framing, look, recipe, "").region
+    return stage(framing, look, recipe, "").region

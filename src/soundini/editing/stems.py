@@ -24,7 +24,7 @@ from soundini.soundtrack.stems import (
 
 def has_stems(recipe: Recipe) -> bool:
     """Return whether each picture of a sound gets a pass of its own. That is an aid, and a text shows only one picture."""
-    return recipe.window.is_pipeline and recipe.sampling.aids and not recipe.guidance.words
+    return recipe.samples_frames and recipe.sampling.aids and not recipe.guidance.words
 
 
 def heard_in_stems(track: SoundTrack, recipe: Recipe) -> SoundTrack:
@@ -57,9 +57,7 @@ def dividing(
     for stem, suited in stems:
         if suited not in places:
             region = yield from regions.reading(suited)
-            places[suited] = Placements(
-                one.footage, one.recipe, region, one.placements.first.stager
-            )
+            places[suited] = Placements(one.footage, one.recipe, region)
         placements = places[suited]
         _ = placements.has_edge  # kept for the warnings, as in plan_pass
         sampler = plan_stem(one.sampler, stem, one.track, one.driver, placements)

@@ -8,8 +8,8 @@ import numpy as np
 
 from soundini.compositing.film import keeps_tones
 from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_during, parse_place
-from soundini.config.presets import PIPELINE, differing, load_preset
-from soundini.config.recipe import Recipe, is_tuning
+from soundini.config.presets import PIPELINE
+from soundini.config.recipe import Recipe
 from soundini.cues.hits import hits_along
 from soundini.editing.overlay import note_drawn
 from soundini.editing.passes import SHORTER_BY, Pass
@@ -22,8 +22,8 @@ from soundini.models.config import EMBEDDED, dropped_from_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS, UNETS
 from soundini.placement.bands import MISSING
-from soundini.request.edit import PRESET_PACKS, EditRequest, MaskRequest, way_of
-from soundini.request.starting import changes_of, named_models
+from soundini.request.edit import MATERIAL_PACKS, PRESET_PACKS, EditRequest, MaskRequest, way_of
+from soundini.request.starting import named_models
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import is_drawn
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts, timed
@@ -40,12 +40,6 @@ UNCHANGED = Message(
     {"option": Option("effect.name")},
 )
 """Said after the last frame, whatever the cause. The other warnings name the causes that are known beforehand."""
-_NOT_OF_PIPELINE = {
-    *(f"sampling.{name}" for name in ("method", "eta", "repeats", "see", "condition", "draft")),
-    *(f"guidance.{name}" for name in ("strength", "rule", "gradient", "until", "clamp", "settle")),
-    *("guidance.flow_ramp", "guidance.blend_background", "sampling.class_label", "sampling.clip"),
-    *("window.overlap", "window.fade", "window.warm"),
-}
 
 
 def warnings_of(
@@ -163,32 +157,22 @@ def overruled(request: EditRequest, number: int) -> Iterator[Message]:
         )
     if number == 0:
         yield from dropped_notes(dropped_from_pack(models))
-    if way == "effect" and models == EMBEDDED:
-        yield from _unread_by_drawing(recipe)
-    if way != "effect" and models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.prior:
+    if way != "effect" and models in (READY_PACK, *LAPTOP_PACKS) and not request.prior:
         yield from _unsuited_preset(recipe, models)
-    if way == "paper" and recipe.window.is_pipeline:
+    if way == "paper":
         yield from _unsuited_to_pipeline(recipe, "" if request.prior else models)
-
-
-def _unread_by_drawing(recipe: Recipe) -> Iterator[Message]:
-    tuned = filter(is_tuning, changes_of(recipe, EMBEDDED))
-    if unread := [name for name in tuned if name != "guidance.lambda_text"]:  # 0 drops a text
-        yield Message(
-            "a drawn effect does not read {names}; leave that out, or sample with {option}",
-            {"names": ", ".join(unread), "option": Option("preset", PIPELINE)},
-        )
 
 
 def _unsuited_preset(recipe: Recipe, models: str) -> Iterator[Message]:
     preset = recipe.preset
-    remedy = Option("preset", PIPELINE) if preset == "paper" else None
-    if (pack := named_models(None, preset)) and pack != models:
-        remedy = Option("models", pack)
-    if remedy:
+    if (
+        (pack := named_models(None, preset))
+        and pack != models
+        and {pack, models} != {*MATERIAL_PACKS}
+    ):
         yield Message(
             "the preset {preset} is made for other models than {models}; use {option}",
-            {"preset": preset, "models": models, "option": remedy},
+            {"preset": preset, "models": models, "option": Option("models", pack)},
         )
 
 
@@ -201,11 +185,6 @@ def _unsuited_to_pipeline(recipe: Recipe, models: str) -> Iterator[Message]:
                 "option": Option("preset", PIPELINE),
                 "pack": Option("models", models),
             },
-        )
-    if unread := sorted(differing(recipe, load_preset(PIPELINE)).keys() & _NOT_OF_PIPELINE):
-        yield Message(
-            "the preset pipeline does not read {names}; leave that out",
-            {"names": ", ".join(unread)},
         )
 
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from soundini.config.recipe import DriftConfig
 from soundini.kit import Canvas, Factor, Layer, Particles, Scene, Settings, Size, Wind, effect
 
 AIR = (0.95, 1.0, 1.04)
@@ -29,7 +28,7 @@ class RainSettings(Settings):
     "rain",
     labels={"ko": "비"},
     color="#60a5fa",
-    velocity=DriftConfig().rain,
+    velocity=(0.15, 1.8),
     needs={"layout"},
     layer="cover",
     settings=RainSettings,

@@ -7,7 +7,6 @@ import numpy as np
 
 from soundini.base.pixels import grey, read_lattice, tint
 from soundini.base.resize import shrink
-from soundini.config.recipe import DriftConfig
 from soundini.kit import (
     Canvas,
     Color,
@@ -113,7 +112,7 @@ class Course:
     "river",
     labels={"ko": "강"},
     color="#34d399",
-    velocity=DriftConfig().river,
+    velocity=(0.0, 0.7),
     needs={"layout", "water", "ground"},
     edge="none",
     layer="cover",

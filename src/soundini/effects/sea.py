@@ -12,7 +12,6 @@ import numpy as np
 
 from soundini.base.pixels import tint
 from soundini.base.resize import shrink
-from soundini.config.recipe import DriftConfig
 from soundini.kit import (
     Canvas,
     Color,
@@ -89,7 +88,7 @@ class SeaSettings(Settings):
     "sea",
     labels={"ko": "바다"},
     color="#22d3ee",
-    velocity=DriftConfig().sea,
+    velocity=(0.12, 0.0),
     flows_along=True,
     needs={"layout", "water", "ground"},
     edge="none",

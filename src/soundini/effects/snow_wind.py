@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from soundini.config.recipe import DriftConfig
 from soundini.kit import (
     Canvas,
     Color,
@@ -45,7 +44,7 @@ class SnowSettings(Settings):
     "snow_wind",
     labels={"en": "snow and wind", "ko": "눈과 바람"},
     color="#a5b4fc",
-    velocity=DriftConfig().snow_wind,
+    velocity=(0.12, 0.35),
     sway=(0.05, 1.9),
     place=portrait_sites,
     layer="cover",

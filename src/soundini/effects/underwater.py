@@ -7,7 +7,6 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import screen, tint
-from soundini.config.recipe import DriftConfig
 from soundini.kit import (
     Canvas,
     Color,
@@ -62,7 +61,7 @@ class UnderwaterSettings(Settings):
     "underwater",
     labels={"ko": "물속"},
     color="#2dd4bf",
-    velocity=DriftConfig().underwater,
+    velocity=(0.0, -0.18),
     needs={"layout"},
     edge="wide",
     takes_things=True,

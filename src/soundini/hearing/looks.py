@@ -121,11 +121,11 @@ class ShownLooks:
         """The look that each frame has most of."""
         return np.array(list(self.looks.values()), object)[self.shares.argmax(1)]
 
-    def main_look(self, strength: np.ndarray, *, counts_talk: bool = False) -> str:
+    def main_look(self, strength: np.ndarray) -> str:
         """Name the look that the frames have most of, each counting by its strength. Talk counts if there is nothing else."""
         totals = (strength + 1e-6) @ self.shares
         is_talk = np.array([look.kind == NO_EFFECT for look in self.looks.values()])
-        if not counts_talk and not is_talk[self.shares.argmax(1)].all():
+        if not is_talk[self.shares.argmax(1)].all():
             totals[is_talk] = 0
         return list(self.looks)[int(totals.argmax())]
 

@@ -6,8 +6,8 @@ from typing import Any
 
 from soundini.models.config import PACK_FILE
 from soundini.models.hub import (
-    PIXEL_PRIORS,
     PRIORS,
+    SLIM_UNET,
     STABLE_DIFFUSION,
     architecture_of,
     find_model,
@@ -16,33 +16,34 @@ from soundini.models.hub import (
 
 _PIPELINE_STEPS = 50
 _PIPELINE_CFG = 7.5
-"""Defaults of diffusers' pipelines for Stable Diffusion and DDIM."""
+"""Defaults of diffusers' pipelines for Stable Diffusion."""
 DISTILLED_STEPS = 4
 """Turbo is published for one to four steps, and consistency models for four. With one, no loss could act."""
 _LCM_CFG = 8.5
 _FROM_PICTURE = 0.75
 """Noise level at which a picture keeps its layout and its colours, and the prompt can still change what it shows."""
 SURROUNDINGS = {"region.pad": 0.25, "region.fill": False}
-"""Settings that show the scene around a region. Only an inpainting model can do without filling."""
-_GENTLE = {
-    "guidance.strength": 0.1,
+"""Settings that show an inpainting model the scene around a region."""
+FOR_LATENTS = {
+    "sampling.coarse": 0,
+    "guidance.smooth": 0,
+    "guidance.flow_on": "predicted",
     "guidance.gradient": "fast",
-    "guidance.until": 0.27,
+    "guidance.limit": 0.1,
     "guidance.augment.size": 0,
 }
-"""Guidance of a prior that reads what to show. Not tuned: it has not run with real weights."""
+"""Gentle guidance, without the aids for our small prior. Not tuned: no prior of latents has run with real weights."""
 INPAINTING_CHANNELS = 9
 
 
 def advice(prior: str) -> dict[str, Any]:
-    """Return the changes that a prior makes to the preset ``paper-small``, by dotted name."""
+    """Return the changes that a prior makes to a preset, by dotted name. It has one stage, at the size of its training."""
     folder = find_model(prior, PRIORS)
-    if (folder / PACK_FILE).is_file():  # one of soundini's own, for which the preset is made
-        return {}
+    if (folder / PACK_FILE).is_file() or architecture_of(folder) == SLIM_UNET:
+        return {}  # one of soundini's own, for which the preset is made
     unet = _settings(folder, "unet", "config.json")
-    common = {"sampling.coarse": 0, "sampling.start": 1.0, "sampling.steps": _PIPELINE_STEPS}
     if architecture_of(folder) not in STABLE_DIFFUSION:
-        return common | {"region.size": _side(unet, 1)}
+        return {"sampling.coarse": 0, "region.size": _side(unet, 1)}
     scheduler = _settings(folder, "scheduler", "scheduler_config.json")
     sampler = str(scheduler.get("_class_name"))
     cell = 2 ** (len(_settings(folder, "vae", "config.json").get("block_out_channels", [0])) - 1)
@@ -50,26 +51,18 @@ def advice(prior: str) -> dict[str, Any]:
     start = 1.0 if inpaints else _FROM_PICTURE
     is_quick = is_distilled(unet, scheduler)
     settings = {
-        **common,
-        **_GENTLE,
+        **FOR_LATENTS,
         "region.size": _side(unet, cell),
-        **(SURROUNDINGS if inpaints else SURROUNDINGS | {"region.fill": "auto"}),
+        **(SURROUNDINGS if inpaints else {}),
         "sampling.start": start,
         "sampling.steps": int(start * (DISTILLED_STEPS if is_quick else _PIPELINE_STEPS)),
         "sampling.method": "ddim",  # which is Euler's method, and with eta 1 the ancestral one
         "sampling.eta": float(sampler == "EulerAncestralDiscreteScheduler"),
         "sampling.cfg_scale": 1.0 if is_quick else _PIPELINE_CFG,
-        "guidance.blend_background": not inpaints,
     }
     if unet.get("time_cond_proj_dim"):  # it takes the scale as an input
         return settings | {"sampling.method": "lcm", "sampling.cfg_scale": _LCM_CFG}
     return settings | {"sampling.method": "lcm"} if sampler == "LCMScheduler" else settings
-
-
-def pipeline_advice(prior: str) -> dict[str, Any]:
-    """Return its changes to the preset ``pipeline``: one stage, at the size of its training. A latent model is refused."""
-    find_model(prior, PIXEL_PRIORS)
-    return {n: v for n, v in advice(prior).items() if n in ("sampling.coarse", "region.size")}
 
 
 def is_distilled(unet: Mapping[str, Any], scheduler: Mapping[str, Any]) -> bool:

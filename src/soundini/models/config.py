@@ -15,33 +15,9 @@ EMBEDDED = "embedded"
 SLIM_FILE = "slim/diffusion_pytorch_model.safetensors"
 """Key under which recipes and jobs store the hash of the slim prior's weights."""
 
-_WITHOUT_SOURCE = {
-    "fast": {
-        "sampling.steps": 10,
-        "sampling.start": 0.95,
-        "sampling.condition": 4.0,
-        "sampling.drift.speed": 0,
-        "guidance.strength": 0.045,
-        "guidance.gradient": "exact",
-        "guidance.settle": 0,
-        "region.size": 96,
-    },
-    "quality": {
-        "sampling.steps": 20,
-        "sampling.start": 0.95,
-        "sampling.repeats": 2,
-        "sampling.condition": 3.0,
-        "sampling.drift.speed": 0,
-        "guidance.strength": 0.03,
-        "guidance.gradient": "exact",
-        "guidance.lambda_background": 1.0,
-        "guidance.settle": 0,
-        "region.size": 128,
-    },
-}
-"""Changes to presets for a prior that does not see the source, unless its pack has changes of its own."""
-_DEBUG = {"fast": {"sampling.steps": 1}, "quality": {"sampling.steps": 4}}
-"""Changes of the pack ``debug``, whose random prior gains nothing by more steps."""
+_SMALL = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 64}
+_DEBUG = {"fast": _SMALL | {"sampling.steps": 1}, "quality": _SMALL | {"sampling.steps": 4}}
+"""Changes of the pack ``debug``, whose random prior gains nothing by more steps or pixels."""
 
 
 def embedded_folder() -> Path:
@@ -49,7 +25,7 @@ def embedded_folder() -> Path:
 
 
 def slim_folder() -> Path:
-    """Return the folder of the prior that ``paper-small`` has in the pipeline."""
+    """Return the folder of the prior of ``paper-small``."""
     return embedded_folder().with_name("slim")
 
 
@@ -91,6 +67,4 @@ def preset_changes(models: str | Path, preset: str) -> Mapping[str, Any]:
         return _DEBUG.get(preset, {})
     if not _is_own(models):
         return {}
-    config = read_config(Path(models))
-    usual = {} if config.get("sees_source") else _WITHOUT_SOURCE
-    return config.get("presets", usual).get(preset, {})
+    return read_config(Path(models)).get("presets", {}).get(preset, {})

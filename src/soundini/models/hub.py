@@ -13,15 +13,14 @@ from typing import Any
 
 from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_json
-from soundini.errors import ModelError, Option, message_of
+from soundini.errors import ModelError, message_of
 
 STABLE_DIFFUSION = (
     *("StableDiffusionPipeline", "StableDiffusionImg2ImgPipeline"),
     *("StableDiffusionInpaintPipeline", "LatentConsistencyModelPipeline"),
 )
 SLIM_UNET = "SlimUNet"
-PIXEL_PRIORS = ("DDPMPipeline", "DDIMPipeline", "UNet2DModel", SLIM_UNET)
-PRIORS = (*STABLE_DIFFUSION, *PIXEL_PRIORS)
+PRIORS = (*STABLE_DIFFUSION, "DDPMPipeline", "DDIMPipeline", "UNet2DModel", SLIM_UNET)
 LISTENERS = ("clap",)
 DECODERS = ("AutoencoderTiny",)
 ARCHITECTURES = (*PRIORS, *LISTENERS, *DECODERS)
@@ -168,17 +167,7 @@ def _check_installed() -> None:
         )
 
 
-def latent_refused(name: str) -> ModelError:
-    return ModelError(
-        "{name} samples latents, and the pipeline samples pixels; edit a file, and leave out {option}",
-        name=name,
-        option=Option("preset", "pipeline"),
-    )
-
-
 def _check_architecture(name: str, found: str, architectures: Collection[str]) -> None:
-    if found in STABLE_DIFFUSION and architectures == PIXEL_PRIORS:
-        raise latent_refused(name)
     if found not in architectures:
         raise ModelError(
             "the architecture of {name} is {found}; as a prior use Stable Diffusion 1 or 2 or a pixel model, in the "

@@ -73,17 +73,11 @@ class Pack:
         """Return the pack with one of our two sound encoders, if it has the other. Both share all large networks."""
         return self
 
-    def with_prior_for(self, *, pipeline: bool) -> Self:
-        """Return the pack with its prior for the pipeline, or for all else. Only ``paper-small`` has two."""
-        return self
-
     def weight_files(self) -> dict[str, Path]:
         """Return the weight files by name, without those for baselines."""
         if self.folder is None:
             return {}
-        joint = joint_folder(self.folder)
         files = {path.relative_to(self.folder).as_posix(): path for path in self.folder.rglob("*")}
-        files |= {path.relative_to(joint.parent).as_posix(): path for path in joint.rglob("*")}
         weights = {
             n: p
             for n, p in sorted(files.items())
@@ -114,10 +108,7 @@ class Pack:
 
     def is_shipped(self, name: str) -> bool:
         """Return whether a weight file comes with soundini. Other releases may have another one."""
-        if self.folder is None:
-            return False
-        in_joint = Path(name).parts[0] == JOINT
-        return embedded_folder() == (joint_folder(self.folder).parent if in_joint else self.folder)
+        return self.folder == embedded_folder()
 
     def weight_hashes(self) -> dict[str, str]:
         """Return the SHA-256 of every weight file by its name."""
@@ -172,18 +163,13 @@ def find_pack(name: str | Path) -> Path:
     return folder
 
 
-def joint_folder(folder: Path) -> Path:
-    """Return the folder of a pack's joint space, or the embedded one."""
-    return folder / JOINT if (folder / JOINT).is_dir() else embedded_folder() / JOINT
-
-
 def sound_classes(name: str | Path) -> tuple[str, ...]:
-    """List the kinds of sound that a pack tells apart. Packs with a text tower have none."""
+    """List the kinds of sound that a pack tells apart. Packs without a joint space of their own have none."""
     if str(name) == "debug":
         return DEBUG_CLASSES
-    if str(name) in PACKS:
+    if str(name) in PACKS or not (joint := find_pack(name) / JOINT).is_dir():
         return ()
-    path = joint_folder(find_pack(name)) / "prototypes.safetensors"
+    path = joint / "prototypes.safetensors"
     try:
         with safe_open(path, "np") as file:
             return tuple(sorted(file.keys()))

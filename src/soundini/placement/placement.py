@@ -43,7 +43,7 @@ from soundini.placement.sites import (
     point_in_frame,
     point_on_stage,
 )
-from soundini.placement.staging import Stager, Staging, stage
+from soundini.placement.staging import Staging, stage
 from soundini.placement.survey import Survey, Track, survey_shot
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.framing import Framing
@@ -94,7 +94,6 @@ class Placement:
     region: Region
     recipe: Recipe
     point: tuple[int, Point] | None = None
-    stager: Stager = stage
     stagings: dict[Look, Staging] = field(default_factory=dict, init=False)
     _layouts: dict[tuple[Effect, ...], list[ShotLayout]] = field(default_factory=dict, init=False)
     _unsaved: dict[tuple[Effect, ...], _Save] = field(default_factory=dict, init=False)
@@ -225,7 +224,7 @@ class Placement:
         is_put = self.point or self.region.added is not None
         if self.is_given or (is_put if blazes(look) else not region):
             return Staging("site" if blazes(look) else "surface", region)
-        return self.stager(self.framing, look, self.recipe, region)
+        return stage(self.framing, look, self.recipe, region)
 
     @property
     def _suited(self) -> list[str]:
@@ -511,9 +510,7 @@ class Placements:
     outside the footage is taken for the nearest frame.
     """
 
-    def __init__(
-        self, footage: Footage, recipe: Recipe, region: Region | None = None, stager: Stager = stage
-    ) -> None:
+    def __init__(self, footage: Footage, recipe: Recipe, region: Region | None = None) -> None:
         count = len(footage.frames)
         self.footage = footage
         self.region = region = region or Region.of_whole_frames(count)
@@ -528,7 +525,7 @@ class Placements:
             own = [(0, point) for point in points if point.moment is None]
             own += [(min(max(row, 0), count - 1) - shot.first, point) for row, point in timed]
             last = next((each for each in own[::-1] if 0 <= each[0] < len(shot)), None)
-            self.shots.append(Placement(footage, shot, region, recipe, last, stager))
+            self.shots.append(Placement(footage, shot, region, recipe, last))
         self._of_row = [each for each in self.shots for _ in range(len(each.shot))]
 
     def of_frame(self, frame: int) -> Placement:

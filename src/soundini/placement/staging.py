@@ -1,6 +1,6 @@
 """Decide how a picture is shown in a shot. Masks, samplers, compositors, warnings and the plan only read the result."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import takewhile
 from typing import Literal
@@ -65,18 +65,13 @@ class Staging:
         return Box(0, top, width, height - height // 2) if self.part else None
 
 
-Stager = Callable[[Framing, Look, Recipe, str], Staging]
-"""The signature of :func:`stage`. Keyframes have another such function."""
-
-
 def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Staging:
     """Stage a picture for which the user has given no region.
 
     Args:
         region: what was chosen already, perhaps for another picture of the same pass.
     """
-    is_free = recipe.window.is_pipeline and recipe.region.fill == "auto"
-    is_free = is_free and not recipe.region.invert
+    is_free = recipe.samples_frames and recipe.region.fill == "auto" and not recipe.region.invert
     replaces = is_free and not _hangs_in_front(look)
     # Flames find their own site, and would go out wherever the mask of a smaller region is empty.
     needs_all = (replaces and framing.is_portrait) or (is_free and blazes(look))

@@ -9,10 +9,10 @@ from typing import Any, Literal, Self
 from pydantic import ValidationInfo, field_validator, model_validator
 
 from soundini.config.presets import PIPELINE, load_preset
-from soundini.config.recipe import Recipe, RegionConfig
+from soundini.config.recipe import BASELINES, Recipe, RegionConfig
 from soundini.config.section import Section, with_values
 from soundini.config.sound import SoundConfig
-from soundini.models.advice import advice, pipeline_advice
+from soundini.models.advice import advice
 from soundini.models.config import EMBEDDED, preset_changes
 from soundini.models.hub import is_pinned
 from soundini.models.ready import READY_PACK
@@ -36,6 +36,7 @@ Way = Literal["effect", "material", "paper"]
 OWN_METHODS = ("auto", "soundini")
 PRESET_PACKS = (*PACKS, READY_PACK)
 """Packs that have presets of their own."""
+MATERIAL_PACKS = (READY_PACK, LIGHT_PACK)
 OF_MASKS = ("label", "track", "dilate", "feather", "explicit_feather", "invert", "spread")
 """Settings of the region that belong to the mask."""
 
@@ -48,9 +49,8 @@ _LIGHT_PRESETS = {
 _READY_PRESETS = {"fast": {}, "quality": _QUALITY}
 _SMALL_PRESETS = {
     "fast": {},
-    "quality": {**_QUALITY, "region.size": 304, "window.stride": 6},
+    "quality": {**_QUALITY, "region.size": 304, "window.rate": 12},
 }
-_UNAIDED = {"sampling.aids": False, "effect.tones": "own"}
 
 
 SELF = "self"
@@ -232,6 +232,14 @@ class EditRequest(Section):
             object.__setattr__(self, "recipe", self.recipe.replace(region__spread=True))
         return self
 
+    @model_validator(mode="after")
+    def _states_its_methods(self) -> Self:
+        recipes = [_with_method(recipe, self.models) for recipe in self.recipes]
+        if recipes != [*self.recipes]:
+            stated = self.with_recipes(recipes)
+            self.__dict__.update(recipe=stated.recipe, also=stated.also)
+        return self
+
     @property
     def sound_path(self) -> Path:
         """The file the sound is read from, or the video if there is none."""
@@ -312,6 +320,15 @@ class EditRequest(Section):
         )
 
 
+def _with_method(recipe: Recipe, models: str) -> Recipe:
+    """Name the paper's method if the models sample frames, and never for materials. A baseline stages nothing."""
+    if recipe.method in BASELINES and recipe.region.fill == "auto":
+        return recipe.replace(region__fill=False)
+    method = "auto" if models in MATERIAL_PACKS else "soundini"
+    is_open = recipe.method in OWN_METHODS and models != EMBEDDED and recipe.method != method
+    return recipe.model_copy(update={"method": method}) if is_open else recipe
+
+
 def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
     """Fill in what our settings leave open with what was chosen for the recorded ones."""
     chosen = {
@@ -326,7 +343,7 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
     compute = ours.compute.model_copy(update=chosen)
     mattes = theirs.mattes if ours.mattes == "auto" else ours.mattes
     filled = {"preset": theirs.preset, "compute": compute, "window": window, "mattes": mattes}
-    is_open = ours.joint.sound_encoder == "auto" and window.is_pipeline
+    is_open = ours.joint.sound_encoder == "auto" and ours.samples_frames
     if is_open and theirs.joint.sound_encoder in OWN_ENCODERS:
         filled["joint"] = theirs.joint
     return ours.model_copy(update=filled)
@@ -348,43 +365,39 @@ def is_sampled(recipe: Recipe, models: str) -> bool:
     """Return whether a recipe asks these models for sampling, and not for drawing alone."""
     if recipe.method != "auto":
         return recipe.method != "drawn"
-    return models != EMBEDDED or recipe.window.chained
+    return models != EMBEDDED
 
 
 def way_of(recipe: Recipe, models: str) -> Way:
     """Return the way of a sound, once :func:`soundini.editing.way.choose_ways` has chosen its models and settings."""
     if not is_sampled(recipe, models) or (recipe.effect.name and models in PRESET_PACKS):
         return "effect"
-    is_material = models in (READY_PACK, LIGHT_PACK) and recipe.method in OWN_METHODS
+    is_material = models in MATERIAL_PACKS and recipe.method in OWN_METHODS
     return "material" if is_material else "paper"
 
 
 def preset_for(models: str | Path, name: str, prior: str = "") -> Recipe:
     """Load a preset with the changes that a model pack, and a prior in place of its own, make to it.
 
-    With a pack for laptops, ``fast`` is its own preset, and ``quality`` takes more steps and views, or more and larger keyframes.
-    A pack of the paper takes only the windows of ``pipeline``.
+    With a pack that samples, ``fast`` is its usual preset, and ``quality`` takes more steps, views, frames or pixels. A pack of
+    the paper samples every frame, and takes only the windows of ``pipeline`` and of ``fast``.
     """
-    return _adapted(models, name, prior).model_copy(update={"preset": name})
+    return _adapted(str(models), name, prior).model_copy(update={"preset": name})
 
 
-def _adapted(models: str | Path, name: str, prior: str) -> Recipe:
-    if prior and name == PIPELINE:
-        return with_values(preset_for(SMALL_PACK, name), pipeline_advice(prior))
-    if name == PIPELINE and str(models) in UNETS:
-        windows = {f"window.{key}": value for key, value in load_preset(name).window}
-        return with_values(load_preset(str(models)), windows | _UNAIDED)
+def _adapted(models: str, name: str, prior: str) -> Recipe:
     if prior:
-        is_plain = name in (*_SMALL_PRESETS, SMALL_PACK)
-        return with_values(preset_for(SMALL_PACK, name), advice(prior) if is_plain else {})
-    own = {READY_PACK: _READY_PRESETS, LIGHT_PACK: _LIGHT_PRESETS, SMALL_PACK: _SMALL_PRESETS}
-    if (changes := own.get(str(models), {}).get(name)) is not None:
-        return with_values(
-            load_preset(LIGHT_PACK if str(models) == READY_PACK else str(models)), changes
-        )
+        return with_values(preset_for(SMALL_PACK, name), advice(prior))
+    if models in UNETS and name in (PIPELINE, *_SMALL_PRESETS):
+        windows = load_preset(models if name == "quality" else PIPELINE).window
+        return load_preset(models).model_copy(update={"window": windows})
+    if models in MATERIAL_PACKS and name in _LIGHT_PRESETS:
+        own = _READY_PRESETS if models == READY_PACK else _LIGHT_PRESETS
+        return with_values(load_preset(LIGHT_PACK), own[name])
     preset = load_preset(name)
-    method = "soundini" if preset.method == "auto" and str(models) != EMBEDDED else preset.method
-    return with_values(preset, {"method": method, **preset_changes(models, name)})
+    if models not in (EMBEDDED, "debug") and name in _SMALL_PRESETS:
+        preset = with_values(load_preset(PIPELINE), _SMALL_PRESETS[name])
+    return _with_method(with_values(preset, preset_changes(models, name)), models)
 
 
 def change_paths(settings: dict[str, Any], change: Callable[[str], str]) -> dict[str, Any]:

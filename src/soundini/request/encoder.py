@@ -3,8 +3,8 @@
 from soundini.config.recipe import Recipe
 from soundini.models.store import (
     OWN_SOUND_ENCODER,
-    SMALL_PACK,
     SOUND_HEAD,
+    UNETS,
 )
 from soundini.request.edit import EditRequest
 
@@ -15,8 +15,8 @@ def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
     name = recipe.joint.sound_encoder
     if (
         name == "auto"
-        and recipe.window.is_pipeline
-        and request.models == SMALL_PACK
+        and recipe.samples_frames
+        and request.models not in UNETS
         and loaded == OWN_SOUND_ENCODER
     ):
         name = loaded if request.listener else SOUND_HEAD
@@ -29,6 +29,6 @@ def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
 
 def with_open_encoder(recipe: Recipe) -> Recipe:
     """Undo what :func:`with_encoder` chose by itself, so that it does not pass to other models as the user's choice."""
-    if recipe.window.is_pipeline and recipe.joint.sound_encoder == SOUND_HEAD:
+    if recipe.samples_frames and recipe.joint.sound_encoder == SOUND_HEAD:
         return recipe.replace(joint__sound_encoder="auto")
     return recipe

@@ -17,7 +17,7 @@ def has_large_parser() -> bool:
 def fills_outlines(recipe: Recipe, mask: MaskRequest, models: str) -> bool:
     """Return whether a sound fills, adds or keeps a named region, or paints or samples up to the outlines of parts."""
     is_named = any(each.region for each in (mask, *mask.corrections))
-    return is_named or way_of(recipe, models) == "material" or recipe.window.chained
+    return is_named or way_of(recipe, models) == "material" or recipe.samples_frames
 
 
 def needs_fine(request: EditRequest, *, covers_ground: bool = False) -> bool:

@@ -17,19 +17,18 @@ from soundini.config.presets import override, setting
 from soundini.config.recipe import ComputeConfig, Recipe
 from soundini.events import FitStepDone, StepDone
 from soundini.paper.diffusion.prior import Prior
-from soundini.paper.loop.footprint import Footprint, footprint
-from soundini.paper.loop.stages import stages_of
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.footprint import Footprint, footprint
 from soundini.paper.pipeline.stages import plan_stages
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.tunings import TUNINGS
 from soundini.paper.stored import StoredResults
 from soundini.sampling.windows.dispatch import method_of
 from soundini.sampling.windows.method import SOUNDINI
-from soundini.sampling.windows.plan import PlanEntry, Window, place_keyframes, stride_at
+from soundini.sampling.windows.plan import PlanEntry, Window, stride_at
 from soundini.sampling.windows.sampler import Sampler
-from soundini.sampling.windows.step_costs import ROUNDED_COST, chain_cost, pipeline_step_costs
+from soundini.sampling.windows.step_costs import ROUNDED_COST, pipeline_step_costs
 from soundini.sampling.windows.store import Progress
 from soundini.sampling.windows.stored_sample import models_of
 
@@ -51,29 +50,18 @@ _FRAME_BYTES, _FRAME_COST = 300, 0.4
 def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfig, float]:
     """Return how a pack computes on this machine, and the seconds for some square frames."""
     side = -(-recipe.region.size // pack.denoiser.stride) * pack.denoiser.stride
-    taken = footprint(pack, recipe, (side, side))
-    exact = recipe.guidance.gradient == "exact"
+    config = PipelineConfig.from_recipe(recipe)
+    taken = footprint(pack, config, (side, side)).with_gradient_at(config.exact_gradient)
     free = FREE_FRACTION * free_bytes(pack.device)
-    chosen = first_that_fits(
-        recipe, lambda way: taken.need(way.window.frames, way.compute, exact=exact), free
-    )
-    steps = SOUNDINI.evaluations(recipe, pack)
+    chosen = first_that_fits(recipe, lambda way: taken.need(way.window.frames, way.compute), free)
     if pack.samples_materials:  # one material serves all frames
-        return chosen.compute, _time_views(pack, recipe) * steps
-    if recipe.window.is_pipeline:
+        return chosen.compute, _time_views(pack, recipe) * recipe.sampling.steps
+    if pack.is_slim:
         return chosen.compute, _time_clip(pack) * _pipeline_cost(pack, recipe, frames, side)
     seconds, timed_side = time_network(pack.denoiser)
-    window = recipe.window
-    if window.chained:
-        areas = sum(stage.recipe.sampling.steps * stage.scale**2 for stage in stages_of(recipe))
-        views = steps * _time_views(pack, recipe) / window.frames
-        keyframe = seconds * (side / timed_side) ** 2 * areas + views
-        return chosen.compute, keyframe * chain_cost(
-            recipe, len(place_keyframes(frames, window.stride))
-        )
-    overlapped = frames * window.frames / (window.frames - window.overlap)
-    scale = _GUIDANCE * (side / timed_side) ** 2
-    return chosen.compute, seconds * scale * steps * overlapped
+    each = seconds * _GUIDANCE * (side / timed_side) ** 2 * recipe.sampling.steps
+    sampled = frames / stride_at(recipe.window, _USUAL_RATE)
+    return chosen.compute, sampled * (each + time_coding(pack.denoiser, (side, side)))
 
 
 def _pipeline_cost(pack: ModelPack, recipe: Recipe, frames: int, side: int) -> float:
@@ -130,8 +118,7 @@ def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
             update = {"chunk": chunk, "checkpoint": checkpoint, "offload": offload, "memory": ""}
             leanest = recipe.model_copy(update={"compute": compute.model_copy(update=update)})
             yield leanest
-    shortest = max(1, 2 * recipe.window.overlap)
-    for count in range(frames - 1, shortest - 1, -1) if compute.memory else ():
+    for count in range(frames - 1, 1, -1) if compute.memory else ():
         window = recipe.window.model_copy(update={"frames": count})
         yield leanest.model_copy(update={"window": window})
 
@@ -143,18 +130,10 @@ def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
     taken = _footprint_of(sampler, size).with_gradient_at(sampler.gradient_share(largest))
 
     def need(recipe: Recipe) -> tuple[int, int]:
-        window = method_of(sampler.recipe).settings(recipe).window
-        together = min(window.frames, len(sampler.cues))
-        exact = recipe.guidance.gradient == "exact" or window.is_pipeline
-        sampled = (
-            1
-            if window.chained and window.warm
-            else sampler.guided_of(together, largest.window.start)
-        )
-        step = taken.need(sampled, recipe.compute, exact=exact)
-        after_last = 1 if window.overlap else window.stride
-        native = min((together - 1) * sampler.stride + after_last, len(sampler.cues))
-        if window.is_pipeline:
+        together = min(recipe.window.frames, len(sampler.cues))
+        step = taken.need(sampler.guided_of(together, largest.window.start), recipe.compute)
+        native = min((together - 1) * sampler.stride + 1, len(sampler.cues))
+        if recipe.samples_frames:
             unguided = taken.working * min(recipe.compute.frames_at_once or together, together)
             step = max(step, unguided, _FRAME_BYTES * native * math.prod(size))
         return step, native
@@ -165,8 +144,9 @@ def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
 def _footprint_of(sampler: Sampler, size: tuple[int, int]) -> Footprint:
     """Count the bytes of a step, or read them from the store. Counting runs CLIP, which stored samples do not need."""
     pack, recipe = sampler.pack, sampler.recipe
-    count = partial(footprint, pack, recipe, size, recompute=recipe.compute.recomputes)
-    if not (sampler.is_storable and recipe.window.is_pipeline):
+    config = PipelineConfig.from_recipe(recipe)
+    count = partial(footprint, pack, config, size, recompute=recipe.compute.recomputes)
+    if not (sampler.is_storable and recipe.samples_frames):
         return count()
     key = size, recipe.model_dump_json(include={"guidance"}), recipe.compute.recomputes
     counted = StoredResults(models_of(pack)).once(key, lambda: np.array(astuple(count())))
@@ -181,7 +161,7 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     """
     if not (sampled := [each for each in sampler.plan if each.rows]):
         return 0.0
-    is_slim = sampler.pack.is_slim and sampler.recipe.window.is_pipeline
+    is_slim = sampler.pack.is_slim and method_of(sampler.recipe) is SOUNDINI
     if is_slim and sampler.pack.has_looks and not sampler.terms:  # CLIP takes most of the time
         unit, fit_step = _time_clip(sampler.pack), 0.0
     else:
@@ -190,7 +170,7 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     fit = fit_step * setting(sampler.recipe, fitted) if fitted else 0
     coding = time_coding(sampler.pack.denoiser, sampled[0].window.size)
     pixels = sum(len(k.window) * math.prod(k.window.size) for k in sampled)
-    around = unit * _FRAME_COST * pixels if sampler.recipe.window.is_pipeline else 0
+    around = unit * _FRAME_COST * pixels if sampler.recipe.samples_frames else 0
     return around + sum(
         unit * float(sampler.step_costs(k).sum()) + coding * k.pictures + fit for k in sampled
     )
@@ -268,6 +248,6 @@ def time_coding(prior: Prior, size: tuple[int, int]) -> float:
     side = prior.stride * max(1, min(size) // 2 // prior.stride)
     frame = torch.zeros(1, 3, side, side, device=prior.device)
     began = time.perf_counter()
-    prior.encode(frame)  # a keyframe's draft is encoded beside its source
+    prior.encode(frame)  # the start is encoded beside the source
     float(prior.decode(prior.encode(frame)).sum())
     return (time.perf_counter() - began) * size[0] * size[1] / side**2

@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Generator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 import torch
@@ -10,14 +10,19 @@ import torch
 from soundini.base.boxes import round_side
 from soundini.config.recipe import Recipe
 from soundini.events import StepDone
-from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.flow.pairs import estimate_pairs
+from soundini.media.sound import Sound
 from soundini.paper.geometry import resized
-from soundini.paper.loop.window import WindowInputs, sample_window
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.paper.pipeline.setup import set_up_models
+from soundini.paper.pipeline.sound import hear_audio, make_timeline
+from soundini.paper.pipeline.stages import plan_stages
+from soundini.paper.pipeline.start import Start
+from soundini.paper.pipeline.tunings import TUNINGS
 from soundini.sampling.cost import TIMED_SIDE, time_network
-from soundini.sampling.windows.method import check_steps
+from soundini.sampling.windows.method import Loop, check_steps
 
 WANTED = "a blazing fire"
 OTHERS = (
@@ -40,28 +45,26 @@ class Trial:
 
 
 def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Trial]:
-    """Sample a whole picture as an edit samples a keyframe. If the prior reads text, the losses favour none of the phrases."""
+    """Sample a whole picture as an edit samples a frame. If the prior reads text, the losses favour none of the phrases."""
     prior, space = pack.denoiser, pack.text_space
     texts = space.embed_text([f"a photo of {text}" for text in (WANTED, *OTHERS)]).to(pack.device)
-    phrases, target = {WANTED: 1.0}, pack.looks.targets(texts[:1].cpu())
-    if prior.read([phrases]) is not None:  # or CLIP would approve of its own traces
+    target = pack.looks.targets(texts[:1].cpu())
+    if prior.reads_text:  # or CLIP would approve of its own traces
         steps = round(recipe.sampling.steps / recipe.sampling.start)
         recipe = recipe.replace(sampling__start=1.0, sampling__steps=steps)
         target = torch.nn.functional.normalize(texts.mean(0, keepdim=True))
-    side = round_side(recipe.region.size, prior.stride)
-    grey = torch.zeros(1, 3, side, side, device=pack.device)
-    inputs = WindowInputs(
-        indices=(0,),
-        source=grey,
-        mask=torch.ones_like(grey[:, :1]),
-        sound_embeds=target.to(grey),
-        strength=grey.new_ones(1),
-        pairs=estimate_pairs(grey, pack.flow),
-        phrases={0: phrases},
-    )
-    frame, picture = grey, np.empty(0)
-    for step in check_steps(sample_window(pack, inputs, recipe)):
-        assert isinstance(step, SamplingStep)
+    set_up_models(pack, recipe)
+    config = PipelineConfig.for_file(recipe, pack).replace(natural_motion=False, key_flames=False)
+    sound = Sound(np.random.default_rng(0).normal(0, 0.1, (1, 16_000)).astype(np.float32), 16_000)
+    track = hear_audio(pack, config, sound, np.array([0.5]), "fire")
+    timeline = replace(make_timeline(pack, config, track, target), prompts=np.array([WANTED]))
+    sides = (recipe.sampling.coarse or recipe.region.size, recipe.region.size)
+    coarse, size = ((round_side(side, prior.stride),) * 2 for side in sides)
+    start = Start.plain(timeline, size)
+    stages = plan_stages(prior, config, coarse, size, TUNINGS["other"])
+    loop = Loop(SoundiniPipeline(pack), BatchedPrior(prior, 1), stages, start, None, recipe.seed)
+    frame, picture = start.frames, np.empty(0)
+    for step in check_steps(loop.run()):
         frame = (step.x if step.index + 1 == step.total else step.pred_xstart).clamp(-1, 1)
         picture = ((frame[0] + 1) * 127.5).round().byte().permute(1, 2, 0).cpu().numpy()
         losses = {name: float(loss) for name, loss in step.diagnostics.items()}

@@ -6,7 +6,6 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import add_scaled, decontaminate, grey, scale, tint
-from soundini.config.recipe import DriftConfig
 from soundini.effects.explosion.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP
 from soundini.effects.explosion.fireball import fireball
 from soundini.kit import (
@@ -79,7 +78,7 @@ def _spot(scene: Scene[ExplosionSettings]) -> Spot:
     "explosion",
     labels={"ko": "폭발"},
     color="#f87171",
-    velocity=DriftConfig().explosion,
+    velocity=(0.0, -0.25),
     spot=_spot,
     spreads=True,
     takes_things=True,

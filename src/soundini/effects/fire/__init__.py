@@ -7,7 +7,6 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import box_above, distance_inside, grey, read, scale, tint
-from soundini.config.recipe import DriftConfig
 from soundini.effects.fire.fuel import PASSED, FireSite, moved_site, what_burns
 from soundini.kit import (
     Canvas,
@@ -121,7 +120,7 @@ def _spot(scene: Scene[FireSettings]) -> Spot:
     "fire",
     labels={"ko": "불"},
     color="#fb923c",
-    velocity=DriftConfig().fire,
+    velocity=(0.0, -0.9),
     spreads=True,
     takes_things=True,
     place=_place,

@@ -7,7 +7,6 @@ import numpy as np
 
 from soundini.base.pixels import add_scaled, decontaminate, grey, patches, scale
 from soundini.base.resize import shrink
-from soundini.config.recipe import DriftConfig
 from soundini.effects.thunderstorm.bolts import draw_bolt
 from soundini.effects.thunderstorm.sky import storm_sky
 from soundini.kit import (
@@ -95,7 +94,6 @@ def _spot(scene: Scene[StormSettings]) -> Spot:
     "thunderstorm",
     labels={"ko": "천둥"},
     color="#a78bfa",
-    velocity=DriftConfig().thunderstorm,
     place=_place,
     spot=_spot,
     needs={"layout", "sky"},

@@ -1,6 +1,6 @@
 """Pixel-space U-Nets as priors."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
@@ -11,7 +11,7 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.prior import Prediction, PredictionType, Prior
+from soundini.paper.diffusion.prior import PredictionType, Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.transfer import send
 from soundini.paper.state_files import without_weights
@@ -55,11 +55,6 @@ class ConditionEmbedding(nn.Module):
 
     def forward(self, condition: Tensor) -> Tensor:
         return self.outer(nn.functional.silu(self.inner(condition)))
-
-
-Denoise = Callable[[Tensor, int], Prediction]
-
-_SEEN_CHANNELS = 4
 
 
 def seen_channels(source: Tensor, mask: Tensor | None = None) -> Tensor:
@@ -138,42 +133,10 @@ class UNetDenoiser(Prior):
         self.num_classes = num_classes
         self.sees_source = sees_source
         self._compiled = False
-        self.condition: ConditionEmbedding | None = None
+        self.condition = condition
         if condition is not None:
-            self.take_condition(condition)
-
-    def take_condition(self, condition: ConditionEmbedding) -> None:
-        """Set the condition embedding of a ``UNet2DModel`` without classes."""
-        self.condition = condition.eval().requires_grad_(False)
-        self.condition_dim = condition.dim
-        self.unet.class_embedding = nn.Identity()
-
-    def see_source(self) -> None:
-        """Add input channels for the source and the mask to a ``UNet2DModel``.
-
-        Their weights are zero, so the output stays the same until the network is trained.
-        """
-        if self.sees_source:
-            return
-        old = self.unet.get_submodule("conv_in")
-        assert isinstance(old, nn.Conv2d)
-        added = _SEEN_CHANNELS * self.unshuffle**2
-        kernel = (int(old.kernel_size[0]), int(old.kernel_size[1]))
-        wider = nn.Conv2d(old.in_channels + added, old.out_channels, kernel, padding=old.padding)  # pyright: ignore
-        with torch.no_grad():
-            wider.weight.zero_()
-            wider.weight[:, : old.in_channels] = old.weight
-            if wider.bias is not None and old.bias is not None:
-                wider.bias.copy_(old.bias)
-        wider = wider.to(old.weight.device).to(memory_format=self.memory_format)  # pyright: ignore
-        self.unet.set_submodule("conv_in", wider.requires_grad_(old.weight.requires_grad))
-        self.unet.register_to_config(in_channels=wider.in_channels)  # pyright: ignore
-        self.sees_source = True
-
-    @property
-    def time_dim(self) -> int:
-        """Length of the network's timestep embedding."""
-        return int(self.unet.get_submodule("time_embedding.linear_2").out_features)  # pyright: ignore
+            self.condition_dim = condition.eval().requires_grad_(False).dim
+            self.unet.class_embedding = nn.Identity()
 
     def set_up(self, recipe: Recipe) -> None:
         self.recompute_activations(recipe.compute.recomputes)

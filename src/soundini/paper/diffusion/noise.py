@@ -1,17 +1,13 @@
 """Noise that depends only on the seed and the frame index, not on the window or the batch."""
 
-import math
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Literal
 
 import torch
 from torch import Tensor
 
 from soundini.base.seeds import stable_seed
 from soundini.paper.diffusion.transfer import send
-
-NoiseKind = Literal["shared", "shared_start", "independent", "evolving"]
 
 
 def gaussian(
@@ -28,35 +24,22 @@ class FrameNoise:
 
     Args:
         frames: indices of the frames in the video.
-        kind: ``shared`` is one noise image for all frames, ``independent`` one for each frame. ``evolving`` changes slowly from
-            one image to the next, so that the edit of a still source moves too. ``shared_start`` shares only stream 0, from which
-            sampling starts, as the authors' code does.
-        period: for ``evolving``, frames from one noise image to the next.
+        shape: of each frame's noise.
+        shares_start: whether all frames share stream 0, from which sampling starts, as in the authors' code.
 
     Shape:
-        ``noise(stream)`` returns ``[len(frames), channels, H, W]``.
+        ``noise(stream)`` returns ``[len(frames), *shape]``.
     """
 
     seed: int
     frames: tuple[int, ...]
-    size: tuple[int, int]
-    kind: NoiseKind = "shared"
-    period: float = 48.0
+    shape: tuple[int, ...]
+    shares_start: bool = False
     device: torch.device | str = "cpu"
-    channels: int = 3
 
     def __call__(self, stream: int) -> Tensor:
         """Return the noise number ``stream`` of all frames."""
-        return torch.stack([self._frame(stream, i) for i in self.frames])
-
-    def _frame(self, stream: int, frame: int) -> Tensor:
-        shape = (self.channels, *self.size)
-        if self.kind == "shared" or (self.kind == "shared_start" and stream == 0):
-            return gaussian(self.seed, stream, 0, shape, self.device)
-        if self.kind != "evolving":
-            return gaussian(self.seed, stream, frame, shape, self.device)
-        key, phase = divmod(frame / self.period, 1.0)
-        first = gaussian(self.seed, stream, int(key), shape, self.device)
-        second = gaussian(self.seed, stream, int(key) + 1, shape, self.device)
-        # cos² + sin² = 1 keeps the variance of the sum at 1
-        return math.cos(phase * math.pi / 2) * first + math.sin(phase * math.pi / 2) * second
+        frames = [0] * len(self.frames) if self.shares_start and stream == 0 else self.frames
+        return torch.stack(
+            [gaussian(self.seed, stream, i, self.shape, self.device) for i in frames]
+        )

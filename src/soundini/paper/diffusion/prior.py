@@ -3,7 +3,7 @@
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import chain
 from typing import Any, Literal, get_args
 
@@ -33,18 +33,12 @@ class Prediction:
     Args:
         variance_mix: v in [-1, 1] of a learned-range variance (Nichol & Dhariwal 2021), or None.
         score_shift: the guidance that is added to the score grad log p(x_t), or None.
-        diagnostics: metrics to report, such as the loss of each guidance term.
-        decoded: the frames that ``pred_xstart`` decodes to if it is a latent, otherwise None.
-        lost_guidance: whether no frame had a finite gradient, as a scalar on the device; None without guidance.
     """
 
     eps: Tensor
     pred_xstart: Tensor
     variance_mix: Tensor | None = None
     score_shift: Tensor | None = None
-    diagnostics: Mapping[str, Tensor] = field(default_factory=dict)
-    decoded: Tensor | None = None
-    lost_guidance: Tensor | None = None
 
 
 class Prior(nn.Module, ABC):
@@ -64,11 +58,10 @@ class Prior(nn.Module, ABC):
     num_classes: int | None = None
     condition_dim: int | None = None
     """Length of the sound embeddings that it takes as its condition, if it takes any."""
+    cfg_scale = 1.0
+    """The scale of classifier-free guidance, which the loop sets for a prior that reads text."""
     is_checked = False
     """Whether its pictures may be shown only after :meth:`check`."""
-    needs: frozenset[str] = frozenset()
-    """The help that a weak prior asks for: a ``tile`` for surfaces, a ``plate`` as the draft of a fire, a ``tint`` in the
-    target's colour, and a loss against ``embers``."""
 
     def __init__(
         self,
@@ -129,6 +122,10 @@ class Prior(nn.Module, ABC):
     @property
     def is_latent(self) -> bool:
         return type(self).decode is not Prior.decode
+
+    @property
+    def reads_text(self) -> bool:
+        return type(self).read is not Prior.read
 
     @property
     def device(self) -> torch.device:

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 import torch
 from torch import Tensor
@@ -81,11 +82,6 @@ class NoiseSchedule:
         abar = self.abar(t)
         return math.sqrt(abar) * x_start + math.sqrt(1.0 - abar) * eps
 
-    def renoise(self, x: Tensor, eps: Tensor, t_from: int, t_to: int) -> Tensor:
-        """Add noise to an image, from ``t_from`` to the noisier ``t_to``."""
-        ratio = self.abar(t_to) / self.abar(t_from)
-        return math.sqrt(ratio) * x + math.sqrt(1.0 - ratio) * eps
-
 
 def respace(num_timesteps: int, steps: int) -> list[int]:
     """Choose ``steps`` evenly spaced timesteps, including both ends.
@@ -107,21 +103,6 @@ class Transition:
     t_next: int
 
 
-def plan_transitions(
-    timesteps: Sequence[int], *, repeats: int = 1, repeat_from: int = 0, repeat_to: int = 0
-) -> list[Transition]:
-    """Plan a sampler's steps over ``timesteps``, the noisiest first.
-
-    Some steps can be repeated. A repeated step is denoised, noised again and denoised again ("time travel" of RePaint, arXiv
-    2201.09865, and FreeDoM, arXiv 2303.09833). This gives the prior time to adapt to strong guidance before the noise is gone.
-
-    Args:
-        timesteps: timesteps to visit, ascending.
-        repeats: number of times that each step from ``repeat_from`` down to ``repeat_to`` is done, both inclusive.
-    """
-    down = list(reversed(timesteps))
-    plan: list[Transition] = []
-    for t, t_next in zip(down, [*down[1:], CLEAN], strict=True):
-        inside = repeat_to <= t <= repeat_from and t_next != CLEAN
-        plan.extend([Transition(t, t_next)] * (repeats if inside else 1))
-    return plan
+def plan_transitions(timesteps: Sequence[int]) -> list[Transition]:
+    """Plan the steps over ascending timesteps, the noisiest first."""
+    return [Transition(*pair) for pair in pairwise([*reversed(timesteps), CLEAN])]

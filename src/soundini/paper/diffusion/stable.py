@@ -49,15 +49,13 @@ class StableDiffusionPrior(Prior):
         self.is_checked = is_unsafe is not None
         self._is_unsafe = is_unsafe
         self._scheduler = scheduler
-        self._dtype = vae.dtype  # of the U-Net's arithmetic too, however its weights are kept
+        self.autocast = vae.dtype  # of the U-Net's arithmetic too, however its weights are kept
         self._embed_prompts = embed_prompts
         self._empty = embed_prompts([""])[0]
         self._prompts: dict[str, Tensor] = {}
-        self._cfg_scale = 1.0
         self._is_compiled = False
 
     def set_up(self, recipe: Recipe) -> None:
-        self._cfg_scale = recipe.sampling.cfg_scale
         if recipe.compute.recomputes:
             self.unet.enable_gradient_checkpointing()
         else:
@@ -116,19 +114,19 @@ class StableDiffusionPrior(Prior):
             x = torch.cat([x, seen], 1)
         scale = None
         if width := self.unet.config.time_cond_proj_dim:
-            weights = torch.full((len(x),), 1000 * (self._cfg_scale - 1))
-            scale = get_timestep_embedding(weights, width).to(x.device, self._dtype)
+            weights = torch.full((len(x),), 1000 * (self.cfg_scale - 1))
+            scale = get_timestep_embedding(weights, width).to(x.device, self.autocast)
 
         def predict(states: Tensor) -> Tensor:
-            states = states.to(x.device, self._dtype)
+            states = states.to(x.device, self.autocast)
             return _in_dtype(
-                self._dtype, lambda h: self.unet(h, t, states, timestep_cond=scale).sample, x
+                self.autocast, lambda h: self.unet(h, t, states, timestep_cond=scale).sample, x
             )
 
         empty = self._empty.expand(len(x), -1, -1)
-        if condition is None or scale is not None or self._cfg_scale == 1:
+        if condition is None or scale is not None or self.cfg_scale == 1:
             return predict(empty if condition is None else condition)
-        return torch.lerp(predict(empty), predict(condition), self._cfg_scale)
+        return torch.lerp(predict(empty), predict(condition), self.cfg_scale)
 
     def encode(self, frames: Tensor) -> Tensor:
         """Take the mean of the encoder's distribution, so that equal frames have equal latents."""

@@ -14,7 +14,8 @@ from soundini.paper.flow.pairs import FlowPairs
 class GuidanceContext:
     """The state of a sampling step that guidance terms see.
 
-    The gradient with respect to ``x`` passes through ``pred_xstart`` and ``x_in``.
+    The gradient with respect to ``x`` passes through ``pred_xstart`` and ``x_in``. With a prior of latents, all three are the
+    decoded prediction.
 
     Args:
         x_in: the input of the image encoder. In the paper it is sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t.

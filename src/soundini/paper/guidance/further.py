@@ -1,15 +1,8 @@
-"""Losses beyond the paper's four."""
+"""The loss beyond the paper's four."""
 
 from torch import Tensor
 
 from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.guidance.losses import SoundGuidance
-
-
-class TextGuidance(SoundGuidance):
-    """Like :class:`SoundGuidance`, but with a text embedding ``[D]`` for all frames."""
-
-    name = "text"
 
 
 class RangeGuidance:

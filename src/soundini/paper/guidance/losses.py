@@ -41,8 +41,7 @@ class DirectionalSoundGuidance:
         min_change: ignore pairs with a dz of this length or less, 0 to 2. Rounding errors of unit embeddings are about 1e-7.
 
     Shape:
-        ``sound_embeds``: ``[T, D]``, after a row for the anchor of ``embeddings`` if it has one; calls return ``[T]``. Each
-        frame gets half of the loss of each of its pairs.
+        ``sound_embeds``: ``[T, D]``; calls return ``[T]``. Each frame gets half of the loss of each of its pairs.
     """
 
     name = "directional"
@@ -51,59 +50,44 @@ class DirectionalSoundGuidance:
         self, embeddings: RegionEmbeddings, sound_embeds: Tensor, min_change: float = 1e-2
     ) -> None:
         self.embeddings = embeddings
-        self.change, self._is_idle = sound_embeds.diff(dim=0), True
+        self.change = sound_embeds.diff(dim=0)
         if len(self.change):  # Apple's GPU can crash on empty tensors
             self.active = (self.change.norm(dim=-1) > min_change).to(sound_embeds)
-            self._is_idle = embeddings.anchor is not None and not bool(self.active.any())
 
     def __call__(self, context: GuidanceContext) -> Tensor:
-        if self._is_idle:  # saves embedding the anchor
+        if not len(self.change):
             return 0 * context.x_in.mean((1, 2, 3))
-        image_change = self.embeddings.with_anchor(context).diff(dim=1)
+        image_change = self.embeddings(context).diff(dim=1)
         similarity = F.cosine_similarity(image_change, self.change.expand_as(image_change), dim=-1)
         per_pair = (1 - similarity).mean(0) * self.active
         if context.pairs is not None:  # frames on two sides of a cut are no pair
             shots = context.pairs.shots()[context.guided or slice(None)]
             per_pair = per_pair * (shots.diff() == 0)
-        return pairs_to_frames(per_pair)[-len(context.x) :]
+        return pairs_to_frames(per_pair)
 
 
 class FlowGuidance:
     """The loss L_flow: each predicted clean frame should resemble its neighbours warped onto it.
 
     xbar_{i+1}(p) = x0_i(p + F_{i+1->i}(p)) and xbar_i(p) = x0_{i+1}(p + F_{i->i+1}(p)). The loss is the squared difference over
-    the whole frame, for pixels that are visible in both. ``ramp`` multiplies it by (T - t) / T.
+    the whole frame, for pixels that are visible in both.
 
     Args:
         pairs: flow between neighbours, estimated once on the source, or a function that estimates it on the predicted clean
             frames at every step, as the paper does. No gradient passes through the flow, as in the authors' code.
-        anchor: a finished frame before the first, in the same coordinates. ``pairs`` then start with its pair.
     """
 
     name = "flow"
 
-    def __init__(
-        self,
-        pairs: FlowPairs | EstimatePairs,
-        *,
-        anchor: Tensor | None = None,
-        ramp: bool = True,
-    ) -> None:
+    def __init__(self, pairs: FlowPairs | EstimatePairs) -> None:
         self.pairs = pairs
-        self.anchor = anchor
-        self.ramp = ramp
 
     def __call__(self, context: GuidanceContext) -> Tensor:
         frames = context.pred_xstart
-        if self.anchor is not None:
-            frames = torch.cat([self.anchor, frames])
         pairs = self.pairs if isinstance(self.pairs, FlowPairs) else self.pairs(frames.detach())
         errors = _squared_errors(frames, pairs)
         forward, backward = (error.mean((1, 2, 3)) for error in errors)
-        per_frame = pairs_to_frames(forward + backward)
-        if self.anchor is not None:
-            per_frame = per_frame[1:]
-        return per_frame * (context.progress if self.ramp else 1.0)
+        return pairs_to_frames(forward + backward)
 
 
 class BackgroundGuidance:

@@ -36,7 +36,6 @@ class AugmentConfig:
         noise: standard deviation of the noise that is added to a view.
         shared: give all frames the same local views of their regions, so that L_DSG compares like with like. They
             are spread evenly, and reach the borders.
-        perspective: share by which local views shrink towards the top of the frame, as things on the ground do.
     """
 
     views: int = 4
@@ -48,7 +47,6 @@ class AugmentConfig:
     size: int = 0
     noise: float = 0.0
     shared: bool = False
-    perspective: float = 0.0
 
 
 def affine_views(
@@ -147,7 +145,6 @@ def local_views(
     if config.shared:
         centroids = _centroids(depth)
         centre = centre[largest] + (centroids - centroids[largest])[:, None]
-    side = side * (1 - config.perspective * (1 - centre[..., 1]) / 2)
     span = side[..., None] / torch.tensor([width, height])
     reach = 1 - span * (1 - _OVERHANG * config.shared)
     centre = centre.clamp(-reach, reach)
@@ -182,53 +179,32 @@ def _centroids(weights: Tensor) -> Tensor:
 
 
 class RegionEmbeddings:
-    """Embeds the masked region of every frame, once per step for all terms.
+    """Embeds the masked region of every frame, once per step for all terms."""
 
-    Args:
-        anchor: a finished frame before the first, ``[1, 3, H, W]``, which gets the same views.
-    """
-
-    def __init__(
-        self,
-        joint: EmbedsImages,
-        mask: Tensor,
-        augment: AugmentConfig,
-        anchor: Tensor | None = None,
-    ) -> None:
+    def __init__(self, joint: EmbedsImages, mask: Tensor, augment: AugmentConfig) -> None:
         self.joint = joint
         self.mask = mask
         self.augment = augment
-        self.anchor = anchor
         self.region = mask_region(mask)
-        self._mask = mask if anchor is None else torch.cat([mask[:1], mask])
-        local = self._mask.float().cpu() if augment.local else self._mask
+        local = mask.float().cpu() if augment.local else mask
         self._spots = spots_of(local) if augment.local and augment.shared else [local]
 
     def __call__(self, context: GuidanceContext) -> Tensor:
         """Return the embeddings of this step's views, ``[views, T, D]``."""
-        return context.once(self, lambda: self._embed(self._views(context)[:, -len(self.mask) :]))
-
-    def with_anchor(self, context: GuidanceContext) -> Tensor:
-        """Return the same, after those of the anchor if there is one."""
-        if self.anchor is None:
-            return self(context)
-        return torch.cat([self._embed(self._views(context)[:, :1].detach()), self(context)], 1)
+        return context.once(self, lambda: self._embed(self._cut(context)))
 
     def _embed(self, views: Tensor) -> Tensor:
         return self.joint.embed_images(views.flatten(0, 1)).unflatten(0, views.shape[:2])
-
-    def _views(self, context: GuidanceContext) -> Tensor:
-        return context.once(self._spots, lambda: self._cut(context))
 
     def _cut(self, context: GuidanceContext) -> Tensor:
         augment = self.augment
         generator = context.generator
         size = min(augment.size or self.joint.image_size, self.joint.image_size)
-        frames = context.x_in if self.anchor is None else torch.cat([self.anchor, context.x_in])
+        frames = context.x_in
         if augment.local:
             views = _views_of_spots(frames, self._spots, size, augment, generator)
         else:
-            views = affine_views(frames * self._mask, self.region, size, augment, generator)
+            views = affine_views(frames * self.mask, self.region, size, augment, generator)
         if augment.noise:
             noise = torch.randn(views.shape, generator=generator)
             views = views + augment.noise * send(noise, views.device)

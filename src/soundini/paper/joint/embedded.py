@@ -1,4 +1,4 @@
-"""The joint space of the embedded models: small image and sound towers, with one direction for each class of sounds."""
+"""The joint space of a user's pack: small image and sound towers, with one direction for each class of sounds."""
 
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
@@ -15,8 +15,6 @@ from soundini.base.dnn import softmax
 from soundini.base.settings_files import read_json
 from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
 from soundini.hearing.segments import segment_steps, sharpen, smooth
-from soundini.models.config import embedded_folder
-from soundini.models.pack import joint_folder
 from soundini.paper.joint.pooling import STRIDE, SoundSteps, pool_around, pooled_width
 from soundini.paper.joint.spectrogram import log_power, mel_power, sliding_windows
 from soundini.paper.state_files import loading
@@ -236,8 +234,6 @@ _KEY_OF_PLAIN = "convs.0.weight"
 class EmbeddedJointSpace(nn.Module):
     """An image tower and a sound tower with a common space, in which the directions of the classes are orthogonal.
 
-    :mod:`soundini_lab.joint` trains it.
-
     Args:
         image_tower: ``[B, 3, S, S]`` -> ``[B, dim]``.
         sound_network: ``[B, time, mel]`` -> ``[B, D, time // 8]``.
@@ -248,9 +244,6 @@ class EmbeddedJointSpace(nn.Module):
     Shape:
         ``prototypes``: name -> ``[dim]``, unit length.
     """
-
-    is_tagged = False
-    """Whether the embedded ear hears for it."""
 
     def __init__(
         self,
@@ -277,7 +270,7 @@ class EmbeddedJointSpace(nn.Module):
     @classmethod
     def from_folder(cls, folder: Path) -> EmbeddedJointSpace:
         """Load ``config.json`` and the towers from a folder."""
-        with loading("the joint space", folder, "reinstall soundini or repair the folder"):
+        with loading("the joint space", folder, "repair the folder, or remove it to use CLIP"):
             config = read_json(folder / "config.json")
             names = ("image_tower", "sound_network", "sound_head")
             states = [_floats(folder / f"{name}.safetensors") for name in names]
@@ -354,10 +347,6 @@ class EmbeddedJointSpace(nn.Module):
     def _logits(self, steps: SoundSteps, length: int, segments: Sequence[int]) -> np.ndarray:
         batches = map(torch.from_numpy, pool_around(steps, length, segments))
         return torch.cat([self.sound_head(x.to(self.device)) for x in batches]).numpy(force=True)
-
-    def embed_features(self, features: Tensor) -> Tensor:
-        """Embed pooled features: ``[B, F]`` -> ``[B, dim]``."""
-        return self.embed_shares(self.sound_head(features).softmax(-1))
 
     def name_sounds(self, sound_embeds: Tensor) -> list[dict[str, float]]:
         """Return the classes' probabilities, softmax(cosine / 0.1)."""
@@ -436,10 +425,3 @@ def _of_full_rank(state: dict[str, Tensor]) -> dict[str, Tensor]:
         full[f"{conv}weight"] = torch.einsum("or,rihw->oihw", wide, state[name])
         full[f"{conv}bias"] = full.pop(f"{conv}wide.bias")
     return full
-
-
-def load_joint(folder: Path) -> EmbeddedJointSpace:
-    """Load the joint space of a pack's folder, or the embedded one if it has none."""
-    joint = EmbeddedJointSpace.from_folder(joint_folder(folder))
-    joint.is_tagged = joint_folder(folder).parent == embedded_folder()
-    return joint

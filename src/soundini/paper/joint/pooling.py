@@ -5,8 +5,6 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 import numpy as np
-import torch
-from torch import Tensor
 
 STRIDE = 8
 """Columns of the spectrogram in a step of the sound network."""
@@ -207,15 +205,3 @@ def pool_around(
         for at in range(0, len(firsts), _BATCH_SIZE):
             distinct, rows = np.unique(firsts[at : at + _BATCH_SIZE], return_inverse=True)
             yield pool_steps(steps.parts(distinct.tolist(), count))[rows]
-
-
-def pool_features(features: Tensor, power: Tensor) -> Tensor:
-    """Compute :func:`pool_steps` with gradients for ``features``.
-
-    Shape:
-        ``features``: ``[..., D, steps]``; ``power``: ``[..., n_mels, columns]``; returns ``[..., F]``.
-    """
-    steps = SoundSteps.of(features.numpy(force=True), power.numpy(force=True))
-    statistics = np.concatenate([level_statistics(steps.levels), sound_texture(steps.bands)], -1)
-    moments = (features.mean(-1), features.std(-1, unbiased=False), features.amax(-1))
-    return torch.cat([*moments, torch.from_numpy(statistics).to(features)], -1)

@@ -1,14 +1,23 @@
-"""Load the networks of a pack: the embedded one, one of the paper's, or a folder."""
+"""Load the networks of a pack: one of the paper's, or a folder, with its own prior or another."""
 
-from dataclasses import replace
+from dataclasses import fields, replace
 from pathlib import Path
 
 import torch
 
-from soundini.errors import ModelError
+from soundini.errors import ModelError, Option
 from soundini.hearing.ear import embedded_ear
-from soundini.models.config import embedded_folder, read_config
-from soundini.models.pack import find_pack
+from soundini.models.advice import advice
+from soundini.models.config import EMBEDDED, SLIM_FILE, read_config, slim_folder
+from soundini.models.hub import (
+    PRIORS,
+    STABLE_DIFFUSION,
+    architecture_of,
+    find_model,
+    is_hub_name,
+    weights_in,
+)
+from soundini.models.pack import JOINT, Pack, find_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import (
     LAPTOP_PACKS,
@@ -16,84 +25,111 @@ from soundini.models.store import (
     PACKS,
     SMALL_PACK,
     UNETS,
-    converted_file,
     models_folder,
     paper_weights,
     ready_weights,
 )
+from soundini.paper.diffusion.adm import WEIGHTS_FILE
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.head import own_space
 from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
 from soundini.paper.packs.pack import Encoders, ModelPack, check_sound_encoder
-from soundini.paper.packs.priors import SmallPriors, load_denoiser, with_prior_files
+from soundini.paper.packs.priors import load_denoiser
 
 _RAFT_ITERATIONS = 20
 
 
 def add_prior(
-    encoders: Encoders,
-    name: str | Path,
-    device: torch.device | str,
-    dtype: torch.dtype | None,
-    *,
-    for_pipeline: bool = False,
+    encoders: Encoders, name: str | Path, device: torch.device | str, dtype: torch.dtype | None
 ) -> ModelPack:
-    """Load the U-Net of the pack whose encoders these are. Of the two of ``paper-small``, the other can follow later."""
+    """Load the U-Net of the pack whose encoders these are."""
     if isinstance(encoders, ModelPack):
         return encoders
     if str(name) == SMALL_PACK:
-        encoders = replace(
-            encoders, weights=with_prior_files(encoders.weight_files(), for_pipeline)
-        )
-        prior = (priors := SmallPriors()).load(for_pipeline, device, dtype)
-        return ModelPack(**vars(encoders), denoiser=prior, priors=priors)
+        weights = encoders.weight_files() | {SLIM_FILE: slim_folder() / WEIGHTS_FILE}
+        prior = load_denoiser(slim_folder(), {}, dtype, device)
+        return ModelPack(**vars(replace(encoders, weights=weights)), denoiser=prior)
     if encoders.folder is None:
-        unet = models_folder() / UNETS[encoders.name]
-        small = converted_file("secondary")
-        on_gpu = torch.device(device).type == "cuda"
-        return ModelPack(
-            **vars(encoders),
-            denoiser=load_denoiser(unet, {}, dtype, device, half=on_gpu),
-            secondary_file=small if small.is_file() else None,
-        )
+        unet, on_gpu = models_folder() / UNETS[encoders.name], torch.device(device).type == "cuda"
+        prior = load_denoiser(unet, {}, dtype, device, half=on_gpu)
+        return ModelPack(**vars(encoders), denoiser=prior)
     denoiser = load_denoiser(encoders.folder, read_config(encoders.folder), dtype, device)
-    if denoiser.condition is not None and denoiser.condition.dim != encoders.joint.dim:
+    has_joint = (encoders.folder / JOINT).is_dir()
+    if has_joint and denoiser.condition_dim not in (None, encoders.joint.dim):
         raise ModelError(
             "the prior in {folder} takes embeddings of {dim} numbers, and its joint space gives {sound_dim}; "
             "use a prior and a joint space that were trained together",
             folder=encoders.folder,
-            dim=denoiser.condition.dim,
+            dim=denoiser.condition_dim,
             sound_dim=encoders.joint.dim,
         )
     return ModelPack(**vars(encoders), denoiser=denoiser)
 
 
+def is_prior(name: str | Path) -> bool:
+    """Return whether a name is of no pack, but of a model on the Hub or of a folder with Stable Diffusion."""
+    if not Path(name).is_dir():
+        return is_hub_name(str(name))
+    return (Path(name) / "vae").is_dir()
+
+
+def with_own_prior(
+    encoders: Encoders, name: str, device: torch.device, dtype: torch.dtype | None
+) -> ModelPack:
+    """Join encoders and somebody else's prior, after which the pack is named.
+
+    Args:
+        name: a folder, or a model that was downloaded from the Hub.
+    """
+    folder = find_model(name, PRIORS)
+    if architecture_of(folder) in STABLE_DIFFUSION:
+        from soundini.paper.packs.stable import load_stable_diffusion
+
+        prior, files = load_stable_diffusion(folder, dtype or torch.float32, device)
+    else:
+        prior = load_denoiser(folder, read_config(folder), dtype, device)
+        files = {file.name: file for file in (*weights_in(folder), *weights_in(folder / "unet"))}
+    weights = encoders.weight_files() | {f"prior/{key}": file for key, file in files.items()}
+    parts = {field.name: getattr(encoders, field.name) for field in fields(Encoders)}
+    return ModelPack(
+        **parts | {"name": name, "weights": weights}, denoiser=prior, advice=advice(name)
+    )
+
+
 def load_encoders(
-    name: str | Path = "embedded",
+    name: str | Path = SMALL_PACK,
     *,
     device: torch.device | str = "cpu",
     flow: str = "auto",
     sound_encoder: str = "auto",
 ) -> Encoders:
-    """Load a pack without its prior, which has most of the weights. See :func:`~soundini.sampling.packs.load_pack`."""
+    """Load a pack without its prior. See :func:`~soundini.sampling.packs.load_pack`."""
     if str(name) in PACKS:
         return _paper_encoders(str(name), device, flow, sound_encoder)
-    from soundini.paper.joint.embedded import load_joint
-    from soundini.paper.packs.debug import debug_pack
+    if str(name) in (EMBEDDED, READY_PACK):
+        raise ModelError(
+            "the models {models} sample nothing; use {option}",
+            models=name,
+            option=Option("models", SMALL_PACK),
+        )
+    if str(name) == "debug":
+        from soundini.paper.packs.debug import debug_pack
+
+        check_sound_encoder(name, sound_encoder)
+        return debug_pack(device)
+    folder = find_pack(name)
+    own = {"name": read_config(folder)["name"], "folder": folder, "perceptual_folder": folder}
+    if not (folder / JOINT).is_dir():
+        clip = _paper_encoders(SMALL_PACK, device, "dis", sound_encoder)
+        weights = clip.weight_files() | Pack("", folder).weight_files()
+        return replace(clip, **own, flow=load_flow(flow, folder, device), weights=weights)
+    from soundini.paper.joint.embedded import EmbeddedJointSpace
 
     check_sound_encoder(name, sound_encoder)
-    if str(name) == "debug":
-        return debug_pack(device)
-    folder = embedded_folder() if str(name) == READY_PACK else find_pack(name)
-    return Encoders(
-        read_config(folder)["name"],
-        folder,
-        load_joint(folder).to(device),
-        load_flow(flow, folder, device),
-        perceptual_folder=folder,
-    )
+    joint = EmbeddedJointSpace.from_folder(folder / JOINT).to(device)
+    return Encoders(**own, joint=joint, flow=load_flow(flow, folder, device))
 
 
 def _paper_encoders(

@@ -2,22 +2,20 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
-from typing import Protocol, Self, cast
+from typing import Any, Protocol, Self, cast
 
 import torch
-from safetensors.torch import load_file
 
 from soundini.errors import ModelError, Option
 from soundini.hearing.ear import embedded_ear
 from soundini.hearing.listener import Listener
-from soundini.models.config import SLIM_FILE, embedded_folder
+from soundini.models.config import SLIM_FILE
 from soundini.models.pack import Pack
-from soundini.models.store import CLIP, OWN_ENCODERS, SMALL_PACK, converted_file, models_folder
+from soundini.models.store import CLIP, OWN_ENCODERS, converted_file, models_folder
 from soundini.paper.diffusion.denoiser import precision_of
 from soundini.paper.diffusion.prior import Prior
-from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.joint.head import own_space
@@ -26,7 +24,6 @@ from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.joint.protocol import EmbedsImages, EmbedsText, JointSpace, NamesSounds
-from soundini.paper.packs.priors import PRIOR_FILES, SmallPriors, with_prior_files
 from soundini.paper.state_files import read_state
 
 
@@ -61,7 +58,7 @@ class Encoders(Pack):
     def listener(self) -> Listener | None:  # pyright: ignore[reportIncompatibleMethodOverride]
         if self.own_listener is not None:
             return self.own_listener
-        if getattr(self.joint, "is_tagged", False) or isinstance(self.joint, PhraseSpace):
+        if isinstance(self.joint, PhraseSpace):
             return embedded_ear()
         return JointListener(self.joint) if isinstance(self.joint, NamesSounds) else None
 
@@ -69,19 +66,10 @@ class Encoders(Pack):
     def reads_texts(self) -> bool:
         return isinstance(self.joint, EmbedsText)
 
-    @cached_property
-    def clip(self) -> EmbedsText:
-        """The space of texts and pictures: CLIP, which is on the CPU at first.
-
-        Raises:
-            ModelError: it is not installed.
-        """
-        return ClipTowers(read_state(clip_file()))
-
     @property
     def text_space(self) -> EmbedsText:
-        """The space in which texts are compared with pictures: the pack's own, or :attr:`clip`."""
-        return self.joint if isinstance(self.joint, EmbedsText) else self.clip
+        """The space in which texts are compared with pictures: the pack's own, or CLIP's."""
+        return self.joint if isinstance(self.joint, EmbedsText) else load_clip(clip_file())
 
     def with_sound_encoder(self, name: str) -> Self:
         joint = self.joint
@@ -103,12 +91,10 @@ class Encoders(Pack):
         return super().weight_files() if self.weights is None else dict(self.weights)
 
     def is_shipped(self, name: str) -> bool:
-        is_prior = self.weight_files().get(name) == embedded_folder() / name
-        is_prior |= self.name == SMALL_PACK and name in (*PRIOR_FILES, SLIM_FILE)
         is_encoder = name in OWN_ENCODERS and not converted_file(name).is_relative_to(
             models_folder()
         )
-        return is_prior or is_encoder or super().is_shipped(name)
+        return name == SLIM_FILE or is_encoder
 
 
 @dataclass(frozen=True)
@@ -117,24 +103,15 @@ class ModelPack(Encoders):
 
     Args:
         denoiser: the diffusion prior.
-        secondary_file: weights of a small denoiser for gradients, or None.
         decoder: turns what the prior samples into materials, or None if it samples frames.
         has_objects: whether a program has put in networks that no weight file describes.
-        priors: both priors of ``paper-small``, of which ``denoiser`` is one.
+        advice: the changes that somebody else's prior makes to the settings, or None for the pack's own prior.
     """
 
     denoiser: Prior = field(kw_only=True)
-    secondary_file: Path | None = field(default=None, kw_only=True)
     decoder: TextureDecoder | None = field(default=None, kw_only=True)
     has_objects: bool = field(default=False, kw_only=True)
-    priors: SmallPriors | None = field(default=None, kw_only=True)
-
-    def with_prior_for(self, *, pipeline: bool) -> Self:
-        if self.priors is None or self.denoiser not in self.priors:
-            return self
-        prior = self.priors.load(pipeline, self.device, precision_of(self.denoiser))
-        weights = with_prior_files(self.weight_files(), pipeline)
-        return self if prior is self.denoiser else replace(self, denoiser=prior, weights=weights)
+    advice: Mapping[str, Any] | None = field(default=None, kw_only=True)
 
     @property
     def has_looks(self) -> bool:
@@ -162,29 +139,6 @@ class ModelPack(Encoders):
         assert isinstance(self.joint, EmbedsText)
         return Looks(self.joint)
 
-    @cached_property
-    def secondary(self) -> SecondaryDenoiser:
-        """The small denoiser for ``guidance.gradient=secondary``.
-
-        It is loaded once.
-
-        Raises:
-            ModelError: the pack has none, or its file is damaged.
-        """
-        if self.secondary_file is None:
-            raise ModelError(
-                "guidance.gradient=secondary needs a small denoiser, and the models {models} have none; "
-                "for paper-256 run: soundini weights fetch secondary, otherwise use exact or fast",
-                models=self.name,
-            )
-        try:
-            network = SecondaryDenoiser.from_state(load_file(self.secondary_file))
-        except Exception as error:  # the parser can fail with any exception
-            raise ModelError(
-                "cannot read {file}; import its checkpoint again", file=self.secondary_file
-            ) from error
-        return network.to(self.device)
-
     @property
     def has_prior(self) -> bool:
         return True
@@ -192,11 +146,6 @@ class ModelPack(Encoders):
     @property
     def samples_materials(self) -> bool:
         return self.decoder is not None
-
-    @property
-    def prior_hears(self) -> bool:
-        """Whether the prior takes the embeddings of the joint space as its condition."""
-        return self.denoiser.condition_dim == self.joint.dim
 
     @property
     def device(self) -> torch.device:
@@ -213,6 +162,12 @@ def check_sound_encoder(name: str | Path, sound_encoder: str) -> None:
             models=name,
             option=Option("models", "paper-256"),
         )
+
+
+@lru_cache(maxsize=1)
+def load_clip(file: Path) -> ClipTowers:
+    """Load CLIP on the CPU, for models that read no text themselves."""
+    return ClipTowers(read_state(file))
 
 
 def clip_file() -> Path:

@@ -8,17 +8,13 @@ import torch
 from torch import nn
 
 from soundini.base.settings_files import read_json
-from soundini.models.config import SLIM_FILE, embedded_folder, read_config, slim_folder
 from soundini.models.hub import SLIM_UNET, variant_in
 from soundini.paper.arithmetic import pick_memory_format
 from soundini.paper.diffusion.adm import TIMESTEP_KEY, WEIGHTS_FILE, load_unet, unet_class
 from soundini.paper.diffusion.denoiser import (
-    CONDITION_FILE,
     ConditionEmbedding,
     UNetDenoiser,
-    precision_of,
 )
-from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
 from soundini.paper.state_files import loading, read_state, without_weights
@@ -26,37 +22,6 @@ from soundini.paper.state_files import loading, read_state, without_weights
 _MAX_LAYERS = 32
 _MAX_LEVELS = 16
 """Limits of a U-Net, well above those of the largest known one."""
-PRIOR_FILES = ("unet/diffusion_pytorch_model.safetensors", CONDITION_FILE)
-"""The weights of the embedded prior, in its folder."""
-
-
-class SmallPriors:
-    """The slim prior of the pipeline, and the embedded U-Net for all else. Each is loaded when it is first asked for."""
-
-    def __init__(self) -> None:
-        self._loaded: dict[bool, list[Prior]] = {False: [], True: []}
-
-    def __contains__(self, prior: Prior) -> bool:
-        return any(prior in each for each in self._loaded.values())
-
-    @torch.inference_mode(False)
-    def load(self, pipeline: bool, device: torch.device | str, dtype: torch.dtype | None) -> Prior:
-        for prior in self._loaded[pipeline]:
-            if (prior.device, precision_of(prior)) == (device, dtype):
-                return prior
-        folder = slim_folder() if pipeline else embedded_folder()
-        autocast = None if dtype == torch.float32 else dtype
-        prior = load_denoiser(folder, read_config(folder), autocast, device)
-        self._loaded[pipeline].append(prior)
-        return prior
-
-
-def with_prior_files(files: Mapping[str, Path], pipeline: bool) -> dict[str, Path]:
-    """Return the weight files of ``paper-small`` with those of only one prior."""
-    slim = {SLIM_FILE: slim_folder() / WEIGHTS_FILE}
-    embedded = {name: embedded_folder() / name for name in PRIOR_FILES}
-    others = {name: file for name, file in files.items() if name not in slim | embedded}
-    return others | (slim if pipeline else embedded)
 
 
 def load_denoiser(
@@ -72,7 +37,7 @@ def load_denoiser(
     Args:
         folder: a folder with ``unet/`` and ``scheduler/``, or with ``config.json``, ``scheduler_config.json`` and the weights. It
             also has ``condition.safetensors`` if the network takes an embedding.
-        config: settings from ``pack.json``: ``unshuffle``, ``clip_xstart``, ``sees_source``, ``needs``.
+        config: settings from ``pack.json``: ``unshuffle``, ``clip_xstart``, ``sees_source``.
         dtype: arithmetic of the network: None for float32, otherwise the type for autocast.
         half: store the weights in ``dtype`` instead of using autocast. This halves the memory of weights and activations.
     """
@@ -82,7 +47,7 @@ def load_denoiser(
     with loading("a diffusion model", folder, remedy):
         settings = read_json(unet_folder / "config.json")
         if settings.get("_class_name") == SLIM_UNET:
-            return _load_slim(unet_folder, settings, config, dtype).to(device)
+            return _load_slim(unet_folder, settings, dtype).to(device)
         scheduler_file = folder / "scheduler" / "scheduler_config.json"
         if not scheduler_file.exists():
             scheduler_file = folder / "scheduler_config.json"
@@ -113,12 +78,11 @@ def load_denoiser(
             sees_source=sees_source,
             memory_format=layout,
         )
-        denoiser.needs = frozenset(config.get("needs", ()))
         return denoiser.to(device)
 
 
 def _load_slim(
-    folder: Path, settings: Mapping[str, Any], config: Mapping[str, Any], dtype: torch.dtype | None
+    folder: Path, settings: Mapping[str, Any], dtype: torch.dtype | None
 ) -> SlimDenoiser:
     widths, depths = settings["widths"], settings["depths"]
     _check_settings({"block_out_channels": widths, "layers_per_block": max(depths)})
@@ -126,9 +90,7 @@ def _load_slim(
         unet = SlimUNet(widths, depths)
     state = read_state(folder / WEIGHTS_FILE)
     unet.load_state_dict({name: value.float() for name, value in state.items()}, assign=True)
-    denoiser = SlimDenoiser(unet, dtype)
-    denoiser.needs = frozenset(config.get("needs", ()))
-    return denoiser
+    return SlimDenoiser(unet, dtype)
 
 
 def _check_settings(settings: Any) -> None:

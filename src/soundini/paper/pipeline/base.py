@@ -9,16 +9,15 @@ import torch
 from torch import Tensor, nn
 from tqdm.auto import tqdm
 
-from soundini.errors import ConfigError, ModelError
+from soundini.errors import ConfigError, ModelError, NotFiniteError
 from soundini.models.compute import pick_device
-from soundini.models.hub import latent_refused
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.paper.arithmetic import check_sampling
 from soundini.paper.diffusion.denoiser import UNetDenoiser, precision_of
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow
-from soundini.paper.packs.networks import add_prior, load_encoders
+from soundini.paper.packs.networks import add_prior, is_prior, load_encoders, with_own_prior
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo
@@ -29,9 +28,9 @@ from soundini.paper.pipeline.tunings import Tuning
 
 class BasePipeline:
     def __init__(self, pack: ModelPack) -> None:
-        check_pixel_model(pack)
-        self._given_prior = pack.denoiser  # it moves too, since it shares the other networks
-        self.pack = pack = pack.with_prior_for(pipeline=True)
+        if not pack.has_prior or pack.samples_materials:
+            raise _samples_no_frames(pack.name)
+        self.pack = pack
         self.config = PipelineConfig.of(pack)
         pack.with_sound_encoder(self.config.sound_encoder)  # loads it now, like the other networks
         self._progress_bar_config: dict[str, Any] = {}
@@ -46,20 +45,25 @@ class BasePipeline:
         dtype: torch.dtype = torch.float32,
         torch_dtype: torch.dtype | None = None,
     ) -> Self:
-        """Load ``paper-small``, ``paper-256`` or a pack's folder. ``soundini weights fetch NAME`` downloads their networks.
+        """Load ``paper-small``, ``paper-256``, a pack's folder or a prior. ``soundini weights fetch NAME`` downloads networks.
 
-        ``paper-256`` has only been run with random weights. It warns whenever it uses a substitute for one of the paper's
-        networks.
+        A prior is a model of diffusers, as a folder or as ``owner/model``, and gets the encoders of ``paper-small``.
+        Stable Diffusion and ``paper-256`` have only been run with random weights. The latter warns whenever it uses a
+        substitute for one of the paper's networks.
 
         Args:
             torch_dtype: another name for ``dtype``, as in diffusers.
         """
         dtype = torch_dtype or dtype
         if str(name) in (READY_PACK, LIGHT_PACK):
-            raise _no_pixel_model(str(name))
+            raise _samples_no_frames(str(name))
         device, autocast = _checked_device(device), _autocast_type(dtype)
-        encoders = load_encoders(name, device=device)
-        pack = add_prior(encoders, name, device, autocast, for_pipeline=True)
+        if is_prior(name):
+            pack = with_own_prior(
+                load_encoders(SMALL_PACK, device=device), str(name), device, autocast
+            )
+        else:
+            pack = add_prior(load_encoders(name, device=device), name, device, autocast)
         for note in pack.substitutes():
             warnings.warn(str(note), stacklevel=3)
         return cls(pack).to(dtype)
@@ -84,8 +88,10 @@ class BasePipeline:
             prior.autocast = None if stored else half
             nn.Module.to(prior.unet, stored or torch.float32)
         elif dtype not in (None, self.dtype):
-            raise ConfigError("a prior of your own chooses its precision; leave dtype out")
-        for network in (prior, self._given_prior, self.pack.joint, self.pack.flow):
+            raise ConfigError(
+                "this prior keeps the precision in which it was loaded; give dtype to from_pretrained, or leave it out"
+            )
+        for network in (prior, self.pack.joint, self.pack.flow):
             if device is not None and isinstance(network, nn.Module | RAFTFlow):
                 network.to(target)
         return self
@@ -127,6 +133,10 @@ class BasePipeline:
         x, losses, curves = torch.empty(0), {}, {}
         for step in tqdm(steps, total=total, **self._progress_bar_config):
             x, losses = step.x, step.diagnostics or losses
+            if not x.isfinite().all():
+                raise NotFiniteError(
+                    "sampling gave values that are not numbers; use torch.float32, or smaller weights"
+                )
             for name, loss in losses.items():
                 curves.setdefault(name, []).append(float(loss))
             if callback is not None:
@@ -134,13 +144,6 @@ class BasePipeline:
                 tensors = tensors | (callback(self, step.index, step.t, tensors) or {})
                 x.copy_(tensors["latents"])  # the loop goes on from this tensor
         return x, curves
-
-
-def check_pixel_model(pack: ModelPack) -> None:
-    if not pack.has_prior or pack.samples_materials:
-        raise _no_pixel_model(pack.name)
-    if pack.denoiser.is_latent:
-        raise latent_refused(pack.name)
 
 
 def _checked_device(name: torch.device | str | int) -> torch.device:
@@ -157,7 +160,7 @@ def _autocast_type(dtype: torch.dtype) -> torch.dtype | None:
     return None if dtype == torch.float32 else dtype
 
 
-def _no_pixel_model(name: str) -> ModelError:
+def _samples_no_frames(name: str) -> ModelError:
     return ModelError(
-        "{models} has no diffusion model of pixels; use paper-small or paper-256", models=name
+        "{models} has no diffusion model of frames; use paper-small or paper-256", models=name
     )

@@ -4,9 +4,10 @@ from typing import Literal
 
 from pydantic import Field
 
-from soundini.config.presets import PIPELINE, load_preset
+from soundini.config.presets import PAPER, PIPELINE, load_preset
 from soundini.config.recipe import Recipe
-from soundini.config.section import Section, settings_from
+from soundini.config.section import Section, settings_from, with_values
+from soundini.models.advice import FOR_LATENTS
 from soundini.models.config import read_config
 from soundini.models.store import (
     OWN_ENCODERS,
@@ -14,11 +15,13 @@ from soundini.models.store import (
     SOUND_HEAD,
     UNETS,
 )
+from soundini.paper.diffusion.prior import ClassLabel
+from soundini.paper.diffusion.sampling import StepName
 from soundini.paper.guidance.views import AugmentConfig
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
 
-_PAPER = load_preset("paper")
+_PAPER = load_preset(PAPER)
 _WIDE = (16 / 9) ** 0.5
 """Longer side of a wide frame, in sides of the square by which a recipe gives its area."""
 
@@ -29,8 +32,22 @@ class PipelineConfig(Section):
     num_inference_steps: int = Field(default=_PAPER.sampling.steps, ge=1, le=1000)
     """Denoising steps of all stages together. With a second stage, 14 lets still and soft pictures take more."""
     strength: float = Field(default=_PAPER.sampling.start, gt=0, le=1)
-    """Noise level at which sampling starts, up to 1 for pure noise. With any prior, about cos(strength · π/2) of the
-    picture's amplitude remains."""
+    """Noise level at which sampling starts, up to 1 for pure noise. With a prior of pixels, about cos(strength · π/2) of
+    the picture's amplitude remains. With one of latents, it is the share of its timesteps, as in diffusers."""
+    step: StepName = "ddpm"
+    """The kind of step, as in ``sampling.method``."""
+    eta: float = Field(default=0, ge=0, le=1)
+    """Share of fresh noise in a step of ``ddim``."""
+    cfg_scale: float = Field(default=1, ge=0)
+    """Scale of classifier-free guidance, for a prior that reads text."""
+    class_label: ClassLabel = "random"
+    """The class that a class-conditional prior is given, or a random one at each step."""
+    shared_start: bool = True
+    """Start all frames from the same noise, as the authors' code does, unless it is warped."""
+    exact_gradient: bool = True
+    """Compute the gradient through the network. Otherwise its output counts as constant."""
+    limit: float = Field(default=0, ge=0)
+    """Most by which the losses may shift the predicted noise, as in ``guidance.limit``."""
     lambda_sound: float = Field(default=_PAPER.guidance.lambda_sound, ge=0)
     """Weight of L_SG."""
     lambda_directional: float = Field(default=_PAPER.guidance.lambda_directional, ge=0)
@@ -77,6 +94,8 @@ class PipelineConfig(Section):
     """Spend the last steps on adding detail at a larger size."""
     natural_motion: bool = False
     """Let water and flames move with their sound, explosions expand, and lightning strike only at a clap. It needs CLIP."""
+    correct_colours: bool = False
+    """Desaturate water and skies, and lift their black ridges. It needs ``natural_motion`` or ``key_flames``."""
     key_flames: bool = False
     """Sample a fire on a darkened region, and keep only its flames. It needs CLIP."""
 
@@ -87,21 +106,41 @@ class PipelineConfig(Section):
             return settings_from(read_config(pack.folder).get("pipeline", {}), cls)
         if pack.name in UNETS:
             return cls(size=load_preset(pack.name).region.size, hold_region=True)
-        if pack.name != SMALL_PACK:
+        if pack.name != SMALL_PACK and pack.advice is None:
             return cls()
-        config = cls.from_recipe(load_preset(PIPELINE))
+        changes = pack.advice or (FOR_LATENTS if pack.denoiser.is_latent else {})
+        config = cls.from_recipe(with_values(load_preset(PIPELINE), changes))
+        config = config.for_latents() if pack.denoiser.is_latent else config
         if pack.sound_encoder not in OWN_ENCODERS or not isinstance(pack.joint, PhraseSpace):
             return config
         return config.replace(sound_encoder=SOUND_HEAD)
 
     @classmethod
+    def for_file(cls, recipe: Recipe, pack: ModelPack) -> PipelineConfig:
+        """Return the settings with which a pack samples the windows of a file."""
+        config = cls.from_recipe(recipe)
+        if not recipe.sampling.aids:
+            return config.as_published()
+        if not pack.denoiser.is_latent:
+            return config
+        # The compositor cuts the flames out of any fire that it stages.
+        return config.for_latents().replace(key_flames=recipe.region.fill is not False)
+
+    @classmethod
     def from_recipe(cls, recipe: Recipe) -> PipelineConfig:
-        """Read a recipe that was made from the preset ``pipeline``. The aids for which it has no setting are on."""
+        """Read a recipe. The aids for which it has no setting are on."""
         sampling, guidance = recipe.sampling, recipe.guidance
         return cls(
             num_inference_steps=sampling.steps,
             strength=max(sampling.start, 1e-3),
-            lambda_sound=guidance.lambda_text if guidance.words else guidance.lambda_sound,
+            step=sampling.method,
+            eta=sampling.eta,
+            cfg_scale=sampling.cfg_scale,
+            class_label=sampling.class_label,
+            shared_start=sampling.noise != "independent",
+            exact_gradient=guidance.gradient == "exact",
+            limit=guidance.limit,
+            lambda_sound=guidance.lambda_target,
             lambda_directional=guidance.lambda_directional,
             lambda_flow=guidance.lambda_flow,
             lambda_background=guidance.lambda_background,
@@ -120,6 +159,7 @@ class PipelineConfig(Section):
             flow_on_xstart=guidance.flow_on == "source",
             second_stage=sampling.coarse > 0,
             natural_motion=sampling.drift.speed > 0,
+            correct_colours=True,
             key_flames=True,
         )
 
@@ -131,9 +171,14 @@ class PipelineConfig(Section):
             colour_start=False,
             round_boxes=False,
             padding_mask_crop=None,
+            correct_colours=False,
             key_flames=False,
             hold_region=True,
         )
+
+    def for_latents(self) -> PipelineConfig:
+        """Turn off those of them that only make up for our small prior."""
+        return self.replace(colour_start=False, correct_colours=False, key_flames=False)
 
     @property
     def follows_flow(self) -> bool:

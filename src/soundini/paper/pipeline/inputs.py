@@ -2,7 +2,6 @@
 
 import math
 import warnings
-from collections.abc import Sequence
 from numbers import Integral
 from typing import Any, SupportsFloat, get_args
 
@@ -25,11 +24,10 @@ from soundini.errors import ConfigError, MaskError, MediaError
 from soundini.media.difference import looks_same
 from soundini.media.sound import Sound
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.geometry import mask_to_model, to_model
-from soundini.paper.guidance.compose import WeightedTerm
-from soundini.paper.loop.paste import paste_change
-from soundini.paper.loop.window import OwnTerm, WindowInputs
+from soundini.paper.geometry import binary, mask_to_model, to_model
+from soundini.paper.guidance.terms import WindowInputs
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.paste import paste_change
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.timeline import Timeline
@@ -166,19 +164,9 @@ def draw_seed(generator: object) -> int:
     return int(torch.randint(2**62, (), generator=generator, device=generator.device))
 
 
-def make_terms(
-    terms: Sequence[OwnTerm], source: Tensor, m: Tensor, timeline: Timeline, pack: ModelPack
-) -> list[WeightedTerm]:
-    """Call the functions among a user's terms with all frames as one window, as file edits do."""
-    made = list(terms)
-    if any(map(callable, terms)):
-        indices, levels = tuple(timeline.frames.tolist()), torch.from_numpy(timeline.levels).to(m)
-        pairs = estimate_pairs(source, pack.flow)
-        window = WindowInputs(indices, source, m, timeline.targets, levels, pairs)
-        made = [own(window) if callable(own) and not hasattr(own, "name") else own for own in terms]
-    weighted = [own for own in made if isinstance(own, WeightedTerm)]
-    if len(weighted) < len(made):
-        raise ConfigError(
-            "a term has no weight; give WeightedTerm(weight, term), or a function that returns one"
-        )
-    return weighted
+def describe_window(start: Start, pack: ModelPack) -> WindowInputs:
+    """Describe the frames of a stage for a user's terms."""
+    timeline, m = start.timeline, binary(start.matte)
+    indices, levels = tuple(timeline.frames.tolist()), torch.from_numpy(timeline.levels).to(m)
+    pairs = estimate_pairs(start.source, pack.flow)
+    return WindowInputs(indices, start.source, m, timeline.targets, levels, pairs)

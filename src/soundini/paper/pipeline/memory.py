@@ -2,22 +2,23 @@
 
 import math
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import batched
 
 import torch
 from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 
 from soundini.base.memory import FREE_FRACTION, free_bytes
-from soundini.config.presets import load_preset
 from soundini.errors import ConfigError
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.prior import Prior
+from soundini.paper.diffusion.prior import ClassLabel, Prior
 from soundini.paper.diffusion.slim import SlimDenoiser
-from soundini.paper.loop.footprint import Footprint, footprint
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.footprint import Footprint, footprint
 from soundini.paper.pipeline.stages import PipelineStage, gradient_share
+from soundini.paper.pipeline.timeline import Timeline
 
 _CPU_BATCH, _SLIM_BATCH = 50_000, 140_000
 """Pixels in a batch on a CPU, usually and for the slim prior. Larger batches are slower there."""
@@ -30,11 +31,27 @@ class BatchedPrior:
     Args:
         kept: number of frames whose activations are kept for the gradient. The others run again in the backward pass.
         recomputes: whether it also needs gradient checkpointing within the network.
+        condition: what the network is told of each frame, and ``seen`` what it is shown. See :meth:`conditioned`.
     """
 
     prior: Prior
     kept: int
     recomputes: bool = False
+    label: ClassLabel = "random"
+    condition: Tensor | None = None
+    seen: Tensor | None = None
+
+    def conditioned(
+        self, timeline: Timeline, source: Tensor, m: Tensor, config: PipelineConfig
+    ) -> BatchedPrior:
+        """Give the prior what it takes beside the noisy frames: their prompts or sounds, and the source."""
+        prior, z = self.prior, timeline.targets
+        prior.cfg_scale = config.cfg_scale
+        condition = prior.read([{text: 1.0} if text else {} for text in timeline.prompts.tolist()])
+        if prior.condition_dim == z.shape[1]:
+            condition = z
+        seen = prior.see(source, m) if prior.sees_source else None
+        return replace(self, label=config.class_label, condition=condition, seen=seen)
 
     def __call__(
         self, x: Tensor, t: int, seed: int, tracked: list[int] | None, skipped: int = 0
@@ -45,25 +62,28 @@ class BatchedPrior:
             skipped: number of first frames whose output is not needed, and is 0.
         """
 
-        def run(frames: Tensor) -> Tensor:
-            labels = self.prior.class_labels(len(frames), t, seed=seed)
+        def run(frames: Tensor, rows: list[int]) -> Tensor:
+            condition, seen = (x if x is None else x[rows] for x in (self.condition, self.seen))
+            if self.prior.num_classes is not None:
+                condition = self.prior.class_labels(len(frames), t, self.label, seed)
             # Weights that are not frozen would record a graph for the other frames too.
             with torch.set_grad_enabled(frames.requires_grad):
-                return self.prior.output(frames, t, labels)
+                return self.prior.output(frames, t, condition, seen)
 
-        def in_batches(frames: Tensor) -> list[Tensor]:
+        def in_batches(frames: Tensor, rows: list[int]) -> list[Tensor]:
             pixels = _SLIM_BATCH if isinstance(self.prior, SlimDenoiser) else _CPU_BATCH
             size = min(self.kept, pixels // x[0, 0].numel()) if x.is_cpu else self.kept
-            return [run(batch) for batch in frames.split(max(1, size)) if len(batch)]
+            batches = map(list, batched(rows, max(1, size), strict=False))
+            return [run(frames[batch], batch) for batch in batches]
 
         tracked = [i for i in tracked or range(len(x)) if i >= skipped]
         if not (x.requires_grad and torch.is_grad_enabled()):
             tracked = []
         others = sorted(set(range(skipped, len(x))) - set(tracked))
-        outputs = in_batches(x.detach()[others]) if others else []
-        outputs += [checkpoint(run, x[[i]], use_reentrant=False) for i in tracked[self.kept :]]
+        outputs = in_batches(x.detach(), others)
+        outputs += [checkpoint(run, x[[i]], [i], use_reentrant=False) for i in tracked[self.kept :]]
         # These come last, so that the backward pass frees them before it recomputes the others.
-        outputs += in_batches(x[tracked[: self.kept]]) if tracked else []
+        outputs += in_batches(x, tracked[: self.kept])
         order = [*others, *tracked[self.kept :], *tracked[: self.kept]]
         output = torch.cat(outputs)[torch.tensor(order).argsort().tolist()]
         return torch.cat([torch.zeros_like(output[:skipped]), output]) if skipped else output
@@ -75,7 +95,7 @@ class BatchedPrior:
 
 
 def most_frames(taken: Footprint, free: float) -> int:
-    return math.floor((free - taken.network_recomputed) / taken.losses)
+    return math.floor((free - taken.network_recomputed - taken.decoding) / taken.losses)
 
 
 @torch.enable_grad()
@@ -83,18 +103,13 @@ def fit_network(
     pack: ModelPack, config: PipelineConfig, stages: list[PipelineStage], frames: int
 ) -> BatchedPrior:
     """Choose the fastest way to run the prior that fits into memory, or refuse so many frames."""
-    recipe = load_preset("paper").replace(
-        guidance__augment__views=config.views.views,
-        guidance__augment__size=config.views.size,
-        guidance__perceptual=config.perceptual,
-    )
     size, share = stages[-1].size, gradient_share(stages)
-    taken = footprint(pack, recipe, size, recompute=False).with_gradient_at(share)
+    taken = footprint(pack, config, size, recompute=False).with_gradient_at(share)
     free = FREE_FRACTION * free_bytes(pack.device)
-    left = free - frames * taken.losses
+    left = free - frames * taken.losses - taken.decoding
     if left >= (each := max(taken.network, taken.working, 1)):
         return BatchedPrior(pack.denoiser, min(frames, int(left // each)))
-    taken = footprint(pack, recipe, size).with_gradient_at(share)
+    taken = footprint(pack, config, size).with_gradient_at(share)
     if left >= taken.network_recomputed:
         return BatchedPrior(pack.denoiser, 0, recomputes=True)
     if (most := most_frames(taken, free)) < 1:

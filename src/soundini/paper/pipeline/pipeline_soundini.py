@@ -15,11 +15,9 @@ from torch import Tensor
 
 from soundini.base.seeds import stable_seed
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
-from soundini.errors import NotFiniteError
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, ddpm_step
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, take_step
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.geometry import binary
-from soundini.paper.guidance.compose import total_loss as weighted_sum
 from soundini.paper.guidance.context import GuidanceContext
 from soundini.paper.guidance.further import RangeGuidance
 from soundini.paper.guidance.losses import (
@@ -28,16 +26,17 @@ from soundini.paper.guidance.losses import (
     FlowGuidance,
     SoundGuidance,
 )
+from soundini.paper.guidance.terms import OwnTerm, make_terms, weighted_sum
 from soundini.paper.guidance.views import RegionEmbeddings
-from soundini.paper.loop.window import OwnTerm
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.base import BasePipeline
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, make_terms, read_audio
+from soundini.paper.pipeline.inputs import MaskedVideo, describe_window, draw_seed, read_audio
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.motion import find_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.sound import embed_audio, hear_audio, make_timeline
+from soundini.paper.pipeline.space import Space, until_accepted
 from soundini.paper.pipeline.stages import PipelineStage, with_steps_for
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids
@@ -108,7 +107,7 @@ class SoundiniPipeline(BasePipeline):
                 ``[N, 3, H, W]``. By default, the frames come back in the form of ``video``. They are not wrapped in a batch.
             callback_on_step_end: called as ``callback(pipe, step, timestep, tensors)``. The dictionary holds the noisy frames as
                 ``latents``, and ``pred_xstart``. If the callback returns one with other ``latents``, sampling goes on from those.
-                Both are larger in a second stage.
+                Both are larger in a second stage. With a prior of latents, the former are its latents until the last step.
 
         Raises:
             SoundiniError: an argument has a wrong shape or value, or the frames do not fit into memory.
@@ -138,7 +137,8 @@ class SoundiniPipeline(BasePipeline):
         motion = find_motion(clip, start, self.pack, config)
 
         # 2. Denoise the frames together.
-        steps = denoise(self, network, stages, start, motion, seed, terms, Seam())
+        attempt = partial(denoise, self, network, stages, start, motion, terms=terms)
+        steps = until_accepted(attempt, seed, Seam())
         with network.checkpointing():
             x, losses = self._take_steps(steps, stages[-1].stop, callback_on_step_end)
 
@@ -171,7 +171,7 @@ class SoundiniPipeline(BasePipeline):
                 # L_DSG = d_cos(v_{i+1} − v_i, z_{i+1} − z_i)
                 "directional": DirectionalSoundGuidance(v, z[i], config.min_change)(guided),
                 # L_flow = L2(x̂_i, warp(x̂_{i+1}, F_{i→i+1})) + L2(x̂_{i+1}, warp(x̂_i, F_{i+1→i}))
-                "flow": FlowGuidance(context.pairs or flows(), ramp=False)(context),
+                "flow": FlowGuidance(context.pairs or flows())(context),
                 # L_back = (L1 + LPIPS)(x̂_i · (1 − m_i), x_i · (1 − m_i))
                 "background": background(context),
                 # (x̂_i − clamp(x̂_i, −1, 1))², from the authors' research code
@@ -219,64 +219,77 @@ def denoise(
     T = schedule.num_timesteps
     done, x = (state.index, state.x) if state else (0, None)
     for stage in (each for each in stages if each.stop > done):
-        start = whole.resized(stage.size, x)
-        aids = TemporalAids(stage, start.timeline, motion, seed, pipe.device, seam)
+        begins = x is None or done <= stage.first
+        start, config = whole.resized(stage.size, x if begins else None), stage.config
         source, m, z = start.source, binary(start.matte), start.timeline.targets
-        total_loss = pipe.prepare_loss(source, m, z, stage.config)
-        own_terms = make_terms(terms, source, m, start.timeline, pipe.pack)
+        space = Space(prior, source, m)  # the frames, or their latents
+        aids = TemporalAids(stage, start.timeline, motion, seed, space.source, seam)
+        eps_theta = network.conditioned(start.timeline, source, m, config)
+        total_loss = pipe.prepare_loss(source, m, z, config)
+        own_terms = make_terms(terms, partial(describe_window, start, pipe.pack))
 
         # x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε
         eps = aids.noise(2 * stage.first)
-        if x is None or done <= stage.first:
-            x = schedule.q_sample(start.frames, eps, stage.steps[0].t)
+        if x is None or begins:
+            is_pure = config.strength == 1 and not stage.first
+            x = space.noised(start.frames, eps, stage.steps[0].t, is_pure=is_pure)
         for i in range(max(done, stage.first), stage.stop):
             step = stage.steps[i - stage.first]
             t, abar = step.t, schedule.abar(step.t)
+            sigma = math.sqrt(1 - abar)
             guided = aids.choose_guided(i, m)  # in the paper, all frames
             gain = stage.gains[i - stage.first]  # in the paper, 1
             with torch.set_grad_enabled(gain > 0):
                 x = x.detach().contiguous().requires_grad_()
                 # x̂ = (x_t − √(1 − ᾱ_t) ε_θ(x_t, t)) / √ᾱ_t
                 seen = x if stage.is_exact else x.detach()
-                output = network(seen, t, seed, None if own_terms else guided, seam.shared)
+                output = eps_theta(seen, t, seed, None if own_terms else guided, seam.shared)
                 prediction = prior.interpret(x, t, output)
                 x_hat = aids.join_windows(prediction.pred_xstart, i)
-                gradient, losses = torch.zeros_like(x), {}
+                gradient, losses, frames = torch.zeros_like(x), {}, None
                 if gain:
+                    frames = space.for_losses(x_hat)
+                    x_t = frames if prior.is_latent else x  # no frames belong to a noisy latent
                     # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t
-                    sigma = math.sqrt(1 - abar)
-                    x_in = sigma * x_hat + (1 - sigma) * x
+                    x_in = sigma * frames + (1 - sigma) * x_t
                     views = torch.Generator().manual_seed(stable_seed(seed, i + 1))
                     context = GuidanceContext(
-                        x, x_hat, x_in, t, T, views, guided=guided, pairs=aids.pairs
+                        x_t, frames, x_in, t, T, views, guided=guided, pairs=aids.pairs
                     )
                     loss, losses = total_loss(context)
                     # ∇L with respect to x_t, through the U-Net
                     gradient = _gradient(loss, x, retain_graph=bool(own_terms))
-                    gradient = aids.share_gradient(gradient, guided, m, i)
+                    gradient = aids.share_gradient(gradient, guided, space.m, i)
                     if own_terms:  # they act on each frame by itself
                         loss, own_losses = weighted_sum(own_terms, context)
                         gradient = gradient + _gradient(loss, x)
                         losses |= own_losses
-                    del context, loss, x_in  # or a retained graph would outlive its step
-            x_hat = aids.descend_flow(x_hat.detach(), m, (T - t) / T)
+                    frames = frames.detach()
+                    del context, loss, x_in, x_t  # or a retained graph would outlive its step
+            x_hat = aids.descend_flow(x_hat.detach(), space.m, (T - t) / T)
             textured = aids.smooth_clouds(aids.add_ripples(x_hat, i), i)
-            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ)
-            prediction = replace(prediction, pred_xstart=textured, score_shift=-gain * gradient)
-            noise = partial(aids.noise, 2 * i + 1)
-            x = ddpm_step(x, prediction, abar, schedule.abar(step.t_next), noise)
+            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ), or the same shift of the score in another kind of step
+            shift = _limited(-gain * gradient, space.m, config.limit / sigma)
+            prediction = replace(prediction, pred_xstart=textured, score_shift=shift)
+            noise, abar_next = partial(aids.noise, 2 * i + 1), schedule.abar(step.t_next)
+            x = take_step(config.step, x, prediction, abar, abar_next, noise, config.eta)
             # x_{t−1} ← m · x_{t−1} + (1 − m) · the source at that noise level
-            x = m * x + (1 - m) * schedule.q_sample(source, eps, step.t_next)
-            if not x.isfinite().all():
-                raise NotFiniteError(
-                    "sampling gave values that are not numbers; use torch.float32, or smaller weights"
-                )
+            x = space.restored(x, eps, step.t_next).contiguous()
             losses = {name: each.detach().mean() for name, each in losses.items()}
-            x = x.contiguous()
-            yield SamplingStep(i, stages[-1].stop, t, step.t_next, x, x_hat, losses)
+            preview = space.preview(x_hat, frames)
+            yield SamplingStep(i, stages[-1].stop, t, step.t_next, x, preview, losses)
 
 
 def _gradient(loss: Tensor, x: Tensor, *, retain_graph: bool = False) -> Tensor:
     if not loss.requires_grad:
         return torch.zeros_like(x)
     return torch.autograd.grad(loss, x, retain_graph=retain_graph)[0]
+
+
+def _limited(shift: Tensor, m: Tensor, limit: float) -> Tensor:
+    """Scale down each frame whose root mean square within its mask exceeds a limit, unless that is 0."""
+    if not limit:
+        return shift
+    energy = (m * shift.square()).mean(1, keepdim=True).sum((2, 3), keepdim=True)
+    size = (energy / m.sum((2, 3), keepdim=True).clamp_min(1)).sqrt()
+    return shift * (limit / size.clamp_min(limit))

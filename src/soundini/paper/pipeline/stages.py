@@ -10,7 +10,7 @@ from soundini.base.boxes import round_side
 from soundini.config.presets import PIPELINE, load_preset
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule, Transition, plan_transitions, respace
-from soundini.paper.loop.stages import Cascade
+from soundini.paper.pipeline.cascade import FEWEST_STEPS, split_steps
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.tunings import Refinement, Tuning
 
@@ -18,6 +18,8 @@ GROWTH = 1.8
 """Factor on the sides in the second stage."""
 _GUIDED_UNTIL = 0.32
 """Share of its first timestep below which a single stage is not guided. The small variance there hides the gradient."""
+_LEAST_SIGNAL = 5e-4
+"""ᾱ below which only DDPM is guided. The other steps divide the shift by its root."""
 _ZOOM = 0.7
 """Factor on the side of the second stage's local views."""
 _PATCH = 32
@@ -58,23 +60,32 @@ def plan_stages(
     count = config.num_inference_steps
     if config.second_stage and size != coarse and count >= 3 * len(tuning.stages) > 0:
         return plan_refinements(prior, config, size, tuning.stages)
-    # Its frames are already steady, so the second stage starts from less noise than that of a keyframe.
-    cascade = Cascade(0.56 * config.strength, last_levels=(0.25, 0.14), step_decay=0.43)
-    spans = cascade.split(count, config.strength, GROWTH)
-    if not config.second_stage or len(spans) == 1 or size == coarse:
+    if not config.second_stage or count < FEWEST_STEPS or size == coarse:
         steps = _plan_steps(prior, count, config.strength, 0)
-        skips = config.share_gradient and len(steps) > 3
-        gains = [float(step.t > _GUIDED_UNTIL * steps[0].t or not skips) for step in steps]
-        return [PipelineStage(config, coarse, steps, gains)]
+        gains = [float(_is_guided(prior, config, step, steps)) for step in steps]
+        return [PipelineStage(config, coarse, steps, gains, is_exact=config.exact_gradient)]
     fine = _zoom_views(config, _ZOOM)
-    first, second = (_plan_steps(prior, *span) for span in spans)
+    first, second = (_plan_steps(prior, *span) for span in split_steps(count, config.strength))
     # The losses are means, so a pixel of a larger frame gets less of their gradient.
     # The last step of a stage is not guided, because no step would remove the specks that this leaves.
     gains = [math.prod(size) / math.prod(coarse)] * (len(second) - 1) + [0.0]
     return [
-        PipelineStage(config, coarse, first, [1.0] * (len(first) - 1) + [0.0]),
+        PipelineStage(
+            config, coarse, first, [1.0] * (len(first) - 1) + [0.0], 0, config.exact_gradient
+        ),
         PipelineStage(fine, size, second, gains, len(first), is_exact=False),
     ]
+
+
+def _is_guided(
+    prior: Prior, config: PipelineConfig, step: Transition, steps: Sequence[Transition]
+) -> bool:
+    """Return whether a step of a single stage is guided. In the paper, all are."""
+    if config.step != "ddpm" and prior.schedule.abar(step.t) < _LEAST_SIGNAL:
+        return False
+    if prior.is_latent and step is steps[-1]:  # no step would remove the traces of its gradient
+        return False
+    return step.t > _GUIDED_UNTIL * steps[0].t or not (config.share_gradient and len(steps) > 3)
 
 
 def with_steps_for(tuning: Tuning, config: PipelineConfig) -> PipelineConfig:
@@ -101,9 +112,8 @@ def plan_refinements(
         )
         gain, guided = each.gain * math.sqrt(height * width) / 100, int(each.guided * len(steps))
         gains = [gain * (i < max(1, guided)) for i in range(len(steps))]
-        stages.append(
-            PipelineStage(own, (height, width), steps, gains, sum(len(x.steps) for x in stages))
-        )
+        first = sum(len(x.steps) for x in stages)
+        stages.append(PipelineStage(own, (height, width), steps, gains, first, own.exact_gradient))
     return stages
 
 
@@ -111,11 +121,12 @@ def _plan_steps(prior: Prior, count: int, level: float, last_level: float) -> li
     """Spread steps evenly between two noise levels.
 
     A level is a share of the cosine schedule, and any other schedule gets its timesteps with the same ᾱ. A run over all
-    levels is spaced evenly in the prior's own timesteps, as in the paper.
+    levels is spaced evenly in the prior's own timesteps, as in the paper. A prior of latents takes its own
+    timesteps too, as in diffusers.
     """
     cosine, total = NoiseSchedule.cosine(), prior.schedule.num_timesteps
-    if (level, last_level) == (1, 0):
-        return plan_transitions(prior.timesteps(count, total))
+    if prior.is_latent or (level, last_level) == (1, 0):
+        return plan_transitions(prior.timesteps(count, *prior.schedule.span(level, last_level)))
     start, last = cosine.span(level, last_level)
     wanted = (cosine.abar(last + t) for t in respace(start - last, min(count, start - last)))
     offered = prior.timesteps(total, total)
@@ -124,7 +135,7 @@ def _plan_steps(prior: Prior, count: int, level: float, last_level: float) -> li
 
 def gradient_share(stages: list[PipelineStage]) -> float:
     """Return the largest area at which the gradient passes the U-Net, relative to that of the last stage."""
-    return max(math.prod(x.size) for x in stages if x.is_exact) / math.prod(stages[-1].size)
+    return max(math.prod(x.size) * x.is_exact for x in stages) / math.prod(stages[-1].size)
 
 
 def _zoom_views(config: PipelineConfig, zoom: float) -> PipelineConfig:

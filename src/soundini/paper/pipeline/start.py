@@ -9,8 +9,8 @@ from torch import Tensor
 
 from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.geometry import binary, blurred, ramp, resized, soften
-from soundini.paper.loop.paste import detail_gain, enlarged, sharpened
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.paste import detail_gain, enlarged, sharpened
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.flames import key_fire, kindle
 from soundini.paper.pipeline.heat import heat_of
@@ -127,6 +127,8 @@ class Start:
         timeline = self.timeline
         if self.moved is not None:
             sampled = with_rings(sampled, timeline, self.moved)
+        if not timeline.is_corrected:
+            return sampled
         lifted = _BLACK + F.softplus(sampled - _BLACK, beta=8)
         sampled = sampled.lerp(
             lifted, per_frame(timeline.shares["water"] + timeline.shares["thunderstorm"], lifted)

@@ -40,6 +40,7 @@ class TemporalAids:
 
     Args:
         motion: the flow of the edit at any size, or None if no aid needs it.
+        like: the frames or the latents that are sampled.
 
     Attributes:
         pairs: that flow for the losses. They pull both ways, so it is also cut at onsets and after lightning.
@@ -51,26 +52,27 @@ class TemporalAids:
         timeline: Timeline,
         motion: FlowPairs | None,
         seed: int,
-        device: torch.device,
+        like: Tensor,
         seam: Seam,
     ) -> None:
         self.timeline, self.seam = timeline, seam
         self._stage, self._config = stage, stage.config
-        sharing = "independent" if stage.config.warped_noise else "shared_start"
+        shares_start = stage.config.shared_start and not stage.config.warped_noise
         frames = tuple(timeline.frames.tolist())
-        self._noise = FrameNoise(seed, frames, stage.size, sharing, device=device)
+        self._noise = FrameNoise(seed, frames, like.shape[1:], shares_start, like.device)
         self._motion = self.pairs = None
         self._durations = timeline.sound.durations
         self._stride = guided_stride(timeline.tuning, self._durations.mean())
         self._shots = np.zeros(len(frames))
         self._is_break = timeline.is_onset[1:] | np.diff(timeline.flashes > 0)
         if motion:
-            self._motion = motion.resized(stage.size)
+            self._motion = motion.resized((like.shape[2], like.shape[3]))
             self._shots = motion.shots().numpy(force=True)
             self._is_break |= np.diff(self._shots) > 0
             # L_DSG has to see a fire turn into an explosion.
             explodes = timeline.shares["fire"][:-1] * timeline.shares["explosion"][1:] > 0
-            self.pairs = self._motion.cut(torch.from_numpy(self._is_break & ~explodes))
+            of_frames = self._motion if like.shape[2:] == stage.size else motion.resized(stage.size)
+            self.pairs = of_frames.cut(torch.from_numpy(self._is_break & ~explodes))
 
     def noise(self, stream: int) -> Tensor:
         """Draw noise for all frames. In the authors' code they share stream 0, and no other."""

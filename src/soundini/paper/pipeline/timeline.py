@@ -8,6 +8,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.hearing.said import CROSS_FADE
+from soundini.hearing.table import Look, SoundClass
 from soundini.paper.joint.looks import BOLT
 from soundini.paper.joint.palette import Palette
 from soundini.paper.packs.pack import ModelPack
@@ -43,6 +44,8 @@ class Timeline:
         is_onset: whether a frame is the first after a bang or a clap.
         flashes: the brightness of lightning, from 0 to 1.
         pace: the factor on the speed at which a picture renews itself.
+        prompts: what each frame shows in words, if the prior reads any.
+        is_corrected: whether the colours of what is sampled are corrected, see ``correct_colours``.
     """
 
     sound: Dynamics
@@ -54,6 +57,8 @@ class Timeline:
     is_onset: np.ndarray
     flashes: np.ndarray
     pace: np.ndarray
+    prompts: np.ndarray
+    is_corrected: bool
 
     @classmethod
     def of(
@@ -88,6 +93,8 @@ class Timeline:
             is_onset=is_hit & np.isin(tunings, STRIKING),
             flashes=np.zeros(len(z)),
             pace=1 + follows * (PACE**sound.force - 1),
+            prompts=np.array([_prompt(look) * pack.denoiser.reads_text for look in sound.look]),
+            is_corrected=config.correct_colours,
         )
 
     def mix(self, setting: str) -> np.ndarray:
@@ -160,6 +167,10 @@ class Timeline:
         shift = torch.from_numpy(storm).float()[:, None] * (wanted - usual)
         targets = F.normalize(self.targets + shift.to(self.targets))
         return replace(self, targets=targets, flashes=flashes)
+
+
+def _prompt(look: Look) -> str:
+    return look.phrases[0] if isinstance(look, SoundClass) else ""
 
 
 def per_frame(values: np.ndarray, like: Tensor) -> Tensor:

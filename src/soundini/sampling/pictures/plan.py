@@ -9,22 +9,20 @@ import numpy as np
 from soundini.base.runs import runs
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
-from soundini.errors import ConfigError, Option
 from soundini.hearing.looks import ShownLooks, blazes, submerges, treatments_of
 from soundini.hearing.table import Look
 from soundini.hearing.triggers import Trigger
 from soundini.masks.parts import names_in
 from soundini.materials.body import outlines_thing
-from soundini.models.store import SMALL_PACK
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.base import check_pixel_model
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
 from soundini.paper.pipeline.tunings import tunings_of
 from soundini.placement.placement import Placement, Placements
 from soundini.sampling.pictures.sampler import PipelineSampler
 from soundini.sampling.pictures.stems import follow_stem, stem_targets
+from soundini.sampling.windows.dispatch import applied
 from soundini.sampling.windows.plan import Kind
 from soundini.sampling.windows.sampler import Sampler
 from soundini.sampling.windows.scene_sampler import choose_compositor, flares, is_overlaid
@@ -47,16 +45,6 @@ _MIXED = 0.5
 """Seconds on each side of a change of sound in which the targets are mixed."""
 
 
-def check_pipeline(pack: ModelPack, recipe: Recipe) -> None:
-    check_pixel_model(pack)
-    if recipe.method not in ("auto", "soundini"):
-        raise ConfigError(
-            "the preset pipeline runs only the paper's method; for {method}, use {option}",
-            method=recipe.method,
-            option=Option("preset", SMALL_PACK),
-        )
-
-
 def plan_pipeline(
     track: SoundTrack,
     placements: Placements,
@@ -70,15 +58,13 @@ def plan_pipeline(
 ) -> PipelineSampler:
     # For an encoder that reads no words, they have chosen the class of the track.
     words = recipe.guidance.words if pack.reads_texts else ""
-    shown, config = choose_looks(track, pack, words), PipelineConfig.from_recipe(recipe)
-    shown = _as_sampled(shown, recipe, has_terms=bool(common["terms"]))
+    config = PipelineConfig.for_file(applied(recipe, pack), pack)
+    shown = _as_sampled(choose_looks(track, pack, words), recipe, has_terms=bool(common["terms"]))
     heard = np.arange(len(cues)) if recipe.region.fill is False else last_heard(cues.strength)
     if effects := striking_effects(shown[heard]):
         cues = write_cues(effects)
         heard = wait_for_bangs(shown, heard, cues.ages)
-    speed = recipe.sampling.drift.speed
-    if not (has_aids := recipe.sampling.aids):
-        config = config.as_published()
+    speed, has_aids = recipe.sampling.drift.speed, recipe.sampling.aids
     push = Push.of(driver, cues.times) if config.natural_motion and has_aids else None
     dynamics = Dynamics.of(
         shown, heard, driver, cues.edges, cues.strength, cues.ages, speed, BRIEF_ATTACK, push

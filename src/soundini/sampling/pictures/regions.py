@@ -21,7 +21,7 @@ from soundini.hearing.table import Look
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
-from soundini.paper.loop.paste import paste_change
+from soundini.paper.paste import paste_change
 from soundini.paper.pipeline.start import Start, prepare_start
 from soundini.paper.pipeline.timeline import per_frame
 from soundini.placement.placement import Placement
@@ -190,7 +190,9 @@ class SurfaceWindow(RegionWindow):
             # It is shown elsewhere or hides the scene, so the shapes of its crop mean nothing.
             bare, cover = torch.zeros_like(source), torch.ones_like(cover)
         loud = replace(self.timeline, levels=np.ones(len(mask)))
-        aids = loud, sampler.pack, self.config.replace(round_boxes=False), sampler.recipe.seed
+        # Without the scene, any prior needs a colour to start from.
+        config = self.config.replace(round_boxes=False, colour_start=sampler.recipe.sampling.aids)
+        aids = loud, sampler.pack, config, sampler.recipe.seed
         window, box = self.batch.window, self.shown_box
         camera = sampler.cues.camera[window.start : window.stop] * sampler.frame_size[0]
         camera = camera * (self._staging.mode != "place")  # the compositor moves that
@@ -202,20 +204,13 @@ class SurfaceWindow(RegionWindow):
         frames = start.grade(self.interpolate(extrapolate(sampled, binary(start.matte[self.rows]))))
         if not self.timeline.shares["water"][0]:
             return frames
-        # Its hue would wander between blue and green, and foam would turn brown in patches.
-        weights, foam = start.matte + 1e-3, per_frame(self.timeline.sound.force.clip(0), frames)
-        change = weights * (frames - start.frames)
-        drift = change.mean((2, 3), keepdim=True) / weights.mean((2, 3), keepdim=True)
-        drift = _HUE_RETURN * drift
-        if foam.any():
-            patches = soften(change, _PATCH) / soften(weights, _PATCH)
-            drift = torch.lerp(drift, _FOAM_RETURN * patches, foam.sqrt())
-        frames = frames - (drift - drift.mean(1, keepdim=True))
-        frames = frames.mean(1, keepdim=True).lerp(frames, _SATURATION)
+        foam = per_frame(self.timeline.sound.force.clip(0), frames)
+        if is_corrected := self.timeline.is_corrected:
+            frames = self._with_steady_hue(frames, foam)
         light = frames.mean(1, keepdim=True)
         deep, waves = soften(light, 0.08), soften(light, 0.01)
-        # Beside white foam, guidance leaves black troughs that look like rocks.
-        frames = frames + _FILL * foam.sqrt() * (deep - light - _TROUGH).clamp_min(0)
+        if is_corrected:  # beside white foam, guidance leaves black troughs that look like rocks
+            frames = frames + _FILL * foam.sqrt() * (deep - light - _TROUGH).clamp_min(0)
         rough = ramp(per_frame(self.timeline.levels, frames), *CALM)
         near = torch.linspace(_DISTANT, 1, light.shape[2]).to(light)[:, None]
         for band, gain, (calm, loud) in (
@@ -224,6 +219,18 @@ class SurfaceWindow(RegionWindow):
         ):
             frames = frames + (gain * (calm + rough * (loud - calm)) - 1) * band
         return frames
+
+    def _with_steady_hue(self, frames: Tensor, foam: Tensor) -> Tensor:
+        """Keep water from wandering between blue and green, and foam from turning brown in patches."""
+        weights = self.start.matte + 1e-3
+        change = weights * (frames - self.start.frames)
+        drift = change.mean((2, 3), keepdim=True) / weights.mean((2, 3), keepdim=True)
+        drift = _HUE_RETURN * drift
+        if foam.any():
+            patches = soften(change, _PATCH) / soften(weights, _PATCH)
+            drift = torch.lerp(drift, _FOAM_RETURN * patches, foam.sqrt())
+        frames = frames - (drift - drift.mean(1, keepdim=True))
+        return frames.mean(1, keepdim=True).lerp(frames, _SATURATION)
 
     def _aim_bolts(self) -> dict[int, float]:
         """Return where the drawn storm would strike, unless the user's region is the place."""

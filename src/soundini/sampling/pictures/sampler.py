@@ -12,13 +12,11 @@ from soundini.base.boxes import Box, area_size, roi_box, round_side
 from soundini.config.recipe import Recipe
 from soundini.hearing.looks import is_sky
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.loop.setup import set_up_models
-from soundini.paper.loop.window import WindowInputs
+from soundini.paper.guidance.terms import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.memory import BatchedPrior
-from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
-from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.paper.pipeline.setup import set_up_models
 from soundini.paper.pipeline.stages import (
     PipelineStage,
     gradient_share,
@@ -30,6 +28,7 @@ from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.paper.pipeline.tunings import FROM_SWATCH, TUNINGS, Tuning, tunings_of
+from soundini.sampling.phrases import with_prompts
 from soundini.sampling.pictures.burning import LINGERING, BurningWindow
 from soundini.sampling.pictures.coats import CoatWindow
 from soundini.sampling.pictures.depths import DepthsWindow
@@ -38,6 +37,8 @@ from soundini.sampling.pictures.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pictures.stems import is_sparse
 from soundini.sampling.pictures.swatches import StillWindow, SwatchRenderer
 from soundini.sampling.pictures.window import PipelineInputs
+from soundini.sampling.windows.dispatch import method_of
+from soundini.sampling.windows.method import SOUNDINI, FitStep, Loop
 from soundini.sampling.windows.plan import (
     Kind,
     PlanEntry,
@@ -76,17 +77,6 @@ _WINDOWS = {
 }
 
 
-@dataclass(frozen=True)
-class _Loop:
-    """What the loop is given for a window. Its sample is stored under a hash of that, so the two cannot disagree."""
-
-    stages: list[PipelineStage]
-    start: Start
-    motion: FlowPairs | None
-    seam: Seam
-    seed: int
-
-
 @dataclass(frozen=True, eq=False, kw_only=True)
 class PipelineSampler(SceneSampler):
     """Runs the pipeline's loop on overlapping windows."""
@@ -96,10 +86,6 @@ class PipelineSampler(SceneSampler):
     @cached_property
     def stride(self) -> int:
         return round(float(self._strides.mean()))
-
-    @property
-    def counts_keyframes(self) -> bool:
-        return False
 
     @property
     def unweighted(self) -> set[str]:
@@ -116,14 +102,15 @@ class PipelineSampler(SceneSampler):
         for take in self._takes:
             tuning, box = self._tunings[take.start], self._crop_of(take)
             frames = 1 + math.ceil(max(1, self.recipe.window.frames - 1) / tuning.sparser)
-            config = self.recipe.window.replace(frames=frames, overlap=1)
-            side = (FROM_SWATCH if self._has_swatch(take.start) else tuning).enlarged * region.size
+            side = region.size
+            if self.config.second_stage:
+                side *= (FROM_SWATCH if self._has_swatch(take.start) else tuning).enlarged
             if self.staging_of(take.start).mode == "place":
                 side *= _DEFOCUSED[self._has_swatch(take.start)]
             shape = box if box and self.entry_kinds[take.start] != "coat" else Box(0, 0, 1, 1)
             size = area_size(shape, round(side), stride)
             rows = spread_keyframes(take.start, take.stop, hits, self._strides)
-            for first, stop in split_frames(len(rows), config):
+            for first, stop in split_frames(len(rows), frames):
                 start, end = rows[first], rows[stop - 1] + 1
                 sampled = tuple(row - start for row in rows[first:stop])
                 windows.append(Window(len(windows), start, end, box, size, sampled))
@@ -166,56 +153,52 @@ class PipelineSampler(SceneSampler):
             timeline = Timeline.of(*alone, self.pack, self.config)
         else:
             timeline = self._timeline.select(rows)
+        if self.pack.denoiser.reads_text:
+            words, placement = self.recipe.guidance.words, self.placement_of(window.start)
+            timeline = with_prompts(timeline, words, placement, batch.entry.kind)
         return _WINDOWS[batch.entry.kind](self, batch, timeline, self.config)
 
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
-    ) -> Iterator[SamplingStep]:
+    ) -> Iterator[SamplingStep | FitStep]:
         set_up_models(self.pack, recipe)
-        loop = self._loop_of(inputs, recipe)
-        return denoise(
-            SoundiniPipeline(self.pack),
-            BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or len(inputs.source)),
-            loop.stages,
-            loop.start,
-            loop.motion,
-            loop.seed,
-            self.terms,
-            loop.seam,
-            state,
-        )
+        return method_of(recipe).edit(self._loop_of(inputs, recipe), recipe, state)
 
     def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> StoredSample | None:
-        if not self.is_storable:
-            return None
+        """Store a sample under a hash of what its loop is given, so that the two cannot disagree."""
         recipe = self.recipe_of(entry)
+        if not self.is_storable or method_of(recipe) is not SOUNDINI:
+            return None
         loop = self._loop_of(inputs, recipe)
         # A resumed window has recorded some of its steps already.
-        loop = replace(loop, seam=Seam(loop.seam.first))
+        given = loop.stages, loop.start, loop.motion, loop.seam.first, loop.seed
         video = None if entry.kind == "swatch" else self.placements.footage.video
-        settings = recipe.sampling.class_label, recipe.compute.compile
-        return StoredSample(self.pack, loop, settings, video=video)
+        return StoredSample(self.pack, given, recipe.compute.compile, video=video)
 
-    def _loop_of(self, inputs: WindowInputs, recipe: Recipe) -> _Loop:
+    def _loop_of(self, inputs: WindowInputs, recipe: Recipe) -> Loop:
         assert isinstance(inputs, PipelineInputs)
-        height, width = inputs.source.shape[2:]
+        count, _, height, width = inputs.source.shape
         start = self._with_noise_of_take(inputs.start, inputs.entry)
-        return _Loop(
+        return Loop(
+            SoundiniPipeline(self.pack),
+            BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or count),
             self._stages((height, width), inputs.entry),
             start if self.terms else replace(start, timeline=start.timeline.bare()),
             inputs.pairs if self.config.follows_flow else None,
-            inputs.seam,
             recipe.seed,
+            self.terms,
+            inputs.seam,
         )
 
     def step_costs(self, entry: PlanEntry) -> np.ndarray:
         if not entry.rows:
             return np.zeros(0)
-        size, frames, row = self.size_of(entry), entry.pictures, entry.window.start
+        method, size, row = method_of(self.recipe), self.size_of(entry), entry.window.start
+        frames = method.pictures(entry.pictures)
         if (key := repr((size, frames, entry.kind, self._tunings[row]))) not in self._costs:
             work = frames, self.guided_of(frames, row), self.pack
             costs = [pipeline_step_costs(each, *work) for each in self._stages(size, entry)]
-            self._costs[key] = np.concatenate(costs)
+            self._costs[key] = method.costs(np.concatenate(costs), self.recipe)
         return self._costs[key]
 
     def guided_of(self, frames: int, row: int) -> int:

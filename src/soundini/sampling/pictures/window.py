@@ -18,7 +18,7 @@ from soundini.compositing.stream import Frame
 from soundini.hearing.looks import is_sky
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import binary, resized
-from soundini.paper.loop.window import WindowInputs
+from soundini.paper.guidance.terms import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
@@ -202,8 +202,6 @@ def render_alone(
         replace(batch.window, start=row, stop=row + 1, keyframes=None), kind, [row], 1
     )
     inherited = None if swatch is None else Swatch(swatch)
-    renderer = sampler.renderer(
-        WindowFrames(entry, [batch.frames[i]], 0, None, inherited, None, None)
-    )
+    renderer = sampler.renderer(WindowFrames(entry, [batch.frames[i]], 0, inherited, None, None))
     assert isinstance(renderer, PipelineWindow)
     return renderer

@@ -9,6 +9,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.base.boxes import Box, edit_size
 from soundini.compositing.stream import Frame
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
@@ -21,19 +22,20 @@ from soundini.materials.texture import Texture
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import mask_to_model, to_model
+from soundini.paper.guidance.terms import WindowInputs
 from soundini.paper.joint.looks import Looks
-from soundini.paper.loop.stages import MAX_VIEWS
-from soundini.paper.loop.window import WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.targets import choose_looks, embed_passages
 from soundini.placement.placement import Placements
-from soundini.sampling.textures.latent import sample_textures
-from soundini.sampling.windows.plan import PlanEntry, Window, plan_windows, within_shots
+from soundini.sampling.textures.latent import plan_steps, sample_textures
+from soundini.sampling.windows.plan import PlanEntry, Window, within_shots
 from soundini.sampling.windows.sampler import Renderer, Sampler, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
 
+_MOST_VIEWS = 64
+"""Limit of ``guidance.augment.views``."""
 SAME_TARGET = 0.6
 """Likeness above which two targets call for the same tile."""
 
@@ -54,10 +56,20 @@ class TextureSampler(Sampler):
     materials: dict[str, Material]
 
     def split(self) -> list[Window]:
+        whole = Box(0, 0, *self.frame_size[::-1])
+        size = edit_size(whole, self.recipe.region.size, self.pack.denoiser.stride)
         spans = within_shots(self.cues.shot_borders, self.recipe.window)
-        whole_frame = self.recipe.region.replace(spread=True)
-        stride = self.pack.denoiser.stride
-        return plan_windows(spans, self.bounds, self.frame_size, whole_frame, stride)
+        return [
+            Window(
+                i,
+                start,
+                stop,
+                whole if any(self.bounds[start:stop]) else None,
+                size,
+                tuple(row - start for row in rows),
+            )
+            for i, (start, stop, rows) in enumerate(spans)
+        ]
 
     def select(self, frames: list[int]) -> Self:
         return replace(super().select(frames), course=self.course[frames])
@@ -72,7 +84,7 @@ class TextureSampler(Sampler):
         if not (count := len(self.new_materials.get(window.index, ()))):
             return PlanEntry(window)
         views = self.recipe.guidance.augment.views * max(1, self.recipe.window.frames // count)
-        settings = {"guidance__augment__views": min(views, MAX_VIEWS)}
+        settings = {"guidance__augment__views": min(views, _MOST_VIEWS)}
         return PlanEntry(window, "texture", window.sampled_rows[:count], count, settings=settings)
 
     def renderer(self, batch: WindowFrames) -> Renderer:
@@ -81,7 +93,14 @@ class TextureSampler(Sampler):
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
     ) -> Iterator[SamplingStep]:
-        return sample_textures(self.pack, inputs, recipe, state)
+        return sample_textures(self.pack, inputs, recipe, self.terms, state)
+
+    def step_costs(self, entry: PlanEntry) -> np.ndarray:
+        steps = len(plan_steps(self.pack.denoiser, self.recipe)) if entry.rows else 0
+        views = self.recipe_of(entry).guidance.augment
+        return np.full(
+            steps, entry.pictures * views.views * (views.size or self.pack.joint.image_size) ** 2
+        )
 
     def made_of(self, latent: np.ndarray) -> dict[str, Material]:
         """Return the materials, all with one texture that was sampled before."""
@@ -118,7 +137,6 @@ class _TextureRenderer(Renderer):
             sound_embeds=torch.stack([sampler.wanted[name][0] for name in names]).to(device),
             strength=mask.new_ones(len(names)),
             pairs=FlowPairs.still(mask[1:]),
-            own_terms=sampler.terms,
         )
 
     def finish(self, x: Tensor) -> FinishedWindow:

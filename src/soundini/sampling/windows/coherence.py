@@ -1,6 +1,7 @@
 """Measure the warp error of an edit and of its source."""
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 import numpy as np
 import torch
@@ -12,7 +13,26 @@ from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import mask_to_model, to_model
-from soundini.sampling.windows.store import WarpSums
+
+
+@dataclass(frozen=True)
+class WarpSums:
+    """Sums of the warp errors of neighbouring frames, which can be added for several windows."""
+
+    source: float = 0.0
+    edited: float = 0.0
+    pairs: int = 0
+
+    def __add__(self, more: WarpSums) -> WarpSums:
+        return WarpSums(
+            self.source + more.source, self.edited + more.edited, self.pairs + more.pairs
+        )
+
+    def figures(self) -> TemporalFigures | None:
+        """Return the means, or None if no pair could be measured."""
+        if self.pairs == 0:
+            return None
+        return TemporalFigures(self.source / self.pairs, self.edited / self.pairs, self.pairs)
 
 
 def warp_sums(

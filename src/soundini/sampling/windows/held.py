@@ -13,27 +13,19 @@ from soundini.compositing.stream import Frame
 class HeldFrames(Sequence[Frame]):
     """Frames that can be let go one by one.
 
-    Args:
-        packs_masks: whether masks wait as bytes, in the levels of a stored mask. As floats they are larger than the pictures.
-            Each reading then gives a new array, but keyframes know a repeated mask by its identity.
+    Their masks wait as bytes, in the levels of a stored mask. As floats they would be larger than the pictures.
     """
 
-    def __init__(self, *, packs_masks: bool) -> None:
-        self._packs_masks = packs_masks
+    def __init__(self) -> None:
         self._frames: dict[int, Frame] = {}
         self._last_mask: np.ndarray | None = None
         self._levels = np.empty(0, np.uint8)
         self._count = 0
 
     def append(self, frame: Frame) -> None:
-        if self._packs_masks:
-            if frame.mask is not self._last_mask:
-                self._last_mask, self._levels = (
-                    frame.mask,
-                    cv2.convertScaleAbs(frame.mask, alpha=255),
-                )
-            frame = replace(frame, mask=self._levels)
-        self._frames[self._count] = frame
+        if frame.mask is not self._last_mask:
+            self._last_mask, self._levels = frame.mask, cv2.convertScaleAbs(frame.mask, alpha=255)
+        self._frames[self._count] = replace(frame, mask=self._levels)
         self._count += 1
 
     def releasing(self, rendered: Iterator[Frame]) -> Iterator[Frame]:
@@ -53,6 +45,4 @@ class HeldFrames(Sequence[Frame]):
         if isinstance(index, slice):
             return [self[i] for i in range(self._count)[index]]
         frame = self._frames[range(self._count)[index]]
-        if not self._packs_masks:
-            return frame
         return replace(frame, mask=np.divide(frame.mask, 255, dtype=np.float32))

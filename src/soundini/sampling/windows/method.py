@@ -1,16 +1,44 @@
 """What a way to edit a window consists of, and the paper's own."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
+import numpy as np
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.loop.finite import not_finite
-from soundini.paper.loop.window import count_steps, sample_window, sampling_plan
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
+from soundini.paper.finite import not_finite
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.guidance.terms import OwnTerm
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.memory import BatchedPrior
+from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
+from soundini.paper.pipeline.seam import Seam
+from soundini.paper.pipeline.space import until_accepted
+from soundini.paper.pipeline.stages import PipelineStage
+from soundini.paper.pipeline.start import Start
+
+
+@dataclass(frozen=True)
+class Loop:
+    """All that :func:`~soundini.paper.pipeline.pipeline_soundini.denoise` is given for a window."""
+
+    pipe: SoundiniPipeline
+    network: BatchedPrior
+    stages: Sequence[PipelineStage]
+    start: Start
+    motion: FlowPairs | None
+    seed: int
+    terms: Sequence[OwnTerm] = ()
+    seam: Seam = Seam()  # noqa: RUF009 (it is frozen, and records nothing)
+
+    def run(self, state: SamplingState | None = None) -> Iterator[SamplingStep]:
+        given = self.pipe, self.network, self.stages, self.start, self.motion
+        attempt = partial(denoise, *given, terms=self.terms)
+        return until_accepted(attempt, self.seed, self.seam, state)
 
 
 @dataclass(frozen=True)
@@ -27,40 +55,29 @@ class Method:
     """A way to edit a window.
 
     Args:
+        edit: edits it, from a state if the method ``resumes``. The last step's ``x`` holds the edited frames.
         settings: changes a recipe to suit the method.
-        evaluations: returns the network evaluations of a window, each over all the pictures that are sampled for it.
-        edit: edits a window, given the models, the window and the recipe, and the state where it resumes; the last step's
-            ``x`` holds the edited frames.
-        pictures: returns the number of pictures that are sampled for a window, from its audible frames.
+        costs: returns the cost of each of its steps, from those of one run of the loop.
+        pictures: returns the number of pictures that are sampled for so many frames.
         fit_steps: the setting with the number of steps of a fit before sampling; empty without a fit.
         weights: returns weight files in addition to the pack's, by name.
-        resumes: whether it can resume from a state in the middle of a window.
     """
 
-    settings: Callable[[Recipe], Recipe]
-    evaluations: Callable[[Recipe, ModelPack], int]
-    edit: Callable[..., Iterator[SamplingStep | FitStep]]
+    edit: Callable[[Loop, Recipe, SamplingState | None], Iterator[SamplingStep | FitStep]]
+    settings: Callable[[Recipe], Recipe] = lambda recipe: recipe
+    costs: Callable[[np.ndarray, Recipe], np.ndarray] = lambda costs, recipe: costs
     pictures: Callable[[int], int] = lambda frames: frames
     fit_steps: str = ""
     weights: Callable[[ModelPack, Recipe], dict[str, Path]] = lambda pack, recipe: {}
     resumes: bool = False
 
 
-def _sampled(recipe: Recipe, pack: ModelPack) -> int:
-    return len(sampling_plan(recipe, pack)) if pack.samples_materials else count_steps(recipe, pack)
+SOUNDINI = Method(lambda loop, recipe, state: loop.run(state), resumes=True)
 
 
-SOUNDINI = Method(lambda recipe: recipe, _sampled, sample_window, resumes=True)
-
-
-def check_steps(steps: Iterable[SamplingStep | FitStep]) -> Iterator[SamplingStep | FitStep]:
-    """Pass steps on while they are finite. Refuse the last one if every guided step has lost its gradient."""
-    lost = []
+def check_steps[Step: SamplingStep | FitStep](steps: Iterable[Step]) -> Iterator[Step]:
+    """Pass steps on while they are finite."""
     for step in steps:
-        if isinstance(step, SamplingStep):
-            if step.lost_guidance is not None:
-                lost.append(bool(step.lost_guidance))
-            is_unguided = step.index + 1 == step.total and lost and all(lost)
-            if is_unguided or not step.x.isfinite().all():
-                raise not_finite()
+        if isinstance(step, SamplingStep) and not step.x.isfinite().all():
+            raise not_finite()
         yield step

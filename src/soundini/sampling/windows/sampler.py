@@ -5,7 +5,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
-from itertools import chain
+from itertools import accumulate, chain
 from typing import Self
 
 import numpy as np
@@ -19,13 +19,12 @@ from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.loop.window import OwnTerm, WindowInputs, count_steps
+from soundini.paper.guidance.terms import OwnTerm, WindowInputs
 from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.windows.dispatch import applied, edit_window, method_of
+from soundini.sampling.windows.dispatch import applied, method_of
 from soundini.sampling.windows.held import HeldFrames
 from soundini.sampling.windows.method import FitStep, check_steps
 from soundini.sampling.windows.plan import PlanEntry, Window
-from soundini.sampling.windows.step_costs import step_costs
 from soundini.sampling.windows.store import FinishedWindow, Progress, RunningWindow, WindowCache
 
 TIDY_PIXELS = 50_000_000
@@ -46,7 +45,6 @@ class WindowFrames:
 
     Args:
         shared: how many of the first frames the entry before has edited.
-        before: the finished frame before the window.
         inherited: what the predecessor has handed on, or None.
         outgoing: what the sound before has handed on, for an entry that fades in.
         stored: what a resumed job holds of this entry.
@@ -55,7 +53,6 @@ class WindowFrames:
     entry: PlanEntry
     frames: Sequence[Frame]
     shared: int
-    before: Frame | None
     inherited: Handover | None
     outgoing: Handover | None
     stored: FinishedWindow | RunningWindow | None
@@ -63,10 +60,6 @@ class WindowFrames:
     @property
     def window(self) -> Window:
         return self.entry.window
-
-    def inherit[State: Handover](self, kind: type[State]) -> State | None:
-        assert self.inherited is None or isinstance(self.inherited, kind)
-        return self.inherited
 
 
 class Renderer(ABC):
@@ -87,7 +80,7 @@ class Renderer(ABC):
         return None
 
     def finish(self, x: Tensor) -> FinishedWindow:
-        """Turn the result of that loop into what a job stores. It is empty if the entry holds its predecessor."""
+        """Turn the result of that loop into what a job stores."""
         return FinishedWindow(x.clamp(-1, 1).cpu().numpy())
 
     @abstractmethod
@@ -106,7 +99,6 @@ class Sampler(ABC):
         bounds: of the mask in each frame, once it is planned.
         stored_plan: the plan with which a job began. It takes the place of a new one.
         terms: guidance terms in addition to the recipe's.
-        phrases: for a prior that reads text, the share of each phrase in a frame, by its index in the video.
     """
 
     pack: ModelPack
@@ -118,18 +110,12 @@ class Sampler(ABC):
     bounds: Sequence[Box | None] = ()
     stored_plan: Sequence[PlanEntry] = ()
     terms: tuple[OwnTerm, ...] = ()
-    phrases: Mapping[int, Mapping[str, float]] = field(default_factory=dict)
     _costs: dict[str, np.ndarray] = field(default_factory=dict, init=False)
 
     @cached_property
     def stride(self) -> int:
         """Most frames from one that is sampled to the next."""
         return self.recipe.window.stride
-
-    @property
-    def counts_keyframes(self) -> bool:
-        """Whether progress is told in keyframes."""
-        return self.stride > 1
 
     def guided_of(self, frames: int, row: int) -> int:
         """Return how many sampled frames of a window at some row need their gradient in one step."""
@@ -163,10 +149,11 @@ class Sampler(ABC):
         is_named = all(x in pack.hashed or x.is_file() for x in pack.weight_files().values())
         return is_ours and is_named and not (self.terms or pack.has_objects)
 
+    @abstractmethod
     def denoise(
         self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
     ) -> Iterator[SamplingStep | FitStep]:
-        return edit_window(self.pack, inputs, recipe, state)
+        """Sample a window, from the beginning or from a state."""
 
     @cached_property
     def plan(self) -> Sequence[PlanEntry]:
@@ -174,7 +161,7 @@ class Sampler(ABC):
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
         """Return the same sampling with other settings, and windows for them."""
-        chosen = replace(self, recipe=applied(recipe), bounds=bounds)
+        chosen = replace(self, recipe=applied(recipe, self.pack), bounds=bounds)
         return replace(chosen, windows=chosen.split())
 
     def select(self, frames: list[int]) -> Self:
@@ -199,9 +186,8 @@ class Sampler(ABC):
 
     @property
     def breaks(self) -> set[int]:
-        """The frames that begin another picture: after a cut, and in a chain also after a silence or another sound."""
-        plan = self.plan if self.recipe.window.chained else ()
-        firsts = (each.window.start for each in plan if each.predecessor is None)
+        """The frames that begin another picture: after a cut, a silence or another sound."""
+        firsts = (each.window.start for each in self.plan if each.predecessor is None)
         return {*self.cues.shot_borders, *firsts}
 
     @property
@@ -222,11 +208,6 @@ class Sampler(ABC):
         """The size at which the first entry that appears in the video is sampled."""
         return self.size_of(next((k for k in self.plan if k.rows and not k.is_draft), self.plan[0]))
 
-    @property
-    def window_steps(self) -> int:
-        """Network evaluations of a window that starts from noise, each over its frames."""
-        return method_of(self.recipe).evaluations(self.recipe, self.pack)
-
     def steps_of(self, entry: PlanEntry) -> int:
         return len(self.step_costs(entry))
 
@@ -240,21 +221,9 @@ class Sampler(ABC):
         pictures = method_of(self.recipe).pictures
         return sum(self.steps_of(each) * pictures(each.pictures) for each in self.plan)
 
+    @abstractmethod
     def step_costs(self, entry: PlanEntry) -> np.ndarray:
-        """Return the time of each step of an entry, in the units of :func:`~soundini.sampling.windows.step_costs.step_costs`."""
-        if not entry.rows:
-            return np.zeros(0)
-        method, level = method_of(self.recipe), entry.noise_level
-        # Planning stages is too slow to repeat for entries that differ only in their seeds.
-        key = repr((entry.kind, level, {**entry.settings, "seed": 0}))
-        if key not in self._costs:
-            recipe, pack = self.recipe_of(entry), self.pack
-            steps = (
-                count_steps(recipe, pack, level) if level < 1 else method.evaluations(recipe, pack)
-            )
-            each = step_costs(recipe, self.size_of(entry), noise_level=level)
-            self._costs[key] = each[np.linspace(0, len(each), steps, endpoint=False).astype(int)]
-        return method.pictures(max(1, entry.pictures) + bool(entry.extra)) * self._costs[key]
+        """Return the time of each step of an entry, in the units of :mod:`~soundini.sampling.windows.step_costs`."""
 
     def run(self, stream: Stream, progress: Progress, first_window: int = 0) -> Stream:
         """Edit the frames, one entry of the plan after the other.
@@ -264,7 +233,7 @@ class Sampler(ABC):
         """
         steps = _Steps(self, progress, first_window)
         frames: list[Frame] = []
-        last = inherited = outgoing = None
+        inherited = outgoing = None
         edited_until, pixels, is_early = 0, 0, False
         for index, (entry, following) in enumerate(
             zip(self.plan, [*self.plan[1:], None], strict=True)
@@ -273,11 +242,11 @@ class Sampler(ABC):
             if entry.predecessor is None:
                 inherited, outgoing = None, inherited
             if entry.kind != "copy":
-                held = HeldFrames(packs_masks=self.recipe.window.is_pipeline)
+                held = HeldFrames()
                 for _ in range(max(len(window), len(frames))):
                     held.append(*(yield from take(chain(ready, stream), 1)))
                 shared, stored = max(0, edited_until - window.start), steps.load(index)
-                batch = WindowFrames(entry, held, shared, last, inherited, outgoing, stored)
+                batch = WindowFrames(entry, held, shared, inherited, outgoing, stored)
                 renderer = self.renderer(batch)
                 finished = yield from steps.sample_unless_stored(index, renderer, stored)
                 rendered, inherited = renderer.composite(finished)
@@ -343,11 +312,9 @@ class _Steps:
         progress, entry = self.progress, self.sampler.plan[index]
         if isinstance(stored, FinishedWindow):
             finished = stored
-            progress.sample_files += [None] if entry.rows else []
-        elif entry.rows:
-            finished = yield from self._sample(index, renderer, stored)
+            progress.sample_files.append(None)
         else:
-            finished = replace(renderer.finish(torch.empty(0)), losses=self._losses)
+            finished = yield from self._sample(index, renderer, stored)
         if finished is not stored and progress.store is not None:
             progress.store.save(self.first_window + index, finished)
         steps, idle = self.sampler.steps_of(entry), self.sampler.unweighted
@@ -389,13 +356,11 @@ class _Steps:
         done = progress.steps
         state = None
         if running is not None and resumes:
-            history = None if running.history is None else torch.from_numpy(running.history)
-            state = SamplingState(running.index, torch.from_numpy(running.x), history)
-            state = state.to(self.sampler.pack.device)
+            x = torch.from_numpy(running.x).to(self.sampler.pack.device)
+            state = SamplingState(running.index, x)
             losses = running.losses
-            x = state.x
             done += state.index
-        before, keyframes = self._before(index)
+        before = self._steps_before[index]
         for step in check_steps(self.sampler.denoise(inputs, recipe, state)):
             if isinstance(step, FitStep):
                 yield FitStepDone(number, step.index + 1, step.total, _read_back(step.losses))
@@ -413,24 +378,14 @@ class _Steps:
             share = (done - sum(progress.lags.values())) / max(1, progress.total)
             preview = _preview(step.pred_xstart)
             in_scene = renderer.in_scene and _InScene(renderer.in_scene, step.pred_xstart)
-            yield StepDone(
-                number, done, progress.total, losses, preview, share, keyframes, in_scene
-            )
+            yield StepDone(number, done, progress.total, losses, preview, share, in_scene)
             if in_scene:
                 in_scene.expire()
         return x, losses
 
-    def _before(self, index: int) -> tuple[int, tuple[int, int] | None]:
-        """Return the steps of the entries before one, and its :attr:`~soundini.events.StepDone.keyframes`."""
-        steps, pictures = self._totals
-        counts = self.sampler.counts_keyframes and self.sampler.plan[index].kind != "texture"
-        return steps[index], (max(1, pictures[index + 1]), pictures[-1]) if counts else None
-
     @cached_property
-    def _totals(self) -> list[list[int]]:
-        """The steps, and the pictures, before each entry and after the last."""
-        counts = [(self.sampler.steps_of(each), each.pictures) for each in self.sampler.plan]
-        return np.cumsum([(0, 0), *counts], 0).T.tolist()
+    def _steps_before(self) -> list[int]:
+        return [*accumulate(map(self.sampler.steps_of, self.sampler.plan), initial=0)]
 
     @cached_property
     def _lags(self) -> list[float]:
@@ -440,9 +395,8 @@ class _Steps:
 
 
 def _running(state: SamplingState, losses: Mapping[str, float], began: float) -> RunningWindow:
-    history = None if state.history is None else state.history.detach().cpu().numpy()
     x = state.x.detach().cpu().numpy()
-    return RunningWindow(state.index, x, history, losses, time.perf_counter() - began)
+    return RunningWindow(state.index, x, losses, time.perf_counter() - began)
 
 
 def _read_back(figures: Mapping[str, Tensor]) -> dict[str, float]:

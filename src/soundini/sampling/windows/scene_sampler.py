@@ -23,7 +23,7 @@ from soundini.soundtrack.stems import Stem
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class SceneSampler(Sampler):
-    """The base of the pipeline's sampler and of that of keyframes.
+    """What the pipeline's sampler knows of the scene, and its renderers read.
 
     Args:
         entry_kinds: the kind of entry that shows each frame.
@@ -92,9 +92,7 @@ class SceneSampler(Sampler):
     def surfaces(self) -> Sequence[Look | None]:
         """The look of the water, sky or ground in each frame, or None where no such surface is sampled."""
         looks: list[Look | None] = [None] * len(self.cues)
-        for window in (
-            each.window for each in self.plan if each.kind in ("tile", "surface", "still")
-        ):
+        for window in (each.window for each in self.plan if each.kind in ("surface", "still")):
             looks[window.start : window.stop] = self.dynamics.look[window.start : window.stop]
         return looks
 

@@ -1,33 +1,11 @@
 """What is kept of windows, so that an edit can be resumed. This needs no torch."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
 
 import numpy as np
-
-from soundini.events import TemporalFigures
-
-
-@dataclass(frozen=True)
-class WarpSums:
-    """Sums of the warp errors of neighbouring frames, which can be added for several windows."""
-
-    source: float = 0.0
-    edited: float = 0.0
-    pairs: int = 0
-
-    def __add__(self, more: WarpSums) -> WarpSums:
-        return WarpSums(
-            self.source + more.source, self.edited + more.edited, self.pairs + more.pairs
-        )
-
-    def figures(self) -> TemporalFigures | None:
-        """Return the means, or None if no pair could be measured."""
-        if self.pairs == 0:
-            return None
-        return TemporalFigures(self.source / self.pairs, self.edited / self.pairs, self.pairs)
 
 
 @dataclass(frozen=True, eq=False)
@@ -38,15 +16,12 @@ class FinishedWindow:
         result: what its sampler needs to edit the frames, ``[T, 3, h, w]``.
         losses: the guidance terms at their last step.
         seconds: wall time of its sampling.
-        track: where a fire or an explosion stands in each frame, as JSON values.
         seam: what the pipeline's next window replays, see :class:`~soundini.paper.pipeline.seam.Seam`.
     """
 
     result: np.ndarray
     losses: Mapping[str, float] = field(default_factory=dict)
-    warp: WarpSums = field(default_factory=WarpSums)
     seconds: float = 0.0
-    track: Sequence[Mapping[str, object]] = ()
     seam: Mapping[str, np.ndarray] = field(default_factory=dict)
 
 
@@ -56,7 +31,6 @@ class RunningWindow:
 
     index: int
     x: np.ndarray
-    history: np.ndarray | None
     losses: Mapping[str, float]
     seconds: float
     seam: Mapping[str, np.ndarray] = field(default_factory=dict)
@@ -90,7 +64,6 @@ class Progress:
         steps: those that are done.
         seconds: wall time of sampling, or else of drawing.
         losses: of each pass, by the number of its first window.
-        warp: likewise.
         lags: likewise, by how many steps the work that is done lags behind their count.
         sampled: see :class:`~soundini.events.EditDone`.
         sample_files: likewise.
@@ -101,7 +74,6 @@ class Progress:
     steps: int = 0
     seconds: float = 0.0
     losses: dict[int, Mapping[str, float]] = field(default_factory=dict)
-    warp: dict[int, WarpSums] = field(default_factory=dict)
     lags: dict[int, float] = field(default_factory=dict)
     sampled: dict[str, list[str]] = field(default_factory=dict)
     sample_files: list[Path | None] = field(default_factory=list)
@@ -121,7 +93,6 @@ class Progress:
         self.steps += steps
         self.seconds += finished.seconds
         self.losses[first_window] = losses = finished.losses
-        self.warp[first_window] = self.warp.get(first_window, WarpSums()) + finished.warp
         if steps:
             acted = {*self.sampled.get(canvas, ()), *filter(losses.get, losses.keys() - {*idle})}
             names = dict.fromkeys((*losses, *sorted(acted)))

@@ -8,12 +8,23 @@ from soundini.paper.packs.pack import ModelPack
 
 
 def check_settings(pack: ModelPack, recipe: Recipe) -> None:
-    """Refuse a class label that the models do not know, and a text without a model for it."""
+    """Refuse settings that the prior does not read, and a text without a model for it."""
     if recipe.guidance.words:
         _ = pack.text_space
+    if recipe.sampling.cfg_scale != 1 and not pack.denoiser.reads_text:
+        raise ConfigError(
+            "the prior of {models} reads no text; leave sampling.cfg_scale out", models=pack.name
+        )
     label = recipe.sampling.class_label
     classes = pack.denoiser.num_classes
-    if classes is not None and label != "random" and label >= classes:
+    if label == "random":
+        return
+    if classes is None:
+        raise ConfigError(
+            "the prior of {models} knows no classes; leave sampling.class_label out",
+            models=pack.name,
+        )
+    if label >= classes:
         raise ConfigError(
             "sampling.class_label is {label}, but {models} knows classes 0 to {last}; use one of "
             "them, or random",

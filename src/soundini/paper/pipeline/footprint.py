@@ -8,16 +8,25 @@ from weakref import WeakKeyDictionary
 import torch
 from torch import Tensor, nn
 
-from soundini.config.recipe import ComputeConfig, Recipe
+from soundini.config.recipe import ComputeConfig
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.guidance.further import RangeGuidance
+from soundini.paper.guidance.losses import (
+    BackgroundGuidance,
+    DirectionalSoundGuidance,
+    FlowGuidance,
+    SoundGuidance,
+)
+from soundini.paper.guidance.views import RegionEmbeddings
 from soundini.paper.joint.paper import ClipSpace
 from soundini.paper.joint.protocol import OffloadsTowers
-from soundini.paper.loop.window import WindowInputs, guidance_terms
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.perceptual.distances import load_perceptual
+from soundini.paper.pipeline.config import PipelineConfig
 
 _WORKING = 3
 """Copies of the largest activation that a pass without a gradient holds."""
@@ -38,6 +47,7 @@ class Footprint:
         working: of each frame that passes it without a gradient.
         losses: kept of each frame of a window by the losses.
         offloaded: what ``compute.offload`` moves off the device, once; 0 on a CPU.
+        decoding: kept of one frame while its latent is decoded for the gradient.
     """
 
     network: int
@@ -45,6 +55,7 @@ class Footprint:
     working: int
     losses: int
     offloaded: int
+    decoding: int = 0
 
     def with_gradient_at(self, share: float) -> Footprint:
         """Count the network's gradient at a share of the pixels, as the first of two stages takes it."""
@@ -54,22 +65,16 @@ class Footprint:
             network_recomputed=round(share * self.network_recomputed),
         )
 
-    def need(self, frames: int, compute: ComputeConfig, *, exact: bool) -> int:
-        """Return the bytes of a step of a window.
-
-        Args:
-            frames: sampled frames of the window.
-            compute: how it is computed.
-            exact: whether the gradient passes through the network.
-        """
+    def need(self, frames: int, compute: ComputeConfig) -> int:
+        """Return the bytes of a step in which some frames are guided."""
         network = self.network_recomputed if compute.recomputes else self.network
         together = min(compute.frames_at_once or frames, frames)
-        held = frames * self.losses + together * (network if exact else self.working)
+        held = frames * self.losses + together * (network or self.working) + self.decoding
         return held - (self.offloaded if compute.offloads else 0)
 
 
 def footprint(
-    pack: ModelPack, recipe: Recipe, size: tuple[int, int], *, recompute: bool = True
+    pack: ModelPack, config: PipelineConfig, size: tuple[int, int], *, recompute: bool = True
 ) -> Footprint:
     """Count what a step of a pack holds for a region of that height and width.
 
@@ -94,14 +99,15 @@ def footprint(
     towers = []
     if isinstance(joint, OffloadsTowers) and device.type != "cpu":
         towers = joint.offloadable()
-    alone = _loss_bytes(pack, recipe, size, 1)
-    losses = max(_loss_bytes(pack, recipe, size, 2) - alone, alone)
+    alone = _loss_bytes(pack, config, size, 1)
+    losses = max(_loss_bytes(pack, config, size, 2) - alone, alone)
     return Footprint(
         once,
         again,
         _WORKING * largest,
-        losses + decoding,
+        losses,
         sum(p.numel() * p.element_size() for tower in towers for p in tower.parameters()),
+        decoding,
     )
 
 
@@ -122,7 +128,9 @@ def network_bytes(
     x = torch.empty(1, channels, size[0] // side, size[1] // side, device="meta", dtype=dtype)
     labels = {}
     if denoiser.condition is not None:
-        labels["class_labels"] = torch.empty(1, denoiser.time_dim, device="meta", dtype=dtype)
+        labels["class_labels"] = torch.empty(
+            1, denoiser.condition.outer.out_features, device="meta", dtype=dtype
+        )
     elif denoiser.num_classes is not None:
         labels["class_labels"] = torch.zeros(1, dtype=torch.long, device="meta")
     step = torch.zeros(1, dtype=torch.long, device="meta")
@@ -155,16 +163,12 @@ def _prior_bytes(prior: Prior, size: tuple[int, int]) -> tuple[int, int, int]:
     return once, int(scale * largest), int(scale * sketch.total)
 
 
-def _loss_bytes(pack: ModelPack, recipe: Recipe, size: tuple[int, int], count: int) -> int:
+def _loss_bytes(pack: ModelPack, config: PipelineConfig, size: tuple[int, int], count: int) -> int:
     """Return the bytes that the losses keep for a window of ``count`` frames."""
     device = pack.device
     grey = torch.zeros(count, 3, *size, device=device)
     embeds = torch.eye(count, pack.joint.dim, device=device)
-    strength = torch.ones(count, device=device)
-    pairs = estimate_pairs(grey, DISFlow())
-    inputs = WindowInputs(
-        tuple(range(count)), grey, torch.ones_like(grey[:, :1]), embeds, strength, pairs
-    )
+    mask = torch.ones_like(grey[:, :1])
     x = grey.clone().requires_grad_()
     context = GuidanceContext(
         x=x,
@@ -174,14 +178,20 @@ def _loss_bytes(pack: ModelPack, recipe: Recipe, size: tuple[int, int], count: i
         num_timesteps=pack.denoiser.schedule.num_timesteps,
         generator=torch.Generator().manual_seed(0),
     )
-    terms = guidance_terms(pack, inputs, recipe)
-    reader = pack.text_space if recipe.guidance.words else None
-    networks = (pack.image_encoder, reader, getattr(pack.flow, "network", None))
+    seen = RegionEmbeddings(pack.image_encoder, mask, config.views)
+    terms = (
+        SoundGuidance(seen, embeds),
+        DirectionalSoundGuidance(seen, embeds),
+        FlowGuidance(estimate_pairs(grey, DISFlow())),
+        BackgroundGuidance(grey, mask, load_perceptual(config.perceptual, pack.perceptual_folder)),
+        RangeGuidance(),
+    )
+    networks: tuple[object, ...] = (pack.image_encoder,)
     if isinstance(pack.joint, ClipSpace):
         networks += (pack.joint.clip.network,)  # which is built when it is first asked for
     weights = [p for each in networks if isinstance(each, nn.Module) for p in each.parameters()]
     with torch.enable_grad(), _Kept(weights) as kept:
-        losses = [weighted.term(context) for weighted in terms]
+        losses = [term(context) for term in terms]
     del losses
     return kept.total
 

@@ -1,1 +1,0 @@
-"""Keyframes, which are frozen: they keep working, and get no new work."""

@@ -1,0 +1,76 @@
+"""Losses of a user's own, with their weights."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from torch import Tensor
+
+from soundini.errors import ConfigError
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
+
+
+@dataclass(frozen=True)
+class WeightedTerm:
+    """A guidance term and its weight, the paper's lambda."""
+
+    weight: float
+    term: GuidanceTerm
+
+
+@dataclass(frozen=True)
+class WindowInputs:
+    """The frames that are sampled together, at the size of sampling, and what guides them.
+
+    Args:
+        indices: index of each frame in the video.
+        source: the frames, in [-1, 1].
+        mask: above 0 = edit.
+        sound_embeds: target of each frame.
+        strength: level of each frame in [0, 1].
+        pairs: optical flow between neighbours.
+
+    Shape:
+        ``source``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``sound_embeds``: ``[T, D]``; ``strength``: ``[T]``.
+    """
+
+    indices: tuple[int, ...]
+    source: Tensor
+    mask: Tensor
+    sound_embeds: Tensor
+    strength: Tensor
+    pairs: FlowPairs
+
+
+OwnTerm = WeightedTerm | Callable[[WindowInputs], WeightedTerm]
+"""A guidance term of the caller: one for all windows, or a function that makes one for each window."""
+
+
+def make_terms(
+    terms: Sequence[OwnTerm], describe: Callable[[], WindowInputs]
+) -> list[WeightedTerm]:
+    """Call the functions among a user's terms. The window is only described if there is one."""
+    made = list(terms)
+    if any(map(callable, terms)):
+        window = describe()
+        made = [own(window) if callable(own) and not hasattr(own, "name") else own for own in terms]
+    weighted = [own for own in made if isinstance(own, WeightedTerm)]
+    if len(weighted) < len(made):
+        raise ConfigError(
+            "a term has no weight; give WeightedTerm(weight, term), or a function that returns one"
+        )
+    return weighted
+
+
+def weighted_sum(
+    terms: Sequence[WeightedTerm], context: GuidanceContext
+) -> tuple[Tensor, dict[str, Tensor]]:
+    """Return the weighted sum of the terms, and the mean of each."""
+    total = context.x.new_zeros(())
+    diagnostics: dict[str, Tensor] = {}
+    for weighted in terms:
+        loss = weighted.term(context)
+        diagnostics[weighted.term.name] = loss.detach().mean()
+        # not a mean, so that a frame's gradient does not depend on the length of the window
+        total = total + weighted.weight * loss.sum()
+    return total, diagnostics

@@ -1,1 +1,0 @@
-from small_pack import clip_home, pack, tiny_pack  # noqa: F401

@@ -64,7 +64,6 @@ def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe,
     visitor.until(PLAYS)
     status(visitor, "Sketch")
     page.locator(".generate.strong").get_by_text("about").wait_for()
-    assert not page.get_by_text("Keyframes").count()
     for selector in (".stage", ".generate", ".save", ".plan", ".controls", ".track"):
         assert visitor.in_sight(selector), selector
     track, bar = (page.locator(name).bounding_box() for name in (".track", ".download"))
@@ -365,15 +364,15 @@ def test_generate_asks_for_all_of_its_models(visit, field, media):
     assert visitor.jobs() == []
 
 
-def test_a_stored_project_of_keyframes_opens_and_runs(arrive, field, media):
-    visitor = arrive().bring((field, media[1])).set(*TINY[:4], "window.stride=11")
+def test_a_stored_project_of_keyframes_runs_by_the_papers_method(arrive, field, media):
+    visitor = arrive().bring((field, media[1])).set(*TINY)
     page = visitor.page
-    stored = {"generate": True, "description": "", "diffusion": "keyframes"}
+    stored = {"generate": True, "description": "", "diffusion": "keyframes", "format": 4}
     visitor.leave(page.evaluate(DRAFT) | stored).open()
-    page.locator(".bar-name").get_by_text("fire · Keyframes").wait_for()
+    page.locator(".bar-name").get_by_text("fire · The paper's method").wait_for()
     visitor.generate()
     assert downloaded(visitor)[0] == "field-Take-1-blazing-fire.mp4"
-    assert visitor.jobs()[0]["form"]["preset"] == "fast"
+    assert visitor.jobs()[0]["form"]["preset"] == "pipeline"
     assert visitor.trouble == []
 
 

@@ -22,8 +22,8 @@ from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits
 from soundini.web.service import EditService
 
-QUICK = ("sampling.steps=2", "region.size=32", "window.frames=4", "window.overlap=1")
-SLOW = ("sampling.steps=200", "region.size=64", "window.frames=4", "window.overlap=1")
+QUICK = ("sampling.steps=2", "region.size=32", "window.frames=4")
+SLOW = ("sampling.steps=200", "region.size=64", "window.frames=4")
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 """Without it, every client would first read all certificates."""
 ME, YOU = "a" * 32, "b" * 32

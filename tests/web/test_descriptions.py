@@ -213,7 +213,8 @@ def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monk
         assert not can_run_network()
         sampled = form.model_copy(update={"description": None, "method": "soundini"})
         assert service.estimate(ME, sampled).is_sampled
-        assert "still being installed" in str(wait(service, ME, service.submit(ME, sampled)).error)
+        with pytest.raises(ModelError, match="still being installed"):
+            service.submit(ME, sampled)
     marker.unlink()
     assert (service.clip.view().state, service.sam.view().state) == ("missing",) * 2
 
@@ -273,7 +274,7 @@ def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(servic
             ME, EditForm.model_validate({**dict(form), "also": [{"description": "ice"}]})
         )
     *steps, job = follow(service, ME, service.submit(ME, form))
-    assert (job.state, job.label) == ("done", "field.mp4 + lava + rain + keyframes"), job.error
+    assert (job.state, job.label) == ("done", "field.mp4 + lava + rain + paper"), job.error
     assert {step.preview_frame for step in steps} == {None, 1, 3, 5, 7, 9}
     played = dict(service.play(ME, form, job=job.id))
     assert list(played) == [4, 5, 6, 7, 8, 9, 1, 2, 3]
@@ -284,17 +285,16 @@ def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(servic
         next(service.play(YOU, form, job=job.id))
     recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
     restored = service.restored(YOU, recipe).form
-    assert (restored.generate, restored.description, restored.preset) == (True, "lava", "fast")
+    assert (restored.generate, restored.description, restored.preset) == (True, "lava", "pipeline")
 
 
-def test_the_papers_method_follows_a_drawn_effect_and_takes_no_prior(service, form, home):
+def test_the_papers_method_follows_a_drawn_effect(service, form, home):
     paper_factory.import_tiny_clip(home)
-    service.prior = "for/keyframes"
     fire = {"sound": form.sound, "heard_as": "fire", "description": "", "generate": True}
     tiny = (*BRIEF, "region.size=32", "window.rate=2")
     both = EditForm(video=form.video, effect="rain", also=[fire], preset="pipeline", settings=tiny)
     request = service.edit_request(ME, both, service.folder)
-    assert [recipe.window.is_pipeline for recipe in request.recipes] == [False, True]
+    assert [recipe.samples_frames for recipe in request.recipes] == [False, True]
     assert service.marks(ME, both, 1).handle
     job = wait(service, ME, service.submit(ME, both))
     assert (job.state, job.label) == ("done", "field.mp4 + fire.wav + rain + paper"), job.error
@@ -317,7 +317,6 @@ def test_a_take_counts_as_stored_while_the_store_has_all_its_samples(service, fo
 def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, home, tmp_path):
     """It burns at once, where a drawn one takes some frames to rise. Its recipe comes back in the same form."""
     paper_factory.import_tiny_clip(home)
-    service.prior = "for/keyframes"
     noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 48_000)).astype(np.float32)
     noise[:, :4000] *= 0.1
     files = {
@@ -327,7 +326,9 @@ def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, home, tm
     ids = {
         kind: service.uploads.keep(ME, kind, p.read_bytes(), p.name) for kind, p in files.items()
     }
-    drawn = EditForm(**ids, heard_as="fire", settings=(*BRIEF, "region.size=32", "window.rate=2"))
+    drawn = EditForm(
+        **ids, heard_as="fire", preset="fast", settings=(*BRIEF, "region.size=32", "window.rate=2")
+    )
     form = drawn.model_copy(update={"description": "", "generate": True, "preset": "pipeline"})
     slow, quick = (service.hear(ME, each, kinds=False).envelope for each in (drawn, form))
     assert slow[0] < 0.5 < 0.9 < min(quick)
@@ -335,7 +336,7 @@ def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, home, tm
     assert job.summary.follows is None
     recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
     restored = service.restored(YOU, recipe)
-    assert restored.form.is_pipeline
+    assert restored.form.generate
     assert "models" not in restored.left_out
 
 
@@ -351,11 +352,7 @@ def test_a_surface_is_shown_in_its_scene_and_another_region_samples_nothing(serv
         return [step for step in steps if step.losses], service.thumbnail(ME, job.id)
 
     steps, wide = generated(box=(0, 0.5, 1, 0.5))
-    boxes = [step.preview_box for step in steps if step.preview_box]
-    assert (boxes[0][3], boxes[-1]) == (0.3, (0, 0, 1, 1))
-    in_corner = [step.step for step in steps if step.preview_box and step.preview_box[3] < 1]
-    in_scene = [step.step for step in steps if step.preview_box == (0, 0, 1, 1)]
-    assert in_scene[0] == in_corner[-1] == 2  # the steps of one keyframe
+    assert {step.preview_box for step in steps} - {None} == {(0, 0, 1, 1)}
     steps, narrow = generated(box=(0, 0.5, 0.5, 0.5))
     assert not steps
     height, width, _ = wide.shape

@@ -27,7 +27,13 @@ from .conftest import ME, YOU, frames_of, painted, wait
         ({"settings": (' compute ={"device":"cpu"}',)}, "the server's to choose"),
         ({"settings": ("region.size=2048",)}, "region.size: 2048 is more than the 512"),
         ({"settings": ('region={"size":2048}',)}, "region.size: 2048 is more than the 512"),
-        ({"settings": ("sampling.steps=1000", "sampling.repeats=10")}, "steps: 10000"),
+        (
+            {
+                "method": "blended-diffusion",
+                "settings": ("sampling.steps=1000", "blended.candidates=8"),
+            },
+            "steps: 8000",
+        ),
         ({"settings": ("sampling.steps=NaN",)}, "sampling.steps"),
         ({"heard_as": "rian"}, "there is no sound 'rian'; the models know one, two"),
         ({"heard_as": "rain=0"}, "sound.heard_as"),

@@ -66,7 +66,7 @@ def test_an_edit_is_cancelled_while_its_mask_is_followed(service, form_for, monk
 
 
 def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for, monkeypatch):
-    quick = ("sampling.steps=4", "region.size=32", "window.frames=4", "window.overlap=1")
+    quick = ("sampling.steps=4", "region.size=32", "window.frames=4")
     form = form_for(service, settings=quick, end="7")
     plain = service.submit(ME, form)
     assert wait(service, ME, plain).state == "done"

@@ -91,10 +91,10 @@ def test_a_take_is_promised_more_after_a_slow_one_and_less_for_what_is_in_the_st
     def promise(**changes):
         asked = form.model_copy(update=changes)
         sampling = 0.0 if pace.has_samples(asked, lambda: True) else 40.0
-        return pace.take(asked, pace.seconds(recipe, 24, 640 * 360, asked) + sampling)
+        return pace.take(pace.seconds(recipe, 24, 640 * 360, asked) + sampling)
 
     first = promise() - 3 * LOADING_SECONDS
-    pace.learn_take(form, promise(), 4 * promise())
+    pace.learn_take(promise(), 4 * promise())
     pace.note_samples(form)
     assert promise(strength=0.5) == promise()
     assert not pace.has_samples(form.model_copy(update={"strength": 0.5}), lambda: False)
@@ -174,7 +174,7 @@ def test_a_job_is_renamed_and_its_files_are_named_after_it(live, visitor, media)
 
 @pytest.mark.long
 def test_a_running_job_tells_where_its_preview_lies(service, form_for):
-    steps = ("sampling.steps=200", "region.size=32", "window.frames=4", "window.overlap=1")
+    steps = ("sampling.steps=200", "region.size=32", "window.frames=4")
     job_id = service.submit(ME, form_for(service, settings=steps))
     job = running(service, ME, job_id)
     assert job.preview_frame is not None

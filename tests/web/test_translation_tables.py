@@ -113,12 +113,12 @@ def test_words_of_our_own_have_words():
 WRONG = [
     *("sampling.steps=abc", "sampling.steps=0", "sampling.steps=1.5", "sampling.steps=[1]"),
     *(
-        "atlases.learning_rate=0",
+        "sound.envelope_range=0",
         "guidance.lambda_flow=NaN",
         "guidance.lambda_flow=x",
         "guidance.lambda_flow=[1]",
     ),
-    *("sampling.noise=foo", "region.track=maybe", "window.overlap=9", "guidance.text=3"),
+    *("sampling.noise=foo", "region.track=maybe", "guidance.text=3"),
     *("sound.heard_as=rain=0", "sound.heard_as=1s:rain,1s:sea", "sound.heard_as=rain,1s:sea"),
     *("compute.memory=much", "sampling.steps=1000001", "sampling.steps=-1"),
 ]

@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING, Annotated
 
 from tyro.conf import FlagCreatePairsOff, UseAppendAction, arg
 
-from soundini.cli.options import Device, Models, OwnPrior, check_device, option
-from soundini.config.presets import override
+from soundini.cli.options import Device, OwnPrior, check_device, option
+from soundini.config.presets import PIPELINE, override, preset_of
 from soundini.errors import ConfigError
+from soundini.models.config import EMBEDDED
+from soundini.models.store import SMALL_PACK
 from soundini.request.edit import preset_for
 from soundini.request.starting import starting_fields
 
@@ -34,10 +36,10 @@ class Web:
     """Folder of uploads and jobs. Default: in soundini's home."""
     no_browser: FlagCreatePairsOff[bool] = False
     """Open no browser."""
-    models: Models = "embedded"
-    """The model pack of all edits."""
+    models: Annotated[str | None, option("PACK")] = None
+    """The model pack of all edits without a description. With embedded, only a form that asks for the paper's method gets it."""
     prior: OwnPrior = None
-    """The diffusion model of the keyframes that visitors generate, as for soundini edit."""
+    """The diffusion model of the paper's method, as for soundini edit. Stable Diffusion has never run with real weights."""
     keep_days: Annotated[float | None, option("DAYS")] = None
     """Days after which an upload that nobody used, and no job needs, is deleted; by default it is kept for ever."""
     keep_jobs_days: Annotated[float | None, option("DAYS")] = None
@@ -67,13 +69,15 @@ class Web:
         offer_models(self.prior)
         prior = starting_fields(prior=self.prior)["prior"]
         limits = OWN_MACHINE if credentials is None else Limits()
-        size = max(limits.region_size, preset_for(self.models, "fast", prior).region.size)
+        models = self.models or EMBEDDED
+        presets = preset_for(models, preset_of(models)), preset_for(SMALL_PACK, PIPELINE, prior)
+        size = max(limits.region_size, *(preset.region.size for preset in presets))
         limits = override(limits.replace(region_size=size), self.set)
         check_device(self.device)
-        if self.models != "embedded":
+        if models != EMBEDDED:
             from soundini.paper.packs.networks import load_encoders
 
-            load_encoders(self.models)  # missing models are reported before the server listens
+            load_encoders(models)  # missing models are reported before the server listens
         share_one_heap()
         listener = listen(self.host, self.port)
         with listener:

@@ -81,7 +81,7 @@ def make_router(service: EditService) -> APIRouter:
     _add_file_routes(router, service)
     _add_effect_routes(router, service)
     add_model_routes(router, service)
-    add_draft_route(router)
+    add_draft_route(router, service.models)
     _add_object_routes(router, service)
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)
@@ -402,7 +402,8 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         Each frame is its number in the video and the size of its picture in bytes, both as 32 bits, big-endian, then the
         picture as JPEG. After the last frame of the part, the frames before ``at`` follow. Close the connection to stop drawing.
         With ``fine``, there are no frames if the download would take quick mattes. With ``problems``, an error comes as
-        JSON in the place of a picture, under the number 4294967295.
+        JSON in the place of a picture, under the number 4294967295. Nothing is sampled: drawn effects stand in for the
+        paper's method, and ``is_sampled`` of the form's price says so.
         """
 
         def packed(number: int, content: bytes) -> bytes:
@@ -458,7 +459,7 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
 def _add_job_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/jobs", status_code=201, tags=["jobs"])
     def submit(owner: Owner, language: Language, form: EditForm) -> JobView[str]:
-        """Submit an edit."""
+        """Submit an edit. A sound gets the paper's method, unless the form names a preset, an effect, a material or a method."""
         return language.job(service.queue.job(owner, service.submit(owner, form)))
 
     @router.get("/jobs", tags=["jobs"])

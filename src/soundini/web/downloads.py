@@ -7,6 +7,7 @@ from importlib.util import find_spec
 from urllib.parse import urlsplit
 
 from soundini.base.installed import is_installing
+from soundini.editing.way import require_method
 from soundini.errors import ModelError, SoundiniError, needing_torch
 from soundini.models.downloading import AddressFailed, Arrived
 from soundini.models.ready import READY_PACK
@@ -28,9 +29,20 @@ def refuse_while_installing(request: EditRequest) -> None:
             for recipe in request.recipes
         )
     ):
-        raise ModelError(
-            "this needs torch, which is still being installed; try again in a few minutes"
-        )
+        raise _still_installing()
+
+
+def require_paper() -> None:
+    """Refuse the paper's method if this server lacks what it needs."""
+    if is_installing():
+        raise _still_installing()
+    require_method()
+
+
+def _still_installing() -> ModelError:
+    return ModelError(
+        "this needs torch, which is still being installed; try again in a few minutes"
+    )
 
 
 def can_generate() -> bool:

@@ -18,6 +18,7 @@ from soundini.masks.masks import read_mask_image
 from soundini.masks.objects import parse_marks
 from soundini.masks.pictures import mask_png, picture_size
 from soundini.masks.shapes import ShapeKind, shape_mask
+from soundini.models.store import SMALL_PACK
 from soundini.request.edit import NO_SOUND, SELF, AddedSound, EditRequest, MaskRequest
 from soundini.web.form import EditForm, PaintedMask
 from soundini.web.jobs import OUTPUT
@@ -62,6 +63,12 @@ def edit_request(
         **dict(first),
     )
     request = choose_ways(request, any_models=False)
+    if request.models not in (form.pack(models), SMALL_PACK):
+        with about("preset"):
+            raise ConfigError(
+                "the preset {preset} needs other models than this server has; choose another preset",
+                preset=form.preset,
+            )
     facts = files[form.video].facts
     if facts is None or not facts.is_photograph:
         return request
@@ -70,7 +77,7 @@ def edit_request(
 
 
 def job_label(form: EditForm, label_of: Callable[[str], str]) -> str:
-    """Name an edit by its files, and by what tells it from others of them: ``dog.mp4 + fire.wav + sea + keyframes``."""
+    """Name an edit by its files, and by what tells it from others of them: ``dog.mp4 + fire.wav + sea + paper``."""
     with about("video"):
         video = label_of(form.video)
     sounds, chosen = [], []
@@ -83,7 +90,7 @@ def job_label(form: EditForm, label_of: Callable[[str], str]) -> str:
         if not all(word in sounds[-1].lower() for word in shown.lower().split("_")):
             chosen.append(shown)
     if form.is_generated:
-        chosen.append("paper" if form.is_pipeline else "keyframes")
+        chosen.append("paper")
     return " + ".join(filter(None, (video, *sounds, *chosen)))
 
 

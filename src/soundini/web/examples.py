@@ -105,10 +105,11 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
     mask = made / f"{name}.png"
     if not clip.exists():
         _write_clip(scene, clip)
+    instant = EditForm(video=keep("video", clip), preset="fast")
     if name == MATERIAL:
-        return EditForm(video=keep("video", clip), description="gold", material=READY)
+        return instant.model_copy(update={"description": "gold", "material": READY})
     sound = synthetic_sound("fire" if name == PAPER else name, _SECONDS, folder)
-    form = EditForm(video=keep("video", clip), sound=keep("sound", sound), heard_as=name)
+    form = instant.model_copy(update={"sound": keep("sound", sound), "heard_as": name})
     if name == PAPER:
         generated = {"description": "", "generate": True, "preset": PIPELINE}
         form = form.model_copy(update={"heard_as": "fire", **generated})

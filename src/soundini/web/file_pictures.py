@@ -21,12 +21,14 @@ from soundini.scene.objects.colours import ParsedPicture
 from soundini.scene.objects.following import ObjectNetwork, load_network
 from soundini.scene.parser import load_parser
 from soundini.soundtrack.names import sayable
+from soundini.web.edit_requests import check_masks
 from soundini.web.effect_pictures import PAINTED_SIDE, SIDE, EffectPictures
 from soundini.web.examples import hitting_sound, synthetic_sound
+from soundini.web.form import EditForm
 from soundini.web.latest import Latest
-from soundini.web.limits import in_labels
+from soundini.web.limits import about, in_labels
 from soundini.web.playable import playable_copy
-from soundini.web.uploads import Uploads
+from soundini.web.uploads import StoredFile, Uploads
 from soundini.web.views import FileView
 
 PARSED_SIDE = 512
@@ -71,6 +73,16 @@ class FilePictures:
     def _for_queue(self, request: EditRequest) -> EditRequest:
         recipes = [each.replace(compute__device=self._queue_device) for each in request.recipes]
         return request.with_recipes(recipes)
+
+    def _files(self, owner: str, form: EditForm) -> dict[str, StoredFile]:
+        return {name: self.uploads.find(owner, name) for name in form.files}
+
+    def _labels(self, owner: str, form: EditForm) -> dict[Path, str]:
+        return {file.path: file.label for file in self._files(owner, form).values()}
+
+    def _check_masks(self, owner: str, form: EditForm) -> None:
+        with about("masks"):
+            check_masks(form, self._files(owner, form), self.uploads.facts(owner, form.video))
 
     def playable(self, owner: str, file_id: str) -> Path:
         """Return a copy of a video or a sound that every browser plays."""

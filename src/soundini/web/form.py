@@ -1,18 +1,19 @@
 """The form of an edit, which the page sends to ``POST /api/v1/jobs``, and the settings that it asks for."""
 
 from collections.abc import Container
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, Field, model_validator
 
-from soundini.config.presets import PIPELINE, override
+from soundini.config.presets import parse_assignments, preset_of
 from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
 from soundini.errors import ConfigError, Message
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
-from soundini.request.edit import preset_for
+from soundini.request.edit import OWN_METHODS, is_sampled, preset_for
 from soundini.request.paths import is_mask_file
+from soundini.request.starting import PLAIN_PRESETS
 from soundini.web.limits import Limits, about
 
 FileId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
@@ -98,8 +99,8 @@ class FurtherSound(Section):
     """A finished preview with a ``description``. What it sampled is painted again, and nothing is sampled. Or ``ready``, if
     the ``description`` is a name from ``GET /api/v1/materials``: that needs no CLIP."""
     generate: bool = False
-    """Sample the frames themselves for the ``description``, with ``paper-small``, and no material: by the paper's method if the
-    ``preset`` is ``pipeline``, and otherwise as keyframes."""
+    """Sample the frames themselves for the ``description`` by the paper's method, with ``paper-small`` and the server's prior,
+    and no material. Stable Diffusion as a prior has never run with real weights."""
     settings: _Settings = ()
     """Settings of the section ``sound``, and those of its effect."""
 
@@ -123,8 +124,9 @@ class EditForm(FurtherSound):
     """Pixels by which the mask grows, or shrinks where negative."""
     feather: float | None = Field(default=None, ge=0, le=1)
     """Soft edge, as a share of the region's smaller side; None for the preset's."""
-    preset: str = Field(default="fast", max_length=64)
-    """Settings to begin with."""
+    preset: str = Field(default="", max_length=64)
+    """Settings to begin with; ``fast`` and ``quality`` draw at once. A sound gets the paper's method if the form names no
+    preset, effect, description or method. If the server lacks torch or CLIP, it is drawn, and the job has a note."""
     settings: _Settings = ()
     """More settings, ``section.name=value`` each, as for ``soundini edit --set``; settings of ``compute`` are refused.
     A field for the same setting, such as ``seed``, wins unless it has its default."""
@@ -142,7 +144,7 @@ class EditForm(FurtherSound):
     seed: int = Field(default=0, ge=0, lt=2**53)
     """Seed of the noise: another seed gives another picture."""
     method: Method = "auto"
-    """``auto`` for the preset's, ``soundini`` to sample with the server's models, ``drawn`` for effects alone, or a baseline."""
+    """``auto`` for the preset's, ``soundini`` for the paper's method, ``drawn`` for effects alone, or a baseline."""
     layer: Literal["mov", "webm"] | None = None
     """Write the effect of the whole part by itself too, transparent: ProRes 4444, or VP9."""
     also: tuple[FurtherSound, ...] = Field(default=(), max_length=7)
@@ -232,14 +234,14 @@ class EditForm(FurtherSound):
         return any(alone.generate for alone in (self, *self.also))
 
     @property
-    def is_pipeline(self) -> bool:
-        """Whether it generates by the paper's method, and not keyframes."""
-        return self.is_generated and self.preset == PIPELINE
+    def _instant_preset(self) -> str:
+        """The preset of those of its sounds that are not generated."""
+        is_for_sampling = self.is_generated and self.preset not in PLAIN_PRESETS
+        return "fast" if is_for_sampling or (self.is_described and not self.preset) else self.preset
 
     def undescribed(self, **changes: object) -> EditForm:
         """Return the same form, in which the first sound is drawn."""
-        preset = "fast" if self.is_pipeline else self.preset
-        plain = {"description": None, "generate": False, "preset": preset}
+        plain = {"description": None, "generate": False, "preset": self._instant_preset}
         return self.model_copy(update=plain | changes)
 
     def pack(self, usual: str) -> str:
@@ -270,7 +272,7 @@ class EditForm(FurtherSound):
             )
             for more in self.also
         )
-        drawn = {"preset": "fast"} if self.is_pipeline else {}
+        drawn = {"preset": self._instant_preset}
         return tuple(
             one if one.generate else one.model_copy(update=drawn) for one in (first, *others)
         )
@@ -293,30 +295,35 @@ def refuse_gaps(form: EditForm) -> None:
             )
 
 
-def recipe_of(form: EditForm, limits: Limits, models: str, prior: str = "") -> Recipe:
-    """Return the settings that a form asks for, on a server with these models and this prior for keyframes."""
+def values_of(form: EditForm) -> dict[str, Any]:
+    """Return the settings that a form names for its first sound, by their dotted names."""
     for assignment in form.settings:
         if assignment.partition("=")[0].split(".")[0].strip() == "compute":
             raise ConfigError(
                 "{text!r}: settings of compute are the server's to choose", text=assignment
             )
-    is_described = form.description is not None
-    first = form.each[0]
-    takes_prior = form.generate and not form.is_pipeline
-    preset = preset_for(first.pack(models), first.preset, prior if takes_prior else "")
-    recipe = override(preset, form.settings)
+    written = parse_assignments(form.settings)
     values = {setting: getattr(form, field) for field, setting in FIELD_SETTINGS.items()}
     values["region.track"] = form.tracks
     for field, setting in FIELD_SETTINGS.items():
-        is_written = any(line.partition("=")[0].strip() == setting for line in form.settings)
-        if is_written and getattr(form, field) == EditForm.model_fields[field].default:
+        if setting in written and getattr(form, field) == EditForm.model_fields[field].default:
             del values[setting]
-    if is_described:
-        values |= {"guidance.text": form.description, "method": "soundini", "effect.name": None}
-    recipe = with_values(
-        recipe, {name: v for name, v in values.items() if v not in (None, "", "auto")}
-    )
-    _refuse_excess(recipe, limits)
+    if form.description is not None:
+        values |= {"guidance.text": form.description, "effect.name": None}
+    return written | {name: v for name, v in values.items() if v not in (None, "", "auto")}
+
+
+def recipe_of(form: EditForm, limits: Limits, models: str, prior: str = "") -> Recipe:
+    """Return the settings that a form asks for, on a server with these models and this prior for ``generate``."""
+    first = form.each[0]
+    pack = first.pack(models)
+    preset = preset_for(pack, first.preset or preset_of(pack), prior if form.generate else "")
+    recipe = with_values(preset, values_of(form))
+    is_baseline = recipe.samples_frames and recipe.method not in OWN_METHODS
+    if form.description is not None and not (form.generate and is_baseline):
+        recipe = recipe.replace(method="soundini" if form.generate else "auto")
+    if is_sampled(recipe, pack):
+        _refuse_excess(recipe, limits)
     return recipe
 
 
@@ -325,7 +332,7 @@ def steps_of(recipe: Recipe) -> int:
     if recipe.method == "vqgan-clip":
         return recipe.vqgan.iterations
     candidates = recipe.blended.candidates if recipe.method == "blended-diffusion" else 1
-    return recipe.sampling.steps * recipe.sampling.repeats * candidates
+    return recipe.sampling.steps * candidates
 
 
 def _refuse_excess(recipe: Recipe, limits: Limits) -> None:

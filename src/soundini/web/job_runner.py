@@ -2,7 +2,7 @@
 
 import io
 import time
-from collections.abc import Container, Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -38,7 +38,6 @@ _PREVIEW_STEP = 6
 _SHOWN_SIDE = 800
 _PREVIEW_SHARE = 0.08
 """Most of the time that compositing previews may take."""
-_INSET = 0.3
 _JPEG_QUALITY = 82
 _WHOLE = 0.0, 0.0, 1.0, 1.0
 
@@ -80,18 +79,12 @@ def run_job(
         return
     with suppress(ConfigError):  # a new edit has no record yet
         started = read_record(folder / WORK).request
-        request = request.with_recipes(started.recipes)
+        request = request.with_recipes(started.recipes).model_copy(update={"prior": started.prior})
     job, edit = yield from Job.beginning(request, folder / WORK, models.open(request))
     with job, closing(edit):
         edit = with_materials(edit, materials)
         edit = job.as_stored(edit) if edit.steps else edit  # steps are numbered by the stored plan
-        canvases = _composited_windows(edit) if form.is_generated else ()
-        yield from _with_source(edit, job.run(edit), folder, canvases)
-
-
-def _composited_windows(edit: FileEdit) -> set[int]:
-    each = enumerate((one.sampler, i) for one in edit.stems for i in range(one.windows))
-    return {n for n, (s, i) in each if s and s.plan[i].is_layer}
+        yield from _with_source(edit, job.run(edit), folder)
 
 
 def preparing_preview(
@@ -114,26 +107,23 @@ def preparing_preview(
     raise MaskError("the mask covers nothing here; look at another frame, or move the mask")
 
 
-def _with_source(
-    edit: FileEdit,
-    work: Generator[JobStep],
-    folder: Path,
-    canvases: Container[int] = (),
-) -> Generator[JobStep]:
+def _with_source(edit: FileEdit, work: Generator[JobStep], folder: Path) -> Generator[JobStep]:
     """Add the position of each preview to the events of an edit, and write its source before the last."""
-    is_pipeline = edit.steps and any(one.recipe.window.is_pipeline for one in edit.passes)
     with closing(work):
-        for event in _in_scene(edit, work) if is_pipeline else _in_boxes(edit, work, canvases):
+        for event in _with_previews(edit, work):
             if isinstance(event, FileDone):
                 write_source(edit, folder / SOURCE)
                 write_view(edit.request.output)
             yield event
 
 
-def _in_scene(edit: FileEdit, events: Iterator[JobStep]) -> Iterator[JobStep]:
-    """Composite the previews of the pipeline as often as that costs little, and hand on its finished frames under the bars."""
-    frames, picture, due = edit.frames, None, 0.0
-    is_barred = under_bars(edit) > 0
+def _with_previews(edit: FileEdit, events: Iterator[JobStep]) -> Iterator[JobStep]:
+    """Composite previews as often as that costs little, or else say in which box they lie.
+
+    The finished frames that were sampled under the bars are handed on too.
+    """
+    frames, picture, due, window = edit.frames, None, 0.0, None
+    is_playable = (under_bars(edit) > 0) & any(one.recipe.samples_frames for one in edit.passes)
     for event in events:
         if isinstance(event, StepDone) and event.in_scene:
             if picture is None or time.monotonic() >= due:
@@ -143,40 +133,13 @@ def _in_scene(edit: FileEdit, events: Iterator[JobStep]) -> Iterator[JobStep]:
                 due = began + (time.monotonic() - began) / _PREVIEW_SHARE
                 yield WindowShown(frame, _WHOLE)
             event = replace(event, preview=picture)
-        elif isinstance(event, FrameDone) and is_barred[event.index]:
+        elif isinstance(event, StepDone) and event.window != window:
+            picture, window = None, event.window
+            yield _position_of(edit, window)
+        elif isinstance(event, FrameDone) and not edit.steps:
+            yield from _as_step(event, frames)
+        elif isinstance(event, FrameDone) and is_playable[event.index]:
             yield FramePlayable(frames[event.index], as_jpeg(fit_within(event.rgb, _SHOWN_SIDE)))
-        yield event
-
-
-def _in_boxes(
-    edit: FileEdit, events: Iterator[JobStep], canvases: Container[int]
-) -> Iterator[JobStep]:
-    """Say in which box each preview lies.
-
-    Args:
-        canvases: numbers of the keyframes' windows that are composited. These show the loudest frame that is finished, and
-            until then what is sampled in a corner.
-    """
-    step = best = None
-    frames = edit.frames
-    strength = np.max([one.cues.strength for one in edit.passes], 0)
-    corner = 0.0, 0.0, _INSET * edit.info.height / edit.info.width, _INSET
-    for event in events:
-        if isinstance(event, StepDone):
-            if best and event.window in canvases:
-                event = replace(event, preview=best.rgb)
-            elif step is None or event.window != step.window:
-                shown, best = _position_of(edit, event.window), None
-                yield replace(shown, box=corner) if event.window in canvases else shown
-            step = event
-        elif isinstance(event, FrameDone) and step is None:
-            yield from _as_step(event, frames) if canvases or not edit.steps else ()
-        elif isinstance(event, FrameDone) and step and step.window in canvases:
-            loudest = strength[best.index] if best else 0
-            if strength[event.index] > loudest:
-                best = replace(event, rgb=fit_within(event.rgb, _SHOWN_SIDE))
-                yield WindowShown(frames[best.index], _WHOLE)
-                yield replace(step, preview=best.rgb)
         yield event
 
 

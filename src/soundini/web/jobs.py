@@ -1,11 +1,10 @@
 """The jobs of all visitors: stored on disk, and run in turn by one thread, which keeps the models loaded."""
 
 import logging
-import re
 import secrets
 import threading
 import time
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -16,7 +15,7 @@ import numpy as np
 from soundini.base.files import delete_own
 from soundini.errors import ConfigError, Message, SoundiniError
 from soundini.jobs.job import delete_job
-from soundini.migration.records import ORIGINAL
+from soundini.migration.records import ORIGINALS
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
 from soundini.web.live_job import NO_ERROR, TICKET, JobEvent, JobStep, LiveJob, job_of, read_jobs
@@ -38,7 +37,7 @@ OUTPUT = "edit.mp4"
 SOURCE = "source.mp4"
 """File next to the edited video that holds the same part of the source."""
 _FILES = (
-    rf"ticket(\.json|{re.escape(ORIGINAL)})|"
+    rf"ticket(\.json|{ORIGINALS})|"
     r"material\.npy|mask-\d+\.png|canvas-[0-9a-f]{32}\.safetensors"
     r"|(edit|source)(\.view)?\.mp4|edit\.(mov|webm)|edit(\.mov|\.webm)?\.recipe\.json"
 )
@@ -75,6 +74,7 @@ class JobQueue:
     the same :class:`~soundini.web.limits.MissingError`.
 
     Args:
+        models: those of the server, by which stored jobs are migrated.
         load: loads the models in the queue's thread, before the first job or when :meth:`warm` is called.
         run: does the work of a job in that thread.
     """
@@ -84,6 +84,7 @@ class JobQueue:
         folder: Path,
         limits: Limits,
         keep: Keep,
+        models: str,
         load: Callable[[], None],
         run: Callable[[LiveJob], Generator[JobStep]],
     ) -> None:
@@ -92,7 +93,7 @@ class JobQueue:
         self._load = load
         self._do = run
         self._changed = threading.Condition()
-        self._jobs = {job.shown.id: job for job in read_jobs(folder)}
+        self._jobs = {job.shown.id: job for job in read_jobs(folder, models)}
         self._waiting: list[LiveJob] = []
         self._closing = False
         self._wanted = False
@@ -122,15 +123,16 @@ class JobQueue:
             self._wanted = True
             self._changed.notify_all()
 
-    def enter(self, owner: str, form: EditForm, label: str) -> str:
-        """Queue a new job, and return its id."""
+    def enter(self, owner: str, form: EditForm, label: str, notes: Sequence[Message] = ()) -> str:
+        """Queue a new job, whose warnings begin with ``notes``, and return its id."""
         created = datetime.now(UTC).isoformat(timespec="milliseconds")
         with self._changed:
             self._check_room(owner)
             name = secrets.token_hex(16)
             folder = owner_folder(self.folder, owner) / "jobs" / name
             folder.mkdir(parents=True)
-            job = job_of(owner, folder, {"label": label, "form": form, "created": created})
+            record = {"label": label, "form": form, "created": created, "notes": notes}
+            job = job_of(owner, folder, record)
             job.update()
             self._jobs[name] = job
             self._enqueue(job)

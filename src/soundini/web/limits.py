@@ -38,7 +38,7 @@ class Limits(Section):
     window_frames: int = Field(default=64, ge=1, le=1024)
     """Maximum number of frames that are sampled together."""
     steps: int = Field(default=1000, ge=1)
-    """Maximum number of sampling steps of a window, with repeats, and of iterations of the baselines that optimise."""
+    """Maximum number of sampling steps of a window, and of iterations of the baselines that optimise."""
     views: int = Field(default=32, ge=1, le=64)
     """Maximum of ``guidance.augment.views``."""
     files: int = Field(default=200, ge=1)

@@ -207,6 +207,7 @@ class LiveJob:
         end = self._end
         assert end is not None
         record = Record.read(done.recipe)
+        warnings = (*self.shown.notes, *done.warnings, *dropped_notes(self.shown.dropped))
         return Summary[SavedMessage](
             frames=end.frames,
             seconds=end.seconds,
@@ -216,7 +217,7 @@ class LiveJob:
             seams=None if end.seams is None else end.seams.ratio,
             seam_step=None if end.seams is None else end.seams.border - end.seams.elsewhere,
             losses=dict(end.losses),
-            warnings=tuple(dict.fromkeys((*done.warnings, *dropped_notes(self.shown.dropped)))),
+            warnings=tuple(dict.fromkeys(warnings)),
             mattes=record and record.request.recipe.mattes,
             acted=tuple(dict.fromkeys(name for names in end.sampled.values() for name in names)),
         )
@@ -230,14 +231,16 @@ def job_of(owner: str, folder: Path, record: Mapping[str, Any]) -> LiveJob:
     return LiveJob(owner, folder, JobView[SavedMessage].model_validate({**new, **record, **own}))
 
 
-def read_jobs(root: Path) -> list[LiveJob]:
+def read_jobs(root: Path, models: str) -> list[LiveJob]:
     """Read the jobs of all sessions from disk, the oldest first. Unfinished ones become ``interrupted``."""
     found = []
     for folder in root.glob("owners/*/jobs/*"):
         try:
             ticket = read_json(folder / TICKET)
             refuse_newer(ticket, folder / TICKET)
-            job = job_of(folder.parent.parent.name, folder, migrate("ticket", ticket).record)
+            job = job_of(
+                folder.parent.parent.name, folder, migrate("ticket", ticket, models).record
+            )
         except ConfigError, OSError, ValueError, AttributeError, KeyError, TypeError:
             _LOG.warning(
                 "the edit in %s cannot be read, so it is not listed; its files stay", folder

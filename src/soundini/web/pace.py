@@ -14,7 +14,6 @@ from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
 from soundini.request.edit import is_sampled
 from soundini.sampling.windows.plan import spread_keyframes, stride_at
-from soundini.sampling.windows.step_costs import chain_cost, step_costs
 from soundini.scene.objects.followed import SURVEY_SECONDS
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 from soundini.web.form import EditForm, steps_of
@@ -41,14 +40,15 @@ LOADING_SECONDS = 10
 VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
-PIXEL_PRODUCTS = 0.0028
-"""Time of a unit of :func:`~soundini.sampling.windows.step_costs.step_costs`."""
-PIPELINE_SHARE = 0.04
-"""Share of those units that a frame of the pipeline takes, since its prior is slim and only some frames are guided."""
+PIXEL_PRODUCTS = 1.87e-4
+"""Time of a pixel of a frame or of its views in a step of ``paper-small``. Its prior is slim, and only some frames are guided."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
 SAMPLING_SECONDS = 1.5e-5
-"""Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
+"""Processor time of any other prior for a pixel. It counts until the first edit that samples has loaded the network."""
+_VIEW_SIDE = 224
+"""Side in pixels of CLIP's own pictures."""
+_USUAL_RATE = 24
 MIN_FRAMES = 5
 """Shorter edits say little: most of their time goes into starting."""
 _PLAIN = EditForm()
@@ -57,26 +57,32 @@ _REMEMBERED = 64
 
 
 class Pace:
-    """Estimates how long edits take on this machine. Each finished edit corrects the next estimate."""
+    """Estimates how long edits take on this machine. Each finished edit corrects the next estimate.
 
-    def __init__(self, models: str) -> None:
+    Args:
+        has_prior: whether takes are sampled by another prior than that of ``paper-small``.
+    """
+
+    def __init__(self, models: str, *, has_prior: bool = False) -> None:
         self._models = models
-        self._pixel_seconds = 0.0
+        self._has_prior = has_prior
+        self._pixel_seconds: dict[bool, float] = {}  # by whether it is the prior of takes
         self._threads = 0
         self._waiting = 1.0
         self._correction = 1.0
         self._described: float | None = None
-        self._generated: dict[bool, float] = {}  # by whether it is the pipeline
+        self._generated: float | None = None
         self._takes: deque[tuple[EditForm, Sequence[Path | None]]] = deque(maxlen=_REMEMBERED)
         self._played: tuple[float, float] | None = None
 
-    def calibrate(self, pack: Pack) -> None:
+    def calibrate(self, pack: Pack, *, is_take: bool = False) -> None:
         """Count the threads, see how busy the machine is, and time the diffusion network on small squares if it is loaded."""
-        if pack.has_prior and with_prior(pack).decoder is None and not self._pixel_seconds:
+        is_needed = is_take not in self._pixel_seconds and (self._has_prior or not is_take)
+        if is_needed and pack.has_prior and with_prior(pack).decoder is None:
             from soundini.sampling.cost import time_network
 
             seconds, side = time_network(with_prior(pack).denoiser)
-            self._pixel_seconds = seconds / side**2
+            self._pixel_seconds[is_take] = seconds / side**2
         self._threads = thread_count()
         _, self._waiting = _product_seconds()
 
@@ -112,25 +118,25 @@ class Pace:
             PLAYED_SECONDS,
         )
         costs = [CODING]
-        if form.is_pipeline:  # which downloads the network first
+        if form.is_generated:  # which downloads the network first
             is_known = _part_of(form) in [_part_of(take) for take, _ in [*self._takes]]
             costs += [FOLLOWING] * unfollowed + [SURVEYING] * (not is_known and not form.object)
         elif load_network():
             costs += [FOLLOWING] * (unfollowed or recipe.effect.figures == "followed")
         for alone in form.each:
             is_drawn = alone.description is None
-            joining = COMPOSITING if alone.is_pipeline else PAINTING
+            joining = COMPOSITING if alone.generate else PAINTING
             costs += [ENLARGING, (DOWNLOAD_FACTOR * played, 0.0)] if is_drawn else [joining]
             is_parsed = alone.object or (alone.region and is_drawn)
             costs += [TRACKING] if alone.tracks else [PARSING] if is_parsed else []
         work = sum(each + more * pixels / 1e6 for each, more in costs)
         # A take outlasts what keeps the machine busy now, and has a correction of its own.
-        if form.is_pipeline:
+        if form.is_generated:
             loading = LOADING_SECONDS * (not self._generated)
             return slowness() * (loading + frames * work / self._threads**THREADS_POWER)
-        pixel_seconds = self._pixel_seconds or SAMPLING_SECONDS / self._threads
         samples = is_sampled(recipe, self._models) and not form.is_described
-        sampling = pixel_seconds * _sampled_pixels(recipe) * len(form.each) * samples
+        share = 1 / stride_at(recipe.window, _USUAL_RATE)
+        sampling = share * self._network_seconds(recipe, is_take=False) * len(form.each) * samples
         return self._correction * frames * (work * waited / played + sampling)
 
     def copying(self, pixels: int) -> float:
@@ -152,16 +158,24 @@ class Pace:
         """Estimate the seconds in which ``paper-small`` samples a sound. Hits and cuts add some."""
         spans = parse_during(recipe.sound.during) or (part,)
         lengths = (round((min(b, part[1]) - max(a, part[0])) * frame_rate) for a, b in spans)
-        keyframes = sum(_shot_cost(recipe, length, frame_rate) for length in lengths if length > 0)
-        pixels = float(step_costs(recipe, (recipe.region.size, recipe.region.size)).sum())
+        stride = stride_at(recipe.window, frame_rate)
+        frames = sum(len(spread_keyframes(0, n, (), stride)) for n in lengths if n > 0)
+        augment = recipe.guidance.augment
+        pixels = recipe.region.size**2 + augment.views * (augment.size or _VIEW_SIDE) ** 2
         products = LOADING_PRODUCTS * (not self._generated)
-        products += PIXEL_PRODUCTS * keyframes * recipe.sampling.repeats * pixels
+        products += PIXEL_PRODUCTS * frames * steps_of(recipe) * pixels
         threads = max(1, self._threads) ** THREADS_POWER
-        return products * _product_seconds()[0] / threads
+        network = frames * self._network_seconds(recipe, is_take=True) * self._has_prior
+        return products * _product_seconds()[0] / threads + network
 
-    def take(self, form: EditForm, seconds: float) -> float:
+    def _network_seconds(self, recipe: Recipe, *, is_take: bool) -> float:
+        """Estimate the seconds that the prior takes for one frame, in all steps."""
+        guess = SAMPLING_SECONDS / max(1, self._threads)
+        return self._pixel_seconds.get(is_take, guess) * steps_of(recipe) * recipe.region.size**2
+
+    def take(self, seconds: float) -> float:
         """Correct the sum of :meth:`seconds` and :meth:`generating` by earlier takes."""
-        return self._generated.get(form.is_pipeline, 1.0) * seconds
+        return (self._generated or 1.0) * seconds
 
     def note_samples(self, form: EditForm, files: Sequence[Path | None] = ()) -> None:
         """Remember a take, with its :attr:`~soundini.events.EditDone.sample_files`."""
@@ -178,10 +192,9 @@ class Pace:
         ]
         return wanted in alike or (bool(alike) and shows_surfaces())
 
-    def learn_take(self, form: EditForm, promised: float, seconds: float) -> None:
+    def learn_take(self, promised: float, seconds: float) -> None:
         """Correct that estimate by half of its error. The rest may be due to the clip, or to previews that ran beside it."""
-        factor = self._generated.get(form.is_pipeline, 1.0)
-        self._generated[form.is_pipeline] = factor * (seconds / promised) ** 0.5
+        self._generated = (self._generated or 1.0) * (seconds / promised) ** 0.5
 
 
 def _part_of(form: EditForm) -> object:
@@ -200,20 +213,7 @@ def _at_full_strength(form: EditForm) -> EditForm:
     return form.model_copy(update={"strength": 1.0, "also": also})
 
 
-def _shot_cost(recipe: Recipe, frames: int, frame_rate: float) -> float:
-    """Return the time of sampling a shot, in that of one keyframe."""
-    count = len(spread_keyframes(0, frames, (), stride_at(recipe.window, frame_rate)))
-    return PIPELINE_SHARE * count if recipe.window.is_pipeline else chain_cost(recipe, count)
-
-
 def _product_seconds() -> tuple[float, float]:
     """Time a product of matrices. What slows it now, such as following an object, mostly ends before sampling."""
     matrices = np.ones(_MATRICES, np.float32)
     return time_trial(lambda: matrices @ matrices)
-
-
-def _sampled_pixels(recipe: Recipe) -> float:
-    """Return the pixels that pass the network for each frame, in all steps."""
-    window = recipe.window
-    overlapped = window.frames / max(1, window.frames - window.overlap)
-    return steps_of(recipe) * recipe.region.size**2 * overlapped / window.stride

@@ -17,6 +17,10 @@ import numpy as np
 
 from soundini.base.files import delete_own, rename_over, write_whole
 from soundini.base.generators import finish
+from soundini.config.presets import differing, load_preset, setting
+from soundini.config.reading import is_read
+from soundini.config.recipe import Recipe
+from soundini.config.section import with_values
 from soundini.editing.edit import FileEdit
 from soundini.editing.marks import handle_of, markers_of
 from soundini.editing.models import ModelCache
@@ -116,8 +120,19 @@ def play_request(request: EditRequest, described: Sequence[bool] = ()) -> EditRe
         said = recipe.sound.heard_as
         if not material and not recipe.effect.name and said in all_effects():
             changes["effect__name"] = said  # then the sound is not listened to
-        recipes.append(recipe.replace(**changes))
+        recipes.append((recipe if material else _without_sampling(recipe)).replace(**changes))
     return request.with_recipes(recipes)
+
+
+def _without_sampling(recipe: Recipe) -> Recipe:
+    """Reset the settings that drawing would refuse. They may be meant for the take that it stands in for."""
+    preset = load_preset(recipe.preset)
+    unread = {
+        name: setting(preset, name)
+        for name in differing(recipe, preset)
+        if not is_read(name, recipe, samples_frames=False, samples_textures=False)
+    }
+    return with_values(recipe, {"window.rate": preset.window.rate, **unread})
 
 
 class FramePlayer:

@@ -10,19 +10,28 @@ import numpy as np
 from pydantic import ValidationError
 
 from soundini.base.settings_files import read_json
-from soundini.config.presets import differing
+from soundini.config.presets import PIPELINE, differing
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.models.ready import DESCRIBED_PACKS, READY_PACK
-from soundini.models.store import SMALL_PACK
-from soundini.request.edit import SELF, AddedSound, preset_for, recipe_of_next_sound
+from soundini.models.config import EMBEDDED
+from soundini.models.ready import READY_PACK
+from soundini.models.store import LIGHT_PACK, SMALL_PACK
+from soundini.request.edit import (
+    PRESET_PACKS,
+    SELF,
+    AddedSound,
+    is_sampled,
+    preset_for,
+    recipe_of_next_sound,
+    way_of,
+)
 from soundini.request.encoder import with_open_encoder
 from soundini.request.part import part_bounds
 from soundini.request.paths import is_mask_file, keyed_path, sidecar_path
 from soundini.request.record import Record, dropped_from, read_request
-from soundini.request.starting import carried_over
+from soundini.request.starting import WITHOUT_FRAMES, carried_over
 from soundini.web.form import FIELD_SETTINGS, READY, EditForm, FurtherSound
 from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
@@ -82,15 +91,22 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     """
     settings = read_request(path)
     recipe = with_open_encoder(settings["recipe"])
-    used = settings.get("models", models)
-    is_described = used in DESCRIBED_PACKS and used != models and recipe.method != "drawn"
-    models = used if is_described else models
-    prior = prior if is_described and used == SMALL_PACK and not recipe.window.is_pipeline else ""
-    has_other_prior = settings.get("prior", "") != prior
-    if has_other_prior:
-        recipe = carried_over(recipe, used, SMALL_PACK, prior=prior, with_sampling=False)
+    usual = SMALL_PACK if recipe.samples_frames and models in WITHOUT_FRAMES else models
+    used = settings.get("models", usual)
+    way = way_of(recipe, used)
+    generate = way == "paper" and (used == SMALL_PACK or models in WITHOUT_FRAMES)
+    is_material = used in (READY_PACK, LIGHT_PACK) and used != models and recipe.method != "drawn"
+    is_described = generate or is_material
+    models, prior = (SMALL_PACK, prior) if generate else (used if is_material else models, "")
+    has_other_models = (used, settings.get("prior", "")) != (models, prior)
+    if generate and has_other_models:
+        known = used if used in PRESET_PACKS else EMBEDDED
+        recipe = carried_over(recipe, known, SMALL_PACK, PIPELINE, prior, with_sampling=False)
+    elif way == "effect" and is_sampled(Recipe(), models) and used != models:
+        recipe = recipe.replace(method="drawn")
     description = recipe.guidance.text if is_described else None
-    preset = "fast" if recipe.preset == models and is_described else recipe.preset
+    preset = "fast" if recipe.preset == models and is_material else recipe.preset
+    preset = PIPELINE if generate else preset
     others = differing(recipe, preset_for(models, preset, prior))
     left_out = [name for name in others if name.startswith("compute.")]  # the server chooses these
     elsewhere = {*FIELD_SETTINGS.values(), *left_out, "region.explicit_feather"}
@@ -122,7 +138,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     values["dilate"] = max(-_MAX_DILATION, min(_MAX_DILATION, recipe.region.dilate))
     if values["dilate"] != recipe.region.dilate:
         left_out.append("region.dilate")
-    if used != models or has_other_prior or settings.get("listener"):
+    if has_other_models or settings.get("listener"):
         left_out.append("models")
     also = [
         _further_sound(AddedSound.model_validate(stored), recipe, find)
@@ -138,7 +154,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
         "sound": sound,
         "description": description,
         "material": READY if description and used == READY_PACK else "",
-        "generate": is_described and used == SMALL_PACK,
+        "generate": generate,
         "preset": preset,
         "settings": changed,
         "start": settings.get("start"),

@@ -26,18 +26,19 @@ from soundini.hearing.listener import Listener
 from soundini.hearing.table import read_table
 from soundini.hearing.tagger import Tagger
 from soundini.media.video_info import VideoInfo
+from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, embedded_pack
 from soundini.models.ready import find_ready
 from soundini.models.store import CLIP, OBJECTS, RECOMMENDED
 from soundini.request import mattes
 from soundini.request.edit import SELF, EditRequest, is_sampled, preset_for
 from soundini.request.part import FootageKey, key_of
+from soundini.request.unread import refuse_unread
 from soundini.soundtrack.deciding import meanings
 from soundini.soundtrack.names import labelled_shares
-from soundini.web.downloads import SharedModel, refuse_while_installing
+from soundini.web.downloads import SharedModel, refuse_while_installing, require_paper
 from soundini.web.edit_requests import (
     barred_seconds,
-    check_masks,
     edit_request,
     job_label,
     part_times,
@@ -64,8 +65,9 @@ from soundini.web.playing import (
 )
 from soundini.web.results import JobResults
 from soundini.web.sound_analysis import analyse_sound, best_stretch, talks_along
-from soundini.web.uploads import ID, StoredFile, Uploads, lock_folder, owner_folder
+from soundini.web.uploads import ID, Uploads, lock_folder, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price, VideoFacts
+from soundini.web.ways import sketched, with_way
 
 _NOWHERE = {"masks": (), "box": None, "ellipse": None}
 """Changes to a form after which its request writes no mask."""
@@ -81,7 +83,8 @@ class EditService(JobResults):
 
     Args:
         folder: for all files of the server. It is created if needed. By default ``web`` in soundini's home.
-        prior: for keyframes, as in a request. Visitors cannot name one.
+        models: the pack of all edits without a description. By default the form decides.
+        prior: for the paper's method on ``paper-small``, as in a request. Visitors cannot name one.
         device: on which all jobs sample and follow objects, as ``compute.device``.
     """
 
@@ -89,12 +92,12 @@ class EditService(JobResults):
         self,
         folder: Path | None = None,
         limits: Limits | None = None,
-        models: str = "embedded",
+        models: str | None = None,
         keep: Keep = FOR_EVER,
         device: str = "auto",
         prior: str = "",
     ) -> None:
-        self.prior = prior
+        self.prior, self._named, models = prior, models, models or EMBEDDED
         folder = (folder or home_folder() / "web").absolute()
         self.limits = limits = limits or Limits()
         self._lock = lock_folder(folder)
@@ -107,7 +110,7 @@ class EditService(JobResults):
             self.clip = SharedModel(CLIP, limits, self._loading)
             self.sam = SharedModel(OBJECTS, limits, self._loading)
             self.recommended = SharedModel(RECOMMENDED, limits, self._loading)
-            self._pace = Pace(models)
+            self._pace = Pace(models, has_prior=bool(prior))
             self._models = ModelCache()
             self._player = FramePlayer(self._pace.observe, self._open, models, self.device)
             # A second one, so that no change waits for the large parser.
@@ -115,7 +118,7 @@ class EditService(JobResults):
                 lambda *_: None, self._open, models, self.device, "fine"
             )
             self._overlays: dict[str, OverlayState] = {}
-            self.queue = JobQueue(folder, limits, keep, self._load, self._run)
+            self.queue = JobQueue(folder, limits, keep, models, self._load, self._run)
         except BaseException:
             self._lock.release()
             raise
@@ -143,8 +146,10 @@ class EditService(JobResults):
     def edit_request(self, owner: str, form: EditForm, folder: Path) -> EditRequest:
         recipes = [self._read(owner, alone)[2] for alone in form.each]
         request = edit_request(form, recipes, self._files(owner, form), folder, self.models)
-        takes_prior = form.is_generated and not form.is_pipeline
-        return request.model_copy(update={"prior": self.prior}) if takes_prior else request
+        return request.model_copy(update={"prior": self.prior}) if form.is_generated else request
+
+    def _as_job(self, form: EditForm) -> EditForm:
+        return with_way(form, self._named)[0]
 
     def _with_end(self, owner: str, form: EditForm) -> EditForm:
         """Let the film of a photograph end with its sounds, unless the form says when."""
@@ -157,7 +162,7 @@ class EditService(JobResults):
 
     def estimate(self, owner: str, form: EditForm) -> Price:
         """Estimate how long an edit takes. The form needs no mask."""
-        form = self._with_end(owner, form)
+        is_described, form = form.is_described, self._with_end(owner, self._as_job(form))
         facts, (begin, end), recipe = self._read(owner, form)
         frames = max(1, round((end - begin) * facts.frame_rate))
         edited, unfollowed = self._edited_frames(owner, form), self._unfollowed(owner, form)
@@ -169,7 +174,7 @@ class EditService(JobResults):
             sampled = () if is_stored else (alone for alone in form.each if alone.generate)
             recipes = [self._read(owner, alone)[2] for alone in sampled]
             each = (self._pace.generating(one, (begin, end), facts.frame_rate) for one in recipes)
-            seconds = self._pace.take(form, (seconds or 0.0) + sum(each))
+            seconds = self._pace.take((seconds or 0.0) + sum(each))
         elif form.description is not None and not form.material:
             painting = (seconds or 0.0) if form.scope == "all" else 0.0
             seconds = painting + self._pace.describing(recipe)
@@ -177,7 +182,7 @@ class EditService(JobResults):
             frames=frames,
             part_seconds=end - begin,
             seconds=seconds,
-            is_sampled=is_sampled(recipe, self.models) and not form.is_described,
+            is_sampled=(form.is_generated or is_sampled(recipe, self.models)) and not is_described,
             is_stored=is_stored,
         )
 
@@ -204,7 +209,7 @@ class EditService(JobResults):
     def hear(self, owner: str, form: EditForm, *, kinds: bool = True) -> Heard:
         """Analyse the sound along the part of the video, and recognise its ``kinds``. The form needs no mask."""
         refuse_gaps(form.undescribed(effect=""))
-        facts, part, recipe = self._read(owner, self._with_end(owner, form))
+        facts, part, recipe = self._read(owner, self._with_end(owner, self._as_job(form)))
         own = form.sound == SELF
         with about("sound"):
             sound = self.uploads.find(owner, form.video if own else form.sound)
@@ -253,6 +258,7 @@ class EditService(JobResults):
 
     def regions(self, owner: str, form: EditForm) -> tuple[str, ...]:
         """Name the region that is chosen for the description of a form in each frame of its part. A fire has a site instead."""
+        form = self._as_job(form)
         with self._overview(owner, form) as (overview, pack):
             return () if form.generate and overview.name_effect(pack) else overview.regions(pack)
 
@@ -268,7 +274,7 @@ class EditService(JobResults):
         """Write an MP4 of the part with the edit's mask drawn on it. The form needs no sound."""
         plain = {"sound": SELF, "scope": "all", "layer": None}
         refuse_gaps(form.undescribed(**plain))
-        form = self._with_end(owner, form).undescribed(**plain)
+        form = sketched(self._with_end(owner, form).undescribed(**plain), self._named)
         frames = self.estimate(owner, form).frames
         region = self._read(owner, form)[2].region
         self._check_masks(owner, form)
@@ -329,7 +335,9 @@ class EditService(JobResults):
     def outline(self, owner: str, form: EditForm, *, fine: bool = False) -> np.ndarray:
         """Return the region of a form in frame ``form.at``, ``uint8 [H, W]``, as far as it is known."""
         if form.sound or form.effect or form.description:
-            with self._playing(owner, form.each[0], draft=True, is_shown=False) as played:
+            with self._playing(
+                owner, self._as_job(form).each[0], draft=True, is_shown=False
+            ) as played:
                 matte = (self._fine_player if fine else self._player).region(played)
         else:
             with in_labels(self._labels(owner, form)):
@@ -394,7 +402,7 @@ class EditService(JobResults):
             yield from (self._fine_player if fine else self._player).play(folder, played, fineness)
 
     def choose_mattes(self, owner: str, form: EditForm) -> MatteChoice:
-        playing = self._playing(owner, form, draft=True, is_shown=False)
+        playing = self._playing(owner, self._as_job(form), draft=True, is_shown=False)
         with suppress(SoundiniError), playing as played:  # the player reports what is wrong
             if self._player.wants_fine_mattes(played):
                 return "fine" if mattes.has_large_parser() else "missing"
@@ -422,7 +430,7 @@ class EditService(JobResults):
         """Return when the effect of a sound hits in an edit as it is played, and where it stands in frame ``form.at``."""
         if sound >= len(form.each):
             raise ConfigError("this edit has no sound {number}; count them from 0", number=sound)
-        is_generated = form.is_generated
+        is_generated = (form := self._as_job(form)).is_generated
         if (alone := form.each[sound]).generate:  # it will stand where the drawn effect does
             if self.clip.view().state != "ready":  # the example plays without it
                 return Marks()
@@ -444,7 +452,7 @@ class EditService(JobResults):
     def _playing(
         self, owner: str, form: EditForm, *, draft: bool, is_shown: bool = True
     ) -> Iterator[Played]:
-        form = form.model_copy(update={"scope": "all", "layer": None})
+        form = sketched(form, self._named).model_copy(update={"scope": "all", "layer": None})
         refuse_gaps(form)
         self._check_masks(owner, form)
         materials = self._materials(owner, form, of_all=is_shown)
@@ -481,22 +489,14 @@ class EditService(JobResults):
         def folder_of(job: str) -> Path:
             return self.queue.find(owner, job).folder
 
+        if form.needs_clip and form.is_generated:
+            require_paper()
         with about("description"):
             if form.needs_clip and self.clip.view().state != "ready":
                 raise ModelError(
                     "a description needs CLIP, which is not installed; download it first"
                 )
             return [find_material(alone, folder_of, is_needed=of_all) for alone in form.each]
-
-    def _files(self, owner: str, form: EditForm) -> dict[str, StoredFile]:
-        return {name: self.uploads.find(owner, name) for name in form.files}
-
-    def _labels(self, owner: str, form: EditForm) -> dict[Path, str]:
-        return {file.path: file.label for file in self._files(owner, form).values()}
-
-    def _check_masks(self, owner: str, form: EditForm) -> None:
-        with about("masks"):
-            check_masks(form, self._files(owner, form), self.uploads.facts(owner, form.video))
 
     def try_example(self, owner: str, name: str) -> EditForm:
         """Add the files of an example to the owner's, each once, and return the form that edits them."""
@@ -513,7 +513,7 @@ class EditService(JobResults):
         source = self.uploads.find(_EXAMPLES_OWNER, form.video).path
         if name == PAPER:
             form = form.model_copy(update={"film": EXAMPLE})
-        stem = f"{form.preset if form.is_pipeline else name}-{form.video}"  # its clip may change
+        stem = f"{form.preset if form.is_generated else name}-{form.video}"  # its clip may change
         path = self.folder / "examples" / f"{stem}.{suffix}"
         with self._drawing:
             if not path.exists():
@@ -524,6 +524,7 @@ class EditService(JobResults):
     def submit(self, owner: str, form: EditForm) -> str:
         """Queue an edit and return the job's id."""
         refuse_gaps(form)
+        form, notes = with_way(form, self._named)
         label = job_label(form, lambda file: self.uploads.find(owner, file).label)
         for alone in form.each:
             _, _, recipe = self._read(owner, alone)
@@ -542,8 +543,10 @@ class EditService(JobResults):
         self._film(owner, form.film)
         self._check_masks(owner, form)
         self._materials(owner, form)
+        with in_labels(self._labels(owner, form)), about("settings"):
+            refuse_unread(self.edit_request(owner, form.model_copy(update=_NOWHERE), self.folder))
         self.uploads.refuse_full()
-        return self.queue.enter(owner, form, label)
+        return self.queue.enter(owner, form, label, notes)
 
     def _run(self, job: LiveJob) -> Generator[JobStep]:
         """Run a job in the queue's thread. Errors use the visitor's names for files."""
@@ -561,16 +564,16 @@ class EditService(JobResults):
             if form.is_generated:
                 promised = self.estimate(job.owner, form).seconds if form.scope == "all" else 0.0
                 job.promise(promised or 0.0, self._copying_seconds(job.owner, form))
-                learn = partial(self._pace.learn_take, self._with_end(job.owner, form))
+                learn = self._pace.learn_take
             asked = time.monotonic()
-            self._pace.calibrate(self._open(request))
+            self._pace.calibrate(self._open(request), is_take=form.is_generated)
             # previews take most of their time to read the whole part
             is_timed = form.scope == "all" and not form.layer and not form.is_described
             is_timed = is_timed and not self._unfollowed(job.owner, form)
             began = time.monotonic()
             with closing(run_job(request, form, job.folder, self._models, materials)) as events:
                 for event in events:
-                    if isinstance(event, EditDone) and form.is_pipeline and form.scope == "all":
+                    if isinstance(event, EditDone) and form.is_generated and form.scope == "all":
                         self._pace.note_samples(self._with_end(job.owner, form), event.sample_files)
                     if isinstance(event, FileDone):
                         if is_timed and job.is_unbroken:

@@ -77,6 +77,7 @@ class Translator:
         """Translate the error and the warnings of a job."""
         fields: dict[str, Any] = dict(job)
         fields["error"] = self.text(job.error)
+        fields["notes"] = tuple(map(self.text, job.notes))
         if job.summary is not None:
             warnings = tuple(map(self.text, job.summary.warnings))
             fields["summary"] = {**dict(job.summary), "warnings": warnings}

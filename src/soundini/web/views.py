@@ -311,7 +311,7 @@ class ExampleView(JsonRecord):
     """An example to try."""
 
     name: str
-    """The class of its synthetic sound, ``material`` for gold, or ``paper`` for a fire by keyframes."""
+    """The class of its synthetic sound, ``material`` for gold, or ``paper`` for a fire by the paper's method."""
 
 
 class Summary[Words](JsonRecord):
@@ -347,7 +347,7 @@ class JobView[Words](JsonRecord):
     label: str
     """Names of the video, the sound and what was chosen for it, or the name the visitor gave it; escape it before it is shown."""
     form: EditForm
-    """The form that was submitted."""
+    """The form that was submitted. If that left the way open, this one names the way that was chosen."""
     created: str
     """Time at which it was submitted, UTC, ISO 8601."""
     state: JobState
@@ -366,6 +366,8 @@ class JobView[Words](JsonRecord):
     """Figures of the edit, once it is done."""
     dropped: tuple[str, ...] = ()
     """Settings that the form had when it was stored, and that no longer exist."""
+    notes: tuple[Words, ...] = ()
+    """Warnings that are known when it is submitted: that it draws, because the server lacks the paper's method."""
     id: str
     """Its id in requests."""
     scope: Scope

@@ -143,9 +143,7 @@ const nameOf = (row, heard) => {
   const what = row.description || (isMaterial ? text("bar.material") : effect && soundName(effect));
   const parts = namesIn(row.layers[0]).map((name) => text(`part.${name}`));
   const where = row.object ? text("object.this") : parts.join(", ") || (row.layers.length ? text("bar.painted") : "");
-  return [what || row.sound.label, row.generate && text(`diffusion.${draft.diffusion}`), where]
-    .filter(Boolean)
-    .join(" · ");
+  return [what || row.sound.label, row.generate && text("paper.title"), where].filter(Boolean).join(" · ");
 };
 // Show where the object of a bar has not been followed yet, where it is lost, and where it may be a look-alike.
 const showFollowing = ({ following }, row, place, extent) => {

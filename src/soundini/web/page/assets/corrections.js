@@ -1,18 +1,7 @@
 // Change what one passage of the open row shows. The others keep their pictures and their borders.
 import { allowSounds } from "./audios.js";
 import { choose, choosing } from "./choosing.js";
-import {
-  change,
-  diffusionNow,
-  draft,
-  isFull,
-  MOST_ROWS,
-  NO_EFFECT,
-  originOf,
-  placed,
-  splitRow,
-  timeOf,
-} from "./draft.js";
+import { change, draft, isFull, MOST_ROWS, NO_EFFECT, originOf, placed, splitRow, timeOf } from "./draft.js";
 import { text } from "./dom.js";
 import { effectOf, isRecording, NO_SOUND, READY } from "./effects.js";
 import { needsShortBar, shortBar } from "./first-bar.js";
@@ -40,7 +29,7 @@ export const atPlayhead = () => {
 };
 // Mark the open row as one for the paper's method.
 export const toGenerate = (fields = {}) =>
-  change({ diffusion: diffusionNow(), description: draft.description ?? "", material: "", generate: true, ...fields });
+  change({ description: draft.description ?? "", material: "", generate: true, ...fields });
 const wordsOf = (passages) => passages.map(({ shown }) => shown.word);
 const withWord = (word) => {
   const [passages, place] = atPlayhead();

@@ -1,7 +1,7 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
 import { orElse, post, Problem, url } from "./api.js";
 import * as card from "./card.js";
-import { diffusionOf, draft, facts, fieldsOf, framesBefore, partOf, partSeconds, soundRows, watch } from "./draft.js";
+import { draft, facts, fieldsOf, framesBefore, isGenerated, partOf, partSeconds, soundRows, watch } from "./draft.js";
 import { brief, debounce, duration, make, makeButton, makeProgress, sentence, text } from "./dom.js";
 import { bell } from "./done.js";
 import { mattes } from "./edit.js";
@@ -187,7 +187,7 @@ const show = () => {
   const made = jobs.filter(({ id, scope }) => scope === "all" || awaited.has(id));
   const own = [generatedJob(), jobOf(draft)].find((job) => BUSY.includes(job?.state));
   const busy = own ?? made.find(({ state }) => state === "running") ?? made.find(({ state }) => state === "queued");
-  const isOtherTake = made[0] && shownFilm() && made[0] !== generatedJob() && diffusionOf(made[0].form);
+  const isOtherTake = made[0] && shownFilm() && made[0] !== generatedJob() && isGenerated(made[0].form);
   const stopped = ["cancelled", "interrupted"].includes(made[0]?.state) && !isOtherTake ? made[0] : null;
   const job = busy ?? (generate.isStarting ? null : stopped);
   progress.hidden = !job && !generate.isStarting;
@@ -207,7 +207,7 @@ const show = () => {
   stop.onclick = () => {
     if (busy) return cancel(job.id);
     // It may have been begun in another tab. What is generated is looked at first.
-    if (!awaited.has(job.id) && (job.form.layer || !diffusionOf(job.form)))
+    if (!awaited.has(job.id) && (job.form.layer || !isGenerated(job.form)))
       awaited.set(job.id, job.form.layer ?? "film");
     return resume(job.id);
   };

@@ -32,8 +32,7 @@ const NOTHING = {
   times: null, // seconds of the video at which it hits; null for those that are heard
   description: null, // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
   material: "", // the job that samples it, or "ready"
-  generate: false, // whether diffusion samples the frames for it, and no material
-  diffusion: "keyframes", // its form in all rows: "pipeline", the paper's method, except in stored projects
+  generate: false, // whether the paper's method samples the frames for it, and no material
   words: "",
   settings: "",
   others: [], // the rows that are not open
@@ -150,14 +149,12 @@ export const replaceDraft = (fields = {}) => change({ ...NOTHING, ...fields });
 
 export const rows = () => [...draft.others.slice(0, draft.row), rowOf(draft), ...draft.others.slice(draft.row)];
 export const soundRows = () => rows().filter((row) => row.sound);
-// A stored project of keyframes goes on as one.
-export const diffusionNow = () => (rows().some((row) => row.generate) ? draft.diffusion : "pipeline");
-// Return the preset of an edit of some rows.
+export const INSTANT = ["fast", "quality"]; // the presets that the page offers; any other came with a recipe
+// Return the preset of an edit of some rows. Every form names one, or the server would sample what is shown as instant.
 export const presetOf = (some) =>
-  diffusionNow() === "pipeline" && some.some((row) => row.generate) ? "pipeline" : draft.preset;
-// Return the form of diffusion that the API's form asks for, if any.
-export const diffusionOf = (form) =>
-  [form, ...(form.also ?? [])].some((one) => one.generate) && (form.preset === "pipeline" ? form.preset : "keyframes");
+  INSTANT.includes(draft.preset) && some.some((row) => row.generate) ? "pipeline" : draft.preset;
+// Return whether the API's form asks for the paper's method.
+export const isGenerated = (form) => [form, ...(form.also ?? [])].some((one) => one.generate);
 const SHARED = ["feather", "dilate", "seed", "words", "settings", "filmFrames"];
 // Return a row whose sound is placed in the video, whatever the part is.
 const pinned = (row) => (row.span || isOwn(row) ? row : { ...row, span: [0, null], offset: originOf(row) });
@@ -431,8 +428,7 @@ export const fieldsOf = (form, video) => {
     others,
     row: 0,
     frame: form.scope === "all" ? (open.layers[0]?.frame ?? first) : form.at,
-    preset: diffusionOf(form) === "pipeline" ? NOTHING.preset : form.preset,
-    diffusion: diffusionOf(form) || NOTHING.diffusion,
+    preset: ["", "pipeline"].includes(form.preset) ? NOTHING.preset : form.preset,
     audio: setIn(form.settings, "output.audio") ?? "auto",
     start,
     end,

@@ -1,5 +1,5 @@
 // The settings of the whole film. The most important ones are always visible.
-import { change, draft, presetOf, rows, watch } from "./draft.js";
+import { change, draft, INSTANT, presetOf, rows, watch } from "./draft.js";
 import { make, text } from "./dom.js";
 import { volumeField } from "./effect-settings.js";
 import { asGenerated } from "./generated.js";
@@ -63,7 +63,7 @@ const showAudio = () => {
 };
 shows.push(["audio", showAudio]);
 
-const quality = choice("preset", "look.preset", ["fast", "quality"], preset);
+const quality = choice("preset", "look.preset", INSTANT, preset);
 quality.title = text("look.preset_info");
 
 const more = make(

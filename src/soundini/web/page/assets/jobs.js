@@ -1,6 +1,6 @@
 // The visitor's edits, as the server lists them. A change in one tab refreshes all others.
 import { get, patch, post, Problem, remove, url } from "./api.js";
-import { diffusionOf } from "./draft.js";
+import { isGenerated } from "./draft.js";
 import { duration, text } from "./dom.js";
 import { soundName } from "./effects.js";
 
@@ -29,7 +29,7 @@ export const sheetOf = (job) => jobs.filter((other) => sheetKey(other) === sheet
 const stem = (name) => name.replace(/\.\w{2,5}$/, "");
 // The label of a take is that of its video, and then its name, such as "Take 2 · glowing lava".
 export const takeNameOf = ({ label }) => label.match(/ \+ ([^+]+ · [^+]+)$/)?.[1];
-// Name any other job by its sound, its form of diffusion and its video, unless the visitor renamed it.
+// Name any other job by its sound, its method and its video, unless the visitor renamed it.
 export const titleOf = ({ label, form }) => {
   const [video, ...sounds] = label.split(" + ");
   if (takeNameOf({ label })) return `${takeNameOf({ label })} · ${stem(video)}`;
@@ -40,7 +40,7 @@ export const titleOf = ({ label, form }) => {
       const file = sound !== "self" && stem(sounds.shift() ?? "");
       return description || (/^\w+$/.test(name) ? soundName(name) : file);
     });
-  const how = diffusionOf(form) && text(`diffusion.${diffusionOf(form)}`);
+  const how = isGenerated(form) && text("paper.title");
   return [called.filter(Boolean).join(" + "), how, stem(video)].filter(Boolean).join(" · ");
 };
 // Return the name that the server also gives to downloads.
@@ -131,7 +131,7 @@ export const phase = (job) => {
   if (job.state === "queued" && job.queue_place)
     return job.step ? text("job.paused") : text("job.queue", { place: job.queue_place });
   const left = job.eta_seconds !== null && text("job.left", { time: duration(secondsLeft(job)) });
-  const name = job.phase === "editing" && diffusionOf(job.form) && !job.form.film ? "sampling" : job.phase;
+  const name = job.phase === "editing" && isGenerated(job.form) && !job.form.film ? "sampling" : job.phase;
   return [text(`phase.${name ?? "loading"}`), job.share && `${percentOf(job)} %`, left].filter(Boolean).join(" · ");
 };
 

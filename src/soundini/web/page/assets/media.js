@@ -3,10 +3,10 @@ import { get, post, Problem, upload } from "./api.js";
 import {
   addRow,
   change,
-  diffusionOf,
   draft,
   facts,
   fieldsOf,
+  isGenerated,
   MOST_ROWS,
   NO_EFFECT,
   put,
@@ -373,7 +373,7 @@ export const restoreForm = async (form, signal = claim("video", "sound")) => {
   for (const { sound } of [fields, ...fields.others])
     if (sound) sound.label = labels[sound.id] ?? (await get(`/files/${sound.id}`, signal)).label;
   change({ ...fields, video: video ?? draft.video, sound: fields.sound ?? draft.sound });
-  const made = diffusionOf(form) && jobFor(form);
+  const made = isGenerated(form) && jobFor(form);
   if (made?.scope === "all") noteGenerated(made.id);
 };
 

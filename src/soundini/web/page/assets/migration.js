@@ -1,7 +1,7 @@
 // Have the server bring a stored draft to today's format.
 import { orElse, post } from "./api.js";
 
-export const FORMAT = 4;
+export const FORMAT = 5;
 // The settings that drafts have lost since the page was loaded.
 export const dropped = new Set();
 

@@ -1,6 +1,5 @@
 // Show the passages of a sound on its bar, each with its picture and its guesses. The borders between them can be dragged.
 import { borderAt, moveBorder } from "./corrections.js";
-import { diffusionNow } from "./draft.js";
 import { make, seconds, text } from "./dom.js";
 import { isRecording } from "./effects.js";
 import { isPlanned } from "./generated.js";
@@ -8,8 +7,7 @@ import { arrowOf, guessName } from "./pictures.js";
 import { planOf } from "./plan.js";
 import { layOut, shareOf } from "./view.js";
 
-export const passagesOf = (row) =>
-  (isPlanned(row) && isRecording(row.sound) && diffusionNow() === "pipeline" && planOf(row, true)) || [];
+export const passagesOf = (row) => (isPlanned(row) && isRecording(row.sound) && planOf(row, true)) || [];
 
 const newBorder = (place, now) => {
   const border = make("div", { class: "border", role: "slider", tabindex: "0", "aria-label": text("plan.border") });

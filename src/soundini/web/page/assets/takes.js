@@ -1,6 +1,6 @@
 // The films that were generated from this video, under the player. A click brings one back with its settings.
 import { url } from "./api.js";
-import { diffusionOf, draft, soundRows, watch } from "./draft.js";
+import { draft, isGenerated, soundRows, watch } from "./draft.js";
 import { make, makeButton, text } from "./dom.js";
 import { generatedJob, isPlanned } from "./generated.js";
 import { jobs, percentOf, takeNameOf, titleOf, watchJobs } from "./jobs.js";
@@ -14,7 +14,7 @@ const LONGEST = 60; // characters of the pictures in a name
 
 export const element = make("div", { class: "takes", role: "group", "aria-label": text("take.title"), hidden: true });
 const isTake = ({ form }) =>
-  diffusionOf(form) &&
+  isGenerated(form) &&
   form.scope === "all" &&
   form.video === draft.video?.id &&
   !form.layer &&
@@ -47,7 +47,7 @@ export const newTakeLabel = () => {
     .slice(0, LONGEST)
     .trim();
   const number = 1 + Math.max(numbers.length, ...numbers);
-  return `${draft.video.label} + ${text("take.one", { number })} · ${shown || text("diffusion.pipeline")}`;
+  return `${draft.video.label} + ${text("take.one", { number })} · ${shown || text("paper.title")}`;
 };
 
 const open = (job) => restoreForm(job.form).then(playBar, (error) => complain("download", error.message));

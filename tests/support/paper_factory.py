@@ -3,8 +3,6 @@
 from functools import partial
 from pathlib import Path
 
-import cv2
-import numpy as np
 import pytest
 import torch
 
@@ -27,8 +25,7 @@ from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow, empty_raft
 from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipConfig
-from soundini.paper.loop.window import WindowInputs, sample_window
-from soundini.paper.packs.pack import ModelPack
+from soundini.sampling.pictures.window import PipelineInputs
 from soundini.sampling.windows.stored_sample import StoredSample
 
 UNET = AdmConfig((32, 64), (1,), model_channels=32, sample_size=32)
@@ -103,16 +100,6 @@ def paper_recipe(*settings: str) -> Recipe:
     return override(load_preset("paper"), [*few, *settings])
 
 
-def last_step(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> SamplingStep:
-    """Edit a window, and keep what its last step says."""
-    return list(sample_window(pack, inputs, recipe))[-1]
-
-
-def waves(side, seed):
-    field = cv2.GaussianBlur(np.random.default_rng(seed).normal(size=(side, side)), (0, 0), 2)
-    return np.float32(field / field.std())
-
-
 class Blur(Prior):
     def __init__(self):
         super().__init__({"beta_schedule": "linear"}, prediction_type="sample", stride=8)
@@ -121,20 +108,12 @@ class Blur(Prior):
         return torch.nn.functional.avg_pool2d(x, 3, 1, 1)
 
 
-def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
-    """Paint waves on a tile and without a draft, and elsewhere the draft. Return the list of the windows that are asked for."""
+def paint_instead_of_sampling(monkeypatch) -> list[PipelineInputs]:
+    """Lay stripes over the start of each window. Return the list of the windows that are asked for."""
     windows = []
 
-    def paint(_pack, inputs, _recipe, _state):
-        windows.append(inputs)
-        x, (height, width) = inputs.base.clone(), inputs.source.shape[-2:]
-        for picture, mask, index in zip(x, inputs.mask, inputs.indices, strict=True):
-            if mask.min() == 1 or inputs.drafts is None:
-                painted = torch.from_numpy(0.4 * waves(max(height, width), index))
-                picture.lerp_(painted[:height, :width], mask)
-        yield SamplingStep(0, 1, 0, -1, x, x, {})
-
     def ripple(_sampler, inputs, _recipe, _state):
+        windows.append(inputs)
         x = inputs.start.frames + 0.2 * torch.arange(inputs.source.shape[-1]).sin()
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
@@ -142,7 +121,6 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
         colours = torch.tensor([1, 0.1, -0.8]).expand(len(embeds), -1)
         return Palette(colours, torch.zeros(len(embeds), dtype=torch.bool))
 
-    monkeypatch.setattr("soundini.sampling.windows.sampler.edit_window", paint)
     monkeypatch.setattr("soundini.sampling.pictures.sampler.PipelineSampler.denoise", ripple)
     monkeypatch.setattr(StoredSample, "save_window", lambda *_: None)
     monkeypatch.setattr(Palette, "of", orange)

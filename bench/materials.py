@@ -9,6 +9,7 @@ Look at the results with bench/things.py.
 import time
 from collections import deque
 from dataclasses import dataclass, replace
+from unittest.mock import patch
 
 import numpy as np
 import torch
@@ -21,15 +22,16 @@ from soundini import load_preset
 from soundini.materials.texture import CHROMA, DEVIATIONS, ZERO, cells, tint_of
 from soundini.models.ready import ReadyMaterial, ready_material, ready_materials
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.loop.window import WindowInputs
+from soundini.paper.guidance.terms import WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.packs import load_pack
-from soundini.sampling.textures.latent import sample_textures
+from soundini.sampling.textures import latent as sampling
 from soundini.sampling.textures.prior import MaterialDecoder
 
-TILED = {"sampling__steps": 34}
-SHADED = {"sampling__steps": 5, "guidance__strength": 0.3}
-"""Settings for a material that is also laid as a tile, and for one whose finish makes nearly all of its look."""
+TILED = (34, 1.0)
+SHADED = (5, 0.3)
+"""Steps and share of the usual guidance for a material that is also laid as a tile, and for one whose finish makes nearly all of
+its look."""
 PRECISION = (0.225, 0.14, 0.1, 0.06)
 """Steps of brightness in which the finest levels are stored. Their own grain hides the error."""
 
@@ -53,7 +55,8 @@ class TintedDecoder(MaterialDecoder):
 
 def sampled(pack: ModelPack, material: ReadyMaterial) -> np.ndarray:
     decoder = TintedDecoder(colour=material.colour)
-    recipe = load_preset("paper-cpu").replace(**(TILED if material.look else SHADED))
+    steps, share = TILED if material.look else SHADED
+    recipe = load_preset("paper-cpu").replace(sampling__steps=steps)
     mask = torch.ones(1, 1, decoder.side, decoder.side)
     inputs = WindowInputs(
         indices=(0,),
@@ -63,7 +66,8 @@ def sampled(pack: ModelPack, material: ReadyMaterial) -> np.ndarray:
         strength=torch.ones(1),
         pairs=FlowPairs.still(mask[1:]),
     )
-    (last,) = deque(sample_textures(replace(pack, decoder=decoder), inputs, recipe), 1)
+    with patch.object(sampling, "GUIDANCE_GAIN", share * sampling.GUIDANCE_GAIN):
+        (last,) = deque(sampling.sample_textures(replace(pack, decoder=decoder), inputs, recipe), 1)
     return last.x[0].numpy()
 
 

@@ -1,5 +1,5 @@
-# The paper's method on the embedded U-Net and its three baselines, with about eight network evaluations of every frame
-# each (layered atlases: of one picture for all frames), on clips and held-out recordings of a data folder:
+# The paper's method on the slim prior and its three baselines, with about eight network evaluations of every frame
+# each (layered atlases: of one picture for each window), on clips and held-out recordings of a data folder:
 #   soundini benchmark bench/methods.yaml --data DATA --photographs DATA --run FOLDER --page methods.md
 clips:
   - clip: clips/palmtrees.mp4
@@ -14,8 +14,8 @@ sounds:
   underwater: sounds/underwater_bubbles/0350.ogg
   rain: sounds/rain/0126.ogg
 variants:
-  soundini: [sampling.steps=8, window.stride=4]
-  blended-diffusion: ["method=blended-diffusion", "blended.candidates=2", "sampling.steps=4"]
-  vqgan-clip: ["method=vqgan-clip", "vqgan.iterations=8"]
-  layered-atlases: ["method=layered-atlases", "sampling.steps=8"]
+  soundini: [window.stride=1, sampling.steps=8]
+  blended-diffusion: [window.stride=1, method=blended-diffusion, blended.candidates=2, sampling.steps=4]
+  vqgan-clip: [window.stride=1, method=vqgan-clip, vqgan.iterations=8]
+  layered-atlases: [window.stride=1, method=layered-atlases, sampling.steps=8]
 shown: [palmtrees, cherries]

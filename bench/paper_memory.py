@@ -21,8 +21,9 @@ from soundini.base.files import HOME_VARIABLE
 from soundini.base.memory import FREE_FRACTION
 from soundini.config.presets import load_preset, override
 from soundini.models.store import entries
-from soundini.paper.loop.footprint import footprint
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.footprint import Footprint, footprint
 from soundini.paper.pipeline.memory import most_frames
 from soundini.sampling.packs import load_pack
 
@@ -65,13 +66,19 @@ def weights_home(parts: Sequence[str], given: Path | None) -> Iterator[dict[str,
         yield environment
 
 
+def square_footprint(pack: ModelPack) -> Footprint:
+    preset = load_preset(PACK)
+    side = preset.region.size
+    return footprint(pack, PipelineConfig.for_file(preset, pack), (side, side))
+
+
 def print_pipeline_frames(pack: ModelPack, weights: int) -> None:
     """Print how many square frames the pipeline takes on a card of 8 GiB, of which CUDA itself takes half a GiB."""
-    preset, unet = load_preset(PACK), pack.denoiser
+    unet = pack.denoiser
     others = weights - sum(p.nbytes for p in unet.parameters())
     for dtype in (torch.float16, torch.float32):
         held = others + sum(p.nbytes for p in unet.to(dtype).parameters())
-        taken = footprint(pack, preset, (preset.region.size, preset.region.size))
+        taken = square_footprint(pack)
         frames = most_frames(taken, FREE_FRACTION * (7.5 * 2**30 - held))
         print(f"On a card of 8 GiB, the pipeline takes {frames} frames in {dtype}.")
 
@@ -84,12 +91,12 @@ def main() -> None:
         pack = load_pack(PACK)
         preset = load_preset(PACK)
         weights = sum(path.stat().st_size for path in pack.weight_files().values())
-        taken = footprint(pack, preset, (preset.region.size, preset.region.size))
+        taken = square_footprint(pack)
         print_pipeline_frames(pack, weights)
     print("| settings | frames | GiB |\n|---|---:|---:|")
     for way in WAYS:
         recipe = override(preset, [*FASTEST, *way])
-        step = taken.need(recipe.window.frames, recipe.compute, exact=True)
+        step = taken.need(recipe.window.frames, recipe.compute)
         named = ", ".join(f"`{setting}`" for setting in way) or "none"
         print(f"| {named} | {recipe.window.frames} | {(weights + step) / 2**30:.0f} |")
 

@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Mapping
 from copy import copy
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -13,19 +13,17 @@ import numpy as np
 import torch
 
 from soundini import __version__
-from soundini.config.presets import load_preset
 from soundini.config.recipe import Recipe
 from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.geometry import binary
-from soundini.paper.loop.window import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 from soundini.paper.pipeline.sound import hear_audio, make_timeline
-from soundini.paper.pipeline.stages import GROWTH
+from soundini.paper.pipeline.stages import with_steps_for
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.sampling.windows.dispatch import applied, edit_window
+from soundini.paper.pipeline.tunings import TUNINGS
+from soundini.sampling.windows.dispatch import method_of
+from soundini.sampling.windows.method import Loop, check_steps
 from soundini_lab.claim_cases import RATE, Case, Course, read_film
 from soundini_lab.features import region_crops
 from soundini_lab.judge import OTHER_SENTENCES, SENTENCES, Judge
@@ -34,6 +32,9 @@ from soundini_lab.steadiness import measure_film
 
 Results = Mapping[tuple[Case, str], Figures]
 TEMPORAL_AIDS = ("warped_noise", "share_gradient", "flow_on_xstart", "natural_motion")
+_FRAME_BY_FRAME = {"lambda_flow": 0, "lambda_directional": 0, "shared_start": False}
+"""The baselines have neither the losses nor the noise that tie the paper's frames together."""
+_OF_BASELINES = {"blended__candidates": 1, "atlases__steps": 150}
 _EDGE = 2
 """Blur of the mask in pixels. Beyond a hard edge no pixel changes, so L_back can only be measured in a soft one."""
 _ENDS = [0, -1]
@@ -69,7 +70,8 @@ class Variant:
 
     def configure(self, config: PipelineConfig) -> PipelineConfig:
         plain = {} if self.aided else dict.fromkeys(TEMPORAL_AIDS, False) | {"views__shared": False}
-        return config.replace(**plain, **self.off)
+        apart = _FRAME_BY_FRAME if self.method in BASELINES.values() else {}
+        return config.replace(**plain, **apart, **self.off)
 
 
 WITHOUT = {
@@ -131,7 +133,7 @@ class Examiner:
             "pipeline": config.model_dump(mode="json"),
             "case": repr(case),
             "variant": repr(variant),
-            "recipe": _recipe(case, variant, config).model_dump(mode="json"),
+            "baselines": _OF_BASELINES,
         }
         return stored_task(self.folder, made_by, partial(self._examine, case, variant))
 
@@ -151,8 +153,7 @@ class Examiner:
         elif variant.method == "pipeline":
             edited = pipe(source, sound, masks, fps=fps, heard_as=said, generator=case.seed).frames
         else:
-            recipe = _recipe(case, variant, pipe.config)
-            edited = _run_baseline(pipe, recipe, source, masks, timeline)
+            edited = _run_baseline(pipe, variant.method, case.seed, source, masks, timeline)
         change = np.abs(edited.astype(np.float32) - source).mean(3)
         amounts = np.average(change, (1, 2), regions + 1e-9)
         return {
@@ -212,51 +213,23 @@ def _is_misheard(kinds: tuple[str, str], timeline: Timeline) -> bool:
 
 
 def _run_baseline(
-    pipe: SoundiniPipeline, recipe: Recipe, video: np.ndarray, masks: np.ndarray, timeline: Timeline
+    pipe: SoundiniPipeline,
+    method: str,
+    seed: int,
+    video: np.ndarray,
+    masks: np.ndarray,
+    timeline: Timeline,
 ) -> np.ndarray:
-    """Edit with the pipeline's crop, final size, targets, start and compositing."""
-    pack = pipe.pack
-    clip = MaskedVideo(video, masks, pipe.config, pack.denoiser.stride)
-    start = clip.make_start(
-        clip.size_for(recipe.region.size), timeline, pack, pipe.config, draw_seed(recipe.seed)
-    )
-    inputs = WindowInputs(
-        indices=tuple(range(len(video))),
-        source=start.frames,
-        mask=binary(start.matte),
-        focus=binary(start.matte),
-        sound_embeds=timeline.targets,
-        strength=timeline.targets.new_ones(len(video)),
-        pairs=estimate_pairs(start.source, pack.flow),
-    )
-    (last,) = deque(edit_window(pack, inputs, applied(recipe)), maxlen=1)
+    """Edit with the pipeline's crop, stages, targets, start and compositing. VQGAN+CLIP gets as many steps as the loop."""
+    pack, config, tuning, seed = pipe.pack, pipe.config, TUNINGS["other"], draw_seed(seed)
+    if timeline.tuning.stages:
+        config, tuning = with_steps_for(timeline.tuning, config), timeline.tuning
+    clip = MaskedVideo(video, masks, config, pack.denoiser.stride)
+    stages, network = pipe._plan(clip, config, tuning)
+    start = clip.make_start(stages[-1].size, timeline, pack, config, seed)
+    loop = Loop(pipe, network, stages, start, None, seed)
+    recipe = Recipe().replace(method=method, vqgan__iterations=stages[-1].stop, **_OF_BASELINES)
+    with network.checkpointing():
+        (last,) = deque(check_steps(method_of(recipe).edit(loop, recipe, None)), maxlen=1)
     assert isinstance(last, SamplingStep)
     return clip.paste(last.x, start)
-
-
-def _recipe(case: Case, variant: Variant, config: PipelineConfig) -> Recipe:
-    """Return the pipeline's settings as a recipe for a baseline."""
-    paper = load_preset("paper")
-    # A pixel of a larger frame gets less of the gradient, so the pipeline's stages scale it with their side too.
-    given = config.model_dump() | {
-        "flow_on": "source",
-        "lambda_sound": GROWTH * config.lambda_sound,
-    }
-    guidance = {name: given[name] for name in given if hasattr(paper.guidance, name)}
-    views = {
-        f"augment__{name}": value
-        for name, value in asdict(config.views).items()
-        if hasattr(paper.guidance.augment, name)
-    }
-    return paper.replace(
-        seed=case.seed,
-        method=variant.method if variant.method in BASELINES.values() else "soundini",
-        sampling__steps=config.num_inference_steps,
-        sampling__start=config.strength,
-        region__size=round(GROWTH * config.size),
-        # With these, each baseline gets at least as many guided steps as the loop.
-        blended__candidates=1,
-        atlases__steps=150,
-        vqgan__iterations=config.num_inference_steps,
-        **{f"guidance__{name}": value for name, value in (guidance | views).items()},
-    )

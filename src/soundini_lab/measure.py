@@ -3,8 +3,7 @@
 import math
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
-from dataclasses import asdict, dataclass, field
-from functools import cache
+from dataclasses import asdict, dataclass, field, replace
 from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
@@ -23,16 +22,20 @@ from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
 from soundini.media.video import Video
 from soundini.models.compute import pick_device
+from soundini.models.config import EMBEDDED
+from soundini.models.pack import Pack, ReadyPack, embedded_pack
+from soundini.models.ready import READY_PACK
+from soundini.models.store import CLIP, LAPTOP_PACKS, converted_file
+from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.joint.protocol import EmbedsText
 from soundini.paper.packs.networks import load_encoders
-from soundini.paper.packs.pack import Encoders
+from soundini.paper.packs.pack import Encoders, clip_file, load_clip
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.targets import embed_track
 from soundini.request.edit import EditRequest
-from soundini.sampling.windows.coherence import warp_sums
-from soundini.sampling.windows.store import WarpSums
-from soundini.soundtrack.hearing import is_drawn
+from soundini.sampling.windows.coherence import WarpSums, warp_sums
+from soundini.soundtrack.hearing import SoundTrack, is_drawn
 from soundini_lab.data import CLASSES
 from soundini_lab.features import PooledFeatures, region_crops
 from soundini_lab.judge import SENTENCES, Judge, class_columns
@@ -79,7 +82,7 @@ class EditMeasures:
     """For a sound that changes, the probability of its second class minus that of its first, after the edit. Otherwise empty."""
     joint_score: tuple[float | None, float | None]
     """Mean cosine between the region and its sound in the joint space, for the source and for the edit. As this space guided the
-    edit, the figure must not be used to compare methods."""
+    edit, the figure must not be used to compare methods. None if the models have no joint space, as those that draw."""
     likeness_before: list[float | None] = field(default_factory=list)
     """Cosine between the region of each source frame and the sentences of the sound's class. None for frames that were not
     judged."""
@@ -146,7 +149,7 @@ def measure_edit(
     edited: Path,
     judge: Judge | None,
     sound: str | None = None,
-    encoders: Encoders | None = None,
+    pack: Pack | None = None,
     *,
     number: int = 0,
 ) -> Iterator[PicturesSeen | EditMeasures]:
@@ -158,8 +161,8 @@ def measure_edit(
     Args:
         judge: judge of the content, or None to leave out its figures.
         sound: class of the sound, or two classes for a sound that changes (``fire-to-rain``). None for the class that the request
-            sets, or that the joint space detects.
-        encoders: the models of the edit, if they are already loaded.
+            sets, or that the models hear.
+        pack: the models of the edit, if they are already loaded.
         number: number of the sound to measure, in its own region, if the edit has several. Figures of the outside are the same
             for all.
 
@@ -168,18 +171,9 @@ def measure_edit(
     """
     if sound is not None:
         class_columns(sound)  # raises an error if a class is unknown
-    compute = request.recipe.compute
-
-    @cache
-    def load() -> Encoders:
-        return encoders or load_encoders(
-            request.models,
-            device=pick_device(compute.device),
-            flow=compute.flow,
-            sound_encoder=request.recipe.joint.sound_encoder,
-        )
-
-    with closing(finish(reading_edit(request, load))) as edit:
+    with closing(
+        finish(reading_edit(request, lambda: pack or _load_without_prior(request)))
+    ) as edit:
         track = edit.passes[number].track
         if sound is None:
             names = track.mean_chosen
@@ -194,9 +188,22 @@ def measure_edit(
                 class_columns(sound)  # raises an error if a class is unknown
             elif sound not in CLASSES:
                 sound = ""
-        meter = _Figures(load(), embed_track(track, load().joint), judge if sound else None, sound)
+        meter = _Figures(edit.pack, track, judge if sound else None, sound)
         yield from _compare(edit, number, edited, meter)
         yield meter.figures(track.strength)
+
+
+def _load_without_prior(request: EditRequest) -> Pack:
+    """Load what hears the sound and finds the region again, and the joint space if there is one."""
+    models, recipe = request.models, request.recipe
+    if models == READY_PACK:
+        return ReadyPack()
+    if models == EMBEDDED:
+        return embedded_pack()
+    if models in LAPTOP_PACKS and not converted_file(CLIP).is_file():
+        return replace(embedded_pack(), is_described=True)  # they hear with the same ear
+    device, flow = pick_device(recipe.compute.device), recipe.compute.flow
+    return load_encoders(models, device=device, flow=flow, sound_encoder=recipe.joint.sound_encoder)
 
 
 def _compare(edit: FileEdit, number: int, edited: Path, meter: _Figures) -> Generator[PicturesSeen]:
@@ -240,21 +247,19 @@ class _Figures:
     """Computes all figures from a few frames at a time.
 
     Args:
-        sound_embeds: the sound at each frame in the joint space, ``[T, D]``.
         sound: class of the sound, see :func:`measure_edit`.
     """
 
-    def __init__(
-        self, encoders: Encoders, sound_embeds: Tensor, judge: Judge | None, sound: str
-    ) -> None:
-        perceptual = load_perceptual("auto", encoders.perceptual_folder)
+    def __init__(self, pack: Pack, track: SoundTrack, judge: Judge | None, sound: str) -> None:
+        encoders = pack if isinstance(pack, Encoders) else None
+        perceptual = load_perceptual("auto", encoders.perceptual_folder if encoders else None)
         assert perceptual is not None
-        self._encoders = encoders
-        self._sound_embeds = sound_embeds
+        self._flow = encoders.flow if encoders else DISFlow()
+        self._joint = (encoders.joint, embed_track(track, encoders.joint)) if encoders else None
         self._perceptual = perceptual
         self._network = PooledFeatures()
         self._judge = judge
-        count = len(sound_embeds)
+        count = len(track.strength)
         self._judged = set(spread_frames(count, min(count, _MAX_JUDGED_FRAMES)))
         self._region = WarpSums()
         self._whole = WarpSums()
@@ -269,7 +274,7 @@ class _Figures:
         self._clip_scores: tuple[list[float], list[float]] = ([], [])
         self._sound = sound
         self._classes = class_columns(sound) if sound else []
-        self._clip = find_clip(encoders) if sound else None
+        self._clip = find_clip(pack) if sound else None
         if self._clip is not None:
             sentences = [SENTENCES[CLASSES[column]][0] for column in self._classes]
             self._sentences = self._clip.embed_text(sentences)
@@ -311,8 +316,6 @@ class _Figures:
     def _add_region(self, source: np.ndarray, edited: np.ndarray, masks: np.ndarray | None) -> None:
         """Add the features of a region, before and after the edit."""
         index = len(self._change)
-        embed = self._sound_embeds[index]
-        joint = self._encoders.joint
         for side, frame in enumerate((source, edited)):
             if masks is None:
                 self._features[side].append(None)
@@ -321,9 +324,11 @@ class _Figures:
             self._features[side].append(self._network.region(frame, masks)[0])
             judge = self._judge if index in self._judged else None
             self._likeness[side].append(None if judge is None else judge.region(frame, masks)[0])
-            crop = region_crops(frame, masks, joint.image_size).to(embed.device)
-            score = F.cosine_similarity(joint.embed_images(crop)[0], embed, dim=0)
-            self._scores[side].append(float(score))
+            if self._joint is not None:
+                joint, sound_embeds = self._joint
+                crop = region_crops(frame, masks, joint.image_size).to(sound_embeds.device)
+                score = F.cosine_similarity(joint.embed_images(crop)[0], sound_embeds[index], dim=0)
+                self._scores[side].append(float(score))
             if self._clip is not None and index in self._judged:
                 crop = region_crops(frame, masks, self._clip.image_size).to(self._sentences.device)
                 cosines = self._clip.embed_images(crop) @ self._sentences.T
@@ -331,7 +336,7 @@ class _Figures:
 
     def _add_pairs(self, source: Tensor, edited: Tensor, region: Tensor) -> None:
         """Add the warp errors and the additional motion of the edit."""
-        flow = self._encoders.flow
+        flow = self._flow
         pairs = estimate_pairs(source, flow)
         self._region += warp_sums(source, edited, pairs, region)
         self._whole += warp_sums(source, edited, pairs, torch.ones_like(region))
@@ -381,10 +386,10 @@ class _Figures:
         ]
 
 
-def find_clip(encoders: Encoders) -> EmbedsText | None:
+def find_clip(pack: Pack) -> EmbedsText | None:
     """Return the CLIP of the models, or the installed one, or None."""
     try:
-        return encoders.text_space
+        return pack.text_space if isinstance(pack, Encoders) else load_clip(clip_file())
     except SoundiniError:
         return None
 

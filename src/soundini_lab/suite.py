@@ -14,7 +14,7 @@ from pydantic import Field, field_validator, model_validator
 
 from soundini.base.files import file_hash, is_of_system
 from soundini.base.generators import finish
-from soundini.config.presets import load_preset, override
+from soundini.config.presets import override, preset_of
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.editing.files import prepare_edit, run_edit
@@ -26,14 +26,12 @@ from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, 
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
 from soundini.models.compute import pick_device
+from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
-from soundini.models.store import CLIP, SMALL_PACK, converted_file
+from soundini.models.store import SMALL_PACK
 from soundini.paper.arithmetic import pick_dtype
-from soundini.paper.packs import with_prior
-from soundini.paper.packs.pack import Encoders
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.sampling.windows.dispatch import method_of
-from soundini.sampling.windows.plan import place_keyframes
+from soundini.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.request.unread import refuse_unread
 from soundini_lab.judge import TURNS, Judge, class_columns
 from soundini_lab.measure import EditMeasures, find_clip, measure_edit
 from soundini_lab.peak_memory import watch_memory
@@ -128,8 +126,8 @@ class Suite(Section):
     """Changes to the preset by the name of the variant, such as "method=blended-diffusion"."""
     sweep: Sweep | None = None
     """Additional variants that differ in one setting."""
-    models: str = SMALL_PACK
-    """Models of all variants."""
+    models: str = EMBEDDED
+    """Models of all variants. The embedded ones only draw, so a variant that samples gets ``paper-small`` in their place."""
     preset: str | None = None
     """Preset of all variants. By default, that of the models."""
     frames: int = Field(default=14, ge=2)
@@ -193,13 +191,18 @@ class Suite(Section):
     def recipe(self, variant: str) -> Recipe:
         return self._recipe(variant, self.compared[variant])
 
+    def models_of(self, recipe: Recipe) -> str:
+        return SMALL_PACK if self.models == EMBEDDED and recipe.samples_frames else self.models
+
     def _recipe(self, variant: str, settings: list[str]) -> Recipe:
+        changes = ["method=soundini", f"seed={self.seed}", *settings]
         try:
-            return override(
-                load_preset(self.preset), ["method=soundini", f"seed={self.seed}", *settings]
-            )
+            models = self.models_of(override(Recipe(), changes))
+            recipe = override(preset_for(models, self.preset or preset_of(models)), changes)
+            refuse_unread(EditRequest(video=Path(), output=Path(), recipe=recipe, models=models))
         except ConfigError as error:
             raise ConfigError("variant {variant}: {why}", variant=variant, why=error) from None
+        return recipe
 
 
 def load_suite(path: Path, folder: Path, models: str | None = None) -> Suite:
@@ -352,7 +355,7 @@ def plan_jobs(suite: Suite, folder: Path, run: Path) -> list[BenchmarkJob]:
                     "sound": [sound, hashes[sound]],
                     "recipe": recipe.model_dump(mode="json"),
                     "frames": suite.frames,
-                    "models": suite.models,
+                    "models": suite.models_of(recipe),
                 }
                 digest = short_hash(depends_on)[:HASH_LENGTH]
                 job_folder = run / f"{clip.name}-{sound}-{variant}-{digest}"
@@ -369,7 +372,7 @@ def plan_jobs(suite: Suite, folder: Path, run: Path) -> list[BenchmarkJob]:
                     output=job_folder / EDITED_FILE,
                     mask=clip.region(folder),
                     recipe=recipe,
-                    models=suite.models,
+                    models=suite.models_of(recipe),
                     end=str(suite.frames),
                 )
                 jobs.append(BenchmarkJob(clip, sound, variant, request, recordings))
@@ -392,19 +395,13 @@ def _finish(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> Figur
     if _is_whole(done):
         is_judged = judge is None or figures.get("judge") == judge.name
         lacks_clip = done.measures.sound and done.measures.clip_score[1] is None
-        if is_judged and not (lacks_clip and _has_clip(pack)):
+        if is_judged and not (lacks_clip and find_clip(pack) is not None):
             return figures
     else:
         figures = _edit(job, pack)
     figures["measures"] = _measure(job, pack, judge).record()
     figures["judge"] = judge.name if judge else None
     return write_figures(path, maker, figures)
-
-
-def _has_clip(pack: Pack) -> bool:
-    if isinstance(pack, Encoders):
-        return find_clip(pack) is not None
-    return converted_file(CLIP).is_file()
 
 
 def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:
@@ -433,34 +430,21 @@ def _edit(job: BenchmarkJob, pack: Pack) -> dict[str, Any]:
         frames = int(request.end or 0)
         write_turning(Path(request.sound), job.recordings, request.video, frames)
     peaks = watch_memory(pick_device(request.recipe.compute.device))
-    (end,) = (e for e in run_edit(prepare_edit(request, pack)) if isinstance(e, EditDone))
+    edit = prepare_edit(request, pack)
+    evaluations = sum(x.sampler.evaluations for one in edit.passes for x in one.stems if x.sampler)
+    (end,) = (e for e in run_edit(edit) if isinstance(e, EditDone))
     return {
         **peaks(),
         "seconds": end.seconds,
-        "evaluations": evaluations_a_frame(request.recipe, pack, end.frames),
+        "evaluations": evaluations / end.frames,
         "seams": asdict(end.seams) if end.seams else None,
     }
 
 
 def _measure(job: BenchmarkJob, pack: Pack, judge: Judge | None) -> EditMeasures:
-    encoders = pack if isinstance(pack, Encoders) else None
-    *_, measures = measure_edit(job.request, job.request.output, judge, job.sound, encoders)
+    *_, measures = measure_edit(job.request, job.request.output, judge, job.sound, pack)
     assert isinstance(measures, EditMeasures)
     return measures
-
-
-def evaluations_a_frame(recipe: Recipe, pack: Pack, frames: int) -> float:
-    """Compute the network evaluations per frame.
-
-    Frames between keyframes have none.
-    """
-    if recipe.method in ("auto", "drawn"):
-        return 0.0
-    method = method_of(recipe)
-    window = recipe.window
-    frames = min(frames, max(window.stride, (window.frames - 1) * window.stride + 1))
-    sampled = min(window.frames, len(place_keyframes(frames, window.stride)))
-    return method.evaluations(recipe, with_prior(pack)) * method.pictures(sampled) / frames
 
 
 def write_turning(path: Path, files: Sequence[Path], video: Path, frames: int) -> None:

@@ -53,8 +53,8 @@ includes models and libraries. The CLIP score is the paper's: the cosine between
 Without that column, run `soundini weights fetch clip_vit_b32`, and then the benchmark again.
 
 Do not compare methods by cosines in the joint space, because that space guided the edits. The same is true of the CLIP score if
-CLIP guided them (`guidance.text`, and the models of the paper), and of the perceptual distance outside if
-`guidance.lambda_background` is above 0."""
+CLIP guided them, as it does with the models of the paper, and of the perceptual distance outside unless `guidance.perceptual`
+is `none`."""
 """Explanation of the table of variants."""
 
 COLUMNS = (
@@ -357,10 +357,10 @@ def write_reports(
                 "plot": _loudness_plot(jobs_of_pair),
             }
         )
-    written = (
-        f"{len(suite.clips)} clips, {len(suite.sounds)} sounds, {suite.frames} frames each, preset {suite.preset}, models "
-        f"{jobs[0].request.models if jobs else 'none'}"
-    )
+    presets = ", ".join(dict.fromkeys(job.request.recipe.preset for job in jobs)) or "none"
+    models = ", ".join(dict.fromkeys(job.request.models for job in jobs)) or "none"
+    counts = f"{len(suite.clips)} clips, {len(suite.sounds)} sounds, {suite.frames} frames each"
+    written = f"{counts}, preset {presets}, models {models}"
     text = render(
         "report.html",
         command=command,

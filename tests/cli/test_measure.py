@@ -8,6 +8,7 @@ import media_factory as make
 from small_judge import SmallClip, measure_with_small_networks
 from soundini.cli import main
 from soundini.errors import ModelError
+from soundini.media.synthetic.sounds import crackle, write_wav
 from soundini.paper.perceptual.distances import imagenet_classifier
 
 from .conftest import BOX, QUICK, assert_refused, write_noise
@@ -128,19 +129,49 @@ def test_a_changing_sound_has_a_figure_for_its_turn(run, edited, tmp_path):
     )
 
 
-def test_the_prior_is_not_loaded(run, edited, monkeypatch):
-    recipe = edited.with_suffix(".recipe.json")
-    content = json.loads(recipe.read_text())
-    content["request"]["models"] = "embedded"
-    recipe.write_text(json.dumps(content))
-
+def test_a_sampled_edit_is_measured_without_its_prior_and_also_without_clip(
+    run, video, out, installed, monkeypatch, tmp_path
+):
     def refused(*_):
         raise AssertionError("measuring needs no prior")
 
-    monkeypatch.setattr("soundini.paper.packs.networks.load_denoiser", refused)
-    code, printed, err = run("measure", edited)
-    assert (code, err) == (0, "")
+    def measured():
+        code, printed, err = run("measure", out, "--json", tmp_path / "figures.json")
+        assert (code, err) == (0, "")
+        return printed, json.loads((tmp_path / "figures.json").read_text())
+
+    write_wav(sound := tmp_path / "fire.wav", crackle(1.0))
+    few = ("sampling.steps=2", "region.size=32", "guidance.augment.views=1")
+    with monkeypatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", str(installed))
+        words = [word for setting in few for word in ("--set", setting)]
+        assert run("edit", video, "-s", sound, "-o", out, "--preset", "pipeline", *words)[0] == 0
+        patch.setattr("soundini.paper.packs.networks.load_denoiser", refused)
+        printed, with_clip = measured()
     assert "joint space" in printed
+    printed, without = measured()
+    assert "joint space" not in printed
+    assert without["change"] == with_clip["change"], "the region is the same"
+    assert without["sound"] == with_clip["sound"] == "fire"
+
+
+@pytest.mark.parametrize("way", [("--preset", "fast"), ("--effect", "gold")])
+def test_an_instant_edit_has_no_joint_space_and_only_its_clip_score_needs_clip(
+    run, video, out, installed, monkeypatch, tmp_path, way
+):
+    write_wav(sound := tmp_path / "fire.wav", crackle(1.0))
+    assert run("edit", video, "-s", sound, "--box", BOX, *way, "-o", out)[0] == 0
+    found = tmp_path / "figures.json"
+    code, printed, err = run("measure", out, "--json", found)
+    assert (code, err) == (0, "")
+    assert "looks like fire" in printed
+    assert "joint space" not in printed
+    figures = json.loads(found.read_text())
+    assert figures["joint_score"] == figures["clip_score"] == [None, None]
+    assert np.mean(figures["change"]) > 0.01
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+    assert run("measure", out, "--json", found)[0] == 0
+    assert None not in json.loads(found.read_text())["clip_score"]
 
 
 def test_the_wrong_files_are_refused_in_one_line(run, edited, video, sound, tmp_path):

@@ -21,7 +21,7 @@ def test_a_sweep_and_a_changing_sound_are_measured(benchmark, folder):
     make.write_sound(folder / "tone.wav", make.tone(0.5))
     suite = SUITE.split("  - {clip: two")[0] + "sounds: {fire-to-rain: [noise.wav, tone.wav]}\n"
     suite += "variants: {ours: [sampling.steps=2, region.size=32, guidance.lambda_background=1]}\n"
-    suite += "sweep: {setting: guidance.lambda_flow, values: [0, 20]}\nframes: 5\n"
+    suite += "sweep: {setting: guidance.lambda_flow, values: [0, 7000]}\nframes: 5\n"
     (folder / "suite.yaml").write_text(suite)
     page = folder / "page.md"
     assert benchmark("--page", page)[0] == 0
@@ -114,8 +114,6 @@ def test_evaluations_of_a_shared_picture_are_split_among_the_frames(benchmark, f
 
 
 def test_the_builtin_suite_is_always_the_same(tmp_path):
-    from soundini.paper.packs.debug import debug_pack
-    from soundini.sampling.windows.dispatch import method_of
     from soundini_lab.builtin import make_builtin
     from soundini_lab.suite import load_suite
 
@@ -131,8 +129,12 @@ def test_the_builtin_suite_is_always_the_same(tmp_path):
     assert {p: p.stat().st_mtime_ns for p in suites[0].parent.iterdir() if p != lost} == {
         p: time for p, time in kept.items() if p != lost
     }
-    pack = debug_pack()
-    recipes = {name: suite.recipe(name) for name in suite.variants}
-    steps = {name: method_of(one).evaluations(one, pack) for name, one in recipes.items()}
-    assert len(set(steps.values())) == 1, "equal budgets"
-    assert suite.recipe("soundini") == load_preset("fast").replace(method="soundini")
+    ours, blended, coded, atlases = map(suite.recipe, suite.variants)
+    assert ours == load_preset("pipeline").replace(window__stride=1, sampling__steps=8)
+    budgets = (
+        blended.sampling.steps * blended.blended.candidates,
+        coded.vqgan.iterations,
+        atlases.sampling.steps,
+    )
+    assert set(budgets) == {ours.sampling.steps}
+    assert {each.window for each in (blended, coded, atlases)} == {ours.window}

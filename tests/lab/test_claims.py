@@ -13,11 +13,13 @@ import paper_factory
 import small_judge
 from lawn import PERSON, WIDTH, parse_by_colour, view
 from soundini import SoundiniPipeline, load_preset
+from soundini.baselines.blended_diffusion import uncoupled
 from soundini.cli import main
 from soundini.media.synthetic import FILE, sounds
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.stages import GROWTH
+from soundini.paper.pipeline.pipeline_soundini import denoise
+from soundini.sampling.windows.method import Loop
 from soundini.scene.parser import SceneParser
 from soundini_lab import claim_cases, claim_edits, claims
 from soundini_lab.claim_cases import RATE, Case, DemoClip, davis_cases, read_film
@@ -153,17 +155,43 @@ def test_one_loss_is_turned_off_at_a_time():
             assert other == replace(ours, off=claim_edits.WITHOUT[claim.other.split()[-1]])
 
 
-def test_the_baselines_get_the_settings_of_the_pipeline():
-    config = PipelineConfig(lambda_sound=7, num_inference_steps=5, perceptual="none")
-    recipe = claim_edits._recipe(CASES[0], VARIANTS["Blended Diffusion"], config)
-    assert (recipe.guidance.lambda_sound, recipe.sampling.steps) == (7 * GROWTH, 5)
-    assert recipe.region.size == round(GROWTH * config.size)
-    assert recipe.guidance.augment.views == config.views.views
+def test_the_baselines_get_the_stages_and_the_start_of_the_loop(davis, home, tmp_path, monkeypatch):
+    paper_factory.import_tiny_clip(home)
+    pipe = SoundiniPipeline.from_pretrained()
+    pipe.config = pipe.config.replace(size=32, views__views=1, num_inference_steps=2)
+    examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[2]
+    runs, loops = [], []
+
+    def recorded(pipe, network, stages, start, *more, **named):
+        runs.append((stages, start))
+        return denoise(pipe, network, stages, start, *more, **named)
+
+    def recorded_loop(*given):
+        loops.append(Loop(*given))
+        return loops[-1]
+
+    monkeypatch.setattr("soundini.paper.pipeline.pipeline_soundini.denoise", recorded)
+    monkeypatch.setattr(claim_edits, "Loop", recorded_loop)
+    monkeypatch.setitem(claim_edits._OF_BASELINES, "atlases__steps", 2)
+    figures = [examiner.task(case, name).finish() for name in (PLAIN, *claim_edits.BASELINES)]
+    assert len({each["warp"] for each in figures}) == 4
+    assert all(each["first_change"] > 1 for each in figures)
+    ((stages, start),) = runs
+    assert len(loops) == 3
+    for loop in loops:
+        assert [(x.size, x.steps) for x in loop.stages] == [(x.size, x.steps) for x in stages]
+        assert loop.stages[0].config.lambda_sound == stages[0].config.lambda_sound
+        assert loop.start.frames.equal(start.frames)
+        assert loop.start.timeline.targets.equal(start.timeline.targets)
 
 
 def test_the_plain_loop_and_the_baselines_keep_only_the_aids_for_one_frame():
     aided = PipelineConfig.from_recipe(load_preset("pipeline"))
-    (plain,) = {VARIANTS[name].configure(aided) for name in (PLAIN, *claim_edits.BASELINES)}
+    plain = VARIANTS[PLAIN].configure(aided)
+    (baseline,) = {VARIANTS[name].configure(aided) for name in claim_edits.BASELINES}
+    of_a_file = PipelineConfig.from_recipe(uncoupled(load_preset("pipeline")))
+    assert baseline == of_a_file.replace(views__shared=False)
+    assert (plain.lambda_flow, plain.shared_start) == (aided.lambda_flow, True)
     assert VARIANTS[AIDED].configure(aided).follows_flow
     assert not plain.follows_flow
     assert (plain.colour_start, plain.key_flames, plain.size) == (True, True, aided.size)

@@ -8,8 +8,7 @@ from PIL import Image
 
 import media_factory as make
 from edit_requests import request
-from soundini.config.presets import override
-from soundini.config.recipe import Recipe, RegionConfig
+from soundini.config.recipe import RegionConfig
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, MediaError
 from soundini.media.sound import Sound, load_sound
@@ -21,7 +20,6 @@ from soundini_lab.suite import (
     LEAD,
     Suite,
     SuiteClip,
-    evaluations_a_frame,
     load_suite,
     made_by,
     read_frames,
@@ -33,7 +31,7 @@ SUITE = """
 clips: [{clip: a.mp4, box: "0,0,1,1"}]
 sounds: {fire: a.wav, fire-to-rain: [a.wav, b.wav]}
 variants: {ours: [sampling.steps=3], no-flow: [sampling.steps=3, guidance.lambda_flow=0]}
-sweep: {setting: guidance.lambda_flow, values: [0, 5, 20]}
+sweep: {setting: guidance.lambda_flow, values: [0, 5, 7000]}
 """
 
 
@@ -52,11 +50,11 @@ def load(tmp_path):
 
 def test_a_sweep_only_adds_values_that_no_variant_has(load):
     suite = load()
-    assert suite.points == [(0, "no-flow"), (5, "lambda_flow-5"), (20, "ours")]
+    assert suite.points == [(0, "no-flow"), (5, "lambda_flow-5"), (7000, "ours")]
     assert list(suite.compared) == ["ours", "no-flow", "lambda_flow-5"]
     recipe = suite.recipe("lambda_flow-5")
     assert (recipe.guidance.lambda_flow, recipe.sampling.steps) == (5, 3)
-    assert load("sweep: {setting: guidance.lambda_flow, values: [0, 5, 20]}").points == []
+    assert load("sweep: {setting: guidance.lambda_flow, values: [0, 5, 7000]}").points == []
 
 
 def test_a_changing_sound_has_two_files_and_others_have_one(load):
@@ -74,14 +72,26 @@ def test_a_changing_sound_has_two_files_and_others_have_one(load):
     ("old", "new", "words"),
     [
         ("setting: guidance.lambda_flow", "setting: guidance.lambda_flaw", "unknown setting"),
-        ("values: [0, 5, 20]", "values: [5]", "values"),
-        ("values: [0, 5, 20]", "values: [0, -5]", "lambda_flow--5"),
+        ("values: [0, 5, 7000]", "values: [5]", "values"),
+        ("values: [0, 5, 7000]", "values: [0, -5]", "lambda_flow--5"),
         ("no-flow:", "lambda_flow-5:", "is also a point of the sweep"),
     ],
 )
 def test_a_wrong_sweep_is_refused(load, old, new, words):
     with pytest.raises(ConfigError, match=words):
         load(old, new)
+
+
+def test_only_the_variants_that_sample_leave_the_embedded_models(load):
+    suite = load("no-flow: [sampling.steps=3, guidance.lambda_flow=0]", "drawn: [method=drawn]")
+    sampled, drawn = map(suite.recipe, ("ours", "drawn"))
+    assert (suite.models_of(sampled), sampled.preset) == ("paper-small", "pipeline")
+    assert (suite.models_of(drawn), drawn.preset) == ("embedded", "fast")
+
+
+def test_a_setting_that_a_variant_would_ignore_is_refused(load):
+    with pytest.raises(ConfigError, match=r"variant no-flow: .* not read guidance\.lambda_flow"):
+        load("guidance.lambda_flow=0]", "guidance.lambda_flow=0, method=blended-diffusion]")
 
 
 def read_clip(clip, folder, frames):
@@ -175,23 +185,27 @@ def test_silent_sounds_are_refused(tmp_path):
     assert not (tmp_path / "out.wav").exists()
 
 
-def test_each_weight_file_is_hashed_once_for_all_jobs_of_a_pack(monkeypatch):
+def test_each_weight_file_is_hashed_once_for_all_jobs_of_a_pack(installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
     read, weights_hash = Counter(), packs.weights_hash
 
     def counted(path):
         read[path] += 1
         return weights_hash(path)
 
+    def sampled(*settings):
+        return request(*settings).model_copy(update={"models": "paper-small"})
+
     monkeypatch.setattr(packs, "weights_hash", counted)
     models = ModelCache(only_last=True)
-    first = made_by(request("method=soundini"), models)["weights"]
-    assert made_by(request("method=soundini", "seed=3"), models)["weights"] == first
-    coded = made_by(request("method=vqgan-clip"), models)["weights"]
-    assert made_by(request("method=vqgan-clip"), models)["weights"] == coded
+    first = made_by(sampled("method=soundini"), models)["weights"]
+    assert made_by(sampled("method=soundini", "seed=3"), models)["weights"] == first
+    coded = made_by(sampled("method=vqgan-clip"), models)["weights"]
+    assert made_by(sampled("method=vqgan-clip"), models)["weights"] == coded
     assert coded.keys() - first.keys() == {"vqgan"}
     assert len(read) == len(coded)
     assert set(read.values()) == {1}
-    made_by(request("method=soundini", "compute.dtype=float32"), models)
+    made_by(sampled("method=soundini", "compute.dtype=float32"), models)
     assert set(read.values()) == {1, 2}, "models that are loaded again may have changed"
 
 
@@ -216,20 +230,3 @@ def test_peak_memory_does_not_include_earlier_peaks():
 def test_there_is_no_figure_if_the_peak_cannot_be_reset(monkeypatch, tmp_path):
     monkeypatch.setattr(peak_memory, "CLEAR_REFS", tmp_path / "none" / "clear_refs")
     assert watch_memory(CPU)()["memory"] is None
-
-
-def test_evaluations_per_frame(debug):
-    def passes(frames, *settings):
-        few = (
-            "method=soundini",
-            "sampling.steps=10",
-            "window.frames=14",
-            "window.stride=3",
-            *settings,
-        )
-        return evaluations_a_frame(override(Recipe(), few), debug, frames)
-
-    assert passes(40) == pytest.approx(10 * 14 / 40)
-    assert passes(12) == pytest.approx(10 * 5 / 12)
-    assert passes(12, "window.stride=1") == 10
-    assert passes(40, "method=layered-atlases") == pytest.approx(10 / 40)

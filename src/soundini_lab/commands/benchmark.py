@@ -46,7 +46,8 @@ class Benchmark:
     page: Annotated[Path | None, arg(metavar="PAGE.md")] = None
     """Also write a page for the docs. Its pictures are written to images/benchmark next to it."""
     models: Annotated[str | None, arg(metavar="PACK")] = None
-    """The models of all edits. Default: those that the suite names, or paper-small."""
+    """The models of all edits. Default: those that the suite names, or embedded. A variant that samples gets paper-small in
+    place of embedded."""
     force: Force = False
     """Replace reports that soundini did not write."""
 

@@ -142,9 +142,10 @@ def _table(measures: EditMeasures, seams: Mapping[str, float] | None) -> str:
     if seams is not None:
         figures = ", ".join(f"{n} {value:.2f}" for n, value in seams.items() if n != "pairs")
         lines["seams"] = f"{figures} (grey levels, before encoding, from the recipe)"
-    lines["joint space"] = (
-        f"{_pair(measures.joint_score, 3)} (cosine with the sound; it guided the edit, so do not compare by it)"
-    )
+    if measures.joint_score[1] is not None:
+        lines["joint space"] = (
+            f"{_pair(measures.joint_score, 3)} (cosine with the sound; it guided the edit, so do not compare by it)"
+        )
     lines["CLIP score"] = (
         f"{_pair(measures.clip_score, 3)} (the paper's: cosine with a sentence about {measures.sound}, region)"
         if measures.clip_score[1] is not None

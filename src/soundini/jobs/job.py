@@ -33,7 +33,7 @@ from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.record import RECORD, JobRecord, differences, facts_of, read_record
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.media.layer import drop_unfinished
-from soundini.migration.records import ORIGINAL, dropped_notes, is_outdated
+from soundini.migration.records import ORIGINALS, dropped_notes, is_outdated
 from soundini.models.pack import Pack
 from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
 from soundini.request.edit import EditRequest
@@ -45,7 +45,7 @@ JOB_PATIENCE = 0.5
 SECONDS_BETWEEN_STATES = 5.0
 _LOCK = "lock"
 _WINDOW_FILES = r"(\d{5,}|[a-z]+(-\d+){1,2})\.safetensors"
-_FILES = "|".join(map(re.escape, (STATE, RECORD, Path(RECORD).stem + ORIGINAL, LOG, LOSSES)))
+_FILES = "|".join((*map(re.escape, (STATE, RECORD, LOG, LOSSES)), Path(RECORD).stem + ORIGINALS))
 _RESTARTED = Message(
     "another release began this job, and its work did not fit this one, so it was started again; its log is kept"
 )
@@ -125,7 +125,7 @@ class Job:
             if job.record.state == "done":
                 _drop_work(job.folder)  # left over if the process was killed as it finished
             if is_outdated(job.folder / RECORD):
-                if job.record.is_restarted:
+                if job.record.is_restarted and not job.record.versions:
                     job._forget_work(keeps_sites={*job.record.ways} == {"effect"})
                 job.update()
         return job

@@ -10,6 +10,7 @@ from soundini.base.settings_files import read_json
 from soundini.editing.edit import FileEdit
 from soundini.editing.models import weight_hashes
 from soundini.errors import ConfigError, NewerFormatError
+from soundini.migration.edits import as_meant_then
 from soundini.migration.records import (
     FORMAT,
     migrate,
@@ -85,8 +86,12 @@ class JobRecord(BaseModel):
         """Return whether this job can be resumed for a request, also after an update of soundini."""
         pack = pack.with_sound_encoder(self.request.recipe.joint.sound_encoder)
         changed = differences(self.weights, weight_hashes(pack, *request.recipes))
+        if len(request.also) != len(self.request.also):
+            return False
+        pairs = zip(request.recipes, self.request.recipes, strict=True)
+        meant = [as_meant_then(ours, begun, self.versions) for ours, begun in pairs]
         return (
-            request.is_same(self.request)
+            request.with_recipes(meant).is_same(self.request)
             and all(pack.is_shipped(name) for name in changed)
             and self.inputs == hash_inputs(request)
         )

@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Callable
-from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +10,7 @@ import numpy as np
 from soundini.base.files import delete_own
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.errors import ConfigError
-from soundini.sampling.windows.store import FinishedWindow, RunningWindow, WarpSums
+from soundini.sampling.windows.store import FinishedWindow, RunningWindow
 
 WINDOWS = "windows"
 STATE = "state.safetensors"
@@ -59,14 +58,12 @@ class WindowFiles:
             return FinishedWindow(
                 result=arrays["change"],
                 losses=facts["losses"],
-                warp=WarpSums(**facts["warp"]),
                 seconds=facts["seconds"],
-                track=facts["track"],
                 seam=_seam_in(arrays),
             )
         if (stored := self._read(self._folder / STATE, number)) is not None:
             arrays, facts = stored
-            state = facts["index"], arrays["x"], arrays.get("history")
+            state = facts["index"], arrays["x"]
             return RunningWindow(*state, facts["losses"], facts["seconds"], _seam_in(arrays))
         return None
 
@@ -79,15 +76,12 @@ class WindowFiles:
         facts["seconds"] = window.seconds
         arrays = {_SEAM + name: values for name, values in window.seam.items()}
         if isinstance(window, FinishedWindow):
-            facts |= {"warp": asdict(window.warp), "track": window.track}
             write_sealed(self._path(number), {"change": window.result, **arrays}, facts)
             delete_own(self._folder / STATE, STATE)
         elif time.monotonic() - self._last_save < self._seconds_between_states:
             return
         else:
             arrays["x"] = window.x
-            if window.history is not None:
-                arrays["history"] = window.history
             write_sealed(self._folder / STATE, arrays, {**facts, "index": window.index})
         self._last_save = time.monotonic()
 

@@ -1,10 +1,19 @@
 """Migrate what holds a preset and changes to it: rows of batches, forms, drafts and packs."""
 
 import json
+from collections.abc import Iterable, Sequence
 from typing import Any
 
-from soundini.config.presets import parse_assignments
-from soundini.migration.recipes import RETIRED, Raw, without_retired
+from soundini.config.presets import PIPELINE, parse_assignments
+from soundini.migration.former import AFTER_DRAWING, Raw, is_gone
+from soundini.migration.recipes import (
+    EMBEDDED,
+    SMALL_PACK,
+    Sampler,
+    as_pipeline_read,
+    still_acts,
+    without_retired,
+)
 
 _NOISE = "noise"
 """The preset with which the embedded U-Net imitated the drawn effects."""
@@ -17,39 +26,42 @@ def migrate_row(row: Raw, dropped: list[str]) -> Raw:
         row = row | {"preset": "fast"}
     if "settings" not in row:
         return row
-    lines: list[str] = []
-    for line in row["settings"]:
-        if "=" in line and line.partition("=")[0].strip() in RETIRED:
-            kept = without_retired(parse_assignments([line]), dropped)
-            lines += [f"{each}={json.dumps(value)}" for each, value in kept.items()]
-        else:
-            lines.append(line)
-    return row | {"settings": lines}
+    gone = {n: v for n, v in _values_in(row["settings"]).items() if is_gone(n, v)}
+    kept = [line for line in row["settings"] if not _values_in([line]).keys() & gone.keys()]
+    return row | {"settings": [*_as_lines(without_retired(gone, dropped)), *kept]}
 
 
-def migrate_ticket(ticket: Raw, dropped: list[str]) -> Raw:
-    form = _without_method(migrate_row(ticket["form"], dropped), dropped)
-    if form.get("method") == "soundini":
-        dropped += ["method"] * ("effect" in form)  # before that field, it was the default
-        form |= {"method": "auto"}
-    if "also" in form:
-        form |= {"also": [migrate_row(more, dropped) for more in form["also"]]}
-    return ticket | {"form": form, "dropped": [*dict.fromkeys(dropped)]}
-
-
-def migrate_draft(draft: Raw, dropped: list[str]) -> Raw:
-    """Move what had fields of its own to today's: the method, a clicked object, and the tick for the whole frame."""
-    fields = {name: value for name, value in draft.items() if name not in ("method", "whole")}
-    lines = draft.get("settings", "").splitlines()
-    usual = "auto" if "effectSettings" in draft else "soundini"
-    if (method := draft.get("method", usual)) not in (usual, "auto"):
-        lines.append(f"method={method}")
-    fields = _without_method(migrate_row(fields | {"settings": lines}, dropped), dropped)
-    fields |= {
-        "settings": "\n".join(fields["settings"]),
-        "others": [*map(_with_object, draft.get("others", ()))],
+def migrate_ticket(ticket: Raw, dropped: list[str], models: str) -> Raw:
+    form = ticket["form"] | {"preset": ticket["form"].get("preset") or "fast"}
+    if ticket.get("format") != 4:
+        form = _without_method(form, dropped)
+        if form.get("method") == "soundini":
+            dropped += ["method"] * ("effect" in form)  # before that field, it was the default
+            form |= {"method": "auto"}
+    rows = [form, *form.get("also", ())]
+    sampler, method = _sampler_of(rows, form["preset"], models)
+    form, *also = (_of_form(row, dropped, sampler, method) for row in rows)
+    form |= {"also": also} if also else {}
+    if _has_keyframes(rows, form["preset"]) and ticket.get("state") != "done":
+        dropped.append("keyframes")
+        form |= {"preset": PIPELINE}
+    return ticket | {
+        "form": form,
+        "dropped": [*dict.fromkeys((*ticket.get("dropped", ()), *dropped))],
     }
-    return fields | {"layers": [], "track": False} if draft.get("whole") else _with_object(fields)
+
+
+def migrate_draft(draft: Raw, dropped: list[str], models: str) -> Raw:
+    """Migrate its settings like those of a form. It no longer has a choice of ``diffusion``."""
+    fields = draft | {"settings": draft.get("settings", "").splitlines()}
+    if draft.get("format") != 4:
+        fields = _in_todays_fields(fields, dropped)
+    rows = [fields, *fields.get("others", ())]
+    is_pipeline = fields.pop("diffusion", "") == PIPELINE and any(x.get("generate") for x in rows)
+    preset = PIPELINE if is_pipeline else fields.get("preset", "fast")
+    fields = _of_form(fields, dropped, *_sampler_of(rows, preset, models))
+    dropped += ["keyframes"] * _has_keyframes(rows, preset)
+    return fields | {"settings": "\n".join(fields["settings"])}
 
 
 def migrate_pack(pack: Raw, dropped: list[str]) -> Raw:
@@ -57,7 +69,7 @@ def migrate_pack(pack: Raw, dropped: list[str]) -> Raw:
     if "presets" in pack:
         presets = pack["presets"]
         dropped += [f"preset {_NOISE}"] * (_NOISE in presets)
-        kept = {n: _of_pack(changes, dropped) for n, changes in presets.items() if n != _NOISE}
+        kept = {n: _of_pack(n, each, dropped) for n, each in presets.items() if n != _NOISE}
         pack = pack | {"presets": kept}
     if isinstance(own := pack.get("pipeline"), dict) and "second_ear" in own:
         dropped.append("second_ear")
@@ -65,12 +77,76 @@ def migrate_pack(pack: Raw, dropped: list[str]) -> Raw:
     return pack
 
 
-def _of_pack(changes: Raw, dropped: list[str]) -> Raw:
-    """Forget the single step that finished a drawing. Training copied it from the embedded pack."""
-    copied = {"sampling.draft": 0.25, "sampling.steps": 1}
-    if all(changes.get(name) == value for name, value in copied.items()):
-        changes = {name: value for name, value in changes.items() if name not in copied}
-    return without_retired(changes, dropped)
+def _of_pack(preset: str, changes: Raw, dropped: list[str]) -> Raw:
+    """Forget how a drawing was finished, and the weights of a retired sampler. A retired setting gives the latter away."""
+    if changes.get("window.fade") in AFTER_DRAWING["window.fade"]:
+        changes = {n: v for n, v in changes.items() if v not in AFTER_DRAWING.get(n, ())}
+    kept = without_retired(changes, dropped)
+    if kept == changes or preset not in ("fast", "quality"):
+        return kept
+    return _acting(kept, dropped, "retired", "soundini")
+
+
+def _sampler_of(rows: Sequence[Raw], preset: str, models: str) -> tuple[Sampler | None, Any]:
+    """Return what read the settings that the sounds of a form share, and its method. The first is None if the models decide."""
+    method = rows[0].get("method", "auto")
+    if method == "auto":
+        method = _values_in(rows[0].get("settings", ())).get("method", method)
+    described = [row.get("material") for row in rows if row.get("description") is not None]
+    if preset == PIPELINE:
+        return "pipeline", method
+    if any(row.get("generate") for row in rows) or preset == SMALL_PACK:
+        return "retired", method
+    if described:
+        return "ready" if {*described} == {"ready"} else "material", method
+    if preset.startswith("paper") or not models:
+        return None, method
+    is_drawn = method == "drawn" or (method == "auto" and models == EMBEDDED)
+    return "effect" if is_drawn else "retired", method
+
+
+def _has_keyframes(rows: Sequence[Raw], preset: str) -> bool:
+    return preset != PIPELINE and any(row.get("generate") for row in rows)
+
+
+def _of_form(row: Raw, dropped: list[str], sampler: Sampler | None, method: object) -> Raw:
+    """Migrate a sound of a form or a draft. Unlike a row of a batch, it is known to be of an earlier release."""
+    row = migrate_row(row, dropped)
+    if sampler is None or "settings" not in row:
+        return row
+    given = _values_in(row["settings"])
+    read = as_pipeline_read(given) if sampler == "pipeline" else given
+    kept = _acting(read, dropped, sampler, method)
+    dropped += [name for name in kept if kept[name] != given[name]]
+    lines = [x for x in row["settings"] if all(kept.get(n) == given[n] for n in _values_in([x]))]
+    return row | {
+        "settings": [*lines, *_as_lines({n: v for n, v in kept.items() if v != given[n]})]
+    }
+
+
+def _acting(values: Raw, dropped: list[str], sampler: Sampler, method: object) -> Raw:
+    kept = {n: v for n, v in values.items() if still_acts(n, values | {"method": method}, sampler)}
+    dropped += [name for name in values if name not in kept]
+    return kept
+
+
+def _values_in(lines: Iterable[str]) -> Raw:
+    return parse_assignments(line for line in lines if "=" in line)
+
+
+def _as_lines(values: Raw) -> list[str]:
+    return [f"{name}={json.dumps(value)}" for name, value in values.items()]
+
+
+def _in_todays_fields(draft: Raw, dropped: list[str]) -> Raw:
+    """Move what had fields of its own before format 4: the method, a clicked object, and the tick for the whole frame."""
+    fields = {name: value for name, value in draft.items() if name not in ("method", "whole")}
+    usual = "auto" if "effectSettings" in draft else "soundini"
+    if (method := draft.get("method", usual)) not in (usual, "auto"):
+        fields["settings"] = [*fields["settings"], f"method={method}"]
+    fields = _without_method(fields, dropped)
+    fields["others"] = [*map(_with_object, draft.get("others", ()))]
+    return fields | {"layers": [], "track": False} if draft.get("whole") else _with_object(fields)
 
 
 def _without_method(form: Raw, dropped: list[str]) -> Raw:

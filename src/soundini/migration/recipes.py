@@ -1,204 +1,253 @@
 """Migrate the settings of one sound."""
 
-from collections.abc import Mapping
-from contextlib import suppress
-from typing import Any
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, Literal
 
-from soundini.config.presets import PIPELINE, load_preset
-from soundini.config.recipe import is_tuning
+from soundini.config.presets import PAPER, PIPELINE, load_preset
+from soundini.config.reading import is_read
+from soundini.config.recipe import GuidanceConfig, Recipe, SamplingConfig, is_tuning
 from soundini.config.section import merge_settings, nest
+from soundini.migration.former import (
+    FORMAT_3,
+    FORMAT_4,
+    Raw,
+    Release,
+    adapted_values,
+    is_gone,
+    is_latent,
+    usual_values,
+    without_former_defaults,
+)
 
-type Raw = dict[str, Any]
-type Release = tuple[int, ...]
+type Sampler = Literal["effect", "ready", "material", "pipeline", "paper", "retired"]
+"""What made a sound's frames. ``paper`` is the earlier loop with the paper's weights of the losses, and ``retired`` all else
+that sampled frames: keyframes too. Their weights were on another scale."""
 
-LAST: Release = (0, 35)
-"""The last release that wrote format 3. A record that names none is taken for one of it."""
-RETIRED = ("effect.look", "sampling.draft", "sound.second_ear")
-_UNAIDED_LOOK = 7
-
+_OF_FRAMES = ("pipeline", "paper", "retired")
+EMBEDDED, SMALL_PACK = "embedded", "paper-small"
+_OF_MATERIALS = {"materials": "ready", "paper-cpu": "material"}
+_LARGE_PACKS = ("paper-256", "paper-512", "paper-512-uncond")
 _WHOLE = {"sampling", "guidance", "sound", "region", "window", "compute", "output"}
 """Sections of every recipe that a program wrote; people only write the settings that they change."""
-_LARGE_PACKS = ("paper-256", "paper-512", "paper-512-uncond")
-_PRESET_OF_PACK = {
-    "materials": "paper-cpu",
-    **{name: name for name in ("paper-cpu", "paper-small", *_LARGE_PACKS)},
-}
 _QUALITY = {
     "effect.exposures": 3,
     "effect.figures": "followed",
     "region.detail": 1920,
     "output.x264_preset": "medium",
 }
-_AFTER_DRAWING = {
-    "sampling.steps": 1,
-    "guidance.augment.views": 1,
-    "guidance.settle": 0,
-    "window.stride": 12,
-    "window.frames": 1,
-    "window.overlap": 0,
-    "window.fade": 12,
+_REPLACED = {
+    "effect.look": (7, {"sampling.aids": False}),
+    "window.chained": (True, {"method": "soundini"}),
 }
-"""The embedded pack's changes to ``fast`` and ``quality``. It also set ``region.size``."""
-_EARLY_VALUES: dict[Release, Raw] = {
-    (0, 1): {
-        "sampling.steps": (3, 4, 6, 10, 20),
-        "sampling.start": (0.95,),
-        "sampling.repeats": (2,),
-        "sampling.condition": (3, 4),
-        "guidance.strength": (0.03, 0.045),
-        "guidance.gradient": ("exact",),
-        "guidance.lambda_background": (1,),
-        "region.size": (96, 128),
-    },
-    (0, 4): {
-        "guidance.augment.views": (3,),
-        "window.stride": (3, 4, 8),
-        "window.frames": (2, 3, 8),
-        "window.overlap": (1,),
-    },
-}
-"""Further values that these two presets had, up to a release."""
-_FORMER_DEFAULTS: dict[Release, Raw] = {
-    (0, 1): {"region.detail": 512, "atlases.steps": 800, "output.pixel_format": "source"},
-    (0, 7): {"output.audio": "guide"},
-    (0, 34): {"output.location": True},
-}
-"""What a record says, up to a release, although nobody asked for it. Today's defaults take its place."""
-_FIRST_PIPELINE = {"effect.figures": "parsed", "guidance.min_change": 0.05}
+"""Values of retired settings, and what says the same today."""
+_IGNORED_BY_PIPELINE = (
+    *("sampling.method", "sampling.eta", "sampling.class_label", "sampling.cfg_scale"),
+    "guidance.gradient",
+)
+_OF_ANY_SAMPLER = (
+    *("sampling.steps", "sampling.start", "sampling.coarse", "guidance.gradient"),
+    *("guidance.augment.", "region.size", "window.frames"),
+)
+"""The settings of sampling that mean in the pipeline what they meant in the retired samplers."""
+_OF_PRIOR = ("sampling.method", "sampling.eta", "sampling.cfg_scale")
+_FOR_LATENTS = {"guidance.smooth": 0, "guidance.flow_on": "predicted", "guidance.limit": 0.1}
+_FOR_DEBUG = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 64}
 
 
-def migrate_recipe(
-    recipe: Raw, dropped: list[str], models: str = "", release: Release = LAST
-) -> Raw:
-    """State a recipe's preset and aids. A setting that it lacks gets the value of that preset.
+@dataclass(frozen=True)
+class StoredRecipe:
+    """The settings of a sound as a release up to format 4 wrote them, with the models of its edit.
 
     Args:
-        dropped: receives the names of the settings that go, if the user had changed them.
         models: empty if they are not known.
+        is_moved: whether its edit goes to ``paper-small``, because its models no longer sample frames.
+        is_beside_sampled: whether another sound of its edit was sampled, from the same preset. A named effect then had that
+            sound's settings, and still gets them.
     """
-    if "preset" in recipe:
-        return recipe
-    values = _flattened(recipe)
-    if not recipe.keys() >= _WHOLE:
-        return _nested(without_retired(values, dropped))
-    base = _base_of(values, models)
-    preset = _preset_of(base, values, models)
-    usual = _usual_values(base, release)
-    dropped += [name for name in RETIRED if name in values and values[name] not in usual[name]]
-    values = _without(values, _until(_FORMER_DEFAULTS, release))
-    if base == PIPELINE:
-        values = _of_pipeline(values, release)
-    elif base == "fast":
-        values = _of_plain_preset(values, dropped, preset, models, release)
-    elif models == "materials":  # painting reads none of them
-        values = {name: value for name, value in values.items() if not is_tuning(name)}
-    filled = load_preset(preset if base == "fast" else base).model_dump(mode="json")
-    return merge_settings(filled, _nested(without_retired(values, []))) | {"preset": preset}
+
+    recipe: Raw
+    release: Release
+    models: str = ""
+    has_prior: bool = False
+    is_moved: bool = False
+    is_beside_sampled: bool = False
+
+    @cached_property
+    def values(self) -> Raw:
+        return without_former_defaults(_flattened(self.recipe), self.release)
+
+    @cached_property
+    def base(self) -> str:
+        """The preset whose values it has. A pack's own stands for its ``fast`` and ``quality``."""
+        values = self.values
+        if values.get("window.chained"):
+            return PIPELINE if values.get("window.rate") else SMALL_PACK
+        if values.get("guidance.rule") == PAPER:
+            return PAPER
+        is_texture = values.get("sampling.method") == "ddpm" and values.get("region.tight")
+        if is_texture or (self.models in _OF_MATERIALS and values.get("method") != "drawn"):
+            return "paper-cpu"
+        return self._plain_preset
+
+    @property
+    def _plain_preset(self) -> str:
+        if "preset" in self.recipe:
+            return "quality" if self.recipe["preset"] == "quality" else "fast"
+        marks = sum(self.values.get(name) == value for name, value in _QUALITY.items())
+        return "quality" if marks > 1 else "fast"
+
+    @property
+    def _finished_a_drawing(self) -> bool:
+        """Whether the embedded U-Net sampled after drawing, which format 4 took for drawing."""
+        is_plain = self.base in ("fast", "quality") and self.values.get("method") == "soundini"
+        return is_plain and self.release < FORMAT_4 and self.models in (EMBEDDED, "")
+
+    @property
+    def _names_effect(self) -> bool:
+        is_ours = self.models in (EMBEDDED, "", SMALL_PACK, *_OF_MATERIALS, *_LARGE_PACKS)
+        return is_ours and bool(self.values.get("effect.name"))
+
+    @cached_property
+    def sampler(self) -> Sampler:
+        """What its settings were for."""
+        values, models = self.values, self.models
+        method = values.get("method", "auto")
+        is_drawn = self._names_effect and not self.is_beside_sampled
+        if is_drawn or method == "drawn" or self._finished_a_drawing:
+            return "effect"
+        paints = models in _OF_MATERIALS or (not models and self.base == "paper-cpu")
+        if paints and method in ("auto", "soundini") and not (self.has_prior or self.is_moved):
+            return "ready" if models == "materials" else "material"
+        if self.base == PIPELINE:
+            return "pipeline"
+        if method == "auto" and models in (EMBEDDED, "") and self.base != SMALL_PACK:
+            return "effect"
+        return "paper" if self.base == PAPER else "retired"
+
+    @property
+    def way(self) -> str:
+        ways = {"effect": "effect", "ready": "material", "material": "material"}
+        return "effect" if self._names_effect else ways.get(self.sampler, "paper")
+
+    @property
+    def needs_small_pack(self) -> bool:
+        return self.way == "paper" and self.models in (EMBEDDED, *_OF_MATERIALS)
+
+    def migrated(self, dropped: list[str]) -> Raw:
+        """Return today's preset for its way, with what the user had changed and what still acts.
+
+        Args:
+            dropped: receives the names of the settings that go, if the user had changed them.
+        """
+        if not is_whole(self.recipe):
+            return _nested(without_retired(_flattened(self.recipe), dropped))
+        values, sampler = dict(self.values), self.sampler
+        if self._finished_a_drawing and self.release >= (0, 6):
+            dropped.append("method")
+        if sampler == "pipeline":
+            values = as_pipeline_read(values)
+        if self.base == PIPELINE and values.get("effect.look") == 7:
+            values |= {"effect.look": 10, "sampling.aids": False}
+        if self.base == PIPELINE and self.release < (0, 26) and not values.get("sound.second_ear"):
+            values.pop("joint.sound_encoder", None)  # it came from the lack of Whisper
+        preset, kept = self._start()
+        adapted = adapted_values(values, self.base, self.models, has_prior=self.has_prior)
+        usual = usual_values(self.base, self.release, adapted)
+        for name, value in values.items():
+            is_changed = value not in usual[name]
+            if not still_acts(name, values, sampler, has_prior=self.has_prior):
+                dropped += [name] * is_changed
+            elif is_changed or not (is_tuning(name) or sampler in _OF_FRAMES):
+                kept[name] = value
+        if sampler == "pipeline" and self.values.get("sampling.noise") != values.get(
+            "sampling.noise"
+        ):
+            dropped.append("sampling.noise")
+        filled = load_preset("paper-cpu" if sampler in _OF_MATERIALS.values() else preset)
+        kept |= {"preset": preset, "method": self._method()}
+        return merge_settings(filled.model_dump(mode="json"), _nested(kept))
+
+    def _start(self) -> tuple[str, Raw]:
+        """Return today's preset, and the changes that the models or the prior make to it."""
+        models, plain = self.models, self._plain_preset
+        if self.sampler in ("effect", "ready"):
+            return plain, {}
+        if self.sampler == "material":
+            is_plain = models and (plain == "quality" or self.recipe.get("preset") == "fast")
+            return plain if is_plain else "paper-cpu", {}
+        if self.sampler == "pipeline":
+            return PIPELINE, {}
+        if self.has_prior and is_latent(self.values):
+            return PIPELINE, dict(_FOR_LATENTS)
+        if (pack := models or self.recipe.get("preset")) in _LARGE_PACKS:
+            size = self.values.get("region.size")  # it counts even if it is that of ``paper``
+            return str(pack), {"region.size": size} if size and self.sampler == "paper" else {}
+        if self.sampler == "paper":
+            return PAPER, {}
+        if models == "debug":
+            return plain, _FOR_DEBUG | {"sampling.steps": 4 if plain == "quality" else 1}
+        return PIPELINE, {}
+
+    def _method(self) -> Any:
+        method = self.values.get("method", "auto")
+        if self.sampler == "effect":
+            stays_embedded = self.models in (EMBEDDED, "") and not self.is_moved
+            return "auto" if stays_embedded and method != "drawn" else "drawn"
+        if self.sampler in _OF_MATERIALS.values():
+            return "auto"
+        return "soundini" if method == "auto" else method
+
+
+def migrate_recipe(recipe: Raw, dropped: list[str]) -> Raw:
+    """Migrate a file with settings alone. Since format 4, it states its preset."""
+    return StoredRecipe(recipe, FORMAT_4 if "preset" in recipe else FORMAT_3).migrated(dropped)
+
+
+def is_whole(recipe: Raw) -> bool:
+    """Return whether a release up to format 4 wrote a recipe, and not a person or a later one."""
+    return recipe.keys() >= _WHOLE and {"guidance.rule", "window.fade"} <= _flattened(recipe).keys()
+
+
+def still_acts(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = False) -> bool:
+    """Return whether what takes the place of a sampler reads one of some settings, and understands by it the same."""
+    if is_gone(name, values[name]) or (sampler == "pipeline" and name in _IGNORED_BY_PIPELINE):
+        return False
+    drops_text = name == "guidance.lambda_text" and not values[name]
+    is_alike = drops_text or name.startswith(_OF_ANY_SAMPLER + _OF_PRIOR * has_prior)
+    if sampler == "retired" and is_tuning(name) and not is_alike:
+        return False
+    reader = Recipe.model_construct(  # not validated, since the record may be damaged
+        method=values.get("method"),
+        sampling=SamplingConfig.model_construct(method=values.get("sampling.method")),
+        guidance=GuidanceConfig.model_construct(lambda_text=values.get("guidance.lambda_text", 1)),
+    )
+    return is_read(
+        name, reader, samples_frames=sampler in _OF_FRAMES, samples_textures=sampler == "material"
+    )
+
+
+def as_pipeline_read(values: Raw) -> Raw:
+    """Replace the values that the pipeline took for others."""
+    read = {}
+    if values.get("sampling.noise") in ("independent", "evolving"):
+        read["sampling.noise"] = "shared"
+    if values.get("guidance.smooth") in range(2, 65):
+        read["guidance.smooth"] = 1
+    return values | read
 
 
 def without_retired(values: Raw, dropped: list[str]) -> Raw:
-    """Take the retired settings out of some that a user gave by their dotted names."""
-    kept = {name: value for name, value in values.items() if name not in RETIRED}
-    is_unaided = values.get("effect.look") == _UNAIDED_LOOK
-    dropped += [n for n in RETIRED if n in values and not (is_unaided and n == "effect.look")]
-    return kept | {"sampling.aids": False} if is_unaided else kept
-
-
-def _base_of(values: Raw, models: str) -> str:
-    """Name the preset whose method a recipe has. ``fast`` stands for ``quality`` too."""
-    if values.get("window.chained") and values.get("window.rate"):
-        return PIPELINE
-    if models in _PRESET_OF_PACK and values.get("method") != "drawn":
-        return _PRESET_OF_PACK[models]
-    if values.get("guidance.rule") == "paper":
-        return "paper"
-    if values.get("window.chained") and values.get("guidance.rule") == "tapered":
-        return "paper-small"
-    is_texture = values.get("sampling.method") == "ddpm" and values.get("region.tight")
-    return "paper-cpu" if is_texture else "fast"
-
-
-def _preset_of(base: str, values: Raw, models: str) -> str:
-    """Name the preset that the user chose. Each small pack makes its own ``quality``."""
-    has_quality = base == "fast" or (
-        base == _PRESET_OF_PACK.get(models) and base not in _LARGE_PACKS
-    )
-    if has_quality and sum(values.get(name) == value for name, value in _QUALITY.items()) > 1:
-        return "quality"
-    return "fast" if models == "materials" and has_quality else base
-
-
-def _usual_values(base: str, release: Release) -> dict[str, tuple[object, ...]]:
-    """Return the values that each retired setting had if the user left it alone."""
-    if base == PIPELINE:
-        looks = tuple(range(5, 11)) if release < (0, 25) else (_UNAIDED_LOOK, 10)
-    else:
-        looks = (2, 3, 4, 5) if release < (0, 16) else (5,)
-    drafts = {"fast": (0.25, 0.35, 0.45), "paper-cpu": (0.6,) if release >= (0, 7) else (0, 0.6)}
-    return {
-        "effect.look": looks,
-        "sampling.draft": drafts.get(base, (0,)),
-        "sound.second_ear": ("auto", False, True) if release < (0, 26) else ("auto",),
-    }
-
-
-def _of_pipeline(values: Raw, release: Release) -> Raw:
-    """Forget what came from an earlier preset, or from the lack of Whisper."""
-    former: Raw = {}
-    if values.get("effect.look") == 5:
-        former |= _FIRST_PIPELINE
-    if release < (0, 26) and not values.get("sound.second_ear"):
-        former["joint.sound_encoder"] = "soundini_audio"
-    return _without(values, former)
-
-
-def _of_plain_preset(
-    values: Raw, dropped: list[str], preset: str, models: str, release: Release
-) -> Raw:
-    """Replace sampling after drawing. The embedded models only draw, and a user's prior samples from noise."""
-    method = values.get("method", "soundini")
-    if method not in ("auto", "soundini", "drawn") or values.get("window.chained"):
-        return values
-    if method != "drawn" and models != "embedded":
-        if values.get("sampling.draft") and models != "debug":  # one step only finished a drawing
-            values = _without(values, {"sampling.steps": 1})
-        return values if models else values | {"method": "auto"}
-    if method == "soundini" and release >= (0, 6):
-        dropped.append("method")
-    dropped += _tuned(values, preset, release)
-    kept = {name: value for name, value in values.items() if not is_tuning(name)}
-    return kept | {"method": "drawn" if method == "drawn" else "auto"}
-
-
-def _tuned(values: Raw, preset: str, release: Release) -> list[str]:
-    """Name the settings of sampling that the user of the embedded models had changed."""
-    plain = _flattened(load_preset(preset).model_dump(mode="json"))
-    plain["sampling.steps"] = 4 if preset == "quality" else 1
-    adapted = plain | _AFTER_DRAWING | {"region.size": 128 if preset == "quality" else 96}
-    early = _until(_EARLY_VALUES, release)
-    return [
-        name
-        for name, value in values.items()
-        if is_tuning(name)
-        and name not in RETIRED
-        and value not in (plain.get(name), adapted.get(name), *early.get(name, ()))
-    ]
-
-
-def _until(table: Mapping[Release, Mapping[str, Any]], release: Release) -> Raw:
-    """Join the rows of a table that still held in a release."""
-    return {name: row[name] for last, row in table.items() if release <= last for name in row}
-
-
-def _without(values: Raw, former: Raw) -> Raw:
-    return {name: value for name, value in values.items() if (name, value) not in former.items()}
-
-
-def release_of(record: Raw) -> Release:
-    """Return the major and the minor number of the soundini that wrote an edit or a job."""
-    with suppress(AttributeError, LookupError, TypeError, ValueError):
-        return tuple(map(int, record["versions"]["soundini"].split(".")[:2]))
-    return LAST
+    """Take the retired settings and values out of some that a user gave by their dotted names."""
+    kept: Raw = {}
+    for name, value in values.items():
+        if name in _REPLACED and value == _REPLACED[name][0]:
+            kept = _REPLACED[name][1] | kept
+        elif is_gone(name, value):
+            dropped.append(name)
+        else:
+            kept[name] = value
+    return kept
 
 
 def _flattened(section: Raw, prefix: str = "") -> Raw:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
@@ -10,24 +11,21 @@ from soundini.base.settings_files import read_json
 from soundini.errors import Message, NewerFormatError
 from soundini.migration.choices import migrate_draft, migrate_pack, migrate_row, migrate_ticket
 from soundini.migration.edits import migrate_edit, migrate_job
-from soundini.migration.recipes import Raw, migrate_recipe
+from soundini.migration.former import Raw
+from soundini.migration.recipes import migrate_recipe
 
-FORMAT = 4
+FORMAT = 5
 """Version of the files that this release writes."""
 ORIGINAL = f".before-format-{FORMAT}.json"
 """Suffix of the copy of a record as it was."""
+ORIGINALS = r"\.before-format-\d+\.json"
+"""Pattern of that suffix, and of those of the copies that earlier migrations made."""
 
 type Kind = Literal["edit", "job", "ticket", "draft", "recipe", "row", "pack"]
 """An *edit* is the record beside an output, and a *recipe* a file with settings alone. A *ticket* is a server's record of a job,
 and a *draft* the page's. A *row* holds the ``preset`` and the ``settings`` of a batch's row, and a *pack* is ``pack.json``."""
 type _Step = Callable[[Raw, list[str]], Raw]
 
-_WITH_FORMAT: dict[Kind, _Step] = {
-    "edit": migrate_edit,
-    "job": migrate_job,
-    "ticket": migrate_ticket,
-    "draft": migrate_draft,
-}
 _WITHOUT_FORMAT: dict[Kind, _Step] = {
     "recipe": migrate_recipe,
     "row": migrate_row,
@@ -43,16 +41,26 @@ class Migrated(NamedTuple):
     dropped: tuple[str, ...] = ()
 
 
-def migrate(kind: Kind, record: Raw) -> Migrated:
+def migrate(kind: Kind, record: Raw, models: str = "") -> Migrated:
     """Keep what the user meant by a record, but not the pixels that it gave. The argument is not changed.
 
     Nothing is validated: what is wrong stays, so that its reader can name it.
+
+    Args:
+        models: for a ticket or a draft, the server's usual ones, which decide whether a plain form was drawn. If they are not
+            given, it keeps its settings of sampling.
     """
     dropped: list[str] = []
     if kind in _WITHOUT_FORMAT:
         record = _WITHOUT_FORMAT[kind](record, dropped)
     elif _format_of(record) < FORMAT:
-        record = _WITH_FORMAT[kind](record, dropped) | {"format": FORMAT}
+        steps: dict[Kind, _Step] = {
+            "edit": migrate_edit,
+            "job": migrate_job,
+            "ticket": partial(migrate_ticket, models=models),
+            "draft": partial(migrate_draft, models=models),
+        }
+        record = steps[kind](record, dropped) | {"format": FORMAT}
     return Migrated(record, tuple(dict.fromkeys(dropped)))
 
 

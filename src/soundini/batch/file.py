@@ -391,9 +391,8 @@ def _base(text: str, settings: RowSettings, place: Place) -> _Base:
     refusal = None
     try:
         with_options(Recipe(), {_STRENGTH: first.values.get(_STRENGTH, 0)})
-    except ConfigError as error:
-        refusal = error.message
-        del first.values[_STRENGTH]
+    except ConfigError as error:  # which must not keep a finished row from being found
+        refusal, first.values[_STRENGTH] = error.message, 1
     stored = {} if file is None else _stored(file, settings, place)
     prior = _model(settings.prior or ("" if models else stored.get("prior", "")), place)
     asked = [Asked(bool(each.keys.sound), each.values) for each in sounds]

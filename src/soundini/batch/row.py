@@ -45,7 +45,7 @@ class Row:
         dropped: the settings of the row or its recipe file that no longer exist.
         instant: the edit by the preset ``fast``, if ``request`` has the paper's method only by default. The check chooses one.
         fallback: why the check chose that one, if the machine lacks the method.
-        refusal: what is wrong with a setting that ``request`` leaves out. It is the problem, unless an earlier result is kept.
+        refusal: what is wrong with its strength, which ``request`` replaces. It is the problem, unless an earlier result is kept.
         again: whether an earlier result that would be kept with a warning is made again.
         seconds: the check's guess of the time of the paper's method, or 0.
     """

@@ -147,7 +147,7 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     for each in busy if boxes else ():
         first, last = frames[each.window.start], frames[each.window.stop - 1]
         print(f"  frames {first} to {last}: {'; '.join(_describe_entry(sampler, each))}")
-    steps = max(sampler.window_steps, *map(sampler.steps_of, plan))
+    steps = max(map(sampler.steps_of, plan), default=0)
     passes = sampler.evaluations
     print(f"evaluations  {steps} steps, {passes} passes of the network in all")
 

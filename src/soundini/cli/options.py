@@ -111,9 +111,6 @@ def option(metavar: str, *aliases: str) -> Any:
     return arg(metavar=metavar, aliases=aliases, help_behavior_hint="")
 
 
-_PACKS = "embedded|paper-small|paper-cpu|paper-256|paper-512|paper-512-uncond|debug|FOLDER"
-Models = Annotated[str, arg(metavar=_PACKS)]
-"""``--models`` of commands that take all packs."""
 Device = Annotated[str, arg(metavar="auto|cpu|cuda|cuda:1|mps")]
 """``--device`` of commands that take no recipe."""
 OwnPrior = Annotated[str | None, option("OWNER/MODEL|FOLDER")]

@@ -31,7 +31,7 @@ from soundini.editing.arrays import array_clip, chosen_request, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import planning
-from soundini.editing.models import load_models, load_with_objects
+from soundini.editing.models import load_with_objects
 from soundini.editing.source import open_source
 from soundini.editing.warnings import warnings_of
 from soundini.editing.way import Asked, choose_ways, start_of
@@ -181,8 +181,6 @@ class SoundEditor:
         self._pack, self._models = pack, pack.models
 
     def _pack_for(self, request: EditRequest) -> Pack:
-        if request.models == EMBEDDED and request.recipe.guidance.words:
-            return load_models(request)
         if request.models == self._pack.models:
             return self._pack
         return ReadyPack() if request.models == READY_PACK else self._load(request.models)

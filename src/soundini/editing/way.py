@@ -19,6 +19,7 @@ from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import CLIP, LIGHT_PACK, RECOMMENDED, SMALL_PACK, converted_file
 from soundini.request.edit import (
+    MATERIAL_PACKS,
     OWN_METHODS,
     PRESET_PACKS,
     AddedSound,
@@ -74,8 +75,10 @@ class Start:
         """Return the same start, or that of the preset ``fast`` for a plain edit if this machine lacks the paper's method."""
         if not self.is_default or (lack := _lack(offer)) is None:
             return self
-        note = "the paper's method needs {what}, so the preset fast draws instead; {remedy}"
-        return Start(fallback=Message(note, lack))
+        note = Message(
+            "the paper's method needs {what}, so the preset fast draws instead; {remedy}", lack
+        )
+        return Start(fallback=note)
 
 
 DEFAULT = Start(SMALL_PACK, PIPELINE, any_models=False, is_default=True)
@@ -106,7 +109,7 @@ def start_of(
     first = with_options(Recipe(), sounds[0].values)
     recipes = [first, *(with_options(recipe_of_next_sound(first), x.values) for x in sounds[1:])]
     named = named_models(models, preset, has_own_parts)
-    if named in (READY_PACK, LIGHT_PACK) and any(x.method == "soundini" for x in recipes):
+    if named in MATERIAL_PACKS and any(x.method == "soundini" for x in recipes):
         raise ConfigError(
             "{models} only makes materials, and {option} samples the frames; leave one of them out",
             models=named,

@@ -10,15 +10,15 @@ from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS, SMALL_PACK
-from soundini.request.edit import OWN_METHODS, PRESET_PACKS, AddedSound, preset_for
+from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK
+from soundini.request.edit import MATERIAL_PACKS, OWN_METHODS, PRESET_PACKS, AddedSound, preset_for
 from soundini.request.encoder import with_open_encoder
 
 _ALL_AT_ONCE = ("compute.chunk", 0)
 """What a record of the pipeline has in place of ``auto`` if a whole window fitted into memory."""
 PLAIN_PRESETS = ("fast", "quality")
 """Presets that each pack adapts to itself."""
-WITHOUT_FRAMES = (EMBEDDED, READY_PACK, LIGHT_PACK)
+WITHOUT_FRAMES = (EMBEDDED, *MATERIAL_PACKS)
 """Packs that draw or make materials, and sample no frames."""
 SUBJECTS = ("effect.name", "guidance.text", "sound.heard_as")
 """Settings that each say what is shown."""

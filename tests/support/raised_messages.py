@@ -15,8 +15,18 @@ ERRORS = {
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config", "migration"),
     *("models/store.py", "models/ready.py", "placement"),
-    *("cues", "drawing", "effects", "kit", "scene", "paper/loop", "sampling", "hearing/table.py"),
-    *("hearing/triggers.py", "compositing", "legacy/keyframes"),
+    *(
+        "cues",
+        "drawing",
+        "effects",
+        "kit",
+        "scene",
+        "paper/finite.py",
+        "paper/pipeline/setup.py",
+        "sampling",
+        "hearing/table.py",
+    ),
+    *("hearing/triggers.py", "compositing"),
     *("base/settings_files.py", "base/files.py", "errors.py"),
     # a visitor's settings may ask for weights
     *(

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
+import paper_factory
 from soundini.media.video import Video
 from soundini.web.limits import MIB
 
@@ -285,12 +286,13 @@ def test_the_example_of_the_document_runs(live, media, tmp_path):
 
 
 @pytest.mark.long
-def test_the_real_models_over_http(tmp_path, visitor):
+def test_the_real_models_over_http(tmp_path, visitor, home):
     from soundini.media.synthetic.sounds import crackle, write_wav
     from soundini.web.service import EditService
 
     clip = make.write_video(tmp_path / "clip.mp4", 4, size=(96, 128))
     write_wav(tmp_path / "crackle.wav", crackle(4.0))
+    paper_factory.import_tiny_clip(home)
     service = EditService(tmp_path / "web")
     try:
         with serving(service) as address:
@@ -299,8 +301,7 @@ def test_the_real_models_over_http(tmp_path, visitor):
                 "video": uploaded(client, clip, "video"),
                 "sound": uploaded(client, tmp_path / "crackle.wav", "sound"),
                 "ellipse": [0.5, 0.5, 0.25, 0.3],
-                "settings": ["sampling.steps=3", "sound.envelope=off"],
-                "method": "soundini",
+                "settings": ["sampling.steps=3", "region.size=64", "sound.envelope=off"],
             }
             heard = client.post("/api/v1/heard", json=asked).json()
             assert heard["classes"][0][1]["fire"] > 0.5

@@ -79,7 +79,7 @@ def test_the_price_counts_the_frames_under_the_bar(service, form_for, monkeypatc
 
 @pytest.mark.long
 def test_a_film_is_shown_and_played_under_its_bar(service, form_for):
-    form = form_for(service, during="0.6s-", effect="fire", method="drawn")
+    form = form_for(service, during="0.6s-", effect="fire", method="drawn", settings=())
     job = wait(service, ME, service.submit(ME, form)).id
     frames = frames_of(service.result(ME, job).video)
     small = service.thumbnail(ME, job, frames.shape[1])

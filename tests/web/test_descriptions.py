@@ -275,7 +275,7 @@ def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(servic
         )
     *steps, job = follow(service, ME, service.submit(ME, form))
     assert (job.state, job.label) == ("done", "field.mp4 + lava + rain + paper"), job.error
-    assert {step.preview_frame for step in steps} == {None, 1, 3, 5, 7, 9}
+    assert {step.preview_frame for step in steps} == {None, 5}
     played = dict(service.play(ME, form, job=job.id))
     assert list(played) == [4, 5, 6, 7, 8, 9, 1, 2, 3]
     saved = service.thumbnail(ME, job.id, index=3).astype(int)
@@ -340,7 +340,7 @@ def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, home, tm
     assert "models" not in restored.left_out
 
 
-def test_a_surface_is_shown_in_its_scene_and_another_region_samples_nothing(service, form, home):
+def test_a_surface_is_shown_in_its_scene_and_another_strength_samples_nothing(service, form, home):
     paper_factory.import_tiny_clip(home)
     tiny = (*BRIEF, "region.size=32", "region.fill=true", "sampling.coarse=0", "window.stride=2")
 
@@ -353,8 +353,8 @@ def test_a_surface_is_shown_in_its_scene_and_another_region_samples_nothing(serv
 
     steps, wide = generated(box=(0, 0.5, 1, 0.5))
     assert {step.preview_box for step in steps} - {None} == {(0, 0, 1, 1)}
-    steps, narrow = generated(box=(0, 0.5, 0.5, 0.5))
-    assert not steps
+    assert not generated(box=(0, 0.5, 1, 0.5), strength=0.5)[0]
+    _, narrow = generated(box=(0, 0.5, 0.5, 0.5))
     height, width, _ = wide.shape
     left, right = (np.s_[-height // 4 :, x : x + width // 4] for x in (0, -width // 4 - 1))
     assert make.psnr(narrow[right], make.field()[right]) > 30

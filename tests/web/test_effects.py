@@ -40,16 +40,19 @@ service.mask_overlay(me, form)
 service.try_example(me, "fire")
 assert list(service.play(me, form))
 ends = []
-for changes in ({}, {"method": "soundini"}, {"scope": "frame"}):
+for changes in ({}, {"preset": "quality"}, {"effect": "rain", "scope": "frame"}):
     job = service.submit(me, form.model_copy(update=changes))
     while not service.queue.news(me, job, 0)[1]:
         time.sleep(0.01)
-    ends.append(str(service.queue.job(me, job).error) or service.queue.job(me, job).state)
+    ended = service.queue.job(me, job)
+    assert ended.state == "done", ended.error
+    ends.append([str(note) for note in ended.notes])
 assert service.estimate(me, form).seconds and service.recipe(me, job)
-try:
-    service.clip.view()
-except soundini.ModelError as error:
-    ends.append(str(error))
+for work in (service.clip.view, lambda: service.submit(me, form.model_copy(update={"method": "soundini"}))):
+    try:
+        work()
+    except soundini.ModelError as error:
+        ends.append(str(error))
 service.close()
 print(json.dumps(ends))
 """
@@ -112,7 +115,6 @@ def test_without_torch_the_server_draws_and_says_what_sampling_needs(media, tmp_
     command = [sys.executable, "-c", WITHOUT_TORCH, str(media), str(tmp_path / "web")]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stderr) == (0, "")
-    drawn, sampled, preview, described = json.loads(done.stdout)
-    assert drawn == preview == "done"
-    assert "pip install" in sampled
-    assert described == sampled
+    (plain,), preset, effect, described, sampled = json.loads(done.stdout)
+    assert preset == effect == []
+    assert all('pip install ".[paper]"' in words for words in (plain, described, sampled))

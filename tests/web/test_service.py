@@ -1,4 +1,5 @@
 import json
+import shutil
 import threading
 from contextlib import closing
 
@@ -10,7 +11,7 @@ from soundini.events import StepDone
 from soundini.jobs.job import Job
 from soundini.media.video import Video
 from soundini.migration import records
-from soundini.scene import tracking
+from soundini.scene import store, tracking
 from soundini.web.limits import BusyError, MissingError
 
 from .conftest import ME, SLOW, YOU, follow, frames_of, running, wait
@@ -81,6 +82,7 @@ def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for
                 yield event
 
     monkeypatch.setattr(Job, "run", held_in_the_third_step)
+    shutil.rmtree(store.folder())  # or nothing would be sampled again
     again = service.submit(ME, form)
     assert reached.wait(30)
     assert service.queue.preview(ME, again).ndim == 3

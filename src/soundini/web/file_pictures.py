@@ -12,8 +12,11 @@ from soundini.base.resize import fit_within, shrink
 from soundini.drawing.catalog import EffectEntry, catalog
 from soundini.effects.registry import find_effect
 from soundini.errors import ConfigError
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.triggers import all_triggers
 from soundini.masks.parts import parts_of
 from soundini.media.video import Video
+from soundini.models.config import EMBEDDED
 from soundini.models.pack import sound_classes
 from soundini.request.edit import EditRequest
 from soundini.scene.mattes import matte_source
@@ -61,8 +64,10 @@ class FilePictures:
 
     @cached_property
     def sound_classes(self) -> tuple[str, ...]:
-        """The classes of sounds that the models know. Models that understand texts have none."""
+        """The classes of sounds that the models know, or draw. Models that understand texts have none."""
         with self._loading:
+            if self.models == EMBEDDED:
+                return tuple(sorted({NO_EFFECT, *all_triggers()}))
             return sayable(sound_classes(self.models))
 
     @cached_property

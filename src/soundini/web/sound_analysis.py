@@ -83,7 +83,7 @@ def analyse_sound(
     except UnheardError:  # the page then offers the loudest moment
         aligned = None
         strength = np.zeros(_TIMES)
-    if recipe.window.chained:
+    if recipe.samples_frames:
         strength = without_attack(strength, times)
     every = max(1, round(_TIMES / max(1, min(_MAX_NAMED, seconds / _MIN_NAMED_DISTANCE))))
     moments = times[every // 2 :: every]

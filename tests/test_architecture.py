@@ -22,7 +22,6 @@ ROWS = re.findall(r"^\| (`.+?`) \| .+ \| (.+?) \|$", MODULES, re.MULTILINE)
 BASE = {"errors", "events", "base"}
 """What every package may import."""
 DOORS = {
-    ("sampling/choice.py", "soundini.legacy.keyframes.choice"),
     ("sampling/windows/dispatch.py", "soundini.baselines.methods"),
 }
 """The only imports against the table: where a package loads what is built on it, once that is asked for."""
@@ -198,16 +197,21 @@ def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
         "placement",
         "editing",
     }
-    apart |= {"baselines", "legacy", "sampling", "jobs"}
+    apart |= {"baselines", "sampling", "jobs"}
     chains = reached_from("paper")
     chains |= reached_from("soundtrack")
     assert [way for path, way in chains.items() if package_of(path) in apart] == []
 
 
-def test_the_pipeline_reaches_nothing_of_keyframes():
-    chains = reached_from("sampling/pictures")
-    assert SOURCE / "sampling/windows/rendering.py" in chains
-    assert [way for path, way in chains.items() if "keyframes" in path.parts] == []
+def test_only_the_loop_and_new_materials_take_steps():
+    found = {
+        path.relative_to(SOURCE).as_posix()
+        for path, tree in trees().items()
+        for node in ast.walk(tree)
+        if isinstance(node, ast.Name) and node.id in ("take_step", "ddpm_step")
+    }
+    loops = {"paper/pipeline/pipeline_soundini.py", "sampling/textures/latent.py"}
+    assert found == {*loops, "paper/diffusion/sampling.py"}
 
 
 def test_one_folder_is_called_pipeline():
@@ -250,16 +254,6 @@ def test_the_product_does_without_the_laboratory():
     assert found == {("cli/main.py", "soundini_lab.commands")}
     at_once = [n for n in trees()[SOURCE / "cli/main.py"].body if isinstance(n, ast.ImportFrom)]
     assert "soundini_lab.commands" not in imported(ast.Module(at_once, []))
-
-
-def test_nothing_else_needs_legacy():
-    found = {
-        (path.relative_to(SOURCE).as_posix(), name)
-        for path, tree in trees().items()
-        for name in without_doors(path, tree)
-        if name.startswith("soundini.legacy") and package_of(path) != "legacy"
-    }
-    assert found == {("editing/regions.py", "soundini.legacy.keyframes.staging")}
 
 
 def lines(paths):

@@ -56,13 +56,8 @@ def lay_over(
     picture: np.ndarray,
     spot: Spot,
     bend: Bend | None = None,
-    hides: float = 1.0,
 ) -> None:
-    """Lay a picture over a layer in place, with the middle of its foot at a spot. A negative width mirrors it.
-
-    Args:
-        hides: how much of the light behind it is lost where it is opaque. The rest adds up.
-    """
+    """Lay a picture over a layer in place, with the middle of its foot at a spot. A negative width mirrors it."""
     row, column, height, width = len(layer) * np.array(astuple(spot)[:4])
     top, bottom = np.clip([row - 1.1 * height, row + 1], 0, len(layer)).astype(int)
     left, right = np.clip(column + abs(width) * np.array([-0.6, 0.6]), 0, layer.shape[1]).astype(
@@ -82,9 +77,7 @@ def lay_over(
         picture, picture.shape[1] * columns, len(picture) * rows, cv2.INTER_CUBIC
     ).clip(0, None)
     below = layer[top:bottom, left:right]
-    alpha = np.minimum(seen[..., 3:], 1)
-    below[..., :3] *= 1 - hides * alpha - (1 - hides) * np.minimum(seen[..., :3], 1)
-    below[..., 3:] *= 1 - alpha
+    below *= 1 - np.minimum(seen[..., 3:], 1)
     below += seen
 
 

@@ -49,9 +49,6 @@ RADIANCE = 0.73
 """How much the light of a solid changes its surroundings, 0 to 1."""
 LIGHT_RANGE = (0.4, 1.5)
 """Least and largest factor by which it does."""
-SURF = (0.48, 0.7)
-RIPPLES = (1.3, 2.4)
-"""Tiles of rough and of calm water, across and down, in one of the plane. Waves are wider than high."""
 CALM = (0.33, 0.88)
 """Levels between which rough water takes the place of calm water."""
 WADING = (0.055, 0.075)
@@ -99,7 +96,6 @@ class Tiling:
         cover: 0 to 1. A weaker texture covers less of the region, beginning with its bright texels.
         level: the loudness, by which water is rough and a sky dark.
         glow: how far the texture shines by itself, whatever the light of the scene.
-        calm: the light and shade of quiet water around a middle grey, if there is such a tile.
         foams: whether water is deep enough to hide feet at any distance, and breaks on what stands in it.
         flash: how far lightning lights a scene without a sky, 0 to 1.
     """
@@ -110,7 +106,6 @@ class Tiling:
     cover: float
     level: float
     glow: float = 0.0
-    calm: Tile | None = None
     foams: bool = False
     flash: float = 0.0
 
@@ -309,10 +304,7 @@ def _render_water(
     feet = Waders(scene) if in_front else Feet.of(at, 1.25 * usual)
     first = min(int((feet.reach.max(1) > 0).argmax()), max(0, len(near) - 2))
     reach = feet.reach[first:]
-    if tiling.calm is None:
-        water, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
-    else:
-        water, order = _lay_waves(at, tiling, tiling.calm, plane, reach, rough)
+    water, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     basin = Basin(first, near[first:, 0], in_front=in_front)
     front = scene.layers.hiding(0, occluders)[first:]
     depth = usual[first:] * (0.85 + 0.4 * order)
@@ -338,22 +330,6 @@ def _render_water(
         picture = scale(picture, 1 - _SPLASHED * smoothstep(scene.matte[first:], 0, 0.5))
     pour(scene, picture, water, alpha)
     return at.with_scene(picture, reach)
-
-
-def _lay_waves(
-    at: Backdrop, tiling: Tiling, calm: Tile, plane: np.ndarray, reach: np.ndarray, rough: float
-) -> tuple[np.ndarray, np.ndarray]:
-    """Mix rough and calm water. Crests come first, and the ripples stay on all of them."""
-    flowing = tiling.flowing
-    deep = np.quantile(tiling.tile.sharp[::4, ::4, :3], 0.4, (0, 1)).astype(np.float32)
-    heaving = replace(flowing, ripple=2 * flowing.ripple)
-    surf, order = _lay(at, tiling.tile, np.diag([*SURF, 1]) @ plane, heaving, reach)
-    right, down = flowing.travel
-    across = Flowing((1.3 * right - 0.5 * down, 0.6 * down), 0.012, flowing.phase)
-    ripples, _ = _lay(at, calm, np.diag([*RIPPLES, 1]) @ plane, across, reach)
-    crests = reveal(cv2.blur(order, (9, 3)), rough) * np.float32(rough**0.3)
-    ripples = scale(ripples - np.float32(0.5), 1 - 0.3 * crests)
-    return cv2.add(blend(surf, deep, 1 - crests), ripples), order
 
 
 def _lay(

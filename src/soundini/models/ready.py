@@ -8,11 +8,8 @@ from pathlib import Path
 
 from soundini.base.settings_files import parse_table
 from soundini.errors import ConfigError
-from soundini.models.store import LAPTOP_PACKS
 
 READY_PACK = "materials"
-DESCRIBED_PACKS = (*LAPTOP_PACKS, READY_PACK)
-"""Packs for which words can replace the sound, and which choose a region by themselves."""
 FOLDER = Path(__file__).with_name("materials")
 TABLE = FOLDER / "materials.csv"
 

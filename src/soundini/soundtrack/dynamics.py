@@ -63,7 +63,7 @@ class Dynamics:
         peak: the highest level since then.
         smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
         flowing: the :class:`~soundini.hearing.looks.Flowing` of a surface.
-        push: None where the sound moves nothing: in keyframes, with the paper's packs, and in jobs that began without it.
+        push: None where the sound moves nothing: without our aids, and in jobs that began without it.
     """
 
     times: np.ndarray

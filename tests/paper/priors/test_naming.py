@@ -183,37 +183,21 @@ def test_the_way_to_show_the_scene_changes_with_the_prior(place, published, turb
 
     stored = starting_fields(prior=str(published[hub.INPAINTING]["main"])) | {"video": "a.mp4"}
     assert way(stored) == way(starting_fields(stored=stored)) == (1, False, 0.25)
-    assert way(starting_fields(prior=str(turbo), stored=stored)) == (0.75, "auto", 0.25)
+    assert way(starting_fields(prior=str(turbo), stored=stored)) == (0.75, "auto", 0.06)
     assert (
         starting_fields("paper-small", stored=stored)["recipe"]
         == starting_fields("paper-small")["recipe"]
     )
 
 
-def test_the_pipeline_takes_the_size_of_a_pixel_model_and_names_unread_settings(place, run):
+def test_the_pipeline_takes_the_size_of_a_pixel_model_and_refuses_unread_settings(place, run):
     hub.save_pixel(place / "pixels")
-    settings = "--set sampling.steps=1 --set guidance.gradient=fast"
-    code, output, _ = run(f"{EDIT} --preset pipeline --prior pixels {settings} -o a.mp4")
+    settings = "--set sampling.steps=1"
+    code, *_ = run(f"{EDIT} --preset pipeline --prior pixels {settings} -o a.mp4")
     recipe = recipe_of("a")["request"]["recipe"]
     assert (code, recipe["region"]["size"], recipe["sampling"]["coarse"]) == (0, hub.SIDE, 0)
-    assert "does not read guidance.gradient" in output
-
-
-def test_the_pipeline_refuses_a_latent_model_before_its_weights_are_read(
-    place, server, turbo, run, monkeypatch
-):
-    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
-    monkeypatch.setattr("builtins.input", lambda _: "n")
-    monkeypatch.delattr("soundini.paper.packs.stable.load_stable_diffusion")
-    for options in (
-        f"{hub.TURBO} --preset pipeline",
-        f"{turbo} --preset pipeline",
-        f"{turbo} --set window.rate=8",
-    ):
-        code, _, error = run(f"{EDIT} --prior {options} -o a.mp4")
-        assert (code, error.count("\n")) == (2, 1)
-        assert "leave out --preset pipeline" in error
-    assert all(name.endswith(".json") for name in server.sent)
+    code, _, error = run(f"{EDIT} --prior pixels --set sampling.cfg_scale=3 -o b.mp4")
+    assert (code, "reads no text" in error) == (2, True)
 
 
 def test_a_batch_takes_a_prior_beside_its_file(place):
@@ -253,9 +237,8 @@ def test_a_renamed_pack_edits_alike(place, clip):
     assert not np.array_equal(one, clip[:1])
 
 
-def test_an_encoder_without_words_gets_the_chain_too(debug, clip, monkeypatch):
+def test_an_encoder_without_words_samples_too(debug, clip):
     recipe = load_preset("paper-small").replace(sampling__steps=2, region__size=32)
-    monkeypatch.setattr("soundini.sampling.choice.FrameSampler", None)
     result = SoundEditor(debug)(clip, crackle(1.0), mask=np.ones(clip.shape[1:3]), recipe=recipe)
     assert not np.array_equal(result.frames, clip)
 
@@ -268,8 +251,8 @@ def classes_of_the_page():
     return names
 
 
-@pytest.mark.parametrize("preset", ["pipeline", "paper-small"])
-def test_a_file_takes_the_own_parts_of_the_examples(place, preset):
+@pytest.mark.parametrize("space", ["pixels", "latents"])
+def test_a_file_takes_the_own_parts_of_the_examples(place, space):
     hub.save_pixel(place / "my-model")
     own = classes_of_the_page()
 
@@ -281,8 +264,8 @@ def test_a_file_takes_the_own_parts_of_the_examples(place, preset):
             return F.interpolate(latents, scale_factor=2, mode="bilinear")
 
     with torch.random.fork_rng(devices=[]):
-        prior = own["PixelPrior"]() if preset == "pipeline" else HalfSize()
-    quick = load_preset(preset).replace(sampling__steps=3, sampling__coarse=0, region__size=32)
+        prior = own["PixelPrior"]() if space == "pixels" else HalfSize()
+    quick = load_preset("pipeline").replace(sampling__steps=3, sampling__coarse=0, region__size=32)
     part, pictures = {"box": (0.2, 0.2, 0.6, 0.6), "end": 3, "recipe": quick}, set()
     parts = {
         "terms": [soundini.WeightedTerm(1.0, own["Dark"]())],

@@ -1,44 +1,63 @@
 """Stable Diffusion in the paper's loop, against the pipelines of diffusers. All weights are random."""
 
-from contextlib import nullcontext
-from dataclasses import replace
+import subprocess
+import sys
+from contextlib import closing, nullcontext
+from copy import copy
+from pathlib import Path
 from unittest.mock import Mock
 
 import diffusers
+import numpy as np
 import pytest
 import torch
 
 import hub_factory as hub
+import imitated_gpu
+import media_factory as make
+from soundini import SoundiniPipeline
+from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ModelError
-from soundini.legacy.keyframes.planner import LATENT_OVERLAY
-from soundini.legacy.keyframes.warm_start import DETAIL_NOISE, LAYOUT_NOISE
+from soundini.events import StepDone
+from soundini.hearing.table import read_table
+from soundini.jobs.job import Job
+from soundini.media.synthetic.sounds import crackle
+from soundini.media.video import Video
 from soundini.paper.diffusion.noise import gaussian
-from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.loop.stages import FULL_NOISE
-from soundini.paper.loop.window import WindowInputs, count_steps, sample_window
-from soundini.paper.packs.networks import load_encoders
 from soundini.paper.packs.priors import load_denoiser
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.sampling import trial
-from soundini.sampling.packs import with_own_prior
-from soundini.sampling.windows import sampler
-from soundini.sampling.windows.plan import SHAPE_NOISE
 
-CPU = torch.device("cpu")
 SIDE = hub.SIDE
 LATENT = (4, SIDE // 2, SIDE // 2)
-NO_LOSSES = {"guidance__strength": 0, "sampling__noise": "shared"}
+LOSSES = ("sound", "directional", "flow", "background")
+NO_LOSSES = {f"lambda_{name}": 0 for name in (*LOSSES, "range")}
+IN_THE_MASK = {"follow_loudness": False, "round_boxes": False, "padding_mask_crop": None}
+PROMPT = f"a photo of {read_table()['Fire'].phrases[0]}"
+VIDEO = torch.stack([gaussian(1, 0, 0, (3, SIDE, SIDE)).roll(i, 2) for i in range(4)]).sigmoid()
+VIDEO = (255 * VIDEO).round() / 255
+WHOLE, BOX = torch.ones(SIDE, SIDE), torch.zeros(SIDE, SIDE)
+BOX[8:24, 4:20] = 1
 pytestmark = [pytest.mark.long, pytest.mark.filterwarnings("ignore::DeprecationWarning:diffusers")]
 
 
-@pytest.fixture(scope="module")
-def load(debug, tmp_path_factory):
-    """Return the pack of a tiny model, and the settings that it is advised."""
+@pytest.fixture(autouse=True)
+def clip_home(installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
 
-    def loaded(*kind, **options):
-        folder = str(hub.save_stable(tmp_path_factory.mktemp("stable"), *kind, **options))
-        return with_own_prior(debug, folder, CPU, None), preset_for("paper-small", "fast", folder)
+
+@pytest.fixture(scope="module")
+def load(installed, tmp_path_factory):
+    """Return the pipeline of a tiny model's folder."""
+
+    def loaded(*kind, dtype=torch.float32, **options):
+        folder = hub.save_stable(tmp_path_factory.mktemp("stable"), *kind, **options)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("SOUNDINI_HOME", str(installed))
+            pipe = SoundiniPipeline.from_pretrained(folder, dtype=dtype)
+        pipe.set_progress_bar_config(disable=True)
+        return pipe
 
     return loaded
 
@@ -48,35 +67,33 @@ def turbo(load):
     return load("turbo", variant="fp16")
 
 
-def window(pack, count=1, *, whole=False):
-    source = torch.stack([gaussian(1, 0, i, (3, SIDE, SIDE)) for i in range(count)]).tanh()
-    mask = torch.full_like(source[:, :1], whole)
-    mask[..., 8:24, 4:20] = 1
-    embeds = torch.eye(count, pack.joint.dim)
-    phrases = {i: {"fire": 1.0} for i in range(count)}
-    pairs = estimate_pairs(source, pack.flow)
-    return WindowInputs(
-        tuple(range(count)), source, mask, embeds, torch.ones(count), pairs, phrases=phrases
+def sample(pipe, mask=WHOLE, count=1, heard_as="fire", steps=None, **settings):
+    """Return the result of a call, and the timestep and the tensors of each step."""
+    pipe, steps = copy(pipe), [] if steps is None else steps
+    pipe.config = pipe.config.replace(**IN_THE_MASK | settings)
+    result = pipe(
+        VIDEO[:count],
+        crackle(1.0),
+        mask,
+        fps=8,
+        heard_as=heard_as,
+        callback_on_step_end=lambda _, __, t, tensors: steps.append({"t": t, **tensors}),
     )
+    return result, steps
 
 
 @pytest.mark.parametrize(
     ("kind", "steps", "scale"),
     [("plain", 37, 7.5), ("inpainting", 50, 7.5), ("v", 37, 7.5), ("turbo", 3, 1), ("lcm", 3, 8.5)],
 )
-def test_a_frame_equals_that_of_the_pipeline(load, monkeypatch, kind, steps, scale):
-    pack, recipe = load(kind)
-    sampling = recipe.sampling
-    assert (sampling.steps, sampling.cfg_scale, recipe.region.size) == (steps, scale, SIDE)
-    inputs = window(pack, whole=kind != "inpainting")
-    recipe = recipe.replace(sampling__steps=4, sampling__start=1.0, **NO_LOSSES)
-    *_, last = sample_window(pack, inputs, recipe)
+def test_an_unguided_frame_equals_that_of_diffusers(load, monkeypatch, kind, steps, scale):
+    pipe, mask = load(kind), BOX if kind == "inpainting" else WHOLE
+    assert (pipe.config.num_inference_steps, pipe.config.cfg_scale) == (steps, scale)
+    *_, last = sample(pipe, mask, num_inference_steps=4, strength=1, **NO_LOSSES)[1]
     noise = gaussian(0, 0, 0, LATENT)[None]
-    options = {}
-    if kind == "inpainting":
-        options = {"image": (inputs.source + 1) / 2, "mask_image": inputs.mask}
+    options = {"image": VIDEO[:1], "mask_image": mask[None, None]} if kind == "inpainting" else {}
     if kind == "turbo":  # Euler's scheduler scales its noise to a variance of 1 - abar
-        noise = noise / (1 - pack.denoiser.schedule.abar(999)) ** 0.5
+        noise = noise / (1 - pipe.pack.denoiser.schedule.abar(999)) ** 0.5
     fresh = (gaussian(0, stream, 0, LATENT)[None] for stream in (1, 3, 5))
     monkeypatch.setattr(
         "diffusers.schedulers.scheduling_lcm.randn_tensor", lambda *_, **__: next(fresh)
@@ -84,120 +101,155 @@ def test_a_frame_equals_that_of_the_pipeline(load, monkeypatch, kind, steps, sca
     pipeline = hub.pipeline(kind, None)
     with torch.random.fork_rng(devices=[]):
         theirs = pipeline(
-            "a photo of fire",
+            PROMPT,
             num_inference_steps=4,
             guidance_scale=scale,
             latents=noise,
             output_type="pt",
             **options,
         ).images
-    expected = torch.lerp(inputs.source, 2 * theirs - 1, inputs.mask)
-    torch.testing.assert_close(last.x.clamp(-1, 1), expected, atol=2e-4, rtol=0)
+    expected = 2 * torch.lerp(VIDEO[:1], theirs, mask) - 1
+    torch.testing.assert_close(last["latents"].clamp(-1, 1), expected, atol=2e-4, rtol=0)
 
 
-def test_a_draft_goes_on_as_in_the_pipeline_from_picture_to_picture(turbo):
-    pack, recipe = turbo
-    inputs = window(pack, whole=True)
-    drafts = inputs.source.flip(2)
-    recipe = recipe.replace(**NO_LOSSES)
-    *_, last = sample_window(pack, replace(inputs, drafts=drafts), recipe)
+def test_strength_is_that_of_diffusers_from_picture_to_picture(turbo):
+    *_, last = sample(turbo, **NO_LOSSES)[1]
     pipeline = diffusers.StableDiffusionImg2ImgPipeline(**hub.pipeline("turbo", None).components)
     with pytest.MonkeyPatch.context() as patch, torch.random.fork_rng(devices=[]):
         noise = gaussian(0, 0, 0, LATENT)[None]
         patch.setattr(f"{type(pipeline).__module__}.randn_tensor", lambda *_, **__: noise)
         options = {"strength": 0.75, "num_inference_steps": 4, "guidance_scale": 0}
-        theirs = pipeline("a photo of fire", (drafts + 1) / 2, output_type="pt", **options).images
-    torch.testing.assert_close(last.x.clamp(-1, 1), 2 * theirs - 1, atol=2e-4, rtol=0)
+        theirs = pipeline(PROMPT, VIDEO[:1], output_type="pt", **options).images
+    torch.testing.assert_close(last["latents"].clamp(-1, 1), 2 * theirs - 1, atol=2e-4, rtol=0)
 
 
-def test_all_four_losses_act_inside_the_mask_and_a_resumed_window_is_the_same(turbo):
-    pack, recipe = turbo
-    inputs = window(pack, 2)
-    steps = list(sample_window(pack, inputs, recipe))
-    assert len(steps) == count_steps(recipe, pack)
-    assert {"sound", "directional", "flow", "background"} <= steps[0].diagnostics.keys()
-    assert torch.equal(steps[-1].x * (1 - inputs.mask), inputs.source * (1 - inputs.mask))
-    assert torch.equal(list(sample_window(pack, inputs, recipe, steps[1].state))[-1].x, steps[-1].x)
-    for loss in ("sound", "directional", "flow", "background"):
-        without = recipe.replace(**{f"guidance__lambda_{loss}": 0})
-        assert not torch.equal(next(sample_window(pack, inputs, without)).x, steps[0].x), loss
+def test_it_gets_warped_noise_and_no_aid_of_the_small_prior(turbo):
+    config = turbo.config
+    assert config.warped_noise
+    own = ("colour_start", "second_stage", "share_gradient", "flow_on_xstart", "correct_colours")
+    assert not any(getattr(config, name) for name in (*own, "key_flames"))
+
+
+@pytest.mark.parametrize("loss", LOSSES)
+def test_each_loss_changes_the_result_and_falls_under_its_own_guidance(turbo, loss):
+    given = {"count": 4, "heard_as": "0s:fire,0.25s:sea", "num_inference_steps": 8, "min_change": 0}
+    plain, _ = sample(turbo, BOX, **given, **NO_LOSSES)
+    guided, _ = sample(turbo, BOX, **given, **NO_LOSSES | {f"lambda_{loss}": 1e4})
+    assert guided.losses[loss][0] == plain.losses[loss][0] > 0
+    assert guided.losses[loss][-1] < plain.losses[loss][-1]
+    assert not torch.equal(guided.frames, plain.frames)
+    assert torch.equal(guided.frames * (1 - BOX), VIDEO * (1 - BOX))
+
+
+@pytest.mark.parametrize("dtype", [torch.float16, torch.bfloat16])
+def test_half_precision_gives_nearly_the_same_frames(load, turbo, dtype):
+    half = load("turbo", dtype=dtype)
+    assert half.dtype == half.pack.denoiser.unet.dtype == dtype
+    ours, exact = (sample(pipe, count=2)[0].frames for pipe in (half, turbo))
+    assert (ours - exact).abs().mean() < 0.1 * (exact - VIDEO[:2]).abs().mean()
 
 
 def test_phrases_are_mixed_by_their_shares(turbo):
-    fire, rain, both = turbo[0].denoiser.read(
+    fire, rain, both = turbo.pack.denoiser.read(
         [{"fire": 1}, {"rain": 1}, {"fire": 0.25, "rain": 0.75}]
     )
     assert not torch.allclose(fire, rain)
     torch.testing.assert_close(both, 0.25 * fire + 0.75 * rain)
 
 
-def test_the_safety_checker_stays_on(load):
-    pack, recipe = load("turbo", True)
+def test_the_safety_checker_stays_on_and_previews_are_blurred_until_then(load, turbo):
+    steps = []
     with pytest.raises(ModelError, match="safety checker"):
-        list(sample_window(pack, window(pack), recipe.replace(**NO_LOSSES)))
+        sample(load("turbo", True), steps=steps)
+    hidden, shown = (each[0]["pred_xstart"].diff().std() for each in (steps, sample(turbo)[1]))
+    assert hidden < shown / 3
 
 
 @pytest.mark.parametrize("refusals", [1, 2, 3])
-def test_a_refused_keyframe_is_sampled_again_twice_at_most(turbo, monkeypatch, refusals):
-    pack, recipe = turbo
+def test_refused_frames_are_sampled_again_twice_at_most(turbo, monkeypatch, refusals):
     checked, steps = [], []
 
     def is_unsafe(frames):
         checked.append(frames)
         return len(checked) <= refusals
 
-    monkeypatch.setattr(pack.denoiser, "_is_unsafe", is_unsafe)
+    monkeypatch.setattr(turbo.pack.denoiser, "_is_unsafe", is_unsafe)
     with pytest.raises(ModelError, match="safety checker") if refusals > 2 else nullcontext():
-        for step in sample_window(pack, window(pack, whole=True), recipe.replace(**NO_LOSSES)):
-            steps.append(step)
+        sample(turbo, steps=steps, **NO_LOSSES)
     assert len({frames.sum().item() for frames in checked}) == len(checked) == min(refusals + 1, 3)
-    assert [step.index for step in steps] == [0, 1, 2][: 2 if refusals > 2 else 3]
-    assert refusals > 2 or torch.equal(steps[-1].x, checked[-1])
+    assert len(steps) == (2 if refusals > 2 else 3)
+    assert refusals > 2 or torch.equal(steps[-1]["latents"], checked[-1])
 
 
 @pytest.mark.parametrize(("kind", "own"), [("turbo", [749, 499, 249]), ("lcm", [759, 499, 259])])
 def test_a_distilled_model_keeps_to_its_timesteps_and_ends_unguided(load, kind, own):
-    pack, recipe = load(kind)
-    inputs = window(pack)
-    for renewal, count in ((FULL_NOISE, 3), (LAYOUT_NOISE, 3), (SHAPE_NOISE, 2), (DETAIL_NOISE, 1)):
-        steps = list(sample_window(pack, replace(inputs, renewal=renewal), recipe))
-        assert [step.t for step in steps] == own[-count:]
-        assert [bool(step.diagnostics) for step in steps] == [True] * (count - 1) + [False]
-    assert count_steps(recipe.replace(sampling__steps=8), pack) == 8
+    pipe = load(kind)
+    for strength, count in ((0.75, 3), (0.5, 2), (0.25, 1)):
+        result, steps = sample(pipe, strength=strength)
+        assert [step["t"] for step in steps] == own[-count:]
+        assert len({*result.losses.get("sound", ())}) == count - 1
+    assert len(sample(pipe, num_inference_steps=8)[1]) == 8
 
 
-def test_the_doctor_is_guided_but_not_towards_its_verdict(place, published, monkeypatch):
-    folder = str(published[hub.TURBO]["main"])
-    pack = with_own_prior(load_encoders("paper-small"), folder, CPU, None)
-    monkeypatch.setattr(trial, "sample_window", spy := Mock(wraps=sample_window))
-    steps = list(trial.try_prior(pack, preset_for("paper-small", "fast", folder)))
+def test_the_doctor_is_guided_but_not_towards_its_verdict(turbo, monkeypatch):
+    pack, recipe = turbo.pack, preset_for("paper-small", "pipeline", turbo.pack.name)
+    monkeypatch.setattr(trial, "Loop", spy := Mock(wraps=trial.Loop))
+    steps = list(trial.try_prior(pack, recipe))
     assert ["sound" in step.losses for step in steps] == [True, True, True, False]
     wanted = trial.WANTED
     monkeypatch.setattr(trial, "WANTED", trial.OTHERS[0])
     monkeypatch.setattr(trial, "OTHERS", (wanted, *trial.OTHERS[1:]))
-    next(trial.try_prior(pack, preset_for("paper-small", "fast", folder)))
-    torch.testing.assert_close(*(call.args[1].sound_embeds for call in spy.call_args_list))
+    next(trial.try_prior(pack, recipe))
+    torch.testing.assert_close(*(call.args[3].timeline.targets for call in spy.call_args_list))
 
 
-def test_a_whole_frame_is_sampled_with_the_settings_of_its_plan(place, published, monkeypatch):
-    folder = str(published[hub.TURBO]["main"])
-    pack = with_own_prior(load_encoders("paper-small"), folder, CPU, None)
-    recipe = preset_for("paper-small", "fast", folder)
-    request = EditRequest(
-        video=place / "street.mp4",
-        sound="fire.wav",
-        output=place / "out.mp4",
-        mask=MaskRequest(whole_frame=True),
+def frames_of(path):
+    with Video(Path(path)) as video:
+        return np.stack([frame.rgb for frame in video.frames(0, None)]).astype(float)
+
+
+def request_of(place, pack, name, heard_as):
+    settings = {"window__frames": 3, "window__stride": 2, "sound__heard_as": heard_as}
+    return EditRequest(
+        video=place / "field.mp4",
+        sound=str(place / "fire.wav"),
+        output=place / f"{name}.mp4",
+        mask=MaskRequest(),
         models="paper-small",
-        recipe=recipe.replace(sampling__start=1.0, sound__envelope="off", **NO_LOSSES),
+        prior=pack.name,
+        recipe=preset_for("paper-small", "pipeline", pack.name).replace(**settings),
     )
-    monkeypatch.setattr(sampler, "edit_window", spy := Mock(wraps=sampler.edit_window))
-    edit = prepare_edit(request, pack)
-    chain = edit.passes[0].sampler
-    planned = [chain.recipe.replace(**each.settings) for each in chain.plan]
-    list(run_edit(edit))
-    assert [call.args[2] for call in spy.call_args_list] == planned
-    assert [each.sampling.start for each in planned] == [LATENT_OVERLAY, 1]
+
+
+@pytest.mark.parametrize(("heard_as", "kind"), [("sea", "surface"), ("fire", "fire")])
+def test_a_file_is_staged_in_windows_and_resumes_to_the_same_bytes(
+    place, turbo, monkeypatch, heard_as, kind
+):
+    make.write_video(place / "field.mp4", [make.field()] * 9)
+    monkeypatch.setattr("soundini.sampling.pictures.sampler.PipelineSampler.is_storable", False)
+    with closing(
+        prepare_edit(request_of(place, turbo.pack, "whole", heard_as), turbo.pack)
+    ) as edit:
+        assert [entry.kind for entry in edit.passes[0].sampler.plan] == [kind, kind]
+        list(run_edit(edit))
+    assert abs(frames_of("whole.mp4") - frames_of("field.mp4"))[-1].max() > 30
+    request = request_of(place, turbo.pack, "resumed", heard_as)
+    with closing(prepare_edit(request, turbo.pack)) as edit, Job.create(edit, place / "job") as job:
+        with closing(job.run(edit, seconds_between_states=0)) as events:
+            next(each for each in events if isinstance(each, StepDone) and each.step == 5)
+    with Job.open(place / "job") as job, closing(finish(job.preparing(pack=turbo.pack))) as edit:
+        assert [each.step for each in job.run(edit) if isinstance(each, StepDone)] == [6]
+    assert np.array_equal(frames_of("resumed.mp4"), frames_of("whole.mp4"))
+
+
+def test_a_file_is_edited_on_the_imitated_gpu_as_on_the_cpu(place, turbo, run):
+    command = f"edit street.mp4 --sound fire.wav --box 0.2,0.2,0.6,0.6 --prior {turbo.pack.name} --set compute.dtype=float32"
+    assert run(f"{command} -o cpu.mp4")[0] == 0
+    there = [*command.split(), "--device", imitated_gpu.NAME, "-o", "gpu.mp4"]
+    done = subprocess.run([sys.executable, imitated_gpu.__file__, *there], capture_output=True)
+    assert done.returncode == 0, done.stderr.decode()
+    source, cpu, gpu = map(frames_of, ("street.mp4", "cpu.mp4", "gpu.mp4"))
+    assert abs(gpu - cpu).mean() < 0.25 * abs(cpu - source).mean()
 
 
 def test_too_little_memory_is_said_before_loading(load, monkeypatch):

@@ -57,17 +57,6 @@ class ConditionEmbedding(nn.Module):
         return self.outer(nn.functional.silu(self.inner(condition)))
 
 
-def seen_channels(source: Tensor, mask: Tensor | None = None) -> Tensor:
-    """Concatenate the extra inputs of a network that sees the source.
-
-    A source of zeros and a mask of ones (the default) mean that the source is withheld, as in training.
-
-    Shape:
-        ``source``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; returns ``[T, 4, H, W]``.
-    """
-    return torch.cat([source, torch.ones_like(source[:, :1]) if mask is None else mask], 1)
-
-
 class GradientScaler:
     """Scales each frame's gradient inside the network to a maximum of 1, to stay in the range of float16."""
 
@@ -101,7 +90,7 @@ class UNetDenoiser(Prior):
         stride: height and width of frames must be multiples of this.
         autocast: dtype of the network's arithmetic, or None for the dtype of the frames.
         clip_xstart: clamp ``pred_xstart`` to [-1, 1], and adjust ``eps`` to match.
-        sees_source: the network takes the clean source frame and the mask as extra channels, see :func:`seen_channels`.
+        sees_source: the network takes the clean source frame and the mask as extra channels, see :meth:`see`.
 
     Shape:
         ``x``: ``[T, 3, H, W]`` with H, W multiples of ``stride``.
@@ -178,7 +167,7 @@ class UNetDenoiser(Prior):
             t: one timestep for all frames, or one for each.
             condition: class labels (default: random ones from seed 0), or condition vectors for a network that takes
                 embeddings (default: the empty condition).
-            seen: source and mask from :func:`seen_channels`, for a network that sees them (default: withheld).
+            seen: source and mask from :meth:`see`, for a network that sees them (default: withheld).
 
         Shape:
             ``x``: ``[T, 3, H, W]``; ``condition``: ``[T]`` or ``[T, D]``; ``seen``: ``[T, 4, H, W]``; returns
@@ -192,7 +181,8 @@ class UNetDenoiser(Prior):
         if scaler is not None:
             x = scaler.enter(x)
         if self.sees_source:
-            seen = seen_channels(torch.zeros_like(x)) if seen is None else seen
+            if seen is None:  # as in training, a grey source and a full mask withhold it
+                seen = self.see(torch.zeros_like(x), torch.ones_like(x[:, :1]))
             x = torch.cat([x, seen.to(x)], 1)
         h = F.pixel_unshuffle(x, self.unshuffle) if self.unshuffle > 1 else x
         if weights in (torch.bfloat16, torch.float16):

@@ -162,17 +162,6 @@ def average_along(
     return total / (mass ** (1 / norm)).clamp_min(_LEAST_WEIGHT)
 
 
-def smooth_along(x: Tensor, pairs: FlowPairs, rounds: int = 1) -> Tensor:
-    """Apply :func:`average_along` with the weights of a repeated mean of each frame and its two neighbours.
-
-    ``r`` rounds reach ``r`` frames in both directions, and are close to a Gaussian with a deviation of sqrt(2 r / 3) frames.
-    """
-    if not rounds:
-        return x
-    near = torch.ones(len(x), len(x)).tril(1).triu(-1)
-    return average_along(x, pairs, (near / near.sum(1, keepdim=True)).matrix_power(rounds))
-
-
 def carry_noise(
     noise: Tensor, fresh: Tensor, pairs: FlowPairs, correlations: Sequence[float] | None = None
 ) -> Tensor:

@@ -28,18 +28,12 @@ def smooth_flow(flow: Tensor, frames: Tensor, weight: Tensor) -> Tensor:
     return spread[:, :2] / spread[:, 2:]
 
 
-def region_motion(
-    pairs: FlowPairs, frames: Tensor, mask: Tensor, drift: Tensor | float = 0.0
-) -> FlowPairs:
-    """Return the smooth motion of a region. It goes on behind whatever passes in front.
-
-    Args:
-        drift: added to the motion from each frame to the next, in pixels.
-    """
+def region_motion(pairs: FlowPairs, frames: Tensor, mask: Tensor) -> FlowPairs:
+    """Return the smooth motion of a region. It goes on behind whatever passes in front."""
     if not len(pairs):
         return pairs
     forward, backward = (
         smooth_flow(flow, frames[own], visible * mask[own])
         for flow, visible, own, _ in pairs.directions()
     )
-    return FlowPairs.unoccluded(forward + drift, backward - drift)
+    return FlowPairs.unoccluded(forward, backward)

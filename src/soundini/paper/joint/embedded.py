@@ -368,9 +368,6 @@ class EmbeddedJointSpace(nn.Module):
         rest = (1 - z.square().sum(-1, keepdim=True)).clamp_min(0)
         return F.normalize((z + (rest / shares.shape[-1]).sqrt()) @ self._basis(shares), dim=-1)
 
-    def typical_sounds(self, sound_embeds: Tensor) -> Tensor:
-        return F.normalize(self._shares(sound_embeds) @ self._basis(sound_embeds), dim=-1)
-
     def _shares(self, sound_embeds: Tensor) -> Tensor:
         return (sound_embeds @ self._basis(sound_embeds).T / TEMPERATURE).softmax(-1)
 

@@ -68,21 +68,6 @@ class NamesSounds(Protocol):
 
 
 @runtime_checkable
-class KnowsTypicalSounds(Protocol):
-    """A joint space with a typical embedding for each class of sounds."""
-
-    def typical_sounds(self, sound_embeds: Tensor) -> Tensor:
-        """Return the mean of typical embeddings for each sound.
-
-        The weights are the shares of the classes in the sound.
-
-        Shape:
-            ``sound_embeds``: ``[T, dim]``; returns ``[T, dim]`` of unit length.
-        """
-        ...
-
-
-@runtime_checkable
 class KnowsSoundClasses(Protocol):
     """A joint space that can embed its classes without a sound."""
 

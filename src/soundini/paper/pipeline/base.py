@@ -22,6 +22,7 @@ from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.memory import BatchedPrior, fit_network
+from soundini.paper.pipeline.setup import check_prior
 from soundini.paper.pipeline.stages import GROWTH, PipelineStage, plan_stages
 from soundini.paper.pipeline.tunings import Tuning
 
@@ -119,6 +120,7 @@ class BasePipeline:
         self, clip: MaskedVideo, config: PipelineConfig, tuning: Tuning
     ) -> tuple[list[PipelineStage], BatchedPrior]:
         """Choose the stages and the batches, or refuse frames that do not fit into memory."""
+        check_prior(self.pack, config.cfg_scale, config.class_label)
         fine = clip.size_for(round(tuning.enlarged * GROWTH * config.size))
         stages = plan_stages(self.pack.denoiser, config, clip.size, fine, tuning)
         return stages, fit_network(self.pack, config, stages, len(clip.frames))

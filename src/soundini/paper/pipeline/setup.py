@@ -2,6 +2,7 @@
 
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
+from soundini.paper.diffusion.prior import ClassLabel
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.protocol import OffloadsTowers
 from soundini.paper.packs.pack import ModelPack
@@ -11,20 +12,23 @@ def check_settings(pack: ModelPack, recipe: Recipe) -> None:
     """Refuse settings that the prior does not read, and a text without a model for it."""
     if recipe.guidance.words:
         _ = pack.text_space
-    if recipe.sampling.cfg_scale != 1 and not pack.denoiser.reads_text:
+    check_prior(pack, recipe.sampling.cfg_scale, recipe.sampling.class_label)
+
+
+def check_prior(pack: ModelPack, cfg_scale: float, label: ClassLabel) -> None:
+    """Refuse a scale or a class that the prior does not read."""
+    if cfg_scale != 1 and not pack.denoiser.reads_text:
         raise ConfigError(
             "the prior of {models} reads no text; leave sampling.cfg_scale out", models=pack.name
         )
-    label = recipe.sampling.class_label
-    classes = pack.denoiser.num_classes
     if label == "random":
         return
-    if classes is None:
+    if (classes := pack.denoiser.num_classes) is None:
         raise ConfigError(
             "the prior of {models} knows no classes; leave sampling.class_label out",
             models=pack.name,
         )
-    if label >= classes:
+    if not 0 <= label < classes:
         raise ConfigError(
             "sampling.class_label is {label}, but {models} knows classes 0 to {last}; use one of "
             "them, or random",

@@ -20,7 +20,6 @@ from soundini.paper.joint.protocol import (
     EmbedsText,
     JointSpace,
     KnowsSoundClasses,
-    KnowsTypicalSounds,
 )
 from soundini.paper.joint.samples import embed_samples
 from soundini.paper.packs.pack import ModelPack
@@ -232,13 +231,6 @@ def cool_targets(pack: ModelPack, targets: Tensor, dynamics: Dynamics) -> Tensor
     """Shift the targets of an explosion from a fireball to smoke as it cools."""
     hot, cold = (shift_targets(pack, targets, dynamics.look, x) for x in (FIREBALL, SMOKE))
     return F.normalize(torch.lerp(hot, cold, torch.from_numpy(dynamics.smoke).float()[:, None]))
-
-
-def typical_targets(embeds: Tensor, joint: JointSpace, typical: float) -> Tensor:
-    """Move embeddings towards what is typical of their classes."""
-    if typical and isinstance(joint, KnowsTypicalSounds):
-        embeds = torch.lerp(embeds, joint.typical_sounds(embeds), typical)
-    return F.normalize(embeds, dim=-1)
 
 
 def _shares_of(classes: Classes, known: tuple[str, ...]) -> np.ndarray:

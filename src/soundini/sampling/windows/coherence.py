@@ -40,12 +40,11 @@ def warp_sums(
     edited: Tensor,
     pairs: FlowPairs,
     mask: Tensor,
-    effect: FlowPairs | None = None,
 ) -> WarpSums:
     """Measure neighbouring frames.
 
     Both videos are measured by the same flow, the source's, at the model's resolution, inside the mask and where
-    nothing is occluded. Where the effect moves by itself, a pixel of the edit counts by the motion that it fits better.
+    nothing is occluded.
 
     Shape:
         ``source``, ``edited``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``pairs``: of ``T - 1`` pairs.
@@ -55,7 +54,7 @@ def warp_sums(
     seen = torch.cat(_weights(pairs, mask), 1).sum((1, 2, 3)) > 0
     return WarpSums(
         float(warp_error(source, pairs, mask)[seen].sum()),
-        float(warp_error(edited, pairs, mask, effect)[seen].sum()),
+        float(warp_error(edited, pairs, mask)[seen].sum()),
         int(torch.count_nonzero(seen)),
     )
 
@@ -75,7 +74,6 @@ def warp_error(
     frames: Tensor,
     pairs: FlowPairs,
     mask: Tensor | None = None,
-    effect: FlowPairs | None = None,
 ) -> Tensor:
     """Measure how frames differ from their warped neighbours.
 
@@ -89,8 +87,6 @@ def warp_error(
     Args:
         frames: frames in [-1, 1]. The error is in the same units, 0 to 2.
         mask: weight of each pixel, or None for the whole frame.
-        effect: flow of an effect that does not move with the scene. For each pixel, the motion with the smaller error counts, if
-            it is visible along both.
 
     Shape:
         ``frames``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; returns ``[T-1]``, 0 for pairs without visible pixels.
@@ -103,10 +99,6 @@ def warp_error(
         flow, _, source, target = pairs.directions()[direction]
         error = difference(flow, source, target)
         weight = _weights(pairs, mask)[direction]
-        if effect is not None:
-            effect_flow, visible, *_ = effect.directions()[direction]
-            smaller = torch.minimum(error, difference(effect_flow, source, target))
-            error = torch.where(visible > 0.5, smaller, error)
         area = weight.sum(dim=(1, 2, 3))
         # torch.where, because the error of an occluded pixel may be infinite or NaN
         total = torch.where(weight > 0, error * weight, 0).sum(dim=(1, 2, 3))

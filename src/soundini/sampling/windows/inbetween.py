@@ -1,7 +1,6 @@
 """Make the frames between sampled keyframes."""
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass
 from functools import reduce
 from itertools import islice, pairwise
 
@@ -22,46 +21,6 @@ _HANDOVER = 0.02
 """Width over which one keyframe takes over where the other ends, as a fraction of the longer side."""
 _BANDS = (0.005, 0.02, 0.1)
 """Deviations of the blurs between bands of detail, in the same unit."""
-
-
-@dataclass(frozen=True)
-class SampledKeyframes:
-    """The sampled frames of a window.
-
-    Args:
-        rows: their places in the window, rising from 0.
-        pictures: ``[K, 3, H, W]`` in [-1, 1].
-        gain: the share of the source that shows through each, ``[K, 1, H, W]``.
-        cover: where each was sampled, ``[K, 1, H, W]``.
-        sudden: rows of those that appear at once, and not by a morph.
-    """
-
-    rows: Sequence[int]
-    pictures: Tensor
-    gain: Tensor
-    cover: Tensor
-    sudden: Collection[int] = ()
-
-
-def inbetween(
-    keys: SampledKeyframes, source: Tensor, motion: FlowPairs, flow: FlowEstimator
-) -> Tensor:
-    """Return all edited frames of a window, ``[T, 3, H, W]``.
-
-    A keyframe is split into a premultiplied layer and the share of the source that shows through it:
-
-        picture = layer + gain * source
-
-    Both are carried along the motion and laid over each frame's own source, so that no other moment of the scene shows as a
-    ghost. Where two keyframes disagree with the motion, one is morphed into the other.
-    """
-    beneath = source[list(keys.rows)]
-    layers = torch.cat([keys.pictures - keys.gain * beneath, keys.gain, keys.cover], 1)
-    edited = source.clone()
-    edited[list(keys.rows)] = keys.pictures
-    for i, layer in morph_layers(layers, keys.rows, keys.sudden, motion, flow):
-        edited[i] = layer[0, :3] + layer[0, 3:4] * source[i]
-    return edited
 
 
 def morph_layers(

@@ -3,6 +3,7 @@ import json
 import pytest
 
 from soundini.config.presets import (
+    differing,
     load_preset,
     override,
     preset_names,
@@ -38,20 +39,32 @@ def test_the_presets_of_the_packs_of_the_paper_are_the_papers_at_their_size(name
     assert (compute.frames_at_once, compute.recomputes, compute.offloads) == (1, True, True)
 
 
-@pytest.mark.parametrize("models", [None, "embedded", "a/folder"])
-def test_other_models_take_the_fast_preset(models):
+@pytest.mark.parametrize("models", [None, "embedded", "materials", "debug"])
+def test_models_without_a_preset_of_their_own_take_fast(models):
     assert preset_of(models) == "fast"
 
 
+@pytest.mark.parametrize("models", ["paper-small", "a/folder"])
+def test_the_small_pack_and_folders_take_the_pipeline(models):
+    assert preset_of(models) == "pipeline"
+    assert differing(load_preset("paper-small"), load_preset("pipeline")) == {}
+
+
+def test_a_stride_counts_in_place_of_the_rate_unless_both_are_given():
+    pipeline = load_preset("pipeline")
+    assert pipeline.replace(window__stride=3).window.rate == 0 < pipeline.window.rate
+    assert pipeline.replace(window__rate=4, window__stride=3).window.rate == 4
+
+
 def test_a_recipe_survives_json():
-    recipe = override(load_preset("quality"), ["seed=3", "sampling.noise=warped"])
+    recipe = override(load_preset("quality"), ["seed=3", "sampling.noise=shared"])
     assert recipe_from(json.loads(recipe.model_dump_json())) == recipe
 
 
 def test_override_sets_one_thing():
-    recipe = override(Recipe(), ["guidance.augment.views=7", "sampling.method=dpmpp_2m"])
+    recipe = override(Recipe(), ["guidance.augment.views=7", "sampling.method=ddim"])
     assert recipe.guidance.augment.views == 7
-    assert recipe.sampling.method == "dpmpp_2m"
+    assert recipe.sampling.method == "ddim"
     assert recipe.window == Recipe().window
 
 
@@ -59,7 +72,7 @@ def test_override_sets_one_thing():
     ("assignment", "hint"),
     [
         ("guidance.lambda_sond=1", "guidance.lambda_sound"),
-        ("strength=1", "guidance.strength"),
+        ("lambda_flow=1", "guidance.lambda_flow"),
         ("sampling.step=3", "sampling.steps"),
         ("seed.x=3", "the nearest is seed"),
         ("nonsense", "key=value"),
@@ -67,9 +80,9 @@ def test_override_sets_one_thing():
         ("sampling.steps=0", "sampling.steps"),
         ("sampling.steps=many", "sampling.steps"),
         ("sampling.method=magic", "ddpm"),
-        ("window.overlap=9", "half"),
+        ("window.frames=0", "window.frames"),
         ("seed=-1", "seed"),
-        ("guidance.strength=nan", "guidance.strength"),
+        ("guidance.limit=nan", "guidance.limit"),
     ],
 )
 def test_bad_overrides_are_one_helpful_line(assignment, hint):
@@ -97,8 +110,8 @@ def test_settings_are_replaced_by_keyword():
     assert (recipe.seed, recipe.guidance.augment.views) == (7, 2)
     assert recipe == override(Recipe(), ["seed=7", "guidance.augment.views=2"])
     assert recipe.sampling.replace(steps=3).steps == 3
-    with pytest.raises(ConfigError, match=r"unknown setting guidance.strenght; .*strength"):
-        Recipe().replace(guidance__strenght=1)
+    with pytest.raises(ConfigError, match=r"unknown setting guidance.limti; .*limit"):
+        Recipe().replace(guidance__limti=1)
     with pytest.raises(ConfigError, match="sampling"):
         Recipe().replace(sampling__steps=0)
 

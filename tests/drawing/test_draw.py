@@ -11,7 +11,7 @@ from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
 from soundini.errors import ConfigError
 from soundini.media.sound import Sound
-from soundini.sampling.packs import load_pack
+from soundini.models.pack import embedded_pack
 from thinning import crossed
 
 pytestmark = pytest.mark.long
@@ -21,7 +21,7 @@ RATE = 24.0
 
 @pytest.fixture(scope="module")
 def pack():
-    return load_pack("embedded")
+    return embedded_pack()
 
 
 def street(side):
@@ -86,26 +86,12 @@ def edited(pack, frames, *settings):
 
 def test_a_large_region_has_finer_drops(pack):
     frames = np.stack([street(256)])
-    fine, coarse = (
-        edited(pack, frames, "region.size=64", f"region.detail={detail}", "sampling.steps=2")
-        for detail in (256, 64)
-    )
+    fine, coarse = (edited(pack, frames, f"region.detail={detail}") for detail in (256, 64))
 
     def sharpness(picture):
         return np.abs(np.diff(picture[0].astype(float).mean(-1), axis=1)).mean()
 
     assert sharpness(fine) > 1.3 * sharpness(coarse)
-
-
-def test_frames_between_keyframes_have_drops_of_their_own(pack):
-    """Sampling every third frame, all frames still show their own drops where they are then."""
-    frames = np.stack([street(96)] * 4)
-    settings = ("region.size=96", "sampling.steps=2")
-    every, third = (
-        edited(pack, frames, *settings, f"window.stride={s}").astype(float) - frames for s in (1, 3)
-    )
-    for own, between in zip(every[1:3], third[1:3], strict=True):
-        assert np.corrcoef(own.ravel(), between.ravel())[0, 1] > 0.8
 
 
 @pytest.mark.parametrize(

@@ -5,10 +5,10 @@ import numpy as np
 import pytest
 
 from cue_factory import steady
+from kept_detail import detail_kept
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
 from soundini.media.sound import Sound
-from soundini_lab.metrics import detail_kept
 
 pytestmark = pytest.mark.long
 

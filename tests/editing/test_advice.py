@@ -3,7 +3,7 @@
 import shlex
 from contextlib import closing
 from functools import cache
-from types import SimpleNamespace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -35,10 +35,9 @@ HEARD = {
 RAIN, BANG = "--effect rain", "--effect explosion"
 LARGE = "--preset pipeline --models paper-256"
 CASES = [
-    ("--text lava --preset pipeline --set guidance.strength=1", "does not read", "--text lava --preset pipeline"),
     # the flags, words of the warning, and the flags that follow its advice; + adds them to the first
     (f"-s long.wav {LARGE} --set sampling.aids=true", f"use {LARGE}", f"-s long.wav {LARGE}"),
-    ("-s long.wav --method soundini --models embedded", "whether --device mps works", "+ --device cpu"),
+    ("-s long.wav --models debug", "whether --device mps works", "+ --device cpu"),
     ("-s unclear.wav", "such as --heard-as fire", "+ --heard-as fire"),
     ("-s unclear.wav --models materials", "such as --heard-as fire", "+ --heard-as fire"),
     ("-s phone.wav", "microphone; if so, use --heard-as rain", "+ --heard-as rain"),
@@ -62,7 +61,6 @@ CASES = [
     (f"{BANG} --place 0.5,0.5 --box 9,9,30,30", "give one of the two", f"{BANG} --place 0.5,0.5"),
     ("--text gold --place 0.5,0.5", "fills its region", "--text gold --region background"),
     (f"{BANG} --keep left.png --place 0.1,0.9", "move it with --place", f"{BANG} --keep left.png --place 0.9,0.9"),
-    (f"{RAIN} --stride 2", "does not read window.stride", RAIN),
     (f"{RAIN} --track", "give one with --mask", "+ --mask left.png"),
     (f"{RAIN} --box 9,9,30,30 --spread", "stays in its region", f"{RAIN} --box 9,9,30,30"),
     (f"{RAIN} --add left.png", "to confine it, use --region", "+ --region background"),
@@ -111,9 +109,8 @@ def warnings_of(media, monkeypatch):
     """Plan an edit and return its warnings. One that needs CLIP is only decided, and only that of the heap of guesses runs."""
     monkeypatch.chdir(media)
     monkeypatch.setattr("soundini.editing.way.converted_file", lambda _: media / "clip")
-    monkeypatch.setattr(
-        "soundini.paper.packs.pack.Encoders.text_space", SimpleNamespace(embed_text=None)
-    )
+    monkeypatch.setattr("soundini.paper.packs.pack.clip_file", Mock())
+    monkeypatch.setattr("soundini.paper.packs.pack.load_clip", Mock())
     monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "")
     monkeypatch.setattr("torch.backends.mps.is_available", lambda: True)
     reading = Reading()
@@ -128,7 +125,8 @@ def warnings_of(media, monkeypatch):
 
         monkeypatch.setattr(Tagger, "__call__", shares)
         part = [] if "--start" in flags else ["--end", "2.0s"]
-        command = parse(["edit", "in.mp4", *part, *shlex.split(flags), "-o", "out.mp4"])
+        preset = [] if "--preset" in flags else ["--preset", "fast"]
+        command = parse(["edit", "in.mp4", *part, *preset, *shlex.split(flags), "-o", "out.mp4"])
         request = command.decide(command.request(command.output))
         if request.models in PACKS:
             return request, list(overruled(request, 0))

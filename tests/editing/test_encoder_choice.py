@@ -20,7 +20,7 @@ def ask(preset="pipeline", models="paper-small", **settings):
     [
         (ask(), SOUND_HEAD),
         (ask(joint__sound_encoder=OWN_SOUND_ENCODER), OWN_SOUND_ENCODER),
-        (ask("paper-small"), "auto"),
+        (ask("paper-cpu", "paper-cpu"), "auto"),
         (ask(models="paper-256"), "auto"),
     ],
 )

@@ -23,7 +23,6 @@ from thinning import extra
 pytestmark = pytest.mark.long
 
 RATE, COUNT = 5, 8
-SAMPLED = ["region.size=32", "window.stride=8"]
 WAYS = {
     "drawn fire": ("embedded", ["effect.name=fire"]),
     "drawn explosion": ("embedded", ["effect.name=explosion"]),
@@ -31,9 +30,6 @@ WAYS = {
     "drawn night": ("embedded", ["effect.name=night"]),
     "tiled material": ("materials", ["guidance.text=lava"]),
     "shaded material": ("materials", ["guidance.text=gold"]),
-    "sampled fire": ("paper-small", ["sound.heard_as=fire", *SAMPLED]),
-    "sampled explosion": ("paper-small", ["sound.heard_as=explosion", *SAMPLED]),
-    "sampled sea": ("paper-small", ["sound.heard_as=sea", *SAMPLED]),
     "pipeline fire": ("paper-small", ["sound.heard_as=fire", "region.size=32"]),
     "pipeline explosion": ("paper-small", ["sound.heard_as=explosion", "region.size=32"]),
     "pipeline sea": ("paper-small", ["sound.heard_as=sea", "region.size=32"]),
@@ -138,37 +134,31 @@ CASES = {
 """For each option: other options, its value, and what must be true of the change that it makes beside the one without it."""
 
 IN_CI = {
-    "paths": ["drawn night", "tiled material", "sampled sea"],
+    "paths": ["drawn night", "tiled material", "pipeline sea"],
     "box": list(WAYS),
     "ellipse": ["drawn sea"],
     "polygon": ["tiled material"],
-    "object": ["pipeline fire", "drawn fire", "drawn night", "shaded material", "sampled fire"],
-    "region": ["drawn fire", "tiled material", "sampled explosion"],
-    "whole_frame": ["drawn fire", "tiled material", "sampled fire"],
-    "keep": ["pipeline sea", "drawn fire", "tiled material", "sampled fire"],
-    "add": ["drawn fire", "drawn sea", "drawn night", "tiled material", "sampled fire"],
+    "object": ["pipeline fire", "drawn fire", "drawn night", "shaded material"],
+    "region": ["drawn fire", "tiled material", "pipeline explosion"],
+    "whole_frame": ["drawn fire", "tiled material", "pipeline fire"],
+    "keep": ["pipeline sea", "drawn fire", "tiled material", "pipeline fire"],
+    "add": ["drawn fire", "drawn sea", "drawn night", "tiled material", "pipeline fire"],
     "mask_label": ["drawn night"],
-    "track": ["drawn fire", "tiled material", "sampled sea"],
-    "dilate": ["drawn sea", "shaded material", "sampled fire"],
-    "feather": ["drawn night", "tiled material", "sampled sea"],
-    "invert": ["drawn fire", "shaded material", "sampled sea"],
-    "spread": ["drawn fire", "drawn sea", "tiled material", "sampled fire"],
-    "place": ["drawn fire", "drawn night", "tiled material", "sampled fire"],
-    "size": ["drawn fire", "tiled material", "sampled fire"],
-    "during": ["pipeline sea", "drawn night", "tiled material", "sampled sea"],
-    "times": [
-        "pipeline explosion",
-        "drawn explosion",
-        "drawn night",
-        "shaded material",
-        "sampled explosion",
-    ],
-    "offset": ["drawn fire", "shaded material", "sampled fire"],
+    "track": ["drawn fire", "tiled material", "pipeline sea"],
+    "dilate": ["drawn sea", "shaded material", "pipeline fire"],
+    "feather": ["drawn night", "tiled material", "pipeline sea"],
+    "invert": ["drawn fire", "shaded material", "pipeline sea"],
+    "spread": ["drawn fire", "drawn sea", "tiled material", "pipeline fire"],
+    "place": ["drawn fire", "drawn night", "tiled material", "pipeline fire"],
+    "size": ["drawn fire", "tiled material", "pipeline fire"],
+    "during": ["pipeline sea", "drawn night", "tiled material"],
+    "times": ["pipeline explosion", "drawn explosion", "drawn night", "shaded material"],
+    "offset": ["drawn fire", "shaded material", "pipeline fire"],
     "sound_at": ["drawn sea"],
     "loudest_at": ["drawn explosion"],
     "sound_from": ["drawn fire"],
     "sound_to": ["drawn fire"],
-    "start": ["drawn sea", "shaded material", "sampled explosion"],
+    "start": ["drawn sea", "shaded material", "pipeline explosion"],
     "end": ["tiled material"],
 }
 """The ways in which each option is always tried. One is enough for another means of giving a mask or a time."""

@@ -23,7 +23,7 @@ DRAWN, PAINTED = (
     load_preset("fast").replace(**STILL),
     preset_for("materials", "fast").replace(**STILL),
 )
-SAMPLED = load_preset("paper-small").replace(region__size=64, window__stride=4, **STILL)
+SAMPLED = load_preset("pipeline").replace(region__size=64, window__stride=4, **STILL)
 WAYS = {
     "drawn": ("embedded", {"recipe": DRAWN, "effect": "river"}),
     "figure": ("materials", {"recipe": PAINTED, "text": "marble", "region": "person"}),

@@ -104,7 +104,10 @@ def test_a_recipe_keeps_the_position_only_if_its_user_asked(edit, tmp_path, rele
     clip = phone.write_clip(tmp_path / "in.mov")
     recipe = edit(clip, "--end", "2", "--set", "output.location=true").with_suffix(".recipe.json")
     record = json.loads(recipe.read_text())
-    del record["request"]["recipe"]["preset"]
+    stored = record["request"]["recipe"]
+    del stored["preset"]
+    # Settings that are gone show that an earlier release wrote it, and not a person.
+    stored |= {"sampling": {}, "guidance": {"rule": "normalised"}, "window": {"fade": 4}}
     recipe.write_text(json.dumps(record | {"format": 3, "versions": {"soundini": release}}))
     assert main(["edit", "--recipe", str(recipe), "-o", str(tmp_path / "again.mp4")]) == 0
     with av.open(str(tmp_path / "again.mp4")) as file:

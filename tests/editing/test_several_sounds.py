@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini import edit_file, load_preset
+from soundini import edit_file
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ConfigError
@@ -14,13 +14,14 @@ from soundini.events import EditDone, FrameDone, MasksReady, StepDone
 from soundini.jobs.job import Job
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest
+from soundini.request.edit import EditRequest, preset_for
 from soundini.request.record import Record
+from soundini.scene import store
 
 pytestmark = pytest.mark.long
 
 LEFT, RIGHT = "0.05,0.2,0.3,0.6", "0.65,0.2,0.3,0.6"
-QUICK = {"region__size": 32, "sampling__steps": 2, "window__frames": 4, "window__overlap": 1}
+QUICK = {"region__size": 32, "sampling__steps": 2, "window__frames": 4, "sampling__aids": False}
 
 
 @pytest.fixture(scope="module")
@@ -30,8 +31,8 @@ def edited(tmp_path_factory, shared_home):
     video = make.write_video(folder / "in.mp4", 9)
     low = make.write_sound(folder / "low.wav", make.tone(0.4, 300, level=0.3))
     high = make.write_sound(folder / "high.ogg", make.tone(0.4, 3000, channels=2, level=0.3))
-    recipe = load_preset("fast").replace(**QUICK, window__stride=1, output__crf=0)
-    also = [{"sound": high, "box": RIGHT, "strength": 0.01}]
+    recipe = preset_for("debug", "fast").replace(**QUICK, window__stride=1, output__crf=0)
+    also = [{"sound": high, "box": RIGHT, "strength": 0.5}]
     edit_file(video, low, folder / "both.mp4", box=LEFT, recipe=recipe, models="debug", also=also)
     return folder
 
@@ -63,7 +64,7 @@ def test_each_is_seen_and_heard_in_its_place(both):
     loud = np.flatnonzero(spectrum > spectrum.max() / 3) / 0.3
     assert loud.min() == pytest.approx(300, abs=10)
     assert loud.max() == pytest.approx(3000, abs=10)
-    assert [more.recipe.guidance.strength for more in record.request.also] == [0.01]
+    assert [more.recipe.sampling.start for more in record.request.also] == [0.5]
     assert len(record.inputs) == 3
 
 
@@ -77,6 +78,7 @@ def test_it_is_as_one_edit_after_the_other(both):
         edit = prepare_edit(request)
         frames = [event.rgb for event in edit.run(frames) if isinstance(event, FrameDone)]
         edit.close()
+    store.clear()
     edit = prepare_edit(record.request)
     events = list(edit.run([frame.rgb for frame in edit.sources()]))
     edit.close()

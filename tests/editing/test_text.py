@@ -33,7 +33,8 @@ class SharedWords:
 @pytest.fixture
 def prepared(tmp_path, monkeypatch):
     """Prepare an edit of a clip by a crackling, with the given text and settings."""
-    monkeypatch.setattr("soundini.paper.packs.pack.Encoders.text_space", SharedWords())
+    monkeypatch.setattr("soundini.paper.packs.pack.clip_file", lambda: None)
+    monkeypatch.setattr("soundini.paper.packs.pack.load_clip", lambda _: SharedWords())
     noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 24_000)).astype(np.float32)
     video = make.write_video(tmp_path / "in.mp4", 3)
     sound = make.write_sound(tmp_path / "rain.wav", noise)

@@ -39,7 +39,7 @@ def edit(frames, way, keep):
         recipe = load_preset("pipeline").replace(**SMALL)
         options = {"heard_as": way.split()[1], "recipe": recipe, "frame_rate": 8, "keep": keep}
         return SoundEditor.from_pretrained("paper-small")(frames, NOISE, **options).frames
-    return SoundEditor.from_pretrained()(frames, effect=way, keep=keep).frames
+    return SoundEditor.from_pretrained("embedded")(frames, effect=way, keep=keep).frames
 
 
 def mask_of(place):

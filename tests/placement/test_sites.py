@@ -23,9 +23,8 @@ pytestmark = pytest.mark.long
 
 RATE = 8
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 16_000)
-SAMPLED = load_preset("paper-small").replace(
-    region__size=32, window__stride=8, region__feather=0, effect__amount=2
-)
+PLAIN = load_preset("pipeline").replace(region__feather=0, effect__amount=2)
+DRAWN, SAMPLED = PLAIN.replace(method="drawn"), PLAIN.replace(region__size=32)
 BOTH = pytest.mark.parametrize("is_drawn", [True, False], ids=["drawn", "sampled"])
 
 
@@ -51,7 +50,7 @@ def home(installed, monkeypatch, tmp_path):
 
 
 def edit(editor, frames, kind, is_drawn=False, sound=NOISE, **options):
-    recipe = SAMPLED.replace(method="drawn") if is_drawn else SAMPLED
+    recipe = DRAWN if is_drawn else SAMPLED
     return editor(
         np.array(frames), sound, heard_as=kind, recipe=recipe, frame_rate=RATE, **options
     ).frames
@@ -174,7 +173,7 @@ def test_nothing_bursts_before_the_first_given_time(editor, is_drawn):
 def test_a_sampled_explosion_has_the_hits_of_a_drawn_one(editor, monkeypatch):
     passes = []
     monkeypatch.setattr("soundini.editing.editor.run_passes", lambda p, *_: passes.extend(p) or ())
-    for recipe in (SAMPLED.replace(method="drawn"), SAMPLED):
+    for recipe in (DRAWN, SAMPLED):
         frames, sound = np.array([view()] * 16), bangs(0.2, 1.2)
         list(editor.stream(frames, sound, heard_as="explosion", recipe=recipe, frame_rate=RATE))
     drawn, sampled = passes
@@ -250,7 +249,7 @@ def test_what_is_kept_wades_but_a_logo_does_not(editor, way):
 @pytest.mark.parametrize("effect", ["snow_wind", "underwater", "siren"])
 def test_what_is_kept_keeps_its_colours(effect):
     frames = np.array([view() // 2] * 2)
-    edited = SoundEditor.from_pretrained()(frames, effect=effect, keep="person").frames
+    edited = SoundEditor.from_pretrained("embedded")(frames, effect=effect, keep="person").frames
     gains = edited[1, 16:48, 23:33].mean((0, 1)) / frames[1, 16:48, 23:33].mean((0, 1))
     assert gains.max() < 1.22
     assert gains.max() < 1.2 * gains.min()

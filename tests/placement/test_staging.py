@@ -5,7 +5,6 @@ import pytest
 
 from soundini import load_preset
 from soundini.hearing.table import read_table
-from soundini.legacy.keyframes.staging import stage_keyframes
 from soundini.placement.staging import stage
 from soundini.scene.framing import Framing
 from soundini.scene.parts import PARTS
@@ -27,9 +26,9 @@ def parts(**places):
     return np.eye(len(PARTS), dtype=np.float32)[:, labels]
 
 
-def staged(said, places, region="", *, is_tabletop=False, rules=stage, recipe=RECIPE):
+def staged(said, places, region="", *, is_tabletop=False, recipe=RECIPE):
     framing = Framing.of([parts(**places)], is_tabletop=is_tabletop)
-    return rules(framing, read_table()[ROWS[said]], recipe, region)
+    return stage(framing, read_table()[ROWS[said]], recipe, region)
 
 
 @pytest.mark.parametrize(
@@ -135,9 +134,3 @@ def test_a_meadow_leaves_a_lake_and_a_sea_takes_it():
 @pytest.mark.parametrize("change", [{"region__invert": True}, {"region__fill": False}])
 def test_no_background_is_replaced_against_a_setting(change):
     assert staged("sea", SELFIE, recipe=RECIPE.replace(**change)).mode != "place"
-
-
-def test_keyframes_put_water_on_any_ground_or_let_it_rise():
-    assert staged("sea", SELFIE, "background", rules=stage_keyframes).box((90, 160)).y == 45
-    scrap = staged("sea", {"ground": [np.s_[84:]]}, rules=stage_keyframes)
-    assert (scrap.mode, scrap.region) == ("surface", "ground,water")

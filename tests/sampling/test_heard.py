@@ -1,6 +1,7 @@
 """Materials and the paper's method show what was decided or said, and their warnings are true."""
 
 from contextlib import closing
+from functools import partial
 
 import numpy as np
 import pytest
@@ -44,8 +45,9 @@ def planned(installed, tmp_path, monkeypatch):
 
 
 def test_the_target_has_nothing_of_a_second_guess(planned):
-    heard, warnings = planned("paper-small")
-    river, fire = (planned("paper-small", sound__heard_as=said)[0] for said in ("river", "fire"))
+    by_phrases = partial(planned, "paper-small", joint__sound_encoder="soundini_audio")
+    heard, warnings = by_phrases()
+    river, fire = (by_phrases(sound__heard_as=said)[0] for said in ("river", "fire"))
     assert "sound.heard_as=fire; the runners-up are fire 45%" in warnings
     torch.testing.assert_close(heard.sampler.embeds, river.sampler.embeds)
     assert not torch.allclose(heard.sampler.embeds, fire.sampler.embeds)

@@ -15,7 +15,7 @@ def frame_with(mask):
 
 def test_every_level_of_a_stored_mask_comes_back_exactly_and_no_floats_are_kept():
     ramp = np.linspace(0, 1, 256, dtype=np.float32).reshape(16, 16)
-    spool, held, masks = MaskSpool([ramp, 1 - ramp]), HeldFrames(packs_masks=True), []
+    spool, held, masks = MaskSpool([ramp, 1 - ramp]), HeldFrames(), []
     for mask in spool:
         held.append(frame_with(mask))
         masks.append(weakref.ref(mask))
@@ -25,7 +25,7 @@ def test_every_level_of_a_stored_mask_comes_back_exactly_and_no_floats_are_kept(
 
 
 def test_a_frame_is_freed_as_soon_as_its_edit_is_taken():
-    held = HeldFrames(packs_masks=True)
+    held = HeldFrames()
     for _ in range(3):
         held.append(frame_with(np.ones((4, 4), np.float32)))
     sources = [weakref.ref(frame.source) for frame in held]

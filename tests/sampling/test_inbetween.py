@@ -4,7 +4,7 @@ import torch
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import FlowPairs, carry_noise
 from soundini.paper.flow.smoothing import region_motion
-from soundini.sampling.windows.inbetween import SampledKeyframes, inbetween
+from soundini.sampling.windows.inbetween import morph_layers
 
 SIDE = 64
 
@@ -18,8 +18,11 @@ def pan(count, step):
 
 def between(pictures, rows, count, step=0, cover=None, sudden=()):
     cover = torch.ones_like(pictures[:, :1]) if cover is None else cover
-    keys = SampledKeyframes(rows, pictures, 0 * cover, cover, sudden)
-    return inbetween(keys, -torch.ones(count, 3, SIDE, SIDE), pan(count, step), DISFlow())
+    keys, frames = torch.cat([pictures, cover, cover], 1), torch.empty(count, 3, SIDE, SIDE)
+    frames[rows] = pictures
+    for i, layer in morph_layers(keys, rows, sudden, pan(count, step), DISFlow()):
+        frames[i] = layer[0, :3]
+    return frames
 
 
 def levels(*values):

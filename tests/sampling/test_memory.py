@@ -37,7 +37,7 @@ def test_recipe_refuses_what_is_no_amount():
 
 def ways(*settings):
     """Windows and chunks, from the fastest way to compute to the leanest."""
-    recipe = override(Recipe(), ["window.frames=5", "window.overlap=1", *settings])
+    recipe = override(Recipe(), ["window.frames=5", *settings])
     found = list(ways_to_compute(recipe))
     assert {way.compute.memory for way in found} == {""}
     return [(way.window.frames, way.compute.chunk) for way in found]
@@ -53,7 +53,3 @@ def test_without_a_limit_only_open_settings_are_chosen():
     assert ways() == [(5, 0)]
     assert ways("compute.chunk=2") == [(5, 2)]
     assert ways("compute.chunk=auto") == [(5, 0), (5, 4), (5, 3), (5, 2), (5, 1)]
-
-
-def test_windows_never_shrink_below_their_overlaps():
-    assert ways("compute.memory=1GB", "window.overlap=2")[-1] == (4, 1)

@@ -5,7 +5,7 @@ import pickle
 from contextlib import closing
 from dataclasses import replace
 from functools import partial, partialmethod
-from itertools import pairwise, takewhile
+from itertools import pairwise
 from unittest.mock import Mock
 
 import cv2
@@ -45,20 +45,17 @@ from soundini.hearing.table import read_table
 from soundini.jobs.job import Job
 from soundini.jobs.window_files import WindowFiles
 from soundini.kit.scene import Moment, Scene
-from soundini.legacy.keyframes.staging import stage_keyframes
 from soundini.media.sound import load_sound
 from soundini.media.synthetic import demo_clip
-from soundini.models.config import SLIM_FILE
 from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
 from soundini.paper.joint.image_tower import RoundedTower
-from soundini.paper.packs.priors import PRIOR_FILES, SmallPriors
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
+from soundini.placement.staging import Staging
 from soundini.request.edit import AddedSound, EditRequest, preset_for
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pictures import regions
@@ -893,7 +890,9 @@ def test_a_region_of_the_user_keeps_the_background_of_a_portrait(on_lawn, prepar
 
 def test_a_job_keeps_its_staging(on_lawn, prepare, tmp_path, monkeypatch):
     with monkeypatch.context() as earlier:
-        earlier.setattr("soundini.editing.regions.stage", stage_keyframes)
+        earlier.setattr(
+            "soundini.editing.regions.stage", lambda *_: Staging("surface", "background")
+        )
         prepared = prepare([selfie(72)] * 8, "sea", {})
         with prepared as edit, Job.create(edit, tmp_path / "job") as job:
             whole = frames_in(edit.run(sources(edit)))
@@ -1228,9 +1227,9 @@ def test_a_fire_keeps_its_pace_where_the_frame_rate_drops(prepare):
     assert float(rise[-1] / rise[0]) == pytest.approx(8)
 
 
-def test_words_run_the_pipeline_with_an_encoder_that_reads_none(prepare, monkeypatch):
+def test_words_run_the_pipeline_with_an_encoder_that_reads_none(prepare, debug, monkeypatch):
     monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "fire")
-    with prepare([STILL], "", models=load_pack("embedded"), guidance__text="flames") as edit:
+    with prepare([STILL], "", models=debug, guidance__text="flames") as edit:
         assert isinstance(sampler := edit.passes[0].sampler, PipelineSampler)
     assert sampler.entry_kinds == ["fire"]
 
@@ -1290,35 +1289,6 @@ def test_the_preset_brings_its_models_through_every_entrance(sound, tmp_path, ca
     assert "dark" in json.loads((tmp_path / "own.recipe.json").read_text())["sampled"]["frame"]
 
 
-@pytest.mark.parametrize("was_slim", [False, True])
-def test_only_the_pipeline_takes_the_slim_prior_whichever_was_loaded(prepare, pack, was_slim):
-    loaded = SoundiniPipeline(pack).pack if was_slim else pack
-    for rate, is_slim in ((8, True), (0, False)):
-        with prepare([STILL], models=loaded, window__rate=rate) as edit:
-            assert isinstance(edit.passes[0].sampler.pack.denoiser, SlimDenoiser) == is_slim
-            names = edit.pack.weight_files().keys() & {SLIM_FILE, *PRIOR_FILES}
-            assert names == ({SLIM_FILE} if is_slim else {*PRIOR_FILES})
-
-
-def test_a_job_that_began_with_the_embedded_prior_keeps_its_window(
-    prepare, pack, tmp_path, monkeypatch
-):
-    with monkeypatch.context() as patch:
-        patch.setattr(SmallPriors, "__contains__", lambda *_: False)
-        with (
-            prepare([STILL] * 3, models=pack, window__frames=2) as edit,
-            Job.create(edit, tmp_path / "job") as job,
-            closing(job.run(edit, 0)) as events,
-        ):
-            begun = frames_in(takewhile(lambda x: getattr(x, "step", 0) < 8, events))
-    with Job.open(tmp_path / "job") as job:
-        rest = list(job.run(finish(job.preparing(pack=pack))))
-    assert [x.step for x in rest if isinstance(x, StepDone)] == [*range(7, 13)]
-    np.testing.assert_array_equal(frames_in(rest)[0], begun[0])
-    assert any("other models" in str(each) for each in rest[-1].warnings)
-    assert json.loads(rest[-1].recipe.read_text())["models"]["prior"] == "slim"
-
-
 @pytest.mark.parametrize("first", ["Fire", "Ocean", "Coin (dropping)"])
 def test_a_job_ends_as_it_began_although_the_ear_and_the_choices_have_changed(
     on_lawn, prepare, tmp_path, monkeypatch, first
@@ -1367,26 +1337,15 @@ def test_a_mac_is_told_of_its_gpu_unless_the_cpu_was_chosen(prepare, monkeypatch
         assert any("soundini doctor" in str(x) for x in edit.warnings) == (device == "auto")
 
 
-def test_a_baseline_is_refused(prepare):
-    with pytest.raises(SoundiniError, match="only the paper's method"):
-        prepare([STILL], method="blended-diffusion")
-
-
 @pytest.mark.parametrize(
     ("models", "recipe", "words"),
     [
-        ("paper-small", load_preset("paper"), ["pipeline"]),
-        ("embedded", load_preset("paper"), ["pipeline"]),
+        ("paper-small", load_preset("paper"), []),
         ("paper-256", load_preset("paper"), []),
         ("paper-small", RECIPE, []),
         ("paper-256", RECIPE, ["paper-small"]),
-        (
-            "paper-256",
-            preset_for("paper-256", "pipeline").replace(guidance__gradient="fast"),
-            ["guidance.gradient"],
-        ),
+        ("paper-256", preset_for("paper-256", "pipeline"), []),
         ("materials", RECIPE, ["paper-small"]),
-        ("paper-small", RECIPE.replace(guidance__strength=1), ["guidance.strength"]),
     ],
 )
 def test_settings_that_do_not_suit_get_a_warning(models, recipe, words):

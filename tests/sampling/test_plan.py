@@ -2,52 +2,34 @@ from itertools import pairwise
 
 import pytest
 
-from soundini.base.boxes import Box
-from soundini.config.recipe import RegionConfig, WindowConfig
-from soundini.sampling.windows.plan import by_stride, plan_windows
+from soundini.config.recipe import WindowConfig
+from soundini.sampling.windows.plan import split_frames, spread_keyframes, within_shots
 
 
-def planned(bounds, size, region, window, stride):
-    return plan_windows(by_stride(len(bounds), window), bounds, size, region, stride)
+@pytest.mark.parametrize("count", [1, 2, 3, 10, 28, 241])
+@pytest.mark.parametrize("most", [2, 5, 14])
+def test_windows_are_of_nearly_equal_length_and_share_one_frame(count, most):
+    spans = split_frames(count, most)
+    lengths = [stop - start for start, stop in spans]
+    assert (spans[0][0], spans[-1][1]) == (0, count)
+    assert max(lengths) <= min(most, min(lengths) + 1)
+    assert all(before[1] - after[0] == 1 for before, after in pairwise(spans))
 
 
-@pytest.mark.parametrize("count", [1, 2, 3, 10, 28, 100, 241])
-@pytest.mark.parametrize("stride", [1, 2, 3, 7])
-@pytest.mark.parametrize(("frames", "overlap"), [(14, 2), (12, 0), (5, 1), (1, 0)])
-def test_windows_cover_every_frame_and_begin_and_end_on_keyframes(count, stride, frames, overlap):
-    config = WindowConfig(frames=frames, overlap=overlap, stride=stride)
-    windows = planned([Box(4, 4, 20, 20)] * count, (64, 64), RegionConfig(), config, 16)
-    assert (windows[0].start, windows[-1].stop) == (0, count)
-    everywhere = [[w.start + i for i in w.sampled] for w in windows]
-    assert sorted({*range(0, count, stride), count - 1}) == sorted(set().union(*everywhere))
-    for w, sampled in zip(windows, everywhere, strict=True):
-        assert sampled[0] == w.start
-        assert 0 < len(sampled) <= frames
-        assert len(w) <= (frames - 1) * stride + 1 + (stride - 1 if overlap == 0 else 0)
-        if overlap or w is windows[-1]:
-            assert sampled[-1] == w.stop - 1
-    assert max(map(len, everywhere)) - min(map(len, everywhere)) <= 1
-    for before, after in pairwise(everywhere):
-        assert before[len(before) - overlap :] == after[:overlap]
-    for before, after in pairwise(windows):
-        assert before.stop >= after.start
+@pytest.mark.parametrize("count", [1, 2, 10, 100])
+@pytest.mark.parametrize("stride", [1, 3, 7])
+def test_both_ends_and_the_hits_are_sampled_and_no_gap_exceeds_the_stride(count, stride):
+    rows = spread_keyframes(0, count, [5], stride)
+    assert {0, count - 1} | ({5} if count > 5 else set()) <= {*rows} <= {*range(count)}
+    assert all(0 < b - a <= stride for a, b in pairwise(rows))
+    assert len(rows) < 3 + count / stride
 
 
-def test_boxes_follow_the_mask_at_one_size():
-    bounds = [Box(10 + i * 5, 40, 60, 40) for i in range(24)]
-    windows = planned(bounds, (240, 426), RegionConfig(), WindowConfig(frames=8), 16)
-    boxes = [w.box for w in windows]
-    assert len({(b.width, b.height) for b in boxes}) == 1
-    assert boxes[0].x < boxes[-1].x
-    for window, box in zip(windows, boxes, strict=True):
-        for b in bounds[window.start : window.stop]:
-            assert box.x <= b.x
-            assert b.right <= box.right
-    assert {w.size for w in windows} == {windows[0].size}
-    assert all(side % 16 == 0 for side in windows[0].size)
-
-
-def test_windows_without_a_mask_have_no_box():
-    bounds = [None] * 12 + [Box(10, 10, 40, 40)] * 12
-    windows = planned(bounds, (100, 100), RegionConfig(), WindowConfig(frames=12, overlap=0), 16)
-    assert [w.box is None for w in windows] == [True, False]
+@pytest.mark.parametrize(("count", "cuts"), [(1, []), (2, [1]), (61, []), (200, [5, 6, 150])])
+def test_windows_of_materials_cover_every_frame_and_cross_no_cut(count, cuts):
+    spans = [*within_shots([0, *cuts, count], WindowConfig(frames=3, stride=32))]
+    assert {i for start, stop, _ in spans for i in range(start, stop)} == set(range(count))
+    for start, stop, rows in spans:
+        assert not any(start < cut < stop for cut in cuts)
+        assert (rows[0], rows[-1]) == (start, stop - 1)
+        assert stop - start <= 65

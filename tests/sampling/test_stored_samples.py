@@ -145,10 +145,10 @@ def test_what_reaches_the_loop_is_sampled_anew(edit, change):
 
 def test_a_prior_that_was_trained_since_is_sampled_anew(edit, pack):
     _, steps = edit()
-    trained = deepcopy(pack.with_prior_for(pipeline=True).denoiser)
+    trained = deepcopy(pack.denoiser)
     with torch.no_grad():
         trained.unet.conv_out.bias += 0.1
-    assert edit(models=replace(pack.with_prior_for(pipeline=True), denoiser=trained))[1] == steps
+    assert edit(models=replace(pack, denoiser=trained))[1] == steps
 
 
 @pytest.mark.parametrize(

@@ -10,31 +10,26 @@ import torch.nn.functional as F
 
 import media_factory as make
 from soundini import SoundEditor, edit_file, load_preset
-from soundini.base.boxes import bounds
 from soundini.cli import main
-from soundini.config.recipe import RegionConfig, WindowConfig
+from soundini.config.recipe import BASELINES
 from soundini.editing import files
 from soundini.editing.edit import run_passes
+from soundini.errors import ConfigError
 from soundini.events import FrameDone, StepDone
 from soundini.hearing.looks import LOOKS, ShownLooks
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.loop.window import WindowInputs
+from soundini.paper.guidance.terms import WindowInputs
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.sampling.packs import load_pack
 from soundini.sampling.textures.latent import sample_textures
 from soundini.sampling.textures.prior import MaterialDecoder
-from soundini.sampling.windows.plan import plan_windows, within_shots
 
+STEADY = {"sampling__drift__speed": 0, "region__feather": 0, "sound__envelope": "off"}
 RECIPE = load_preset("paper-cpu").replace(
-    sampling__steps=4,
-    sampling__drift__speed=0,
-    region__size=64,
-    region__feather=0,
-    sound__envelope="off",
-    guidance__text="moss",
+    sampling__steps=4, region__size=64, guidance__text="moss", **STEADY
 )
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 16_000)
 MASK = np.zeros((64, 96), np.float32)
@@ -69,7 +64,8 @@ def sampled(pack, targets, **settings):
     source = torch.zeros(count, 3, 64, 96)
     pairs = FlowPairs.still(mask[1:])
     inputs = WindowInputs(tuple(range(count)), source, mask, targets, torch.ones(count), pairs)
-    *_, last = sample_textures(pack, inputs, RECIPE.replace(sampling__steps=12, **settings))
+    recipe = RECIPE.replace(sampling__steps=12, guidance__text="", **settings)
+    *_, last = sample_textures(pack, inputs, recipe)
     return pack.joint.embed_images(F.adaptive_avg_pool2d(pack.decoder(last.x), 32))
 
 
@@ -82,7 +78,10 @@ def targets(pack):
 
 
 def test_each_texture_shows_its_own_sound(pack, targets):
-    guided, plain = (sampled(pack, targets, guidance__strength=s) for s in (1, 0))
+    guided, plain = (
+        sampled(pack, targets, guidance__lambda_sound=s, guidance__lambda_directional=0)
+        for s in (1, 0)
+    )
     assert (((guided - plain) * targets).sum(1) > 0.1).all()
 
 
@@ -110,26 +109,10 @@ def test_a_later_shot_takes_the_same_material(pack):
     assert difference(edited, source)[4:, INSIDE].mean() > 10
 
 
-@pytest.mark.parametrize(("count", "cuts"), [(1, []), (2, [1]), (61, []), (200, [5, 6, 150])])
-def test_windows_cover_every_frame_and_cross_no_cut(count, cuts):
-    config = WindowConfig(frames=3, overlap=1, stride=32)
-    windows = plan_windows(
-        within_shots([0, *cuts, count], config), [bounds(MASK)] * count, (64, 96), RegionConfig(), 8
-    )
-    assert {i for w in windows for i in range(w.start, w.stop)} == set(range(count))
-    for window in windows:
-        assert not any(window.start < cut < window.stop for cut in cuts)
-        assert (window.sampled[0], window.sampled[-1]) == (0, len(window) - 1)
-        assert len(window) <= 65
-
-
-@pytest.mark.parametrize("method", ["blended-diffusion", "layered-atlases"])
-def test_baselines_use_the_same_prior(pack, method):
-    source = still(3)
-    few = {"atlases__steps": 3, "blended__candidates": 1, "window__stride": 1}
-    edited = edit(pack, source, method=method, **few)
-    assert difference(edited, source)[:, INSIDE].mean() > 5
-    np.testing.assert_array_equal(edited[:, ~INSIDE], source[:, ~INSIDE])
+@pytest.mark.parametrize("method", BASELINES)
+def test_baselines_are_refused(pack, method):
+    with pytest.raises(ConfigError, match="paper-cpu only makes materials"):
+        SoundEditor(pack)(still(3), NOISE, recipe=load_preset("paper-cpu").replace(method=method))
 
 
 @pytest.fixture
@@ -206,7 +189,8 @@ def test_a_fire_is_drawn_and_takes_no_step(pack, fire):
     source = still(2)
     editor, recipe = SoundEditor(pack), RECIPE.replace(guidance__text="")
     events = list(editor.stream(source, fire, mask=MASK, recipe=recipe))
-    drawn = editor(source, fire, mask=MASK, recipe=recipe.replace(method="drawn")).frames
+    plain = load_preset("paper-cpu").replace(method="drawn", **STEADY)
+    drawn = editor(source, fire, mask=MASK, recipe=plain).frames
     assert not any(isinstance(event, StepDone) for event in events)
     np.testing.assert_array_equal([e.rgb for e in events if isinstance(e, FrameDone)], drawn)
     assert difference(drawn, source)[:, INSIDE].mean() > 1
@@ -232,7 +216,7 @@ def test_a_thing_turns_with_the_sound_and_back_without_sampling_again(pack, monk
     monkeypatch.setattr("soundini.sampling.textures.sampler.choose_looks", lambda *_: shown)
     monkeypatch.setattr("soundini.sampling.textures.sampler.outlines_thing", lambda *_: True)
     one = planned(pack, monkeypatch, NOISE, 20, guidance__text="", window__stride=2)
-    assert one.steps == one.sampler.window_steps
+    assert one.steps == one.sampler.steps_of(one.sampler.plan[0]) > 0
     edited = np.stack([e.rgb for e in run_passes([one], still(20)) if isinstance(e, FrameDone)])
     top, foot = (difference(edited, edited[2])[:, rows, 20:76].mean((1, 2)) for rows in (14, 50))
     assert top[5] < 1 < foot[5]

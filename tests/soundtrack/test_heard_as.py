@@ -12,7 +12,7 @@ from soundini.soundtrack.hearing import hear
 from soundini.soundtrack.names import class_of, labelled_shares, named_classes, synonyms
 from soundini.soundtrack.passages import passages
 
-CLASSES = sound_classes("embedded")
+CLASSES = ("explosion", "fire", "rain", "river", "sea", "snow_wind", "thunderstorm", "underwater")
 
 
 def test_common_words_stand_for_classes_the_pack_knows():

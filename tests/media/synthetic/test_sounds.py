@@ -1,9 +1,11 @@
 import numpy as np
 import pytest
-import torch
 
-from soundini.media.sound import load_sound, resample
+from soundini.config.sound import SoundConfig
+from soundini.hearing.ear import embedded_ear
+from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import bubbles, crackle, shower, write_wav
+from soundini.soundtrack.hearing import hear
 
 
 def test_the_same_seed_gives_the_same_fire():
@@ -21,21 +23,6 @@ def test_length_and_level(rate):
 def test_pops_are_louder_than_the_flames():
     samples = crackle(4.0).samples[0]
     assert np.abs(samples).max() > 8 * samples.std()
-
-
-def test_the_joint_space_recognises_fire():
-    from soundini.models.config import embedded_folder
-    from soundini.paper.joint.embedded import EmbeddedJointSpace
-
-    joint = EmbeddedJointSpace.from_folder(embedded_folder() / "joint")
-    for seed in (0, 1):
-        heard = resample(crackle(4.0, seed=seed), joint.sample_rate)
-        embeds = joint.embed_sound(
-            torch.from_numpy(heard.samples[0]), torch.tensor([1.0, 2.0, 3.0])
-        )
-        for names in joint.name_sounds(embeds):
-            assert max(names, key=lambda n: names[n]) == "fire"
-            assert names["fire"] > 0.6  # below that, an edit warns
 
 
 def test_wav_is_read_as_it_was_written(tmp_path):
@@ -56,16 +43,10 @@ def test_the_same_seed_gives_the_same_water_at_the_same_level(make):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("make", "name"), [(shower, "rain"), (bubbles, "underwater")])
-def test_the_joint_space_recognises_water(make, name):
-    from soundini.paper.packs.networks import load_encoders
-
-    joint = load_encoders().joint
+@pytest.mark.parametrize(
+    ("make", "name"), [(crackle, "fire"), (shower, "rain"), (bubbles, "underwater")]
+)
+def test_the_ear_recognises_them(make, name):
     for seed in (0, 1):
-        heard = resample(make(4.0, seed=seed), joint.sample_rate)
-        times = torch.tensor([1.2, 2.0, 2.8])
-        for names in joint.name_sounds(
-            joint.embed_sound(torch.from_numpy(heard.samples[0]), times)
-        ):
-            assert max(names, key=lambda n: names[n]) == name
-            assert names[name] > 0.5
+        heard = hear(make(4.0, seed=seed), embedded_ear(), SoundConfig())
+        assert heard.mean_chosen[name] > 0.5

@@ -157,7 +157,7 @@ class EditDone:
 
     Args:
         seconds: wall time of sampling, or else of drawing, including windows that were finished in an earlier run.
-        temporal: coherence figures, or None for a single frame and for a file that is only drawn into.
+        temporal: coherence figures of ``SoundEditor``, or None for a single frame and for a file.
         losses: means of the guidance terms at the last guided step of the last window.
         seams: how visible the borders of windows are, or None if no picture goes on across one.
         follows: rank correlation between the level of the sound and the change of each frame, -1 to 1. None for few frames,

@@ -60,14 +60,15 @@ def edit_through_atlases(loop: Loop, recipe: Recipe, _: object) -> Iterator[Samp
     flames follow the scene. Only the opacity of the change follows the sound over time. Every window has its own atlases, and
     their edits differ (``window.frames`` makes windows longer). What changes its look, above all water, is not reproduced well.
 
-    The fit always runs on the CPU, so that it is the same to the bit. A window of one frame needs none.
+    The fit always runs on the CPU, so that it is the same to the bit. A window of one frame needs none, nor does one that
+    the edit does not cover yet.
 
     Yields:
         :class:`FitStep` while the layers are fitted, then :class:`SamplingStep` of the one picture; the last one's ``x``
         holds the edited frames.
     """
     start, device = loop.start, loop.pipe.device
-    if len(start.source) == 1:
+    if len(start.source) == 1 or not start.matte.any():
         yield from loop.run()
         return
     frames, mask = start.frames.float().cpu(), binary(start.matte).float().cpu()

@@ -23,8 +23,12 @@ def is_read(name: str, recipe: Recipe, *, samples_frames: bool, samples_textures
     """Return whether a setting acts on a sound with some recipe. One that neither samples is drawn or painted."""
     if baseline := _OF_BASELINE.get(name.partition(".")[0]):
         return samples_frames and recipe.method == baseline
+    guidance = recipe.guidance
     if name == "guidance.lambda_text":  # with 0, every way ignores the text
-        return samples_frames or samples_textures or not recipe.guidance.lambda_text
+        is_target = bool(guidance.text) and (samples_frames or samples_textures)
+        return is_target or not guidance.lambda_text
+    if name == "guidance.lambda_sound" and guidance.words:
+        return False
     if not (is_tuning(name) or name == "region.fill"):
         return True
     if name == "sampling.eta" and recipe.sampling.method != "ddim":

@@ -58,7 +58,7 @@ def _of_pass(one: Pass) -> Depth:
     kind, look = sampler.entry_kinds[row], sampler.dynamics.look[row]
     if blazes(look):
         return Depth.LIGHT
-    if kind in ("surface", "tile"):
+    if kind == "surface":
         return _of_surface(look)
     return Depth.THING if kind == "coat" else Depth.GRADE
 

@@ -201,7 +201,6 @@ def _writer(
 
 def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
     request = edit.request
-    temporal = end.temporal
     encoder = {"sound_encoder": edit.pack.sound_encoder} if edit.pack.sound_encoder else {}
     hashes = weight_hashes(edit.pack, *request.recipes)
     prior = {"prior": "slim"} if SLIM_FILE in hashes else {}
@@ -219,12 +218,5 @@ def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
         },
         losses=dict(end.losses),
         sampled=dict(end.sampled),
-        temporal=None
-        if temporal is None
-        else {
-            "warp_error_source": temporal.source,
-            "warp_error_edited": temporal.edited,
-            "ratio": temporal.ratio,
-        },
         seams=None if end.seams is None else {**asdict(end.seams), "ratio": end.seams.ratio},
     )

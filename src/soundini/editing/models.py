@@ -8,13 +8,13 @@ from soundini.base.memory import no_collection
 from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
 from soundini.errors import needing_torch
 from soundini.hearing.listener import Listener
-from soundini.models.config import EMBEDDED
+from soundini.models.config import EMBEDDED, read_config
 from soundini.models.hub import LISTENERS, find_model, variant_in
-from soundini.models.pack import Pack, ReadyPack, embedded_pack
+from soundini.models.pack import JOINT, Pack, ReadyPack, embedded_pack, find_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import CLIP, SMALL_PACK
 from soundini.paper.packs import with_prior
-from soundini.request.edit import EditRequest, is_sampled
+from soundini.request.edit import PRESET_PACKS, EditRequest, is_sampled
 
 
 def load_models(request: EditRequest, encoder: object = None) -> Pack:
@@ -35,6 +35,9 @@ def _load_pack(request: EditRequest, joint: object) -> Pack:
     is_plain = models == READY_PACK or compute.device in ("auto", "cpu")
     if is_instant and is_plain and encoder == "auto":
         return ReadyPack() if models == READY_PACK else embedded_pack()
+    is_folder = models not in (*PRESET_PACKS, EMBEDDED, "debug")
+    if is_folder and not _samples(request) and not ((folder := find_pack(models)) / JOINT).is_dir():
+        return Pack(read_config(folder)["name"], folder)  # it only lends its parser
     with needing_torch(), no_collection():
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import check_sampling, pick_dtype

@@ -234,9 +234,12 @@ def test_a_file_is_staged_in_windows_and_resumes_to_the_same_bytes(
         list(run_edit(edit))
     assert abs(frames_of("whole.mp4") - frames_of("field.mp4"))[-1].max() > 30
     request = request_of(place, turbo.pack, "resumed", heard_as)
-    with closing(prepare_edit(request, turbo.pack)) as edit, Job.create(edit, place / "job") as job:
-        with closing(job.run(edit, seconds_between_states=0)) as events:
-            next(each for each in events if isinstance(each, StepDone) and each.step == 5)
+    with (
+        closing(prepare_edit(request, turbo.pack)) as edit,
+        Job.create(edit, place / "job") as job,
+        closing(job.run(edit, seconds_between_states=0)) as events,
+    ):
+        next(each for each in events if isinstance(each, StepDone) and each.step == 5)
     with Job.open(place / "job") as job, closing(finish(job.preparing(pack=turbo.pack))) as edit:
         assert [each.step for each in job.run(edit) if isinstance(each, StepDone)] == [6]
     assert np.array_equal(frames_of("resumed.mp4"), frames_of("whole.mp4"))

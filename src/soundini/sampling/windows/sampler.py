@@ -263,7 +263,7 @@ class Sampler(ABC):
             frames = [*ready]
             if following and following.is_layer and edited_until > done and not is_early:
                 is_early = True
-                yield frames[0]  # a keyframe shows before the next one is sampled
+                yield frames[0]  # the shared frame shows before the next window is sampled
             if pixels > TIDY_PIXELS:
                 return_memory()
                 pixels = 0

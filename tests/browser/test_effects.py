@@ -57,8 +57,8 @@ def test_a_draft_from_before_effects_had_settings_opens(visit, media):
     visitor.open().drawn()
     visitor.page.get_by_text("no longer has effect.look").wait_for()
     stored = "key => JSON.parse(localStorage.getItem(key))"
-    assert visitor.page.evaluate(stored, "soundini-draft-before-format-4") == draft
-    assert visitor.page.evaluate(stored, "soundini-shelf-before-format-4")[0]["fields"] == draft
+    assert visitor.page.evaluate(stored, "soundini-draft-before-format-5") == draft
+    assert visitor.page.evaluate(stored, "soundini-shelf-before-format-5")[0]["fields"] == draft
     assert visitor.page.evaluate(stored, "soundini-shelf")[0]["fields"]["settings"] == ""
     assert visitor.more("textarea").input_value() == ""
     visitor.go_to(1)

@@ -376,6 +376,27 @@ def test_a_stored_project_of_keyframes_runs_by_the_papers_method(arrive, field, 
     assert visitor.trouble == []
 
 
+def test_an_instant_effect_stays_instant_unless_a_typed_method_says_otherwise(arrive, field, media):
+    visitor = arrive().bring((field, media[1]))
+    visitor.pick("rain")
+    visitor.drawn()
+    visitor.save("picture")
+    visitor.state("done")
+    (drawn,) = visitor.jobs()
+    assert (drawn["form"]["preset"], drawn["form"]["generate"], drawn["losses"]) == (
+        "fast",
+        False,
+        {},
+    )
+    visitor.set(*TINY, "method=soundini")
+    visitor.page.get_by_text("the download is sampled").wait_for()
+    visitor.drawn()
+    with visitor.page.expect_download(timeout=LONG):
+        visitor.save("film")
+    assert visitor.jobs()[0]["losses"]
+    assert visitor.trouble == []
+
+
 def test_an_object_is_followed_only_from_its_click_to_the_bar(arrive, long_clip):
     visitor = arrive().bring(long_clip)
     bar_is_placed(visitor)

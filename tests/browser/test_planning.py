@@ -219,7 +219,7 @@ def test_a_take_is_repaired_without_sampling_and_keeps_its_name(visitor, server)
 
 
 def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):
-    page, held = visitor.set(*TINY, "guidance.strength=0.3").page, []
+    page, held = visitor.set(*TINY, "sound.offset=-0.6").page, []
     page.route(re.compile(r"/plays\?.*job=\w"), lambda route: held.append(route))
     page.locator(".generate").click()
     page.get_by_text("What plays is what you download").wait_for(timeout=LONG)

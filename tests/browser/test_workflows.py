@@ -12,13 +12,7 @@ from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
 from web_visitor import BEYOND, DRAFT, LONG, SCREENS, STROKE
 
-SAMPLED = (
-    "sampling.steps=6",
-    "region.size=32",
-    "window.frames=12",
-    "guidance.gradient=fast",
-    "method=soundini",
-)
+TYPED = "sound.gain=0.9"
 MUTED = "() => [...document.querySelectorAll('.screen video')].map(v => v.muted)"
 CUT = "() => document.querySelector('.screen').style.getPropertyValue('--cut')"
 
@@ -70,7 +64,7 @@ def interrupt(visitor):
     visitor.steps_done()
     visitor.page.reload()  # in mid-run
     visitor.steps_done()
-    assert SAMPLED[0] in visitor.more("textarea").input_value()
+    assert TYPED in visitor.more("textarea").input_value()
     visitor.until_painted((0.5, 0.55))
     assert visitor.painted((0.1, 0.1)) == [0]
     visitor.page.locator(".card").get_by_text("rain").wait_for()
@@ -126,8 +120,7 @@ def test_the_story(visit, server, media, axe, tmp_path):
     visitor = visit(**SCREENS["desktop"])
     see_the_edit(visitor, media, axe)
     open_a_part(visitor)
-    visitor.set(*SAMPLED)
-    visitor.page.get_by_text("the download is sampled").wait_for()
+    visitor.set(TYPED)
     with server.holding():
         interrupt(visitor)
     visitor.click("Resume", within=".making")
@@ -136,7 +129,7 @@ def test_the_story(visit, server, media, axe, tmp_path):
     assert visitor.page.evaluate(BEYOND) == []
     recipe = keep(visitor, media, tmp_path)
     assert visitor.trouble == []
-    restore(visit(), recipe, media, SAMPLED[0])
+    restore(visit(), recipe, media, TYPED)
 
 
 def test_tabs_show_the_same_edits(visit, media):

@@ -308,7 +308,7 @@ def test_the_real_models_over_http(tmp_path, visitor, home):
             job_id = client.post("/api/v1/jobs", json=asked).json()["id"]
             *_, (_, last) = events(client, job_id)
             assert last["state"] == "done", last["error"]
-            assert last["summary"]["temporal"] > 0
+            assert (last["form"]["generate"], bool(last["summary"]["losses"])) == (True, True)
             for name in ("video", "source"):
                 (tmp_path / f"{name}.mp4").write_bytes(
                     client.get(f"/api/v1/jobs/{job_id}/{name}").content

@@ -186,10 +186,15 @@ def test_a_stored_ticket_without_a_preset_is_still_drawn(service, plain):
 @pytest.mark.parametrize(
     ("models", "preset", "method", "expected"),
     [
-        ("embedded", "fast", "auto", (False, "fast", "auto")),
-        ("paper-small", "pipeline", "soundini", (True, "pipeline", "auto")),
-        ("paper-small", "pipeline", "vqgan-clip", (True, "pipeline", "vqgan-clip")),
-        ("paper-256", "paper-256", "soundini", (True, "pipeline", "auto")),
+        ("embedded", "fast", "auto", (False, "fast", "auto", ())),
+        ("paper-small", "pipeline", "soundini", (True, "pipeline", "auto", ())),
+        (
+            "paper-small",
+            "pipeline",
+            "vqgan-clip",
+            (True, "pipeline", "vqgan-clip", ("region.fill=false",)),
+        ),
+        ("paper-256", "paper-256", "soundini", (True, "pipeline", "auto", ())),
     ],
 )
 def test_an_imported_recipe_keeps_its_way(service, tmp_path, models, preset, method, expected):
@@ -199,6 +204,6 @@ def test_an_imported_recipe_keeps_its_way(service, tmp_path, models, preset, met
         ME, "recipe", Record(request=request).write().read_bytes(), "b.json"
     )
     found = service.restored(ME, file)
-    assert (found.form.generate, found.form.preset, found.form.method) == expected
-    assert found.form.settings == ()
+    form = found.form
+    assert (form.generate, form.preset, form.method, form.settings) == expected
     assert ("models" in found.left_out) == (models == "paper-256")

@@ -322,7 +322,7 @@ class Summary[Words](JsonRecord):
     seconds: float
     """Wall time of sampling, or else of drawing, over all attempts."""
     temporal: float | None
-    """Warp error of the edit over that of the source, inside the mask: 1 is as steady as the source; None without sampling."""
+    """Warp error of the edit over that of the source, inside the mask: 1 is as steady as the source; None if not measured."""
     flicker: float | None = None
     """Change from frame to frame along the motion, minus that of the source, in levels of 255; may be negative."""
     follows: float | None = None

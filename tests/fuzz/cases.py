@@ -15,14 +15,13 @@ from soundini.cli import main
 from soundini.cli.main import run_command
 from soundini.cli.options import ClipOptions, EditOptions, MaskOptions, RecipeOptions
 from soundini.config.presets import override
-from soundini.config.recipe import Recipe
 from soundini.editing.files import prepare_edit
 from soundini.paper.packs.networks import load_encoders
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.request.record import Record
 from soundini.sampling.packs import load_pack
-from soundini_lab.recipes import PriorRecipe, load_train_recipe
-from soundini_lab.suite import load_clips, load_suite
+from soundini_lab.recipes import SlimRecipe, load_train_recipe
+from soundini_lab.suite import load_suite
 
 QUICK = ("sampling.steps=1", "region.size=32", "window.frames=4", "sound.envelope=off")
 SETTINGS = [part for setting in QUICK for part in ("--set", setting)]
@@ -73,7 +72,7 @@ class Case:
             "sound": str(self.sound),
             "output": self.outputs / "out.mp4",
             "mask": MaskRequest(paths=(str(self.mask),)),
-            "recipe": override(Recipe(), QUICK),
+            "recipe": override(preset_for("debug", "fast"), QUICK),
             "models": "debug",
         } | changes
         assert settings["output"].is_relative_to(self.outputs), (
@@ -159,12 +158,11 @@ def recipes(case):
 
 
 def texts(case):
-    """A damaged suite, list of clips, or recipe of a training."""
+    """A damaged suite, or recipe of a training."""
     name, read = case.rng.choice(
         (
             ("suite.yaml", lambda path: load_suite(path, case.material)),
-            ("clips.yaml", load_clips),
-            ("prior.yaml", lambda path: load_train_recipe(PriorRecipe, path)),
+            ("prior.yaml", lambda path: load_train_recipe(SlimRecipe, path)),
         )
     )
     source, path = case.material / "texts" / name, case.inputs / name

@@ -12,11 +12,10 @@ from safetensors.torch import save_file
 import media_factory as make
 import torchscript
 from soundini.config.presets import override
-from soundini.config.recipe import Recipe
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.jobs.job import Job
 from soundini.paper.packs.debug import debug_pack
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
 SIZE = (32, 48)
 QUICK = ("sampling.steps=2", "region.size=32", "window.frames=4", "sound.envelope=off")
@@ -54,7 +53,7 @@ def make_material(folder):
         sound=str(folder / "sounds" / "a.wav"),
         output=folder / "texts" / "out.mp4",
         mask=MaskRequest(paths=(str(folder / "masks" / "a.png"),)),
-        recipe=override(Recipe(), QUICK),
+        recipe=override(preset_for("debug", "fast"), QUICK),
         models="debug",
     )
     for _ in run_edit(prepare_edit(request)):
@@ -111,13 +110,14 @@ def _write_job(folder, request):
 
 def _write_texts(folder):
     texts = folder / "texts"
-    (texts / "plain.json").write_text(override(Recipe(), QUICK).model_dump_json())
+    (texts / "plain.json").write_text(
+        override(preset_for("debug", "fast"), QUICK).model_dump_json()
+    )
     clip = {"clip": "videos/a.mp4", "box": "0.2,0.2,0.5,0.5"}
     suite = {
         "clips": [clip],
         "sounds": {"fire": "sounds/a.wav"},
-        "variants": {"ours": [], "weak": ["guidance.strength=0.01"]},
+        "variants": {"ours": [], "weak": ["guidance.lambda_sound=100"]},
     }
     (texts / "suite.yaml").write_text(yaml.safe_dump(suite))
-    (texts / "clips.yaml").write_text(yaml.safe_dump([clip]))
     (texts / "prior.yaml").write_text(yaml.safe_dump({"steps": 10}))

@@ -50,12 +50,10 @@ def test_settings_are_read_from_plain_files_of_a_sane_size(tmp_path):
             read(tmp_path / "large")
 
 
-def test_lists_of_clips_that_are_no_text_are_refused(tmp_path):
-    from soundini_lab.suite import load_clips
-
-    (tmp_path / "clips.yaml").write_bytes(b"\xff\xfe\x00")
-    with pytest.raises(ConfigError, match=r"clips\.yaml"):
-        load_clips(tmp_path / "clips.yaml")
+def test_suites_that_are_no_text_are_refused(tmp_path):
+    (tmp_path / "suite.yaml").write_bytes(b"\xff\xfe\x00")
+    with pytest.raises(ConfigError, match=r"suite\.yaml"):
+        load_suite(tmp_path / "suite.yaml", tmp_path)
 
 
 @pytest.mark.parametrize("request_", [[], "x", 1, None])

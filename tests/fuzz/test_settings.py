@@ -146,6 +146,7 @@ def test_any_settings_in_range_make_a_plan_or_say_why_not(media, debug, chosen, 
             output=media / "out.mp4",
             mask=MaskRequest(box=mask),
             recipe=recipe,
+            models="debug",
         )
         prepare_edit(request, debug).close()
     assert not (media / "out.mp4").exists()

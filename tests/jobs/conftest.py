@@ -5,11 +5,17 @@ import pytest
 
 import media_factory as make
 from soundini.config.presets import override
-from soundini.config.recipe import Recipe
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.sampling.pictures.sampler import PipelineSampler
 
-QUICK = ("sampling.steps=4", "region.size=32", "window.frames=5", "sound.envelope=off")
+QUICK = (
+    "sampling.steps=4",
+    "region.size=32",
+    "window.frames=5",
+    "sound.envelope=off",
+    "sampling.aids=false",
+)
 
 
 @pytest.fixture(scope="session")
@@ -29,10 +35,16 @@ def request_in(folder, name, *settings, **fields):
         sound=str(folder / "noise.wav"),
         output=folder / name,
         mask=MaskRequest(box="24,12,40,40"),
-        recipe=override(Recipe(), [*QUICK, *settings]),
+        recipe=override(preset_for("debug", "fast"), [*QUICK, *settings]),
         models="debug",
         **fields,
     )
+
+
+@pytest.fixture(autouse=True)
+def no_stored_samples(monkeypatch):
+    """Let a job find only its own windows, and not those of the same edit in the store."""
+    monkeypatch.setattr(PipelineSampler, "cache_of", lambda *_: None)
 
 
 @pytest.fixture

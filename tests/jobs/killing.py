@@ -33,10 +33,12 @@ from soundini.hearing.ear import embedded_ear
 from soundini.jobs.job import Job
 from soundini.jobs.record import RECORD
 from soundini.jobs.window_files import STATE, WINDOWS
-from soundini.paper.loop.footprint import footprint
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.footprint import footprint
 from soundini.request.edit import EditRequest
 from soundini.sampling.packs import load_pack
+from soundini.sampling.pictures.sampler import PipelineSampler
 from soundini.scene.parser import load_parser
 
 
@@ -127,11 +129,12 @@ def stage(folder: Path) -> str:
 def main(asked: dict) -> dict:
     torch.set_num_threads(1)
     cv2.setNumThreads(1)
+    PipelineSampler.cache_of = lambda *_: None  # or each job would find the plain edit's samples
     chance = random.Random(asked["seed"])
     requests = [EditRequest.model_validate(r) for r in asked["requests"]]
     root, pack = Path(asked["folder"]), load_pack("debug")
     # Each child would spend most of its life importing and loading these.
-    footprint(pack, requests[0].recipe, (32, 32))
+    footprint(pack, PipelineConfig.of(pack), (32, 32))
     builtin_effects()
     embedded_ear()
     load_parser()

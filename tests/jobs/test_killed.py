@@ -18,13 +18,9 @@ from thinning import extra
 @pytest.mark.parametrize("kills", [8, extra(30)])
 def test_killed_edits_go_on_to_the_same_bytes(request_for, tmp_path, kills):
     requests = [
-        request_for("a.mp4"),
-        request_for(
-            "b.mp4",
-            "sampling.method=dpmpp_2m",
-            *("sampling.repeats=2", "sampling.repeat_from=0.8", "sampling.repeat_to=0.3"),
-        ),
-        request_for("c.mp4", "sampling.method=ddpm", "sound.envelope=loudness"),
+        request_for("a.mp4", "sampling.aids=true", "window.frames=8"),
+        request_for("b.mp4", "sampling.method=ddim", "sampling.eta=0.5", "sampling.coarse=16"),
+        request_for("c.mp4", "sampling.noise=independent", "sound.envelope=loudness"),
         request_for("d.mp4", "method=blended-diffusion", "blended.candidates=2"),
     ]
     asked = {

@@ -79,8 +79,8 @@ def test_what_is_done_is_not_done_again(request_for, plain, tmp_path, steps):
 
 
 @pytest.mark.parametrize("stops", [[7], extra([2, 4])])
-def test_what_lies_between_keyframes_comes_to_the_same_bytes(request_for, tmp_path, stops):
-    settings = ("window.stride=3", "window.frames=4", "window.overlap=1")  # 0 3 6 9, 9 12 13
+def test_what_lies_between_sampled_frames_comes_to_the_same_bytes(request_for, tmp_path, stops):
+    settings = ("window.stride=3", "window.frames=4")  # 0 3 5, 8 10 13
     whole = request_for("whole.mp4", *settings)
     resumed(stopped(tmp_path / "whole", whole, 0))
     for steps in stops:
@@ -213,7 +213,7 @@ def test_error_is_noted_and_the_job_goes_on(request_for, plain, tmp_path, monkey
         raise MemoryError("not enough memory")
 
     with monkeypatch.context() as patch, held(folder) as (job, edit):
-        patch.setattr("soundini.paper.loop.window.sample", hungry)
+        patch.setattr("soundini.sampling.pictures.sampler.PipelineSampler.denoise", hungry)
         with pytest.raises(MemoryError):
             list(job.run(edit))
     assert read_record(folder).state == "failed"

@@ -1,6 +1,9 @@
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
+from paper_factory import loop_of, random_frames
 from soundini import SoundEditor
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
@@ -12,11 +15,11 @@ QUICK = override(
     Recipe(),
     [
         "sampling.steps=3",
+        "sampling.aids=false",
         "region.size=32",
         "window.frames=5",
         "method=layered-atlases",
         "atlases.steps=12",
-        "atlases.points=200",
     ],
 )
 
@@ -66,10 +69,18 @@ def test_silence_leaves_the_frame_alone_and_the_loud_end_shows_more(editor, clip
 
 def test_same_seed_same_bytes_other_seed_other_bytes(editor, clip, hiss, mask):
     first, again, other = (
-        editor(clip[:4], hiss, mask=mask, recipe=QUICK, seed=seed).frames for seed in (5, 5, 6)
+        editor(clip[:2], hiss, mask=mask, recipe=QUICK, seed=seed).frames for seed in (5, 5, 6)
     )
     assert (first == again).all()
     assert (first != other).any()
+
+
+def test_a_window_in_which_the_edit_covers_nothing_needs_no_fit(debug):
+    loop = loop_of(debug, QUICK, random_frames(2, 16))
+    loop = replace(loop, start=replace(loop.start, matte=0 * loop.start.matte))
+    steps = list(method_of(QUICK).edit(loop, QUICK, None))
+    assert len(steps) == 3
+    assert (steps[-1].x == loop.start.source).all()
 
 
 def test_a_single_frame_is_its_own_picture(editor, clip, hiss, mask):
@@ -84,10 +95,11 @@ def test_a_single_frame_is_its_own_picture(editor, clip, hiss, mask):
         ([], 10, 14),
         (["method=blended-diffusion", "blended.candidates=2"], 20, 14),
         (["method=layered-atlases"], 10, 1),
+        (["method=vqgan-clip", "vqgan.iterations=7"], 7, 14),
     ],
 )
-def test_methods_say_what_they_cost(editor, settings, runs, sampled):
-    recipe = override(Recipe(), ["sampling.steps=10", *settings])
-    assert method_of(recipe).evaluations(recipe, editor.pack) == runs
+def test_methods_say_what_they_cost(settings, runs, sampled):
+    recipe = override(Recipe(), settings)
+    assert method_of(recipe).costs(np.ones(10), recipe).sum() == runs
     assert method_of(recipe).pictures(14) == sampled
     assert method_of(recipe).pictures(0) == 0

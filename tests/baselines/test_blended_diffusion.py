@@ -1,9 +1,11 @@
 import pytest
 import torch
 
-from soundini.baselines.blended_diffusion import best_of, candidate, uncoupled
-from soundini.config.presets import load_preset
+from paper_factory import loop_of, random_frames
+from soundini.baselines.blended_diffusion import best_of
+from soundini.config.presets import load_preset, override
 from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.sampling.windows.dispatch import method_of
 
 STEPS, FRAMES = 3, 4
 
@@ -41,19 +43,27 @@ def test_unfinished_frames_are_never_chosen():
     assert float(steps[-1].x.min()) == 0
 
 
-def test_nothing_couples_the_frames():
-    recipe = uncoupled(load_preset("quality"))
-    assert recipe.sampling.noise == "independent"
-    guidance = recipe.guidance
-    assert (guidance.lambda_directional, guidance.lambda_flow) == (0, 0)
-    assert (guidance.smooth, guidance.settle) == (0, 0)
-    assert guidance.blend_background
-    assert guidance.augment == load_preset("quality").guidance.augment
+def recipe_of(preset, method="blended-diffusion", candidates=2):
+    few = "sampling.steps=3", "sampling.start=0.5", "guidance.augment.views=2", "seed=7"
+    own = f"method={method}", f"blended.candidates={candidates}", "guidance.perceptual=none"
+    return override(load_preset(preset), [*few, *own])
 
 
-def test_the_first_candidate_has_the_recipes_seed_and_others_their_own():
-    recipe = load_preset("fast").model_copy(update={"seed": 7})
-    seeds = [candidate(recipe, k).seed for k in range(4)]
-    assert seeds[0] == 7
-    assert len(set(seeds)) == 4
-    assert seeds == [candidate(recipe, k).seed for k in range(4)]
+@pytest.mark.parametrize("preset", ["pipeline", "paper"])
+@pytest.mark.parametrize(("method", "is_alone"), [("blended-diffusion", True), ("soundini", False)])
+def test_a_frame_does_not_depend_on_its_neighbours(debug, preset, method, is_alone):
+    recipe, frames = recipe_of(preset, method), random_frames(4, 16)
+    one, other = (
+        [*method_of(recipe).edit(loop_of(debug, recipe, frames[rows]), recipe, None)][-1].x
+        for rows in ([0, 1, 2], [3, 1, 3])
+    )
+    assert torch.equal(one[1], other[1]) == is_alone
+    assert not torch.equal(one[0], other[0])
+
+
+def test_the_first_candidate_has_the_recipes_seed_and_others_their_own(debug):
+    recipe = recipe_of("paper", candidates=3)
+    loop = loop_of(debug, recipe, random_frames(1, 16))
+    firsts = [step.x for step in method_of(recipe).edit(loop, recipe, None) if not step.index]
+    assert torch.equal(firsts[0], next(loop.run()).x)
+    assert len({float(x.sum()) for x in firsts}) == 3

@@ -20,12 +20,10 @@ from soundini.baselines.layered_atlases import (
     rigidity,
     sparsity,
 )
-from soundini.config.recipe import LayeredAtlasesConfig
 from soundini.paper.flow.pairs import FlowPairs
 
 FRAMES, HEIGHT, WIDTH = 5, 24, 32
 MOTION = (1, 2)  # rows, columns
-QUICK = LayeredAtlasesConfig(steps=150, points=300)
 
 
 def constant_flow(frames=FRAMES, size=(HEIGHT, WIDTH), motion=MOTION):
@@ -65,7 +63,7 @@ def finish(fit):
 
 @pytest.fixture(scope="module")
 def fitted(points):
-    return finish(fit_layers(points, QUICK, seed=3))
+    return finish(fit_layers(points, 150, seed=3))
 
 
 def neighbours(step, matrix):
@@ -165,8 +163,8 @@ def test_the_fit_finds_the_motion(points, fitted):
 
 
 def test_the_same_seed_gives_the_same_layers_and_no_global_state_is_touched(points):
-    before, few = torch.get_rng_state(), LayeredAtlasesConfig(steps=15, points=300)
-    (_, once), (_, again) = (finish(fit_layers(points, few, seed=3)) for _ in range(2))
+    before = torch.get_rng_state()
+    (_, once), (_, again) = (finish(fit_layers(points, 15, seed=3)) for _ in range(2))
     assert torch.equal(before, torch.get_rng_state())
     for one, two in zip(once.parameters(), again.parameters(), strict=True):
         assert torch.equal(one, two)

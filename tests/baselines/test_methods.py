@@ -6,42 +6,46 @@ from typing import get_args
 import numpy as np
 import pytest
 
+import media_factory as make
 from cue_factory import track_of
-from soundini.baselines.methods import BASELINES
+from paper_factory import loop_of, random_frames
+from soundini import WeightedTerm, edit_file
+from soundini.baselines.methods import METHODS
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.editing.editor import SoundEditor
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
+from soundini.media.synthetic.sounds import crackle
+from soundini.media.video import Video
 from soundini.paper.packs.debug import debug_pack
-from soundini.sampling.windows.dispatch import method_of
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.sampling.windows.dispatch import applied, method_of
 
-SAMPLED = ["soundini", *BASELINES]
+SAMPLED = ["soundini", *METHODS]
 RATE = 16000
-QUICK = (
-    "sampling.steps=3",
-    "region.size=32",
-    "window.frames=4",
-    "window.overlap=1",
-    "sound.release=0",
-    "vqgan.iterations=3",
-    "atlases.steps=12",
-    "atlases.points=200",
-    "blended.candidates=2",
-)
+QUICK = ("region.size=32", "window.frames=4", "sampling.aids=false")
+OWN = {
+    "soundini": ["sampling.steps=3"],
+    "blended-diffusion": ["sampling.steps=3", "blended.candidates=2"],
+    "layered-atlases": ["sampling.steps=3", "atlases.steps=12"],
+    "vqgan-clip": ["vqgan.iterations=4"],
+}
+STEPS = {"soundini": 3, "blended-diffusion": 6, "layered-atlases": 3, "vqgan-clip": 4}
+"""Of a window."""
 
 
 def recipe_of(method, *more):
-    return override(load_preset("fast"), [f"method={method}", *QUICK, *more])
+    return override(load_preset("fast"), [f"method={method}", *QUICK, *OWN[method], *more])
 
 
 def clip():
-    """Ten frames, of which the last hear nothing."""
+    """Ten frames, of which the first hear nothing."""
     frames = np.random.default_rng(0).integers(0, 255, (10, 48, 64, 3), dtype=np.uint8)
     mask = np.zeros((48, 64), np.float32)
     mask[10:40, 12:50] = 1
     sound = np.zeros(RATE, np.float32)
-    heard = sound[: 3 * RATE // 10]
+    heard = sound[7 * RATE // 10 :]
     heard[:] = 0.8 * np.sin(np.arange(len(heard)) / 5)
     return frames, mask, sound
 
@@ -68,27 +72,25 @@ def test_silent_frames_and_what_is_outside_the_mask_stay_to_the_bit(method):
     track = track_of(Sound(sound[None], RATE), times, 1.0, recipe.sound)
     silent = np.asarray(track.strength == 0)
     assert 0 < silent.sum() < 8
-    events = stream(method, "vqgan.init=previous")
+    events = stream(method)
     edited = np.stack([e.rgb for e in events if isinstance(e, FrameDone)])
     assert np.array_equal(edited[silent], frames[silent])
     assert np.array_equal(edited[:, :2], frames[:, :2])
-    assert np.abs(edited[1].astype(int) - frames[1])[15:35, 20:40].mean() > 1
-
-
-@pytest.mark.parametrize(
-    ("method", "init"), [*((name, "previous") for name in SAMPLED), ("vqgan-clip", "source")]
-)
-def test_as_many_steps_are_told_as_were_promised(method, init):
-    events = stream(method, f"vqgan.init={init}")
-    promised = next(e.steps for e in events if isinstance(e, MasksReady))
-    steps = [e.step for e in events if isinstance(e, StepDone)]
-    assert steps == list(range(1, promised + 1))
-    assert promised % method_of(recipe_of(method)).evaluations(recipe_of(method), debug_pack()) == 0
+    assert np.abs(edited[-1].astype(int) - frames[-1])[15:35, 20:40].mean() > 1
 
 
 @pytest.mark.parametrize("method", SAMPLED)
-def test_every_method_samples_keyframes_alone_where_it_is_told_to(method):
-    settings = ["window.stride=2", "sound.envelope=off", "atlases.steps=5", "atlases.points=50"]
+def test_as_many_steps_are_told_as_were_promised(method):
+    events = stream(method)
+    promised = next(e.steps for e in events if isinstance(e, MasksReady))
+    steps = [e.step for e in events if isinstance(e, StepDone)]
+    assert steps == list(range(1, promised + 1))
+    assert promised % STEPS[method] == 0 < promised
+
+
+@pytest.mark.parametrize("method", SAMPLED)
+def test_every_method_samples_only_some_frames_where_it_is_told_to(method):
+    settings = ["window.stride=2", "sound.envelope=off"]
     frames, _, _ = clip()
     events = stream(method, *settings)
     edited = np.stack([e.rgb for e in events if isinstance(e, FrameDone)])
@@ -96,12 +98,52 @@ def test_every_method_samples_keyframes_alone_where_it_is_told_to(method):
     assert np.abs(edited.astype(int) - frames)[:, 15:35, 20:40].mean((1, 2, 3)).min() > 1
     promised = next(e.steps for e in events if isinstance(e, MasksReady))
     assert sum(isinstance(e, StepDone) for e in events) == promised
-    assert promised == 2 * method_of(recipe_of(method)).evaluations(
-        recipe_of(method), debug_pack()
-    )  # six keyframes, four a window
+    assert promised == 2 * STEPS[method]  # six sampled frames, four a window
 
 
-def test_what_couples_frames_is_off_in_the_baselines():
-    for method in set(SAMPLED) - {"soundini"}:
-        guidance = method_of(recipe_of(method)).settings(recipe_of(method)).guidance
-        assert (guidance.lambda_directional, guidance.lambda_flow, guidance.smooth) == (0, 0, 0)
+@pytest.mark.parametrize("method", METHODS)
+def test_what_couples_frames_is_off_in_the_baselines(method):
+    pack = debug_pack()
+    config = PipelineConfig.for_file(applied(recipe_of(method), pack), pack)
+    assert (config.lambda_directional, config.lambda_flow) == (0, 0)
+    assert not (config.follows_flow)
+    assert not (config.shared_start)
+
+
+@pytest.mark.parametrize("method", METHODS)
+def test_a_baseline_follows_a_loss_of_ones_own(debug, method):
+    class Dark:
+        name = "dark"
+
+        def __init__(self, window):
+            self.mask = window.mask
+
+        def __call__(self, context):
+            return (self.mask * context.pred_xstart).mean((1, 2, 3))
+
+    def edit(weight):
+        terms = [lambda window: WeightedTerm(weight, Dark(window))]
+        recipe = recipe_of(method, "guidance.lambda_sound=0")
+        loop = loop_of(debug, recipe, random_frames(2, 16), terms)
+        return [*method_of(recipe).edit(loop, recipe, None)][-1]
+
+    dark, light = edit(1e3), edit(-1e3)
+    assert dark.x.mean() < light.x.mean() - 0.01
+    assert "dark" in dark.diagnostics
+
+
+@pytest.mark.parametrize("method", METHODS)
+def test_a_baseline_edits_a_file_in_both_stages_of_the_default_models(
+    installed, monkeypatch, tmp_path, method
+):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+    frames = make.moving_frames(4, (64, 96))
+    video = make.write_video(tmp_path / "in.mp4", frames, fps=8)
+    sound = make.write_sound(tmp_path / "take.wav", crackle(1.0).samples, 44_100)
+    settings = [f"method={method}", *OWN[method], "region.size=64", "window.frames=3"]
+    stages = [] if method == "vqgan-clip" else ["sampling.steps=6", "sampling.coarse=32"]
+    recipe = override(load_preset("pipeline"), [*settings, *stages, "guidance.augment.views=1"])
+    edit_file(video, sound, tmp_path / "out.mp4", whole_frame=True, recipe=recipe)
+    with Video(tmp_path / "out.mp4") as edited:
+        change = np.stack([frame.rgb for frame in edited.frames()]) / 1 - frames
+    assert np.abs(change).mean((1, 2, 3)).min() > 5

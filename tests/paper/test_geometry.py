@@ -7,7 +7,7 @@ from soundini.base.boxes import Box, edit_size, roi_box
 from soundini.compositing.compositor import _blend
 from soundini.errors import ModelError
 from soundini.paper.geometry import mask_to_model, to_model
-from soundini.paper.loop.paste import paste_change
+from soundini.paper.paste import paste_change
 
 
 def random_box(rng, rows, columns):

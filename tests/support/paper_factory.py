@@ -3,6 +3,7 @@
 from functools import partial
 from pathlib import Path
 
+import numpy as np
 import pytest
 import torch
 
@@ -19,13 +20,24 @@ from soundini.checkpoints.formats import (
 from soundini.checkpoints.importing import checkpoints_in, import_checkpoint
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
+from soundini.media.sound import Sound
 from soundini.paper.diffusion.adm import AdmConfig
 from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow, empty_raft
 from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipConfig
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.memory import BatchedPrior
+from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.paper.pipeline.sound import hear_audio, make_timeline
+from soundini.paper.pipeline.stages import plan_stages
+from soundini.paper.pipeline.start import Start
+from soundini.paper.pipeline.tunings import TUNINGS
 from soundini.sampling.pictures.window import PipelineInputs
+from soundini.sampling.windows.dispatch import applied
+from soundini.sampling.windows.method import Loop
 from soundini.sampling.windows.stored_sample import StoredSample
 
 UNET = AdmConfig((32, 64), (1,), model_channels=32, sample_size=32)
@@ -98,6 +110,27 @@ def paper_recipe(*settings: str) -> Recipe:
     """The preset of the paper in two steps and two views, and whatever is set besides."""
     few = ["sampling.steps=2", "guidance.augment.views=2"]
     return override(load_preset("paper"), [*few, *settings])
+
+
+def random_frames(count: int = 3, side: int = 32, seed: int = 0) -> torch.Tensor:
+    return torch.rand(count, 3, side, side, generator=torch.Generator().manual_seed(seed)) * 2 - 1
+
+
+def loop_of(pack: ModelPack, recipe: Recipe, source=None, terms=()) -> Loop:
+    """Return the loop of one stage on the middle of some frames, each of which has a target of its own."""
+    source = (random_frames() if source is None else source).to(pack.device)
+    count, size = len(source), tuple(source.shape[2:])
+    mask = torch.zeros_like(source[:, :1])
+    mask[..., 4:-4, 4:-4] = 1
+    config = PipelineConfig.for_file(applied(recipe, pack), pack)
+    sound = Sound(np.random.default_rng(0).normal(0, 0.1, (1, 16_000)).astype(np.float32), 16_000)
+    track = hear_audio(pack, config, sound, (np.arange(count) + 0.5) / count)
+    start = Start(
+        source, source, mask, make_timeline(pack, config, track, torch.eye(count, pack.joint.dim))
+    )
+    network = BatchedPrior(pack.denoiser, recipe.compute.frames_at_once or count)
+    stages = plan_stages(pack.denoiser, config, size, size, TUNINGS["other"])
+    return Loop(SoundiniPipeline(pack), network, stages, start, None, recipe.seed, terms)
 
 
 class Blur(Prior):

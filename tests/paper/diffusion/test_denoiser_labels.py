@@ -8,8 +8,7 @@ import torch
 from soundini.paper.diffusion.adm import AdmConfig, build_unet
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.schedule import NoiseSchedule
-from soundini.paper.guidance.compose import GuidedDenoiser, WeightedTerm
-from soundini.paper.guidance.further import RangeGuidance
+from soundini.paper.pipeline.memory import BatchedPrior
 
 SCHEDULE = NoiseSchedule.from_diffusers({"num_train_timesteps": 1000, "beta_schedule": "linear"})
 CONFIG = AdmConfig((32, 32), (1,), model_channels=32, num_head_channels=32, num_classes=7)
@@ -70,17 +69,15 @@ def test_the_label_changes_the_prediction(denoiser, frames):
     assert denoiser(frames, 5).eps.isfinite().all()  # no labels: random ones
 
 
-@pytest.mark.parametrize("terms", [(), (WeightedTerm(1.0, RangeGuidance()),)])
+@pytest.mark.parametrize("is_guided", [False, True])
 @pytest.mark.parametrize("label", ["random", 4])
-def test_guidance_passes_the_label_with_every_chunk(denoiser, frames, seen, terms, label):
-    whole, chunked = (
-        GuidedDenoiser(denoiser, terms, chunk=chunk, seed=3, class_label=label)(frames, 321)
-        for chunk in (0, 1)
-    )
+def test_every_batch_gets_the_label(denoiser, frames, seen, is_guided, label):
+    x = frames.requires_grad_(is_guided)
+    whole, apart = (BatchedPrior(denoiser, kept, label=label)(x, 321, 3, None) for kept in (3, 1))
     expected = int(denoiser.class_labels(1, 321, label, 3)[0])
     assert {n for labels in seen for n in labels.tolist()} == {expected}
-    assert len(seen) >= 4
-    assert torch.allclose(whole.eps, chunked.eps, atol=1e-5)
+    assert len(seen) == 4
+    assert torch.allclose(whole, apart, atol=1e-5)
 
 
 def _gradient(denoiser, frames):

@@ -11,7 +11,7 @@ from soundini.paper.diffusion.adm import unet_class
 from soundini.sampling.packs import load_pack
 
 ours = unet_class()
-load_pack()
+load_pack("debug")
 slow = {"torch._dynamo", "scipy", "sympy"} & set(sys.modules)
 assert not slow, slow
 from diffusers import Transformer2DModel, UNet2DConditionModel, UNet2DModel

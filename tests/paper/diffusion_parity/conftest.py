@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.paper.diffusion.denoiser import Prediction
+from soundini.paper.diffusion.prior import Prediction
 from soundini.paper.diffusion.schedule import NoiseSchedule
 
 BETAS = np.linspace(1e-4, 0.02, 1000)
@@ -34,7 +34,7 @@ def network():
 
 @pytest.fixture(scope="session")
 def denoiser(schedule, network):
-    """The same network as a ``Denoise``, computed in the dtype of x."""
+    """The same network as a function from x and t to a prediction, computed in the dtype of x."""
 
     def make(learned=True, shift=None):
         def denoise(x, t):

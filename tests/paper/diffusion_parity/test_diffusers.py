@@ -1,24 +1,24 @@
 """Whole sampling runs against diffusers' schedulers."""
 
+from functools import partial
+
 import pytest
 import torch
-from diffusers import DDIMScheduler, DDPMScheduler, DPMSolverMultistepScheduler
+from diffusers import DDIMScheduler, DDPMScheduler
 
-from soundini.paper.diffusion.sampling import sample
+from soundini.paper.diffusion.sampling import take_step
 from soundini.paper.diffusion.schedule import NoiseSchedule, plan_transitions, respace
 
 LINEAR = {"num_train_timesteps": 1000, "beta_start": 1e-4, "beta_end": 0.02}
 
 
-def _draws(shape):
+def _ours(denoise, schedule, timesteps, x, method, eta=0.0):
     generator = torch.Generator().manual_seed(11)
-    return lambda _: torch.randn(shape, generator=generator, dtype=torch.float64)
-
-
-def _ours(denoise, schedule, timesteps, start, **settings):
-    plan = plan_transitions(timesteps)
-    noise = _draws(start.shape)
-    return [step.x for step in sample(denoise, schedule, plan, start, noise=noise, **settings)]
+    noise = partial(torch.randn, x.shape, generator=generator, dtype=torch.float64)
+    for step in plan_transitions(timesteps):
+        abars = schedule.abar(step.t), schedule.abar(step.t_next)
+        x = take_step(method, x, denoise(x, step.t), *abars, noise, eta)
+        yield x
 
 
 def test_the_schedule_equals_that_of_diffusers(schedule):
@@ -59,21 +59,3 @@ def test_ddim(denoiser, network, start, eta):
     ours = _ours(denoiser(False), schedule, timesteps, start, method="ddim", eta=eta)
     for a, b in zip(ours, theirs, strict=True):
         assert torch.allclose(a, b, rtol=1e-4, atol=1e-4)
-
-
-# diffusers converts a tensor in a way that numpy 2 deprecates
-@pytest.mark.filterwarnings("ignore:__array__:DeprecationWarning")
-@pytest.mark.parametrize("steps", [8, 20])
-def test_dpmpp_2m(denoiser, network, start, steps):
-    timesteps = respace(1000, steps)
-    scheduler = DPMSolverMultistepScheduler(**LINEAR, timestep_spacing="linspace")
-    scheduler.set_timesteps(timesteps=timesteps[::-1])
-    schedule = NoiseSchedule(scheduler.alphas_cumprod.double())
-    x, theirs = start, []
-    for t in scheduler.timesteps.tolist():
-        x = scheduler.step(network(x, t, learned=False), t, x).prev_sample
-        theirs.append(x)
-    ours = _ours(denoiser(False), schedule, timesteps, start, method="dpmpp_2m")
-    assert torch.isfinite(theirs[-1]).all()
-    for a, b in zip(ours, theirs, strict=True):
-        assert torch.allclose(a, b, rtol=1e-3, atol=1e-3)

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.paper.diffusion.sampling import sample
+from soundini.paper.diffusion.sampling import take_step
 from soundini.paper.diffusion.schedule import plan_transitions, respace
 
 
@@ -44,37 +44,25 @@ def test_ddpm_step_is_the_posterior(betas, schedule, denoiser, start, learned, g
     denoise = denoiser(learned, shift)
     kept = respace(1000, 25)
     noise = torch.Generator().manual_seed(9)
-    draws = {}
+    draws = []
 
-    def draw(stream):
-        draws[stream] = torch.randn(start.shape, generator=noise, dtype=torch.float64)
-        return draws[stream]
+    def draw():
+        draws.append(torch.randn(start.shape, generator=noise, dtype=torch.float64))
+        return draws[-1]
 
     x = start
-    steps = sample(denoise, schedule, plan_transitions(kept), x, noise=draw, method="ddpm")
-    for step in steps:
-        i = len(kept) - 1 - step.index
+    for i, step in zip(reversed(range(len(kept))), plan_transitions(kept), strict=True):
         prediction = denoise(x, kept[i])
         mean, low, high = _posterior(betas, kept, i, prediction.pred_xstart.numpy(), x.numpy())
+        abars = schedule.abar(step.t), schedule.abar(step.t_next)
+        x = take_step("ddpm", x, prediction, *abars, draw)
         if i:
             fraction = (prediction.variance_mix.numpy() + 1) / 2 if learned else 0.0
             variance = np.exp(fraction * high + (1 - fraction) * low)
             if guided:
                 mean = mean + variance * prediction.score_shift.numpy()
-            mean = mean + np.sqrt(variance) * draws[2 * step.index + 1].numpy()
+            mean = mean + np.sqrt(variance) * draws[-1].numpy()
         if i or not guided:
-            assert np.allclose(step.x.numpy(), mean, rtol=1e-9, atol=1e-12)
-        x = step.x
+            assert np.allclose(x.numpy(), mean, rtol=1e-9, atol=1e-12)
     assert step.t_next == -1
     assert len(draws) == len(kept) - 1
-
-
-def test_noising_in_one_or_two_steps_agrees(schedule, start):
-    # noising to t directly, or to s < t and then to t, gives the same mean and variance
-    s, t = 100, 700
-    zero, one = torch.zeros_like(start), torch.ones_like(start)
-    through = schedule.renoise(schedule.q_sample(start, zero, s), zero, s, t)
-    assert torch.allclose(through, schedule.q_sample(start, zero, t), rtol=1e-12)
-    first = schedule.renoise(schedule.q_sample(zero, one, s), zero, s, t).square()
-    second = schedule.renoise(zero, one, s, t).square()
-    assert torch.allclose(first + second, schedule.q_sample(zero, one, t).square(), rtol=1e-12)

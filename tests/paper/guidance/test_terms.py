@@ -3,7 +3,6 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
-from soundini.legacy.keyframes.losses import EmberGuidance, StructureGuidance
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
 from soundini.paper.guidance.losses import (
@@ -130,22 +129,6 @@ def test_flow_guidance_ignores_hidden_pixels(context):
     assert FlowGuidance(pairs)(context(frames)).max() < 1e-9
 
 
-def test_flow_ramp_is_progress(context):
-    frames, pairs = shifting_texture()
-    noisy = frames + 0.1 * torch.randn(frames.shape, generator=torch.Generator().manual_seed(0))
-    plain = FlowGuidance(pairs, ramp=False)(context(noisy, t=250))
-    ramped = FlowGuidance(pairs)(context(noisy, t=250))
-    assert torch.allclose(ramped, 0.75 * plain)
-
-
-def test_flow_anchor_pulls_the_first_frame_only(context):
-    frames, pairs = shifting_texture(count=3)
-    wrong_anchor = frames[:1] + 0.3
-    loss = FlowGuidance(pairs, anchor=wrong_anchor)(context(frames[1:]))
-    assert loss[0] > 0.01
-    assert loss[1] < 1e-9
-
-
 def test_background_guidance_ignores_the_inside(context):
     source = torch.rand(2, 3, 16, 16, generator=torch.Generator().manual_seed(0))
     mask = torch.zeros(2, 1, 16, 16)
@@ -205,23 +188,3 @@ def test_mask_region_covers_all_frames():
 
 def test_pairs_to_frames_keeps_the_sum():
     assert pairs_to_frames(torch.tensor([2.0, 4.0])).tolist() == [1.0, 3.0, 2.0]
-
-
-def test_embers_cost_only_where_nothing_may_glow(context):
-    grey, orange, blue = colour(0, 0, 0), colour(0.9, 0, -0.8), colour(-0.8, 0, 0.9)
-
-    def loss(frame, source=grey, target=grey, is_cold=1.0):
-        term = EmberGuidance(source, target[..., 0, 0], torch.tensor([is_cold]))
-        return term(context(frame)).item()
-
-    assert loss(orange) > 0.5
-    assert loss(blue) == loss(orange, is_cold=0.0) == 0
-    assert loss(orange, source=orange) == loss(orange, target=orange) == 0
-
-
-def test_structure_guidance_frees_colour_and_keeps_shapes(context):
-    source = torch.zeros(1, 3, 64, 64)
-    source[..., 24:40, 24:40] = 1
-    term = StructureGuidance(source, torch.ones(1, 1, 64, 64))
-    tinted = source + torch.tensor([0.5, -0.2, 0.1])[:, None, None]
-    assert term(context(tinted)).item() < 1e-5 < 0.01 < term(context(0 * source)).item()

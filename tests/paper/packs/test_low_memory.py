@@ -3,52 +3,55 @@
 import pytest
 import torch
 
-from paper_factory import last_step, paper_recipe
+from paper_factory import loop_of, paper_recipe, random_frames
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.guidance.context import GuidanceContext
 from soundini.paper.guidance.losses import FlowGuidance
-from soundini.paper.loop.setup import set_up_models
+from soundini.paper.pipeline.setup import set_up_models
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
 
-def test_low_memory_changes_nothing(packs, inputs):
-    pack = packs["paper-512"]
+def first_step(pack, *settings):
+    recipe = paper_recipe("sampling.start=0.3", "compute.chunk=0", *settings)
+    set_up_models(pack, recipe)
+    try:
+        return next(loop_of(pack, recipe).run())
+    finally:
+        set_up_models(pack, paper_recipe())
+
+
+def test_low_memory_changes_nothing(packs):
     # one step: two would amplify what float32 rounds differently
-    expected = last_step(pack, inputs, paper_recipe("sampling.steps=1"))
+    expected = first_step(packs["paper-512"])
     for settings in (
         ["compute.chunk=1"],
         ["compute.checkpoint=true"],
         ["compute.chunk=2", "compute.checkpoint=true", "compute.offload=true"],
     ):
-        low = last_step(pack, inputs, paper_recipe("sampling.steps=1", *settings))
-        set_up_models(pack, paper_recipe())
+        low = first_step(packs["paper-512"], *settings)
+        assert torch.allclose(low.x, expected.x, rtol=1e-3, atol=1e-3), settings
         assert torch.allclose(low.pred_xstart, expected.pred_xstart, rtol=1e-3, atol=1e-3), settings
         for name, loss in expected.diagnostics.items():
             assert torch.allclose(low.diagnostics[name], loss, rtol=1e-3, atol=1e-5), name
 
 
-@pytest.mark.parametrize(("settings", "passes"), [([], 1), (["compute.chunk=1"], 2 * 3)])
-def test_a_chunk_passes_the_network_twice(packs, inputs, settings, passes):
+@pytest.mark.parametrize(("chunk", "batches"), [(0, [3]), (1, [1] * 5)])
+def test_frames_beyond_a_chunk_pass_the_network_twice(packs, chunk, batches):
     network, seen = packs["paper-256"].denoiser.unet, []
-    hook = network.register_forward_pre_hook(lambda _, arguments: seen.append(len(arguments[0])))
-    try:
-        cheap = ("sampling.steps=1", "guidance.lambda_flow=0", "guidance.perceptual=none")
-        last_step(packs["paper-256"], inputs, paper_recipe(*cheap, *settings))
-    finally:
-        hook.remove()
-    assert len(seen) == passes
-    assert set(seen) == ({1} if settings else {3})
+    with network.register_forward_pre_hook(lambda _, arguments: seen.append(len(arguments[0]))):
+        first_step(packs["paper-256"], "guidance.perceptual=none", f"compute.chunk={chunk}")
+    assert seen == batches
 
 
-def test_no_gradient_passes_through_raft(packs, inputs):
+def test_no_gradient_passes_through_raft(packs):
     flows = []
 
     def estimate(frames):
         flows.append(estimate_pairs(frames, packs["paper-256"].flow))
         return flows[0]
 
-    x = inputs.source[:2].clone().requires_grad_()
+    x = random_frames(2).requires_grad_()
     assert FlowGuidance(estimate)(GuidanceContext(x, x, x, 0, 1000, None)).requires_grad
     assert not flows[0].flow_fwd.requires_grad
 

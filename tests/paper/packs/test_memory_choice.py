@@ -6,23 +6,26 @@ import torch
 from paper_factory import paper_recipe
 from soundini.base import memory
 from soundini.base.memory import free_bytes
-from soundini.config.presets import load_preset
 from soundini.config.recipe import ComputeConfig
 from soundini.paper.arithmetic import pick_dtype
-from soundini.paper.loop.footprint import Footprint, footprint, network_bytes
+from soundini.paper.diffusion.adm import unet_class
+from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.footprint import Footprint, footprint, network_bytes
 from soundini.sampling import cost
 from soundini.sampling.cost import forecast, ways_to_compute
 from soundini.sampling.packs import load_pack
 
 pytestmark = pytest.mark.long
 
-AUTO = ("compute.chunk=auto", "compute.checkpoint=auto", "compute.offload=auto")
+AUTO = ("compute.chunk=auto", "compute.checkpoint=auto", "compute.offload=auto", "window.frames=14")
 SIZE = (32, 32)
+CONFIG = PipelineConfig().replace(views__views=2)
 
 
 @pytest.fixture(scope="module")
 def taken(packs):
-    return footprint(packs["paper-256"], paper_recipe(), SIZE)
+    return footprint(packs["paper-256"], CONFIG, SIZE)
 
 
 @pytest.fixture
@@ -40,8 +43,8 @@ def fit(packs, taken, monkeypatch):
 
 
 def test_the_less_memory_the_leaner(fit, taken):
-    least = taken.need(14, ComputeConfig(chunk=1, checkpoint=True), exact=True)
-    found, free = [], 2 * taken.need(14, ComputeConfig(), exact=True)
+    least = taken.need(14, ComputeConfig(chunk=1, checkpoint=True))
+    found, free = [], 2 * taken.need(14, ComputeConfig())
     while free > least:
         found.append(fit(free))
         free = int(free * 0.97)
@@ -63,7 +66,7 @@ def test_what_is_named_stays(fit):
 
 def test_without_a_gradient_through_the_network_nothing_of_it_is_kept(taken):
     lean = ComputeConfig(chunk=1, checkpoint=True)
-    assert taken.need(14, lean, exact=False) < taken.need(14, lean, exact=True)
+    assert taken.with_gradient_at(0).need(14, lean) < taken.need(14, lean)
     assert taken.network > taken.network_recomputed > taken.working > 0
 
 
@@ -87,29 +90,33 @@ def test_the_network_is_counted_as_it_keeps(packs):
 
 
 def test_a_labelled_network_is_counted_too(packs):
-    assert footprint(packs["paper-512"], paper_recipe(), SIZE).network > 0
+    assert footprint(packs["paper-512"], CONFIG, SIZE).network > 0
 
 
-def test_a_network_that_sees_the_source_is_counted_too():
-    assert footprint(load_pack("embedded"), load_preset("fast"), SIZE).network > 0
+def test_a_network_that_sees_the_source_is_counted_too(debug):
+    with torch.random.fork_rng(devices=[]):
+        unet = unet_class().from_config({**debug.denoiser.unet.config, "in_channels": 4 * 7})
+    prior = UNetDenoiser(unet, debug.denoiser.schedule, unshuffle=2, sees_source=True)
+    seeing, plain = (network_bytes(x, SIZE, recompute=False)[0] for x in (prior, debug.denoiser))
+    assert seeing > plain > 0
 
 
 def test_losses_cost_more_with_more_views(packs, taken):
-    more = footprint(packs["paper-256"], paper_recipe("guidance.augment.views=6"), SIZE)
+    more = footprint(packs["paper-256"], CONFIG.replace(views__views=6), SIZE)
     assert more.losses > taken.losses
     assert more.network == taken.network
 
 
 def test_counting_leaves_the_random_state_and_the_switches_alone(packs):
     before = torch.get_rng_state()
-    footprint(packs["paper-256"], paper_recipe(), SIZE)
+    footprint(packs["paper-256"], CONFIG, SIZE)
     assert torch.equal(torch.get_rng_state(), before)
     assert not packs["paper-256"].denoiser.unet.is_gradient_checkpointing
 
 
 def test_offload_makes_room_for_what_it_moves():
     taken = Footprint(10, 5, 2, 1, 7)
-    apart = [taken.need(2, ComputeConfig(offload=on), exact=True) for on in (False, True)]
+    apart = [taken.need(2, ComputeConfig(offload=on)) for on in (False, True)]
     assert apart[0] - apart[1] == 7
 
 

@@ -4,13 +4,13 @@ import pytest
 import torch
 
 from soundini import ModelError, SoundEditor
-from soundini.config.presets import override
-from soundini.config.recipe import Recipe
+from soundini.config.presets import load_preset, override
 from soundini.models.config import embedded_folder
+from soundini.models.pack import embedded_pack
 from soundini.paper.diffusion.adm import unet_class
 from soundini.sampling.packs import load_pack
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
 
 @pytest.fixture
@@ -35,7 +35,9 @@ def test_any_unconditional_diffusers_folder_edits(diffusers_folder, clip, hiss):
     pack = load_pack(diffusers_folder)
     assert pack.denoiser.prediction_type == "epsilon"
     assert pack.denoiser.stride == 2
-    recipe = override(Recipe(), ["sampling.steps=2", "region.size=32", "sound.envelope=off"])
+    recipe = override(
+        load_preset("pipeline"), ["sampling.steps=2", "region.size=32", "sound.envelope=off"]
+    )
     mask = torch.zeros(48, 64).numpy()
     mask[10:40, 10:50] = 1
     result = SoundEditor(pack)(clip[:2], hiss, mask=mask, recipe=recipe)
@@ -57,14 +59,15 @@ def test_the_flat_layout_loads_too(tmp_path):
     assert load_pack(tmp_path).denoiser.schedule.num_timesteps == 1000
 
 
-def test_embedded_fits_its_budget_and_is_half_precision():
+def test_an_edit_with_the_embedded_models_depends_on_all_their_weights_but_the_vqgan():
     files = list(embedded_folder().rglob("*.safetensors"))
-    assert len(files) >= 5
-    assert sum(f.stat().st_size for f in files) <= 80e6
-    hashes = load_pack("embedded").weight_hashes()
+    assert sum(f.stat().st_size for f in files) <= 25e6
+    hashes = embedded_pack().weight_hashes()
     names = {str(file.relative_to(embedded_folder())) for file in files}
     assert set(hashes) == names - {"vqgan/model.safetensors"}, "only a baseline depends on that"
-    assert all(len(h) == 64 for h in hashes.values())
+    assert {len(h) for h in hashes.values()} == {64}
+    with pytest.raises(ModelError, match="sample nothing"):
+        load_pack("embedded")
 
 
 def test_debug_pack_is_the_same_every_time_and_leaves_the_random_state_alone():

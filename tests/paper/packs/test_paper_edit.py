@@ -1,67 +1,80 @@
-"""A window edited by the packs of the paper."""
+"""Arrays edited by the packs of the paper."""
 
 from dataclasses import replace
 
+import numpy as np
 import pytest
 import torch
 
-from paper_factory import last_step, paper_recipe
+import media_factory as make
+from paper_factory import loop_of, paper_recipe
+from soundini import SoundEditor
 from soundini.errors import ConfigError
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.loop.setup import set_up_models
+from soundini.paper.pipeline import pipeline_soundini
+from soundini.paper.pipeline.setup import set_up_models
+from soundini.request.starting import starting_fields
 from soundini.sampling.packs import load_pack
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
-CHEAP = ("sampling.steps=1", "guidance.lambda_flow=0", "guidance.lambda_background=0")
+FRAMES = np.stack(make.moving_frames(2, (32, 32)))
+MASK = np.pad(np.ones((24, 24), bool), 4)
+FEW = {"sampling__steps": 2, "region__size": 32, "guidance__augment__views": 2}
 
 
-def test_the_recipe_of_the_paper_edits(packs, inputs):
-    step = last_step(packs["paper-256"], inputs, paper_recipe())
-    assert set(step.diagnostics) == {"sound", "directional", "flow", "background", "range"}
-    assert step.x.isfinite().all()
-    inside = inputs.mask.expand_as(step.x) > 0
-    assert (step.x[inside] != inputs.source[inside]).float().mean() > 0.9
+def edit(pack, sound, **settings):
+    """Edit by the pack's own preset."""
+    recipe = starting_fields(pack.name)["recipe"].replace(**FEW | settings)
+    return SoundEditor(pack)(FRAMES, sound, mask=MASK, frame_rate=2, recipe=recipe)
 
 
-def test_labels_come_from_the_recipe(packs, inputs):
-    pack = packs["paper-512"]
-    two, three, two_again = (
-        last_step(pack, inputs, paper_recipe(*CHEAP, f"sampling.class_label={n}")).pred_xstart
-        for n in (2, 3, 2)
+@pytest.mark.parametrize("name", ["paper-256", "paper-512-uncond"])
+def test_a_pack_edits_by_its_own_preset(packs, hiss, name):
+    result = edit(packs[name], hiss)
+    assert set(result.losses) == {"sound", "directional", "flow", "background", "range"}
+    assert (result.frames != FRAMES)[:, MASK].mean() > 0.9
+    assert (result.frames == FRAMES)[:, [0, -1]].all()
+
+
+def test_labels_come_from_the_recipe(packs, hiss, monkeypatch):
+    pack, labels = replace(packs["paper-512"], flow=DISFlow()), set()
+    output = pack.denoiser.output
+
+    def noted(x, t, condition, seen):
+        labels.update(condition.tolist())
+        return output(x, t, condition, seen)
+
+    monkeypatch.setattr(pack.denoiser, "output", noted)
+    two, three = (
+        edit(pack, hiss, sampling__class_label=n, guidance__perceptual="none").frames
+        for n in (2, 3)
     )
-    assert torch.equal(two, two_again)
-    assert not torch.equal(two, three)
+    assert labels == {2, 3}
+    assert (two != three).any()
     with pytest.raises(ConfigError, match="classes 0 to 6"):
-        last_step(pack, inputs, paper_recipe("sampling.class_label=7"))
-    # a model without classes ignores the label
-    set_up_models(packs["paper-256"], paper_recipe("sampling.class_label=7"))
+        edit(pack, hiss, sampling__class_label=7)
 
 
-def test_flow_that_carries_no_gradient_is_measured_once(packs, inputs, monkeypatch):
-    asked = []
-    monkeypatch.setattr("soundini.paper.loop.window.estimate_pairs", lambda *_: asked.append(1))
-    pack = replace(packs["paper-256"], flow=DISFlow())
-    settings = paper_recipe("sampling.steps=1", "guidance.lambda_background=0")
-    assert settings.guidance.flow_on == "predicted"
-    assert "flow" in last_step(pack, inputs, settings).diagnostics
-    assert not asked
+@pytest.mark.parametrize(("is_raft", "times"), [(True, 2), (False, 1)])
+def test_only_raft_measures_the_flow_at_every_step(packs, monkeypatch, is_raft, times):
+    pack, asked, estimate = packs["paper-256"], [], pipeline_soundini.estimate_pairs
+    monkeypatch.setattr(
+        pipeline_soundini, "estimate_pairs", lambda x, **k: asked.append(x) or estimate(x, **k)
+    )
+    pack = pack if is_raft else replace(pack, flow=DISFlow())
+    loop = loop_of(pack, paper_recipe("guidance.perceptual=none"))
+    assert all(step.diagnostics["flow"] > 0 for step in loop.run())
+    assert [torch.equal(x, loop.start.source) for x in asked] == [not is_raft] * times
 
 
 @pytest.mark.gpu
 @pytest.mark.parametrize("settings", [[], ["compute.offload=true", "compute.checkpoint=true"]])
-def test_the_same_edit_on_a_gpu(packs, inputs, home, gpu, monkeypatch, settings):
+def test_the_same_edit_on_a_gpu(packs, gpu, monkeypatch, settings):
     monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", False)
-    chosen = paper_recipe("sampling.steps=1", "guidance.text=fire", *settings)
-    expected = last_step(packs["paper-256"], inputs, chosen)
+    recipe = paper_recipe("sampling.start=0.3", *settings)
+    expected = next(loop_of(packs["paper-256"], recipe).run())
     pack = load_pack("paper-256", device=gpu)
-    there = replace(
-        inputs,
-        source=inputs.source.to(gpu),
-        mask=inputs.mask.to(gpu),
-        sound_embeds=inputs.sound_embeds.to(gpu),
-        strength=inputs.strength.to(gpu),
-        pairs=inputs.pairs.to(gpu),
-    )
-    step = last_step(pack, there, chosen)
-    assert torch.allclose(step.pred_xstart.cpu(), expected.pred_xstart, rtol=1e-3, atol=1e-2)
+    set_up_models(pack, recipe)
+    step = next(loop_of(pack, recipe).run())
+    assert torch.allclose(step.x.cpu(), expected.x, rtol=1e-3, atol=1e-2)

@@ -5,25 +5,34 @@ import json
 import weakref
 from dataclasses import replace
 from fractions import Fraction
+from functools import partial
+from itertools import pairwise
 
 import numpy as np
 import pytest
 import torch
 
 import media_factory as make
-from paper_factory import last_step, paper_recipe
 from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline, WeightedTerm
+from soundini.base.seeds import stable_seed
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.diffusion.adm import AdmConfig, build_unet
 from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.noise import FrameNoise
+from soundini.paper.diffusion.sampling import ddpm_step
+from soundini.paper.diffusion.schedule import CLEAN
 from soundini.paper.diffusion.slim import SlimUNet
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.loop.footprint import Footprint
-from soundini.paper.loop.window import WindowInputs
+from soundini.paper.guidance import losses
+from soundini.paper.guidance.context import GuidanceContext
+from soundini.paper.guidance.further import RangeGuidance
+from soundini.paper.guidance.views import RegionEmbeddings
+from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline import memory
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.footprint import Footprint
 from soundini.request.edit import EditRequest
 from soundini.request.starting import starting_fields
 
@@ -81,16 +90,44 @@ def edit(pipe, **changes):
     return pipe(**{"video": VIDEO, "audio": AUDIO, "mask": MASK, **TIMING, **changes})
 
 
+def as_published(pack, config, z, timesteps):
+    """Yield the frames and the losses of each step of the paper's algorithm, written without batches, stages or aids."""
+    source = torch.from_numpy(VIDEO).permute(0, 3, 1, 2).contiguous() / 255 * 2 - 1
+    m, prior = torch.from_numpy(MASK).repeat(3, 1, 1, 1), pack.denoiser
+    schedule, noise = prior.schedule, FrameNoise(0, (0, 1, 2), (3, 32, 32), shares_start=True)
+    v = RegionEmbeddings(pack.joint, m, config.views)
+    lpips = load_perceptual(config.perceptual, pack.perceptual_folder)
+    terms = {
+        losses.SoundGuidance(v, z): 1000,
+        losses.DirectionalSoundGuidance(v, z, 1e-5): 1000,
+        losses.FlowGuidance(partial(estimate_pairs, estimator=pack.flow)): 5000,
+        losses.BackgroundGuidance(source, m, lpips): 100,
+        RangeGuidance(): 50,
+    }
+    x = schedule.q_sample(source, noise(0), timesteps[0])
+    for i, (t, t_next) in enumerate(pairwise([*timesteps, CLEAN])):
+        p, sigma = prior(x.requires_grad_(), t), (1 - schedule.abar(t)) ** 0.5
+        views = torch.Generator().manual_seed(stable_seed(0, i + 1))
+        x_in = sigma * p.pred_xstart + (1 - sigma) * x
+        context = GuidanceContext(x, p.pred_xstart, x_in, t, 1000, views)
+        each = {term.name: term(context) for term in terms}
+        ramped = each | {"flow": (1000 - t) / 1000 * each["flow"]}
+        total = sum(weight * ramped[term.name].sum() for term, weight in terms.items())
+        p = replace(p, score_shift=-torch.autograd.grad(total, x)[0])
+        x = ddpm_step(x, p, schedule.abar(t), schedule.abar(t_next), partial(noise, 2 * i + 1))
+        x = (m * x + (1 - m) * schedule.q_sample(source, noise(0), t_next)).detach()
+        yield x, {name: float(loss.detach().mean()) for name, loss in each.items()}
+
+
 @pytest.mark.parametrize(
     ("strength", "steps", "changed"),
     [pytest.param(1, 3, {}, marks=pytest.mark.long), (0.1, 2, {"perceptual": "none"})],
 )
-def test_it_gives_the_frames_of_sample_window_with_the_papers_settings(
+def test_with_the_papers_settings_it_is_the_papers_algorithm(
     packs, monkeypatch, strength, steps, changed
 ):
     monkeypatch.setattr(memory, "footprint", lambda *_, **__: FOOTPRINT)
-    pack = packs["paper-256"]
-    pipe = quick(pack, hold_region=False, **changed)
+    pipe = quick(packs["paper-256"], hold_region=False, **changed)
     timesteps = []
     result = edit(
         pipe,
@@ -98,19 +135,13 @@ def test_it_gives_the_frames_of_sample_window_with_the_papers_settings(
         strength=strength,
         callback_on_step_end=lambda *x: timesteps.append(x[2]),
     )
-    source = torch.from_numpy(VIDEO).permute(0, 3, 1, 2).contiguous() / 255 * 2 - 1
-    mask, embeds = torch.from_numpy(MASK).repeat(3, 1, 1, 1), pipe.encode_audio(AUDIO, 3, **TIMING)
-    pairs = estimate_pairs(source, DISFlow())
-    inputs = WindowInputs((0, 1, 2), source, mask, embeds, torch.ones(3), pairs)
-    recipe = paper_recipe(f"sampling.steps={steps}", f"sampling.start={(timesteps[0] + 1) / 1000}")
-    last = last_step(
-        pack, inputs, recipe.replace(**{f"guidance__{k}": v for k, v in changed.items()})
-    )
-    theirs = 127.5 * (last.x.clamp(-1, 1) + 1).permute(0, 2, 3, 1)
+    z = pipe.encode_audio(AUDIO, 3, **TIMING)
+    *_, (x, last) = as_published(pipe.pack, pipe.config, z, timesteps)
+    theirs = 127.5 * (x.clamp(-1, 1) + 1).permute(0, 2, 3, 1)
     np.testing.assert_allclose(result.frames, theirs, atol=1)
     for name in LOSSES:
         assert len(result.losses[name]) == steps
-        assert result.losses[name][-1] == pytest.approx(float(last.diagnostics[name]), rel=1e-3)
+        assert result.losses[name][-1] == pytest.approx(last[name], rel=1e-3)
 
 
 @pytest.mark.long
@@ -156,6 +187,19 @@ def test_bad_input_gets_one_line(pipe, wrong, said):
     with pytest.raises(SoundiniError, match=said) as caught:
         edit(pipe, **wrong)
     assert "\n" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("name", "setting", "said"),
+    [
+        ("paper-256", {"cfg_scale": 3}, "reads no text"),
+        ("paper-256", {"class_label": 2}, "knows no classes"),
+        ("paper-512", {"class_label": 7}, "classes 0 to 6"),
+    ],
+)
+def test_what_the_prior_cannot_read_is_refused(packs, name, setting, said):
+    with pytest.raises(ConfigError, match=said):
+        edit(quick(packs[name], **setting))
 
 
 @pytest.mark.long
@@ -219,10 +263,9 @@ def test_a_pack_brings_its_defaults(pipe, tmp_path):
     assert small.config.sound_encoder == "soundini_head"
     assert small.config.lambda_sound > pipe.config.lambda_sound
     assert (edit(quick(small.pack), video=VIDEO[:1]).frames != VIDEO[:1]).any()
-    switches = [name for name, value in small.config if value is True]
-    assert len(switches) == 9
-    assert pipe.config.hold_region
-    assert not any(getattr(pipe.config, name) for name in switches)
+    ours, theirs = ({name for name, value in x.config if value is True} for x in (small, pipe))
+    assert theirs == {"shared_start", "exact_gradient", "hold_region"}
+    assert len(ours - theirs) == 10
     own = replace(pipe.pack, folder=tmp_path)
     (tmp_path / "pack.json").write_text(json.dumps({"pipeline": {"lambda_flow": 7}}))
     assert SoundiniPipeline(own).config == PipelineConfig(lambda_flow=7)
@@ -297,8 +340,9 @@ def test_each_network_that_replaces_one_of_the_papers_is_named(packs):
 
 
 @pytest.mark.long
-def test_the_preset_gives_a_file_the_settings_of_the_pack_and_no_aid(light_pack, tmp_path):
-    fields = starting_fields("paper-256", "pipeline")
+@pytest.mark.parametrize("preset", [None, "pipeline", "paper"])
+def test_a_file_gets_the_settings_of_the_pack_and_no_aid(light_pack, tmp_path, preset):
+    fields = starting_fields("paper-256", preset)
     assert PipelineConfig.from_recipe(fields["recipe"]).num_inference_steps == 100
     fields["recipe"] = fields["recipe"].replace(
         sampling__steps=1, region__size=32, window__frames=2

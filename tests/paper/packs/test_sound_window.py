@@ -1,14 +1,12 @@
 """How much of the sound one frame hears."""
 
-from dataclasses import replace
-
 import pytest
 import torch
 
 from paper_factory import paper_recipe
 from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
-from soundini.paper.loop.window import guidance_terms
+from soundini.paper.guidance.losses import DirectionalSoundGuidance
 from soundini.paper.pipeline.targets import embed_track
 from soundini.sampling.packs import load_pack
 from soundini.soundtrack.align import PlacedSound
@@ -17,7 +15,7 @@ from soundini.soundtrack.hearing import listen
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
 
-@pytest.mark.parametrize("name", ["paper-256", "embedded", "debug"])
+@pytest.mark.parametrize("name", ["paper-256", "debug"])
 def test_a_shorter_window_follows_the_sound_more_closely(packs, name):
     joint = packs[name].joint if name in packs else load_pack(name).joint
     random = torch.Generator().manual_seed(0)
@@ -44,7 +42,7 @@ def test_the_recipe_sets_the_window(packs):
     assert change(0.3) > change(0)
 
 
-def test_neighbours_count_for_the_papers_loss_though_they_hear_nearly_the_same(packs, inputs):
+def test_neighbours_count_for_the_papers_loss_though_they_hear_nearly_the_same(packs):
     """Ten seconds a frame, a 24th of a second apart: dz is short, and has a direction."""
     pack = packs["paper-256"]
     random = torch.Generator().manual_seed(0)
@@ -53,10 +51,6 @@ def test_neighbours_count_for_the_papers_loss_though_they_hear_nearly_the_same(p
     embeds = pack.joint.embed_sound(waveform, 2 + torch.arange(3) / 24)
     apart = embeds.diff(dim=0).norm(dim=-1)
     assert 1e-5 < apart.min() < apart.max() < 1e-1
-    window = replace(inputs, sound_embeds=embeds)
-    for heard, counted in (
-        (window, 1.0),
-        (replace(inputs, sound_embeds=embeds[:1].expand(3, -1)), 0.0),
-    ):
-        terms = {w.term.name: w.term for w in guidance_terms(pack, heard, paper_recipe())}
-        assert (terms["directional"].active == counted).all()
+    least = paper_recipe().guidance.min_change
+    assert DirectionalSoundGuidance(None, embeds, least).active.all()
+    assert not DirectionalSoundGuidance(None, embeds[[0, 0, 0]], least).active.any()

@@ -14,9 +14,9 @@ from soundini.hearing.table import MOTIONS, read_table
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.loop.footprint import Footprint
 from soundini.paper.pipeline import memory, timeline
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.footprint import Footprint
 from soundini.paper.pipeline.heat import heat_of
 from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.motion import add_own_motion, find_cuts
@@ -97,7 +97,7 @@ def test_clouds_lose_their_grain_but_neither_their_bolt_nor_water_its_ripples(pi
     _, stage = plan_stages(Blur(), pipe.config, (16, 16), (32, 32), heard.tuning)
     x = 0.01 * torch.randn(2, 3, 32, 32, generator=torch.Generator().manual_seed(0))
     x[..., 28] = 1
-    aids = TemporalAids(stage, heard, None, 0, x.device, Seam())
+    aids = TemporalAids(stage, heard, None, 0, x, Seam())
     clouds, water = aids.smooth_clouds(x, stage.stop - 1)
     assert clouds[..., :12].std() < 0.004
     assert clouds[..., 28].min() > 0.98

@@ -9,10 +9,10 @@ from soundini import load_preset
 from soundini.paper.diffusion.schedule import NoiseSchedule, respace
 from soundini.paper.guidance.context import GuidanceContext
 from soundini.paper.guidance.losses import DirectionalSoundGuidance
-from soundini.paper.loop.footprint import Footprint
 from soundini.paper.packs.debug import debug_pack
 from soundini.paper.pipeline import memory
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.footprint import Footprint
 from soundini.paper.pipeline.stages import plan_stages
 from soundini.paper.pipeline.tunings import TUNINGS
 
@@ -47,6 +47,17 @@ def test_any_schedule_keeps_as_much_of_the_picture_as_ours(config):
 def test_the_papers_settings_keep_the_published_timesteps():
     (stage,) = plan_stages(Blur(), PipelineConfig(), *SIZES, TUNINGS["water"])
     assert [step.t for step in stage.steps] == respace(1000, 100)[::-1]
+
+
+@pytest.mark.parametrize(("step", "skips"), [("ddpm", False), ("ddim", True), ("lcm", True)])
+def test_only_ddpm_is_guided_in_almost_pure_noise(step, skips):
+    """The other steps would move their estimate by many times the range of a picture."""
+    prior = Blur()
+    (stage,) = plan_stages(prior, PipelineConfig(step=step), *SIZES, TUNINGS["water"])
+    abars = np.array([prior.schedule.abar(each.t) for each in stage.steps])
+    is_guided = np.array(stage.gains) > 0
+    assert is_guided[abars > 1e-3].all()
+    assert (np.sqrt((1 - abars) / abars)[is_guided].max() < 50) == skips
 
 
 @pytest.mark.parametrize(("is_first_stage", "graphs"), [(True, 1), (False, 0)])

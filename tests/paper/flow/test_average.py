@@ -1,7 +1,7 @@
 import pytest
 import torch
 
-from soundini.paper.flow.pairs import FlowPairs, smooth_along
+from soundini.paper.flow.pairs import FlowPairs, average_along
 
 
 def moving(count=5, side=24, step=2):
@@ -19,25 +19,24 @@ def moving(count=5, side=24, step=2):
 
 def test_content_that_follows_the_flow_is_unchanged():
     frames, pairs = moving()
-    assert torch.allclose(smooth_along(frames, pairs, 4), frames, atol=1e-4)
+    assert torch.allclose(average_along(frames, pairs, torch.ones(5, 5)), frames, atol=1e-4)
 
 
 def test_flicker_is_averaged_away():
     frames, pairs = moving()
     flicker = torch.tensor([0.2, -0.2, 0.2, -0.2, 0.2]).view(-1, 1, 1, 1)
-    left = smooth_along(frames + flicker, pairs, 4) - frames
+    left = average_along(frames + flicker, pairs, torch.ones(5, 5)) - frames
     assert left[..., 8:16].diff(dim=0).abs().max() < 0.02
 
 
 def test_hidden_pixels_are_not_mixed_in():
     frames, pairs = moving(count=2)
     frames[1, ..., :2] = 9.0
-    assert smooth_along(frames, pairs, 1)[0].max() <= 1.001
+    assert average_along(frames, pairs, torch.ones(2, 2))[0].max() <= 1.001
 
 
 @pytest.mark.parametrize("count", [1, 2])
-def test_no_rounds_change_nothing(count):
+def test_a_frame_that_takes_nothing_from_others_stays(count):
     frames, pairs = moving(count=2)
     kept = pairs if count == 2 else pairs.window(0, 1)
-    assert torch.equal(smooth_along(frames[:count], kept, 0), frames[:count])
-    assert smooth_along(frames[:count], kept, 3).shape == frames[:count].shape
+    assert torch.equal(average_along(frames[:count], kept, torch.eye(count)), frames[:count])

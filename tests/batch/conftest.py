@@ -11,7 +11,7 @@ from soundini.batch.place import Place
 from soundini.batch.run import LocalBatch
 from soundini.editing.models import ModelCache
 
-QUICK = ["sampling.steps=3", "region.size=32", "window.frames=4", "window.overlap=1"]
+QUICK = ["sampling.steps=3", "region.size=32", "window.frames=4"]
 SHARED = {"models": "debug", "set": QUICK, "sound": "fire.wav", "mask": {"box": "24,12,40,40"}}
 
 

@@ -39,7 +39,7 @@ def test_every_video_meets_every_sound_mask_and_recipe(batch, folder):
     assert first.sound == "self"
     assert other.mask.ellipse == "0.5,0.5,0.2,0.2"
     assert other.sound == str(folder / "rain.wav")
-    assert other.recipe.guidance == load_preset("quality").guidance
+    assert other.recipe.effect == load_preset("quality").effect
     assert other.recipe.sampling.steps == 3, "set comes after the preset"
     assert made.manifest == folder / "edited" / "jobs.manifest.jsonl"
 
@@ -133,9 +133,9 @@ def test_cameras_name_files_alike_in_every_folder(batch, folder):
 
 
 def test_recipe_files_give_their_settings(batch, folder):
-    (folder / "weak.json").write_text('{"guidance": {"strength": 0.01}}')
+    (folder / "weak.json").write_text('{"sampling": {"start": 0.3}}')
     (row,) = batch(video="clips/street.mp4", recipe="weak.json", name="{recipe}").rows
-    assert row.request.recipe.guidance.strength == 0.01
+    assert row.request.recipe.sampling.start == 0.3
     assert row.request.output.name == "weak.mp4"
     assert row.recipe_file == folder / "weak.json"
 

@@ -8,8 +8,8 @@ import pytest
 
 import effect_plugin
 import media_factory as make
-from soundini.batch.file import Outcome
 from soundini.batch.place import Place
+from soundini.batch.row import Outcome
 from soundini.batch.run import Begun, LocalBatch, Manifest, job_of
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.models import ModelCache
@@ -90,7 +90,6 @@ def test_rows_are_the_edits_that_they_name(batch, do, folder, manifest, tmp_path
         "error": None,
     }
     assert lines[1]["seconds"] == record["seconds"]["total"]
-    assert lines[1]["warp_ratio"] == pytest.approx(record["temporal"]["ratio"], abs=1e-4)
 
 
 def test_what_is_done_is_skipped_until_something_of_it_changes(
@@ -205,8 +204,11 @@ def test_stopped_row_goes_on_where_it_was(batch, do, models, tmp_path):
 
 
 @pytest.mark.parametrize("change", ["settings", "input", "weights", "record"])
-def test_stopped_row_that_is_another_now_begins_anew(batch, do, models, folder, tmp_path, change):
+def test_stopped_row_that_is_another_now_begins_anew(
+    batch, do, models, folder, tmp_path, change, monkeypatch
+):
     stop_after(batch(**VIDEO), models, 4)
+    monkeypatch.setattr("soundini.paper.stored.__version__", "later")  # forget the stored samples
     made = batch(**VIDEO, **({"start": 1} if change == "settings" else {}))
     job = job_folder(outputs(made)[0])
     if change == "input":

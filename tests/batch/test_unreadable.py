@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from soundini.batch.file import Outcome
+from soundini.batch.row import Outcome
 from soundini.batch.run import job_of
 from soundini.cli import main
 from soundini.events import FrameDone

@@ -95,7 +95,7 @@ def test_settings(edit):
     assert_refused(edit("--set", "sampling.stepz=3"), "sampling.stepz", "sampling.steps")
     assert_refused(edit("--set", "sampling.steps=many"), "sampling.steps")
     assert_refused(edit("--set", "sampling.steps"), "key=value")
-    assert_refused(edit("--strength", "-1"), "guidance.strength")
+    assert_refused(edit("--strength", "-1"), "sampling.start")
     assert_refused(edit("--preset", "fats"), "fast")
     assert_refused(edit("--device", "gpu"), "gpu")
     assert_refused(edit("--models", "nowhere"), "nowhere", "embedded")
@@ -169,9 +169,9 @@ def test_memory(edit, monkeypatch):
             "[enforce fail] DefaultCPUAllocator: not enough memory: you tried to allocate"
         )
 
-    monkeypatch.setattr("soundini.paper.loop.window.sample", hungry)
+    monkeypatch.setattr("soundini.sampling.windows.method.denoise", hungry)
     assert_refused(edit(), "compute.chunk", "window.frames", "region.size")
-    monkeypatch.setattr("soundini.paper.loop.window.sample", lambda *_, **__: [][1])
+    monkeypatch.setattr("soundini.sampling.windows.method.denoise", lambda *_, **__: [][1])
     with pytest.raises(IndexError):
         edit()
 

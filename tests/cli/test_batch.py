@@ -9,7 +9,7 @@ import pytest
 import media_factory as make
 from soundini.errors import MediaError
 from soundini.jobs.job import Job
-from soundini.paper.diffusion.sampling import sample
+from soundini.sampling.windows.method import denoise
 
 from .conftest import assert_refused, start
 
@@ -21,8 +21,8 @@ models: debug
 mask: {box: "24,12,40,40"}
 sound: noise.wav
 """
-QUICK = "set: [sampling.steps=3, region.size=32, window.frames=4, window.overlap=1]\n"
-SLOW = "sampling.steps=20, region.size=32, window.frames=3, window.overlap=1"
+QUICK = "set: [sampling.steps=3, region.size=32, window.frames=4]\n"
+SLOW = "sampling.steps=20, region.size=32, window.frames=3"
 
 
 @pytest.fixture
@@ -53,9 +53,7 @@ def test_rows_are_done_skipped_and_fail(batch, folder, monkeypatch):
     rows += "rows: [{}, {video: two.mp4, name: third}]\n"
     code, out, err = batch(SHARED + QUICK + rows, "--dry-run")
     assert (code, err) == (0, "")
-    lines = [
-        line for line in out.splitlines() if line
-    ]  # early versions of rich end with an empty one
+    lines = [line for line in out.splitlines() if line.startswith("row ")]
     assert [line.split()[2] for line in lines] == ["done", "done", "to"]
 
     def fail(*_arguments):
@@ -128,13 +126,13 @@ def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(
     assert not (folder / "two-noise.mp4").exists()
 
     def interrupted(*arguments, **options):
-        for number, step in enumerate(sample(*arguments, **options)):
+        for number, step in enumerate(denoise(*arguments, **options)):
             if number == 2:
                 signal.raise_signal(signal.SIGINT)
             yield step
 
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.paper.loop.window.sample", interrupted)
+        patch.setattr("soundini.sampling.windows.method.denoise", interrupted)
         code, out, err = run(*command)
     assert code == 130
     assert err == f"soundini: stopped; go on with: soundini batch {folder / 'jobs.yaml'}\n"

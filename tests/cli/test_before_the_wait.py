@@ -40,13 +40,16 @@ def test_a_mistake_is_refused_before_any_model_is_loaded(ask, monkeypatch, way, 
     assert_refused(ask(*way, option, value), value)
 
 
-def test_the_guesses_and_the_runner_up_come_before_the_video_is_analysed(ask, monkeypatch):
+def test_the_guesses_and_the_runner_up_come_before_the_video_is_analysed(
+    ask, monkeypatch, installed
+):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
     guesses = {"sea": 0.3, "rain": 0.25, "river": 0.2}
     monkeypatch.setattr(Passage, "guesses", guesses)
     monkeypatch.setattr(Passage, "is_sure", False)
     monkeypatch.setattr("soundini.cli.job.prepare", Mock(side_effect=KeyboardInterrupt))
     _, told, _ = ask(*PIPELINE)
-    _, heard, doubt = told.splitlines()
+    _, heard, doubt, _ = told.splitlines()
     assert heard.startswith("heard")
     assert heard.count("%") == 3
     assert "(sea 30%); say what it is, such as --heard-as rain" in doubt

@@ -5,6 +5,7 @@ import torch
 
 import paper_factory
 from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.slim import SlimDenoiser
 
 from .conftest import assert_refused
 
@@ -16,15 +17,14 @@ def sample(run, video, sound, out):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(
-    "models", ["debug", "embedded", pytest.param("paper-cpu", marks=pytest.mark.long)]
-)
+@pytest.mark.parametrize("models", ["debug", "paper-small", "paper-cpu"])
 def test_nan_is_refused_and_nothing_is_written(sample, out, home, monkeypatch, models):
-    if models == "paper-cpu":
+    if models != "debug":
         paper_factory.import_tiny_clip(home)
-    monkeypatch.setattr(UNetDenoiser, "output", lambda _, x, *__, **___: x * torch.nan)
+    for prior in (UNetDenoiser, SlimDenoiser):
+        monkeypatch.setattr(prior, "output", lambda _, x, *__, **___: x * torch.nan)
     what = {
-        "embedded": ("--heard-as", "fire", "--method", "soundini"),
+        "paper-small": ("--heard-as", "fire"),
         "paper-cpu": ("--text", "moss"),
     }.get(models, ())
     result = sample("--models", models, *what, "--end", "2")

@@ -66,7 +66,7 @@ def test_settings_of_sampling_and_of_baselines_are_listed_apart(run):
     groups = {
         common: ("seed", "effect.amount", "sampling.drift.speed", "region.feather", "output.crf"),
         sampling: ("sampling.steps", "region.size", "joint.sound_encoder", "compute.dtype"),
-        baselines: ("blended.candidates", "atlases.steps", "vqgan.step"),
+        baselines: ("blended.candidates", "atlases.steps", "vqgan.iterations"),
     }
     for group, names in groups.items():
         assert [name for name in names if f"\n{name} = " not in group] == []
@@ -85,7 +85,7 @@ def test_settings_may_be_read_by_head():
 
 @pytest.mark.long
 def test_doctor(run):
-    code, told, err = run("doctor", "--models", "embedded")
+    code, told, err = run("doctor")
     assert (code, err) == (0, "")
     for word in (
         "torch",
@@ -94,8 +94,7 @@ def test_doctor(run):
         "threads",
         "libavcodec",
         "libx264",
-        "100 frames",
-        "image_tower.safetensors",
+        "a plain edit             the paper's method needs CLIP",
         "dinov2_small             missing; run: soundini weights fetch recommended",
         "best mattes              quick",
     ):

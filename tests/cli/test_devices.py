@@ -72,8 +72,8 @@ def test_sam_leaves_apples_gpu_to_the_sampler(device, used):
 def test_a_device_that_fails_only_in_the_loop_is_not_advised(monkeypatch):
     from soundini.paper.pipeline import pipeline_soundini
 
-    step, errors = pipeline_soundini.ddpm_step, [0, 0, 1, 1]
-    monkeypatch.setattr(pipeline_soundini, "ddpm_step", lambda *x: step(*x) + errors.pop(0))
+    step, errors = pipeline_soundini.take_step, [0, 0, 1, 1]
+    monkeypatch.setattr(pipeline_soundini, "take_step", lambda *x: step(*x) + errors.pop(0))
     assert "other results" in doctor.against_cpu("debug", "cpu:0")
 
 
@@ -86,4 +86,4 @@ def test_doctor_tries_and_forecasts_the_prior_of_the_pipeline(run, installed, mo
     )
     assert "agrees" in doctor.against_cpu("paper-small", "cpu:0")
     assert [type(each) for each in tried] == [SlimDenoiser] * 2
-    assert "100 frames, preset pipeline" in run("doctor", "--models", "paper-small")[1]
+    assert "100 frames, preset pipeline" in run("doctor")[1]

@@ -29,7 +29,7 @@ def read(monkeypatch):
 
 
 def counts(told):
-    names = ("frames ", "windows", "keyframes", "evaluations")
+    names = ("frames ", "windows", "sampled", "evaluations")
     return [line for line in told.splitlines() if line.startswith(names)]
 
 

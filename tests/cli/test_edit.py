@@ -10,7 +10,7 @@ import media_factory as make
 from soundini.cli import progress
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.paper.loop.footprint import Footprint
+from soundini.paper.pipeline.footprint import Footprint
 
 from .conftest import QUICK, RAIN, assert_refused
 
@@ -40,7 +40,7 @@ def test_edit_writes_a_video_and_its_recipe_and_nothing_else(edit, video, out):
     change = np.abs(after.astype(int) - before).mean((0, 3))
     assert change[20:44, 32:56].mean() > 5 * change[:, 76:].mean()
     assert f"output      {out} (6 frames)" in told
-    for word in ("recipe", "seconds", "warp error", "ratio", "losses", "step 3/3", "left"):
+    for word in ("recipe", "seconds", "losses", "step 3/3", "left"):
         assert word in told
 
 
@@ -76,7 +76,7 @@ def test_flags_presets_and_settings_meet_in_the_recipe(asked):
     request = asked(
         *("--seed", "7", "--envelope", "off", "--noise", "warped", "--audio", "none"),
         *("--track", "--dilate", "2", "--feather", "0.2", "--set", "sampling.eta=0.5"),
-        *("--set", "window.frames=4", "--set", "window.overlap=1"),
+        *("--set", "window.frames=4"),
     )
     recipe = request.recipe.model_dump()
     assert recipe["seed"] == 7
@@ -262,11 +262,11 @@ def test_dry_run_says_much_and_writes_nothing(edit, out, tmp_path):
         assert word in told
 
 
-def test_stride_samples_keyframes_and_edits_every_frame(edit, video, out):
+def test_stride_samples_some_frames_and_edits_every_frame(edit, video, out):
     code, told, err = edit("--stride", "3", "--dry-run")
     assert (code, err) == (0, "")
-    assert "keyframes    3 of 6 frames" in told  # 0, 3 and the last
-    assert "3 steps from noise, 9 passes of the network in all" in told
+    assert "sampled      3 of 6 frames" in told  # 0, 3 and the last
+    assert "3 steps, 9 passes of the network in all" in told
     code, told, err = edit("--stride", "3", "--set", "sound.envelope=off")
     assert (code, err) == (0, "")
     assert recipe_beside(out)["request"]["recipe"]["window"]["stride"] == 3
@@ -275,9 +275,9 @@ def test_stride_samples_keyframes_and_edits_every_frame(edit, video, out):
 
 
 def test_dry_run_counts_one_picture_for_all_frames_where_the_method_edits_one(edit):
-    code, told, _ = edit("--dry-run", "--method", "layered-atlases", "--set", "atlases.points=50")
+    code, told, _ = edit("--dry-run", "--method", "layered-atlases")
     assert code == 0
-    assert "3 steps from noise, 3 passes of the network in all" in told
+    assert "3 steps, 3 passes of the network in all" in told
 
 
 def test_preview_is_a_strip_of_source_over_edit(run, video, sound, tmp_path):
@@ -320,13 +320,12 @@ def test_mask_preview_refuses_what_an_edit_refuses(run, video, tmp_path):
 def test_blended_diffusion_edits_every_frame_by_itself(edit, out, tmp_path):
     """The window that a frame lies in makes no difference, where it does to the paper's method."""
     more = ("--envelope", "off", "--audio", "none", "--set", "output.crf=0")
-    more += ("--set", "guidance.strength=0.03", "--set", "sampling.condition=3")
     apart = tmp_path / "apart.mp4"
     changes = {}
     for method in ("soundini", "blended-diffusion"):
         flags = ("--method", method, *more)
         assert edit(*flags)[0] == 0
-        small = ("--set", "window.frames=2", "--set", "window.overlap=0")
+        small = ("--set", "window.frames=2")
         assert edit(*flags, *small, output=apart)[0] == 0
         changes[method] = np.abs(frames_of(out).astype(int) - frames_of(apart)).max()
     assert changes["blended-diffusion"] <= 2  # sums of another batch are rounded otherwise

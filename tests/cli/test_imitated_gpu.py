@@ -46,7 +46,7 @@ OWN_NETWORKS = """
 import numpy as np, torch
 from soundini import SoundEditor, SoundiniPipeline, load_preset
 from soundini.media.synthetic.sounds import crackle
-from soundini.sampling.packs import with_objects
+from soundini.sampling.packs import with_encoder_object
 
 class Encoder(torch.nn.Linear):
     dim, image_size, sample_rate, window_seconds = 3, 32, 16_000, 0.5
@@ -61,9 +61,9 @@ pipe.config = pipe.config.replace(size=32, views__views=2)
 assert pipe.pack.device.type != "cpu"
 assert (pipe(video, sound.samples, mask, sample_rate=44100, fps=5, num_inference_steps=1).frames != 99).any()
 recipe = load_preset("paper-small").replace(sampling__steps=2, region__size=32, guidance__augment__views=2)
-editor = SoundEditor(with_objects(pipe.pack, None, Encoder(4, 3)))
+editor = SoundEditor(with_encoder_object(pipe.pack, Encoder(4, 3)))
 assert editor(video, sound, mask=mask, recipe=recipe).losses["sound"] > 0
-own = SoundiniPipeline(with_objects(pipe.pack, None, Encoder(4, 3)))
+own = SoundiniPipeline(with_encoder_object(pipe.pack, Encoder(4, 3)))
 assert own.encode_audio(sound, 2, fps=5).device == pipe.device
 
 said = "0s:storm,0.1s:fire,0.18s:explosion,0.26s:sea"
@@ -140,31 +140,21 @@ def test_the_pipeline_and_an_encoder_with_weights_run_there(run_there, installed
 
 
 @pytest.mark.parametrize(
-    ("models", "way", "piped"),
-    [
-        ("embedded", "box", ""),
-        ("paper-cpu", "object", ""),
-        *(("paper-small", "box", piped) for piped in ("", "fire", "sea")),
-    ],
+    ("models", "way", "heard"),
+    [("paper-cpu", "object", ""), ("paper-small", "box", "fire"), ("paper-small", "box", "sea")],
 )
 def test_a_whole_edit_is_that_of_the_cpu(
-    run, run_there, video, sound, tmp_path, home, models, way, piped
+    run, run_there, video, sound, tmp_path, home, models, way, heard
 ):
-    asked = ["edit", video, "--sound", sound, f"--{way}", "24,12,40,40"]
-    if models != "embedded":
-        paper_factory.import_tiny_clip(home)
-        asked += ["--set", "region.spread=true"]
-    else:
-        asked += ["--heard-as", "fire"]
+    paper_factory.import_tiny_clip(home)
+    asked = ["edit", video, "--sound", sound, f"--{way}", "24,12,40,40", "--spread"]
     asked += ["--models", models, "--stride", "3", "--set", "guidance.augment.views=2"]
-    for setting in ("sampling.steps=2", "region.size=32", "compute.dtype=float32", "output.crf=0"):
+    settings = ["region.size=32", "compute.dtype=float32", "output.crf=0"]
+    if heard:
+        asked += ["--heard-as", heard]
+        settings += ["sampling.coarse=16", "window.frames=2", "guidance.lambda_sound=300"]
+    for setting in (*settings, f"sampling.steps={6 if heard else 2}"):
         asked += ["--set", setting]
-    if models == "paper-small":
-        asked[asked.index("sampling.steps=2")] = "sampling.steps=6"
-        asked += ["--set", "sampling.coarse=16"]
-    if piped:
-        asked += ["--preset", "pipeline", "--heard-as", piped, "--set", "window.frames=2"]
-        asked += ["--set", "guidance.lambda_sound=300"]
     words = [*map(str, asked), "--device", "gpu", "-o", str(tmp_path / "gpu.mp4")]
     run_there(f"from soundini.cli import main; assert main({words}) == 0", home)
     assert run(*asked, "--device", "cpu", "-o", tmp_path / "cpu.mp4")[0] == 0
@@ -183,7 +173,7 @@ def test_a_default_edit_runs_there_with_sam_in_its_threads(run_there, sound, tmp
             tmp_path / "in.mp4",
             [x.rgb[::2, ::2] for x in reader.frames(int(START), int(START) + 3)],
         )
-    words = ["edit", str(video), "--sound", str(sound), "--preset", "pipeline", "--heard-as", "sea"]
+    words = ["edit", str(video), "--sound", str(sound), "--heard-as", "sea"]
     words += ["--set", "sampling.steps=2", "--set", "region.size=32", "--device", "gpu"]
     words += ["-o", str(tmp_path / "gpu.mp4")]
     run_there(WITH_SAM.format(words=words), home)

@@ -12,7 +12,7 @@ from .conftest import assert_refused, start
 
 pytestmark = pytest.mark.long
 
-WINDOWS = ("--set", "window.frames=4", "--set", "window.overlap=1", "--set", "output.crf=0")
+WINDOWS = ("--set", "window.frames=4", "--set", "output.crf=0")
 
 
 def name_in(text):
@@ -29,7 +29,7 @@ def fail(*_arguments, **_settings):
 def interrupted(edit, monkeypatch):
     """The name of a job that ended without memory."""
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.paper.loop.window.sample", fail)
+        patch.setattr("soundini.sampling.windows.method.denoise", fail)
         code, _, err = edit(*WINDOWS)
     assert_refused((code, "", err), "the memory is full", "go on with: soundini resume out-")
     return name_in(err)

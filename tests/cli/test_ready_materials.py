@@ -62,12 +62,12 @@ def test_a_sound_without_an_effect_turns_an_object_into_its_material(run, patter
 @pytest.mark.parametrize(
     ("words", "said"),
     [
-        ("--text jade", "weights fetch paper-cpu"),
-        ("--text gold --seed 1", "weights fetch paper-cpu"),
-        ("--text gold --set sampling.steps=9", "weights fetch paper-cpu"),
+        ("--text jade", "weights fetch recommended"),
+        ("--text gold --seed 1", "weights fetch recommended"),
+        ("--text gold --set sampling.steps=9", "weights fetch recommended"),
         ("--text gold --models paper-cpu", "weights fetch"),
         ("--text golt --models materials", "gold"),
-        ("--text gold --models materials --method vqgan-clip", "only painted"),
+        ("--text gold --models materials --method vqgan-clip", "only makes materials"),
     ],
 )
 def test_anything_else_would_be_sampled(run, video, out, words, said):

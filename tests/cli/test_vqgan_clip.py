@@ -1,10 +1,8 @@
-"""``soundini edit --method vqgan-clip``, on the embedded VQGAN and joint space."""
+"""``soundini edit --method vqgan-clip``, on the embedded VQGAN."""
 
 import numpy as np
 import pytest
 
-import media_factory as make
-from soundini.media.synthetic.sounds import crackle, write_wav
 from soundini.media.video import Video
 
 from .conftest import BOX, assert_refused
@@ -21,36 +19,35 @@ def source_of(video):
         return np.stack([frame.rgb for frame in reader.frames()]).astype(int)
 
 
-def test_a_crackle_turns_a_clip_into_fire(run, out, tmp_path):
-    """On real weights: redder and less blue inside the mask, as it was outside."""
-    video = make.write_video(tmp_path / "in.mp4", 3)
-    sound = tmp_path / "fire.wav"
-    write_wav(sound, crackle(1.0))
-    more = (*FEW, *EXACT, "--set", "vqgan.iterations=12", "--set", "region.size=64")
+@pytest.fixture
+def edit(run, video, sound, out):
+    """An edit with the tiny random models, and none of the settings of denoising."""
+    asked = ("edit", video, "-s", sound, "--box", BOX, "--set", "region.size=32")
+    return lambda *more, output=out: run(*asked, "-o", output, "--models", "debug", *more)
+
+
+def test_it_takes_the_models_of_the_papers_method(run, video, sound, out, installed, home):
+    (home / "models").symlink_to(installed / "models")
+    more = (*FEW, *EXACT, "--end", "2", "--set", "region.size=64")
     code, told, err = run("edit", video, "-s", sound, "--box", BOX, "-o", out, *more)
     assert (code, err) == (0, "")
-    assert "the sound is heard as fire" in told
-    change = (frames_of(out).astype(int) - source_of(video)).mean(0)
-    inside, outside = change[20:44, 32:56], change[:, 80:]
-    assert inside[..., 0].mean() > inside[..., 2].mean() + 25
-    assert np.abs(outside).mean() < 2
+    assert told.startswith("way         the baseline vqgan-clip; models: paper-small\n")
+    change = np.abs(frames_of(out).astype(int) - source_of(video)[:2]).mean(0)
+    assert change[:, 80:].mean() < 2 < change[20:44, 32:56].mean()
     record = recipe_beside(out)
-    assert record["request"]["recipe"]["vqgan"]["iterations"] == 12
+    assert record["request"]["recipe"]["vqgan"]["iterations"] == 3
     assert "vqgan" in record["models"]["sha256"]
 
 
-@pytest.mark.parametrize("init", ["previous", "source"])
-def test_the_same_command_writes_the_same_file(edit, out, tmp_path, init):
+def test_the_same_command_writes_the_same_file(edit, out, tmp_path, monkeypatch):
     again = tmp_path / "again.mp4"
-    flags = (*FEW, "--set", f"vqgan.init={init}", "--end", "2")
     for path in (out, again):
-        code, told, err = edit(*flags, output=path)
+        monkeypatch.setattr("soundini.paper.stored.__version__", path.name)  # no stored samples
+        code, told, err = edit(*FEW, "--end", "2", output=path)
         assert (code, err) == (0, "")
         assert "step 3/3" in told
     assert out.read_bytes() == again.read_bytes()
-    assert (
-        "vqgan" in recipe_beside(out)["models"]["sha256"]
-    )  # the debug models have none of their own
+    assert "vqgan" in recipe_beside(out)["models"]["sha256"]  # the debug models have none
 
 
 def test_official_weights_that_are_not_there_are_asked_for(edit, out, monkeypatch, tmp_path):

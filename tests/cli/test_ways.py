@@ -1,4 +1,4 @@
-"""With no option, a sound is drawn, sampled, or changes nothing. Own tables decide which, whatever the network hears."""
+"""With the preset fast, a sound is drawn, sampled, or changes nothing. Own tables decide which, whatever the network hears."""
 
 import json
 import re
@@ -24,6 +24,7 @@ from soundini.scene.camera import CameraPath
 from .conftest import assert_refused
 
 pytestmark = pytest.mark.long
+FAST = ("--preset", "fast")
 
 
 def table_for(**changes):
@@ -79,7 +80,7 @@ def test_another_sound_is_sampled(run, video, patter, moss, out, with_clip, brie
     add = CameraPath.add
     monkeypatch.setattr(CameraPath, "add", lambda path, frame: added.append(add(path, frame)))
     where = "--whole-frame"  # what stands for rain needs ground, and the video has none
-    code, printed, _ = run("edit", video, "-s", patter, *moss, where, "--seed", 4, "-o", out)
+    code, printed, _ = run("edit", video, "-s", patter, *moss, *FAST, where, "--seed", 4, "-o", out)
     assert code == 0
     assert len(added) == len(frames_of(video)), "the method is chosen before a frame is read"
     assert 'it shows "wet moss"' in printed
@@ -108,7 +109,9 @@ def test_one_edit_draws_one_sound_and_samples_another(
     run, video, patter, moss, out, with_clip, brief
 ):
     second = ("--and", "-s", patter, "--box", "0,0,0.5,1")
-    code, printed, _ = run("edit", video, "-s", patter, *moss, *second, "-o", out, "--dry-run")
+    code, printed, _ = run(
+        "edit", video, "-s", patter, *moss, *FAST, *second, "-o", out, "--dry-run"
+    )
     assert code == 0
     assert "drawn        rain" in printed
     assert printed.count("evaluations") == 1
@@ -116,22 +119,23 @@ def test_one_edit_draws_one_sound_and_samples_another(
 
 def test_without_clip_the_command_that_gets_it_is_named(run, video, patter, moss, out):
     result = run("edit", video, "-s", patter, *moss, "-o", out)
-    assert_refused(result, "heard as Rain", "soundini weights fetch paper-cpu")
+    assert_refused(result, "heard as Rain", "soundini weights fetch recommended")
     assert list(out.parent.iterdir()) == []
     recipe = load_preset("fast").replace(sound__table=table_for(rain=""))
-    with pytest.raises(ModelError, match="weights fetch paper-cpu"):
+    with pytest.raises(ModelError, match="weights fetch recommended"):
         edit_file(video, patter, out, recipe=recipe)
 
 
 @pytest.mark.usefixtures("painted")
 def test_a_batch_takes_the_same_way(run, video, patter, tmp_path, home, brief):
     row = {"video": video.name, "sound": patter.name, "name": "made", "end": 2}
+    row["preset"] = "fast"
     row["set"] = f"sound.table={json.dumps(table_for(rain=''))}"
     rows = tmp_path / "rows.json"
     rows.write_text(json.dumps({**row, "models": "embedded"}))
     assert run("batch", rows, "--dry-run")[0] == 0
     rows.write_text(json.dumps(row))
-    assert_refused(run("batch", rows), "soundini weights fetch paper-cpu")
+    assert_refused(run("batch", rows), "soundini weights fetch recommended")
     paper_factory.import_tiny_clip(home)
     assert run("batch", rows)[0] == 0
     assert Record.read(tmp_path / "made.recipe.json").request.models == "paper-cpu"
@@ -186,7 +190,7 @@ def fire_then_patter(tmp_path):
 
 @pytest.mark.usefixtures("painted")
 def test_each_passage_gets_what_fits_it(run, fire_then_patter, moss, out, with_clip, brief):
-    code, printed, _ = run("edit", *fire_then_patter, *moss, "--whole-frame", "-o", out)
+    code, printed, _ = run("edit", *fire_then_patter, *moss, *FAST, "--whole-frame", "-o", out)
     assert code == 0
     assert re.search(
         r"0\.0 to [34]\.\d s  fire +drawn\n +[34]\.\d to 8\.0 s  rain +sampled", printed

@@ -5,6 +5,7 @@ import subprocess
 import sys
 import time
 from contextlib import closing
+from dataclasses import replace
 
 import pytest
 import torch
@@ -19,7 +20,8 @@ from soundini import __version__
 from soundini.batch.cluster.connection import WorkerNeeds
 from soundini.batch.cluster.pool import _cause
 from soundini.batch.cluster.run import JOBS, ClusterBatch, Worker
-from soundini.batch.file import Outcome, read_batch
+from soundini.batch.file import read_batch
+from soundini.batch.row import Outcome
 from soundini.batch.place import Place, RemotePlace
 from soundini.batch.run import Begun, LocalBatch, Lost
 from soundini.errors import ConfigError
@@ -32,7 +34,7 @@ pytestmark = pytest.mark.filterwarnings(
 NEEDS = WorkerNeeds(cpus=1, memory=10**9)
 SLOW = {
     "models": "debug",
-    "set": ["sampling.steps=20", "region.size=32", "window.frames=4", "window.overlap=1"],
+    "set": ["sampling.steps=20", "region.size=32", "window.frames=4"],
 }
 
 
@@ -191,7 +193,7 @@ def test_another_version_is_no_worker(tmp_path):
 def test_command_edits_with_real_weights_on_a_cluster(cluster, folder):
     for name in ("clip1.mp4", "clip2.mp4"):
         (folder / name).unlink()
-    quick = ["sampling.steps=2", "region.size=32", "window.frames=4", "window.overlap=1"]
+    quick = ["sampling.steps=2", "region.size=32", "window.frames=4"]
     made = batch(folder, output="out", set=quick)
     expected = alone(made, folder / "out")
     command = [sys.executable, "-m", "soundini", "batch", str(folder / "jobs.yaml")]
@@ -227,7 +229,7 @@ def test_a_worker_reports_its_plan_and_then_frames_or_steps(folder, monkeypatch,
             reports.append(worker.progress())
 
     monkeypatch.setattr(worker, "_note", note_and_ask)
-    assert worker.do(("edit", batch(folder, **keys).rows[0].edit, "")).state == "done"
+    assert worker.do(("edit", batch(folder, **keys).rows[0])).state == "done"
     plan, *rest = filter(None, reports)
     assert isinstance(plan, MasksReady)
     assert {type(report) for report in rest} == {kind}
@@ -237,6 +239,6 @@ def test_a_worker_reports_its_plan_and_then_frames_or_steps(folder, monkeypatch,
 
 def test_a_worker_says_that_it_lacks_the_mattes_that_the_check_chose(folder):
     worker = Worker(folder, "", None, torch.get_num_threads(), __version__)
-    outcome = worker.do(("edit", batch(folder, effect="rain").rows[0].edit, "fine"))
+    outcome = worker.do(("edit", replace(batch(folder, effect="rain").rows[0], mattes="fine"))
     assert outcome.state == "done"
     assert any("weights fetch recommended" in str(warning) for warning in outcome.warnings)

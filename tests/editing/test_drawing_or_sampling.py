@@ -107,7 +107,6 @@ def test_fast_and_quality_only_draw(recipe):
     [
         FAST.replace(method="soundini"),
         FAST.replace(method="blended-diffusion"),
-        FAST.replace(window__chained=True),
     ],
 )
 def test_whoever_asks_for_sampling_gets_it(recipe):
@@ -119,7 +118,9 @@ def test_other_models_sample_with_fast():
 
 
 @pytest.mark.long
-def test_own_terms_are_sampled(clip, hiss):
+def test_own_terms_are_sampled(clip, hiss, installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+
     class Dark:
         name = "dark"
 
@@ -127,7 +128,7 @@ def test_own_terms_are_sampled(clip, hiss):
             return context.pred_xstart.mean((1, 2, 3))
 
     editor = SoundEditor.from_pretrained("embedded", terms=[WeightedTerm(1.0, Dark())])
-    assert "dark" in editor(clip[:2], hiss, heard_as="rain").losses
+    assert "dark" in editor(clip[:2], hiss, mask=np.ones(clip.shape[1:3]), heard_as="sea").losses
 
 
 @pytest.mark.long
@@ -140,13 +141,14 @@ def test_the_warp_error_of_a_drawn_edit_is_there_when_it_is_read(editor, clip):
 
 WITHOUT_TORCH = """
 import sys
+from importlib.machinery import PathFinder
 
-class Light:
-    def find_spec(self, name, *_):
-        if name == "torch":
-            raise ModuleNotFoundError(name=name)
+class Light(PathFinder):
+    @classmethod
+    def find_spec(cls, name, *more):
+        return None if name == "torch" else super().find_spec(name, *more)
 
-sys.meta_path.insert(0, Light())
+sys.meta_path[sys.meta_path.index(PathFinder)] = Light
 import numpy as np
 from soundini import SoundEditor
 from soundini.cli import main
@@ -172,7 +174,7 @@ def video(tmp_path, monkeypatch):
 def test_drawing_needs_no_torch_and_sampling_says_what_to_install(video):
     run = subprocess.run([sys.executable, "-c", WITHOUT_TORCH], capture_output=True, text=True)
     assert run.returncode == 2, run.stderr
-    assert run.stderr.splitlines()[-1].endswith('pip install ".[paper]"')
+    assert run.stderr.splitlines()[-1].count('pip install ".[paper]"') == 1
 
 
 @pytest.mark.long
@@ -215,8 +217,9 @@ def dusk():
 @pytest.mark.long
 @pytest.mark.parametrize("method", ["auto", "soundini"])
 def test_a_sound_can_be_said_to_be_an_effect_that_no_network_knows(
-    editor, dusk, clip, hiss, method
+    editor, dusk, clip, hiss, method, installed, monkeypatch
 ):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
     events = list(
         editor.stream(clip, hiss, heard_as="twilight", recipe=FAST.replace(method=method))
     )

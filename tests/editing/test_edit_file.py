@@ -30,7 +30,7 @@ def files(tmp_path):
         ({"start": float("nan")}, "'nans' is neither"),
         ({"seed": "many"}, "seed is 'many'"),
         ({"seed": -1}, "seed: "),
-        ({"strength": -1.0}, "guidance.strength: "),
+        ({"strength": -1.0}, "sampling.start: "),
         ({"preset": "fasst"}, "the nearest is fast"),
         ({"preset": "fast", "recipe": Recipe()}, "not both"),
         ({"recipe": 3}, "recipe is 3; it takes Recipe"),
@@ -58,14 +58,14 @@ def test_numbers_are_frames_and_seconds(files):
         start=2 / 24,
         end=5,
         seed=3,
-        strength=0.02,
+        strength=0.5,
         recipe=SMALL,
         models="debug",
     )
     content = json.loads(record.read_text())
     assert content["output"]["frames"] == 3
     assert content["request"]["recipe"]["seed"] == 3
-    assert content["request"]["recipe"]["guidance"]["strength"] == 0.02
+    assert content["request"]["recipe"]["sampling"]["start"] == 0.5
 
 
 def test_the_signature_shows_every_argument():

@@ -89,9 +89,9 @@ def test_only_frames_with_a_mask_are_edited(editor, clip, hiss, mask):
 
 
 def test_every_sampler_and_noise_makes_its_own_picture(editor, clip, hiss, mask):
-    noises = [(noise, "ddpm") for noise in ("shared", "independent", "warped", "evolving")]
+    noises = [(noise, "ddpm") for noise in ("shared", "independent", "warped")]
     pictures = [clip[2]]
-    for noise, method in [*noises, ("shared", "ddim"), ("shared", "dpmpp_2m")]:
+    for noise, method in [*noises, ("shared", "ddim")]:
         recipe = QUICK.replace(sampling__noise=noise, sampling__method=method, sampling__eta=0)
         picture = editor(clip[:3], hiss, mask=mask, recipe=recipe).frames[2]
         assert all((picture != other)[mask > 0].mean() > 0.3 for other in pictures), (noise, method)
@@ -102,7 +102,6 @@ def test_paper_settings_run_on_any_pack(editor, clip, hiss, mask):
     recipe = override(
         QUICK,
         [
-            "guidance.rule=paper",
             "guidance.gradient=exact",
             "guidance.lambda_background=100",
             "guidance.perceptual=none",
@@ -162,7 +161,7 @@ def test_a_term_of_ones_own_joins_the_loss(editor, clip, hiss, mask, made):
     bright = SoundEditor(editor.pack, terms=terms)(clip, hiss, mask=mask, recipe=QUICK)
     assert bright.losses.keys() == plain.losses.keys() | {"bright"}
     assert bright.frames.mean() > plain.frames.mean()
-    assert len(windows) == (2 if made else 0), "one for each window"
+    assert [each.indices[0] for each in windows] == ([0, 2, 4, 6] if made else []), "one a window"
 
 
 @pytest.mark.long

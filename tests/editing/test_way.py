@@ -14,11 +14,10 @@ from soundini.cli.job import print_way
 from soundini.cli.main import parse
 from soundini.cli.options import shown
 from soundini.config.presets import differing
-from soundini.editing.warnings import overruled
 from soundini.editing.way import choose_ways
 from soundini.hearing.table import read_table
 from soundini.media.synthetic.sounds import shower, write_wav
-from soundini.request.edit import preset_for, way_of
+from soundini.request.edit import way_of
 from soundini.request.record import Record
 from soundini.web.edit_requests import edit_request
 from soundini.web.form import EditForm, recipe_of
@@ -81,9 +80,16 @@ def by_python(keys, monkeypatch):
 
 
 RAIN = {"sound": "take.wav"}
-FROGS = {**RAIN, "heard_as": "frog"}
+FAST = {**RAIN, "preset": "fast"}
+FROGS = {**FAST, "heard_as": "frog"}
 EVERYWHERE = [
-    (RAIN, ("embedded", E)),
+    (RAIN, ("paper-small", P)),
+    ({**RAIN, "text": "a car on fire", "object": "0.5,0.5"}, ("paper-small", P)),
+    ({**RAIN, "strength": 0.5}, ("paper-small", P)),
+    ({**RAIN, "also": [RAIN, {"effect": "snow"}]}, ("paper-small", P, P, E)),
+    ({"effect": "snow", "also": [RAIN]}, ("paper-small", E, P)),
+    ({**RAIN, "also": [{"effect": "lava"}]}, ("materials", E, M)),
+    (FAST, ("embedded", E)),
     ({"effect": "snow"}, ("embedded", E)),
     ({"text": "fireworks"}, ("embedded", E)),
     ({**RAIN, "text": "snow"}, ("embedded", E)),
@@ -100,7 +106,8 @@ EVERYWHERE = [
     ({"text": "gold", "seed": 1}, ("paper-cpu", M)),
     ({**RAIN, "preset": "paper-cpu"}, ("paper-cpu", M)),
     ({**FROGS, "models": "embedded"}, ("embedded", E)),
-    ({**RAIN, "preset": "paper"}, ("embedded", P)),
+    ({**RAIN, "preset": "paper"}, ("paper-small", P)),
+    ({**RAIN, "preset": "pipeline", "models": "embedded"}, ("paper-small", P)),
     ({**RAIN, "models": "paper-small"}, ("paper-small", P)),
     ({**RAIN, "preset": "paper-small"}, ("paper-small", P)),
     ({"text": "gold", "preset": "paper-small"}, ("paper-small", P)),
@@ -127,18 +134,23 @@ def test_flags_batches_and_python_choose_alike(keys, expected, media, monkeypatc
 @pytest.mark.parametrize(
     ("flags", "expected"),
     [
-        ("-s take.wav --table honey.csv --object 0.5,0.5", ("materials", M)),
-        ("-s take.wav --table honey.csv", ("paper-cpu", M)),
+        ("-s take.wav --preset fast --table honey.csv --object 0.5,0.5", ("materials", M)),
+        ("-s take.wav --preset fast --table honey.csv", ("paper-cpu", M)),
         ("-s take.wav --table honey.csv --method drawn", ("embedded", E)),
         ("-s take.wav --text gold --stride 4", ("paper-cpu", M)),
-        ("-s take.wav --text 'a car on fire'", ("embedded", E)),
-        ("-s take.wav --stride 4", ("embedded", E)),
+        ("-s take.wav --preset fast --text 'a car on fire'", ("embedded", E)),
+        ("-s take.wav --stride 4", ("paper-small", P)),
         ("-s take.wav --method soundini", ("paper-small", P)),
-        ("-s take.wav --method soundini --models embedded", ("embedded", P)),
+        ("-s take.wav --method soundini --models embedded", ("paper-small", P)),
+        ("--text gold --method soundini", ("paper-small", P)),
+        ("-s take.wav --method blended-diffusion --preset fast", ("paper-small", P)),
     ],
 )
 def test_what_is_heard_and_settings_of_sampling_choose(flags, expected):
     assert ways(by_flags(flags)) == expected
+
+
+DRAWN = "-s take.wav --preset fast"
 
 
 def record(flags):
@@ -149,18 +161,20 @@ def record(flags):
 @pytest.mark.parametrize(
     ("first", "then", "as_if"),
     [
-        ("-s take.wav", "--models paper-small", None),
-        ("-s take.wav", "--preset paper-small", "-s take.wav --models paper-small"),
+        (DRAWN, "--models paper-small", "-s take.wav"),
+        ("-s take.wav", "--preset fast", None),
+        (DRAWN, "--preset paper-small", "-s take.wav --models paper-small"),
         ("-s take.wav --method drawn", "--models paper-cpu", "-s take.wav --models paper-cpu"),
         ("-s take.wav --preset quality", "--models paper-small", None),
-        ("-s take.wav --models paper-small --stride 2", "--models embedded", "-s take.wav"),
+        ("-s take.wav --models paper-small --stride 2", "--models embedded", DRAWN),
         ("-s take.wav --models paper-small", "--effect snow", "-s take.wav --effect snow"),
         ("-s take.wav --models paper-256 --stride 2", "--models paper-512", None),
         ("-s take.wav", "--heard-as frog", None),
+        (DRAWN, "--heard-as frog", None),
         ("--effect fire", "--preset quality", None),
         ("--effect fire", "--text gold", "--text gold"),
         ("--text gold", "--effect fire", "--effect fire"),
-        ("-s take.wav", "--method soundini", "-s take.wav --preset pipeline"),
+        (DRAWN, "--method soundini", "-s take.wav --preset pipeline"),
         ("--text gold", "--text jade", "--text jade"),
         ("--text gold", "--seed 1", None),
         ("--text gold", "--models paper-cpu", None),
@@ -177,6 +191,17 @@ def test_options_beside_a_recipe_give_what_they_give_without_it(first, then, as_
         assert differing(ours, theirs) == {}
 
 
+def test_settings_of_a_recipe_that_another_way_does_not_read_are_left_out(media):
+    tuned = record("-s take.wav --set guidance.lambda_flow=5 --set sampling.steps=3")
+    for keys in ({"effect": "rain"}, {"method": "blended-diffusion"}):
+        by_command = by_flags(f"--recipe {tuned} {options(keys)}")
+        for request in (by_command, by_batch({**RAIN, "recipe": tuned, **keys}, media)):
+            assert request.recipe.guidance == load_preset("pipeline").guidance
+            assert (request.recipe.sampling.steps == 3) == ("method" in keys)
+    with pytest.raises(SoundiniError, match=r"does not read sampling\.steps"):
+        by_flags(f"--recipe {tuned} --effect rain --set sampling.steps=3")
+
+
 def test_a_recipe_by_itself_is_run_as_it_is():
     request = by_flags("-s take.wav --effect rain")
     stored = request.with_recipes([request.recipe.replace(guidance__text="gold")])
@@ -190,9 +215,9 @@ def test_a_batch_takes_the_way_of_its_recipe_file(media):
 
 
 def test_a_recipe_object_gets_its_models_or_their_settings(monkeypatch):
-    small = preset_for("paper-small", "paper-small").replace(seed=3)
+    small = load_preset("pipeline").replace(seed=3)
     for keys in (
-        {"recipe": load_preset("paper-small").replace(seed=3)},
+        {"recipe": small},
         {"recipe": load_preset("fast").replace(seed=3), "models": "paper-small"},
     ):
         request = by_python(RAIN | keys, monkeypatch)
@@ -215,13 +240,12 @@ def test_a_form_names_its_way(media):
     assert ways(by_http(media, description="jade", generate=True)) == ("paper-small", P)
     with pytest.raises(SoundiniError, match="'lava' is a material"):
         by_http(media, effect="lava")
-    (warning,) = overruled(by_http(media, sound="self", preset="paper-small"), 0)
-    assert "made for other models than embedded" in warning
+    assert ways(by_http(media, sound="self", preset="paper-small")) == ("paper-small", P)
 
 
 def test_an_editor_names_the_models_that_it_lacks(clip):
     with pytest.raises(SoundiniError, match="use models=materials"):
-        SoundEditor.from_pretrained()(clip, effect="lava")
+        SoundEditor.from_pretrained("embedded")(clip, effect="lava")
 
 
 @pytest.mark.long
@@ -230,6 +254,12 @@ def test_an_editor_names_the_models_that_it_lacks(clip):
     [
         ("--text gold --effect rain", "--and", "--text gold --and --effect rain", (M, E)),
         ("--text gold --method drawn", "--method drawn", "--text gold", (M,)),
+        (
+            "--text gold --method soundini --models paper-cpu",
+            "--method",
+            "--text gold --models paper-cpu",
+            (M,),
+        ),
         ("--text gold --models embedded", "--models materials", None, (M,)),
         ("--text jade --models embedded", "--models paper-cpu", None, (M,)),
         ("-s take.wav --effect lava --models embedded", "--models materials", None, (M,)),
@@ -251,7 +281,7 @@ def test_what_cannot_be_done_is_refused_and_the_advice_works(flags, advice, foll
 def test_without_clip_a_description_is_refused_and_a_ready_material_is_not(media, monkeypatch):
     monkeypatch.setattr("soundini.editing.way.converted_file", lambda _: media / "absent")
     for flags in ("--text jade", "--text gold --and -s take.wav --heard-as frog"):
-        with pytest.raises(SoundiniError, match="weights fetch paper-cpu"):
+        with pytest.raises(SoundiniError, match="weights fetch recommended"):
             by_flags(flags)
     assert ways(by_flags("--text gold --and --effect snow")) == ("materials", M, E)
 
@@ -261,5 +291,5 @@ def test_the_first_line_names_the_ways_and_the_models(capsys):
     print_way(by_flags("-s take.wav --preset paper-small"))
     assert capsys.readouterr().out.splitlines() == [
         "way         a ready material, painted; an effect, drawn; models: materials",
-        "way         keyframes; models: paper-small; --preset pipeline is the paper's method",
+        "way         the paper's method; models: paper-small",
     ]

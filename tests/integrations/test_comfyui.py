@@ -13,11 +13,13 @@ import torch
 
 import media_factory as make
 from soundini import MaskError, MediaError, SoundEditor, load_preset
+from soundini.editing.way import Asked
 from soundini.effects.registry import all_effects
 from soundini.events import StepDone
 from soundini.media.synthetic.sounds import shower
 from soundini.models.pack import embedded_pack
 from soundini.models.store import LARGE_PARSER, converted_file
+from soundini.request.edit import MaskRequest
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.parts import PARTS
 
@@ -132,7 +134,7 @@ def test_strength_is_how_much_of_the_effect_there_is(nodes, inputs):
     assert changes[1] < 0.8 * changes[2]
 
 
-def test_default_inputs_only_draw(module, comfy, inputs, monkeypatch):
+def test_without_clip_default_inputs_only_draw(module, comfy, inputs, monkeypatch):
     monkeypatch.delattr("soundini.sampling.packs.load_pack")
     declared = module.EditBySound.INPUT_TYPES()
     defaults = {
@@ -231,17 +233,17 @@ def test_a_ready_material_leaves_comfyui_its_models(module, comfy, inputs):
 
 @pytest.mark.parametrize("preset", ["fast", "quality"])
 def test_a_pack_of_the_paper_gets_its_own_preset(module, preset):
-    assert module._recipe("paper-256", preset, 1, "").sampling == load_preset("paper-256").sampling
+    _, recipe = module._way(Asked(True, {}), MaskRequest(), "paper-256", preset)
+    assert recipe == load_preset("paper-256")
 
 
 def test_the_preset_pipeline_takes_the_models_of_the_papers_method(nodes, comfy, module, inputs):
-    assert module.EditBySound.INPUT_TYPES()["required"]["preset"][0][:2] == ["fast", "quality"]
     asked = Mock(side_effect=KeyboardInterrupt)
     with patch.object(SoundEditor, "stream", asked), pytest.raises(KeyboardInterrupt):
-        edit(nodes, *inputs, preset="pipeline")
+        edit(nodes, *inputs, preset="pipeline", models="embedded")
     assert comfy.loaded == [("paper-small", "cpu")]
     assert asked.call_args.kwargs["recipe"] == load_preset("pipeline").replace(
-        compute__device="cpu"
+        compute__device="cpu", seed=3
     )
 
 

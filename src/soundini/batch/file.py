@@ -36,7 +36,7 @@ from soundini.request.edit import (
 from soundini.request.paths import keyed_path
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, dropped_from, read_request
-from soundini.request.starting import starting_fields, with_options
+from soundini.request.starting import for_other_way, starting_fields, with_options
 
 MAX_EDITS = 10_000
 _PACKS = (EMBEDDED, "debug", *PRESET_PACKS)
@@ -337,7 +337,7 @@ def _rows(where: str, settings: RowSettings | Message, place: Place, output: Pat
                 given |= {"layer": kind and layer, "driven_by": driver}
                 given |= {"start": settings.start, "end": settings.end}
                 request, instant = (
-                    fields and _request(given | fields, base.others, place)
+                    fields and _request(given | fields, base, place)
                     for fields in (base.fields, base.instant)
                 )
             except ConfigError as error:
@@ -367,14 +367,14 @@ class _Base(NamedTuple):
     Args:
         fields: the recipe and the models of their requests.
         instant: the same for the preset ``fast``, if the paper's method is only the default.
-        others: the further sounds.
+        sounds: the first sound and the further ones.
     """
 
     name: str
     row: Row
     fields: dict[str, Any]
     instant: dict[str, Any] | None
-    others: list[_Sound]
+    sounds: list[_Sound]
 
 
 def _base(text: str, settings: RowSettings, place: Place) -> _Base:
@@ -387,8 +387,8 @@ def _base(text: str, settings: RowSettings, place: Place) -> _Base:
     named, gone = migrate("row", {"preset": preset})
     dropped = [*(dropped_from(file) if file else ()), *gone]
     keys = (settings, *map(_further_sound, settings.also))
-    first, *others = sounds = [_sound(each, place, dropped) for each in keys]
-    refusal = None
+    sounds = [_sound(each, place, dropped) for each in keys]
+    first, refusal = sounds[0], None
     try:
         with_options(Recipe(), {_STRENGTH: first.values.get(_STRENGTH, 0)})
     except ConfigError as error:  # which must not keep a finished row from being found
@@ -408,7 +408,7 @@ def _base(text: str, settings: RowSettings, place: Place) -> _Base:
         "", "", None, file, refusal=refusal, any_models=start.any_models, dropped=tuple(dropped)
     )
     instant = fields(Start()) if start.is_default else None
-    return _Base(file.name.split(".", 1)[0] if file else name, row, fields(start), instant, others)
+    return _Base(file.name.split(".", 1)[0] if file else name, row, fields(start), instant, sounds)
 
 
 def _stored(file: Path, settings: RowSettings, place: Place) -> dict[str, Any]:
@@ -442,9 +442,9 @@ def _sound(keys: SoundSettings, place: Place, dropped: list[str]) -> _Sound:
     return _Sound(keys, parse_assignments(own))
 
 
-def _request(fields: dict[str, Any], others: Sequence[_Sound], place: Place) -> EditRequest:
+def _request(fields: dict[str, Any], base: _Base, place: Place) -> EditRequest:
     also, video = [], fields["video"].stem
-    for keys, values in others:
+    for keys, values in base.sounds[1:]:
         recipe = with_options(recipe_of_next_sound(fields["recipe"]), values)
         sounds, masks = _sounds(keys, place, video, [recipe]), _masks(keys, place, video)
         if len(sounds) != 1 or len(masks) != 1:
@@ -453,7 +453,9 @@ def _request(fields: dict[str, Any], others: Sequence[_Sound], place: Place) -> 
             )
         driver = _driver(keys, place)
         also.append(AddedSound(sound=sounds[0], driven_by=driver, mask=masks[0], recipe=recipe))
-    return EditRequest(**fields, also=tuple(also))
+    request = EditRequest(**fields, also=tuple(also))
+    given = [name for sound in base.sounds for name in sound.values]
+    return for_other_way(request, given) if base.row.recipe_file else request
 
 
 def _driver(settings: SoundSettings, place: Place) -> str | None:

@@ -15,7 +15,7 @@ class Outcome:
     Args:
         state: ``skipped`` rows were done before.
         seconds: wall time of the edit, with the time before it was resumed.
-        warp_ratio: warp error of the edited region over that of the source.
+        warp_ratio: warp error of the edited region over that of the source, if the record of a skipped row holds it.
         error: why it failed; otherwise empty.
         warnings: one line for each difference from the request.
     """

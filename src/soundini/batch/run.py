@@ -24,7 +24,7 @@ from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.source import open_source
 from soundini.editing.way import DEFAULT, choose_ways, require_method
 from soundini.errors import ConfigError, Message, NewerFormatError, Option, SoundiniError
-from soundini.events import EditDone, EditEvent, FileDone
+from soundini.events import EditEvent, FileDone
 from soundini.jobs.job import JOB_PATIENCE, Job, delete_job, jobs_folder
 from soundini.jobs.listing import JobStatus
 from soundini.media.layer import layer_files
@@ -308,19 +308,16 @@ def attempt(
             delete_job(folder)  # it would make the same again
         pack = models.open(request)
         job, edit = yield from Job.beginning(request, folder, pack, patience)
-        ratio = None
         done = None
         with job, closing(edit), closing(job.run(edit)) as events:
             for event in events:
-                if isinstance(event, EditDone) and event.temporal is not None:
-                    ratio = event.temporal.ratio
-                elif isinstance(event, FileDone):
+                if isinstance(event, FileDone):
                     done = event
                 yield event
         assert done is not None
         layer = [] if done.layer is None else layer_files(done.layer)
         place.upload(*layer, done.path, done.recipe)
-        return Outcome("done", done.seconds, ratio, warnings=done.warnings)
+        return Outcome("done", done.seconds, warnings=done.warnings)
     except SoundiniError as error:
         words = str(error)
     except Exception as error:  # out of memory, or a defect; other rows may still work

@@ -458,9 +458,6 @@ def _summarise(
     share = "of sampling, including earlier runs" if resumed else "of them sampling"
     sampling = f" ({end.seconds:.1f} {share})" if sampled else ""
     print(f"seconds     {done.seconds:.1f}{sampling}")
-    if end.temporal is not None:
-        t = end.temporal
-        print(f"warp error  source {t.source:.4f}, edited {t.edited:.4f}, ratio {t.ratio:.2f}")
     if end.seams is not None:
         s = end.seams
         print(

@@ -28,7 +28,8 @@ from soundini.models.store import SMALL_PACK
 from soundini.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, dropped_from, read_request
-from soundini.request.starting import SUBJECTS, starting_fields, with_options
+from soundini.request.starting import SUBJECTS, for_other_way, starting_fields, with_options
+from soundini.request.unread import refuse_unread
 
 if TYPE_CHECKING:
     from soundini.editing.way import Start
@@ -240,6 +241,7 @@ class EditOptions:
                 request = self.request(request.output, request.layer)
             offer = None if start.fallback else offer_clip
             request = choose_ways(request, any_models=start.any_models, offer=offer)
+        refuse_unread(request)
         if request.models == SMALL_PACK:
             require_method(None if request.prior else offer_method)  # that came with the prior
         return request
@@ -313,8 +315,11 @@ class EditOptions:
             if not settings.get(name):
                 raise ConfigError(remedy)
         request = EditRequest.model_validate(settings)
-        record = None if options.recipe is None else Record.read(options.recipe)
-        if record is None:
+        if options.recipe is None:
+            return request
+        given = [text for command in (self, *self.also) for text in _own(command)]
+        request = for_other_way(request, parse_assignments(given))
+        if (record := Record.read(options.recipe)) is None:
             return request
         if request.recipe.effect.name == record.request.recipe.effect.name:
             require_plugins(record.plugins)

@@ -231,8 +231,6 @@ class BatchProgress(_Bars):
         if outcome.state == "done":
             assert outcome.seconds is not None
             parts.append(f"{outcome.seconds:.0f} s")
-            if outcome.warp_ratio is not None:
-                parts.append(f"warp error ratio {outcome.warp_ratio:.2f}")
         self._say(row, ", ".join([*parts, *([outcome.error] if outcome.error else [])]))
         for warning in outcome.warnings:
             self._say(row, f"warning  {shown(warning)}")

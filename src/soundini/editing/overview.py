@@ -22,6 +22,7 @@ from soundini.request.edit import EditRequest, is_sampled
 from soundini.request.mattes import with_mattes
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
+from soundini.request.unread import without_unread
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.soundtrack.align import AlignedSound
@@ -70,7 +71,8 @@ class Overview:
             first, _ = part_bounds(reader, request.start, request.end)
             if next(islice(reader.times(), first, None), None) is None:
                 raise no_frame(request.video, request.start)
-            check_names(request, clip_of(request, reader, Reading()))
+            # Which settings are read is known only once the ways are chosen.
+            check_names(without_unread(request, ()), clip_of(request, reader, Reading()))
 
     def sounds(self) -> list[tuple[AlignedSound, AlignedSound]]:
         """Return each sound along the frames, and the one that drives it."""
@@ -195,4 +197,6 @@ class Overview:
         strength = scaled_strength(strength, excerpt.recipe)
         if held.sampler is not None:
             held = replace(held, sampler=held.sampler.at_strength(strength)).planned(held.recipe)
-        return held.cued(replace(held.cues, frames=np.array(self.frames), strength=strength))
+        # The sampler keeps the numbers of the frame that is held, since it knows the scene of no others.
+        cues = replace(held.cues, frames=np.array(self.frames), strength=strength)
+        return replace(held.cued(cues), sampler=held.sampler)

@@ -1,6 +1,6 @@
 """The models and settings from which a request starts: those of a preset, or of a stored recipe."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from soundini.config.presets import PAPER, PIPELINE, differing, preset_of
@@ -11,8 +11,16 @@ from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK
-from soundini.request.edit import MATERIAL_PACKS, OWN_METHODS, PRESET_PACKS, AddedSound, preset_for
+from soundini.request.edit import (
+    MATERIAL_PACKS,
+    OWN_METHODS,
+    PRESET_PACKS,
+    AddedSound,
+    EditRequest,
+    preset_for,
+)
 from soundini.request.encoder import with_open_encoder
+from soundini.request.unread import without_unread
 
 _ALL_AT_ONCE = ("compute.chunk", 0)
 """What a record of the pipeline has in place of ``auto`` if a whole window fitted into memory."""
@@ -77,6 +85,12 @@ def starting_fields(
     also = [more for more in also if new == old or more.recipe.sound.passages == "all"]
     also = [more.model_copy(update={"recipe": carried(more.recipe)}) for more in also]
     return fields | {"recipe": carried(fields["recipe"]), "also": also}
+
+
+def for_other_way(request: EditRequest, given: Collection[str]) -> EditRequest:
+    """Reset what only the stored recipe of a request holds, if the given settings show something else that does not read it."""
+    is_other = any(name in given for name in (*SUBJECTS, "method"))
+    return without_unread(request, given) if is_other else request
 
 
 def changes_of(recipe: Recipe, models: str) -> dict[str, Any]:

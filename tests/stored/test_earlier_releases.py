@@ -14,16 +14,19 @@ from soundini import __version__, load_preset
 from soundini.base.files import file_hash, write_durably
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
-from soundini.batch.file import Outcome, read_batch
+from soundini.batch.file import read_batch
+from soundini.batch.row import Outcome
 from soundini.batch.run import LocalBatch, job_of
 from soundini.cli import main
 from soundini.config.section import with_values
 from soundini.editing.files import prepare_edit
+from soundini.editing.models import weight_hashes
 from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job, delete_job
 from soundini.jobs.record import read_record
 from soundini.media.video import Video
-from soundini.migration.records import FORMAT, ORIGINAL
+from soundini.migration.records import FORMAT, ORIGINAL, migrate
+from soundini.models.pack import embedded_pack
 from soundini.paper.packs.pack import clip_file
 from soundini.request.edit import EditRequest
 from soundini.request.encoder import with_open_encoder
@@ -33,6 +36,7 @@ from soundini.web.guard import key_of
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits
 from soundini.web.service import EditService
+from thinning import extra
 
 DATA = Path(__file__).parent / "data"
 OWNERS = {
@@ -40,6 +44,7 @@ OWNERS = {
     2: "73c5f55a2b02f10bc1c872d9019b9677",
     3: "2e307189310f2a4a10c308c416e02e14",
     4: "5b1f0c7e9a3d4e62b8c1d0f7a6e59432",
+    5: "c4e07a19d2b35f68a0e1c7d94b2f8365",
 }
 """Sessions of the visitors whose edits were half done."""
 JOBS = """
@@ -55,7 +60,7 @@ rows:
 """
 
 
-@pytest.fixture(params=[*(pytest.param(n, marks=pytest.mark.long) for n in (1, 2)), 3, 4])
+@pytest.fixture(params=[*(pytest.param(n, marks=pytest.mark.long) for n in (1, 2, 3)), 4, 5])
 def stored(request, tmp_path):
     """The data of a release where they would lie had they been made here, and its format."""
     shutil.copytree(DATA / f"format-{request.param}", tmp_path, dirs_exist_ok=True)
@@ -80,7 +85,7 @@ def test_batch_goes_on(stored, home):
     finished = {path: path.read_bytes() for path in output.parent.glob("street-swell-fast.*")}
     log, record = (job / "log.jsonl").read_text(), (job / "job.json").read_bytes()
     is_migrated = number < FORMAT
-    smaller = JOBS.replace("overlap=1]", "overlap=1, region.size=32]")
+    smaller = JOBS.replace("window.overlap=1", "region.size=32").replace("steps=12", "steps=2")
     (root / "batch/jobs.yaml").write_text(JOBS if is_migrated else smaller)
     batch = LocalBatch(read_batch(root / "batch/jobs.yaml"))
     events = [event for _, event in batch.run(list(batch.check()))]
@@ -94,7 +99,7 @@ def test_batch_goes_on(stored, home):
     for written in (output.with_suffix(".recipe.json"), job / "job.json"):
         content = json.loads(written.read_text())
         assert (content["format"], content["ways"]) == (FORMAT, ["paper"])
-        assert content["request"]["recipe"]["sampling"]["steps"] == 12
+        assert content["request"]["recipe"]["sampling"]["steps"] == (12 if is_migrated else 2)
 
 
 def test_a_batch_with_retired_settings_runs_under_its_names_and_says_what_it_dropped(tmp_path):
@@ -102,11 +107,11 @@ def test_a_batch_with_retired_settings_runs_under_its_names_and_says_what_it_dro
     row = {"video": "street.mp4", "effect": "rain", "end": 1, "name": "{recipe}", "preset": "noise"}
     more = {"effect": "fire", "set": "sampling.draft=0"}
     (tmp_path / "rows.json").write_text(
-        json.dumps(row | {"set": ["effect.look=1", "window.frames=1"], "also": [more]})
+        json.dumps(row | {"set": ["effect.look=1", "window.overlap=1"], "also": [more]})
     )
     batch = LocalBatch(read_batch(tmp_path / "rows.json"))
     *_, (_, end) = batch.run(list(batch.check()))
-    assert "preset noise, effect.look, sampling.draft" in end.warnings[0]
+    assert "preset noise, effect.look, window.overlap, sampling.draft" in end.warnings[0]
     assert Record.read(tmp_path / "noise.recipe.json").ways == ("effect", "effect")
 
 
@@ -115,9 +120,11 @@ def job(tmp_path):
     """Lay a stored job beside its inputs."""
     shutil.copytree(DATA / "inputs", tmp_path, dirs_exist_ok=True)
 
-    def job(name):
+    def job(name, **changes):
         record = shutil.copytree(DATA / name, tmp_path / "job") / "job.json"
         record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))
+        if changes:
+            record.write_text(json.dumps(json.loads(record.read_text()) | changes))
         return record.parent
 
     return job
@@ -135,7 +142,9 @@ def test_a_job_that_sampled_after_drawing_is_drawn(job, tmp_path, capsys):
     assert Record.read(tmp_path / "out.recipe.json").request.recipe.sound.heard_as == "fire"
 
 
-@pytest.mark.parametrize("name", ["pipeline-0.21", "pipeline-0.34"])
+@pytest.mark.parametrize(
+    "name", ["pipeline-0.21", "pipeline-0.34", "pipeline-0.36", "keyframes-0.36"]
+)
 @pytest.mark.parametrize("writes", [0, 1])
 def test_a_kill_during_the_migration_of_a_job_loses_nothing(job, monkeypatch, name, writes):
     folder = job(name)
@@ -179,7 +188,8 @@ def test_a_drawn_job_that_starts_again_keeps_the_site_of_its_fire(tmp_path):
 
 
 def test_a_migrated_job_is_deleted_whole(job):
-    folder = job("keyframes")
+    folder = job("keyframes-0.36")
+    (folder / "job.before-format-4.json").write_text("{}")
     Job.open(folder).close()
     delete_job(folder)
     assert not folder.exists()
@@ -190,8 +200,8 @@ def opened(job, installed, monkeypatch):
     """Open a stored job of ``paper-small``. A tiny CLIP stands in for the real one."""
     monkeypatch.setenv("SOUNDINI_HOME", str(installed))
 
-    def opened(name):
-        found = Job.open(job(name))
+    def opened(name, **changes):
+        found = Job.open(job(name, **changes))
         if found.record.weights:
             found.update(weights=found.record.weights | {"clip_vit_b32": file_hash(clip_file())})
         return found
@@ -209,6 +219,7 @@ def test_a_job_of_the_pipeline_keeps_its_windows_and_goes_on_from_their_seam(ope
         changes = changes_of(with_open_encoder(asked.recipe), asked.models)
         del changes["compute.chunk"]
         request = asked.with_recipes([with_values(load_preset("pipeline"), changes)])
+        assert request.recipe.window.rate != asked.recipe.window.rate  # by its stride
         job, edit = finish(Job.beginning(request, job.folder, edit.pack))
     else:
         job = Job.open(job.folder)
@@ -222,7 +233,49 @@ def test_a_job_of_the_pipeline_keeps_its_windows_and_goes_on_from_their_seam(ope
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", ["pipeline-0.21", "keyframes"])
+def test_a_job_of_the_pipeline_goes_on_although_an_earlier_migration_had_started_it_again(opened):
+    with opened("pipeline-0.36", is_restarted=True, dropped=["effect.look"]) as found:
+        events = list(found.run(finish(found.preparing())))
+    assert sampled_windows(events) == [1, 2]
+    assert found.record.dropped == ("effect.look",)
+
+
+def test_a_drawn_job_goes_on_without_a_word_about_the_deleted_weights(job):
+    folder = job("drawn-0.36")
+    sheet = (folder / "windows/cues-0.safetensors").read_bytes()
+    with Job.open(folder) as found, closing(finish(found.preparing())) as edit:
+        assert (folder / "windows/cues-0.safetensors").read_bytes() == sheet
+        *_, done = found.run(edit)
+    assert not any("again" in each or "other models" in each for each in done.warnings)
+    assert found.record.ways == ("effect",)
+
+
+def test_a_finished_drawing_names_the_weights_that_it_would_have_today():
+    lines = (DATA / "recipes.jsonl").read_text().splitlines()
+    record = next(x for x in map(json.loads, lines) if x.get("format") == 4)
+    assert migrate("edit", record).record["models"]["sha256"] == weight_hashes(embedded_pack())
+
+
+def test_a_painted_job_keeps_its_material(opened):
+    with opened("painted-0.36") as found, closing(finish(found.preparing())) as edit:
+        assert not found.record.is_restarted
+        assert not any("other models" in note for note in edit.notes)
+        assert (edit.request.ways, edit.steps) == (("material",), found.record.steps)
+
+
+@pytest.mark.parametrize("has_own", [False, True])
+def test_a_job_of_a_pack_starts_again_if_its_joint_space_was_ours(job, tmp_path, has_own):
+    record = json.loads((job("pipeline-0.36") / "job.json").read_text())
+    (tmp_path / "pack" / ("joint" if has_own else "unet")).mkdir(parents=True)
+    record["request"]["models"] = str(tmp_path / "pack")
+    record["weights"] = json.loads((DATA / "drawn-0.36/job.json").read_text())["weights"]
+    migrated = migrate("job", record).record
+    assert migrated["is_restarted"] != has_own
+    assert migrated["weights"] == (record["weights"] if has_own else {})
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["pipeline-0.21", extra("keyframes"), "keyframes-0.36"])
 def test_any_other_job_samples_again_and_says_so(opened, name):
     with opened(name) as job:
         log = (job.folder / "log.jsonl").read_text()

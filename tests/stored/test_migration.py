@@ -178,7 +178,7 @@ def test_any_valid_record_migrates_once_to_a_valid_one_that_means_the_same(
         ("0.36.0 gold", {"guidance.lambda_sound": 2}, ("guidance.lambda_sound",)),
         (
             "0.36.0 painted",
-            {"guidance.lambda_sound": 2, "guidance.lambda_flow": 1},
+            {"guidance.lambda_text": 2, "guidance.lambda_flow": 1},
             ("guidance.lambda_flow",),
         ),
         ("0.36.0 surf", {"guidance.lambda_flow": 1, "guidance.smooth": 5}, ()),

@@ -39,8 +39,8 @@ def migrate_ticket(ticket: Raw, dropped: list[str], models: str) -> Raw:
             dropped += ["method"] * ("effect" in form)  # before that field, it was the default
             form |= {"method": "auto"}
     rows = [form, *form.get("also", ())]
-    sampler, method = _sampler_of(rows, form["preset"], models)
-    form, *also = (_of_form(row, dropped, sampler, method) for row in rows)
+    sampler, asked = _sampler_of(rows, form["preset"], models)
+    form, *also = (_of_form(row, dropped, sampler, asked) for row in rows)
     form |= {"also": also} if also else {}
     if _has_keyframes(rows, form["preset"]) and ticket.get("state") != "done":
         dropped.append("keyframes")
@@ -84,39 +84,40 @@ def _of_pack(preset: str, changes: Raw, dropped: list[str]) -> Raw:
     kept = without_retired(changes, dropped)
     if kept == changes or preset not in ("fast", "quality"):
         return kept
-    return _acting(kept, dropped, "retired", "soundini")
+    return _acting(kept, dropped, "retired", {})
 
 
-def _sampler_of(rows: Sequence[Raw], preset: str, models: str) -> tuple[Sampler | None, Any]:
-    """Return what read the settings that the sounds of a form share, and its method. The first is None if the models decide."""
+def _sampler_of(rows: Sequence[Raw], preset: str, models: str) -> tuple[Sampler | None, Raw]:
+    """Return what read the settings that the sounds of a form share, or None if the models decide, and its method and text."""
     method = rows[0].get("method", "auto")
     if method == "auto":
         method = _values_in(rows[0].get("settings", ())).get("method", method)
+    asked = {"method": method, "guidance.text": rows[0].get("description") or ""}
     described = [row.get("material") for row in rows if row.get("description") is not None]
     if preset == PIPELINE:
-        return "pipeline", method
+        return "pipeline", asked
     if any(row.get("generate") for row in rows) or preset == SMALL_PACK:
-        return "retired", method
+        return "retired", asked
     if described:
-        return "ready" if {*described} == {"ready"} else "material", method
+        return "ready" if {*described} == {"ready"} else "material", asked
     if preset.startswith("paper") or not models:
-        return None, method
+        return None, asked
     is_drawn = method == "drawn" or (method == "auto" and models == EMBEDDED)
-    return "effect" if is_drawn else "retired", method
+    return "effect" if is_drawn else "retired", asked
 
 
 def _has_keyframes(rows: Sequence[Raw], preset: str) -> bool:
     return preset != PIPELINE and any(row.get("generate") for row in rows)
 
 
-def _of_form(row: Raw, dropped: list[str], sampler: Sampler | None, method: object) -> Raw:
+def _of_form(row: Raw, dropped: list[str], sampler: Sampler | None, asked: object) -> Raw:
     """Migrate a sound of a form or a draft. Unlike a row of a batch, it is known to be of an earlier release."""
     row = migrate_row(row, dropped)
     if sampler is None or "settings" not in row:
         return row
     given = _values_in(row["settings"])
     read = as_pipeline_read(given) if sampler == "pipeline" else given
-    kept = _acting(read, dropped, sampler, method)
+    kept = _acting(read, dropped, sampler, asked)
     dropped += [name for name in kept if kept[name] != given[name]]
     lines = [x for x in row["settings"] if all(kept.get(n) == given[n] for n in _values_in([x]))]
     return row | {
@@ -124,8 +125,8 @@ def _of_form(row: Raw, dropped: list[str], sampler: Sampler | None, method: obje
     }
 
 
-def _acting(values: Raw, dropped: list[str], sampler: Sampler, method: object) -> Raw:
-    kept = {n: v for n, v in values.items() if still_acts(n, values | {"method": method}, sampler)}
+def _acting(values: Raw, dropped: list[str], sampler: Sampler, asked: Raw) -> Raw:
+    kept = {n: v for n, v in values.items() if still_acts(n, asked | values, sampler)}
     dropped += [name for name in values if name not in kept]
     return kept
 

@@ -45,6 +45,7 @@ _IGNORED_BY_PIPELINE = (
     *("sampling.method", "sampling.eta", "sampling.class_label", "sampling.cfg_scale"),
     "guidance.gradient",
 )
+_TAKEN_FOR_SHARED = ("independent", "evolving")
 _OF_ANY_SAMPLER = (
     *("sampling.steps", "sampling.start", "sampling.coarse", "guidance.gradient"),
     *("guidance.augment.", "region.size", "window.frames"),
@@ -52,6 +53,7 @@ _OF_ANY_SAMPLER = (
 """The settings of sampling that mean in the pipeline what they meant in the retired samplers."""
 _OF_PRIOR = ("sampling.method", "sampling.eta", "sampling.cfg_scale")
 _FOR_LATENTS = {"guidance.smooth": 0, "guidance.flow_on": "predicted", "guidance.limit": 0.1}
+_FOR_LARGE_PACKS = {"guidance.lambda_sound": 1000, "guidance.lambda_text": 1000}
 _FOR_DEBUG = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 64}
 
 
@@ -146,24 +148,22 @@ class StoredRecipe:
         if self._finished_a_drawing and self.release >= (0, 6):
             dropped.append("method")
         if sampler == "pipeline":
+            dropped += ["sampling.noise"] * (values.get("sampling.noise") in _TAKEN_FOR_SHARED)
             values = as_pipeline_read(values)
         if self.base == PIPELINE and values.get("effect.look") == 7:
             values |= {"effect.look": 10, "sampling.aids": False}
         if self.base == PIPELINE and self.release < (0, 26) and not values.get("sound.second_ear"):
             values.pop("joint.sound_encoder", None)  # it came from the lack of Whisper
-        preset, kept = self._start()
+        preset, adapted_today = self._start()
+        kept = dict(adapted_today)
         adapted = adapted_values(values, self.base, self.models, has_prior=self.has_prior)
         usual = usual_values(self.base, self.release, adapted)
         for name, value in values.items():
-            is_changed = value not in usual[name]
+            is_changed = value not in usual[name] and (name, value) not in adapted_today.items()
             if not still_acts(name, values, sampler, has_prior=self.has_prior):
                 dropped += [name] * is_changed
             elif is_changed or not (is_tuning(name) or sampler in _OF_FRAMES):
                 kept[name] = value
-        if sampler == "pipeline" and self.values.get("sampling.noise") != values.get(
-            "sampling.noise"
-        ):
-            dropped.append("sampling.noise")
         filled = load_preset("paper-cpu" if sampler in _OF_MATERIALS.values() else preset)
         kept |= {"preset": preset, "method": self._method()}
         return merge_settings(filled.model_dump(mode="json"), _nested(kept))
@@ -177,9 +177,10 @@ class StoredRecipe:
             is_plain = models and (plain == "quality" or self.recipe.get("preset") == "fast")
             return plain if is_plain else "paper-cpu", {}
         if self.sampler == "pipeline":
-            return PIPELINE, {}
+            own = _FOR_LARGE_PACKS if models in _LARGE_PACKS else {}
+            return PIPELINE, {n: value for n, value in own.items() if self.values.get(n) == value}
         if self.has_prior and is_latent(self.values):
-            return PIPELINE, dict(_FOR_LATENTS)
+            return PIPELINE, _FOR_LATENTS
         if (pack := models or self.recipe.get("preset")) in _LARGE_PACKS:
             size = self.values.get("region.size")  # it counts even if it is that of ``paper``
             return str(pack), {"region.size": size} if size and self.sampler == "paper" else {}
@@ -220,7 +221,9 @@ def still_acts(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = Fa
     reader = Recipe.model_construct(  # not validated, since the record may be damaged
         method=values.get("method"),
         sampling=SamplingConfig.model_construct(method=values.get("sampling.method")),
-        guidance=GuidanceConfig.model_construct(lambda_text=values.get("guidance.lambda_text", 1)),
+        guidance=GuidanceConfig.model_construct(
+            text=values.get("guidance.text", ""), lambda_text=values.get("guidance.lambda_text", 1)
+        ),
     )
     return is_read(
         name, reader, samples_frames=sampler in _OF_FRAMES, samples_textures=sampler == "material"
@@ -230,7 +233,7 @@ def still_acts(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = Fa
 def as_pipeline_read(values: Raw) -> Raw:
     """Replace the values that the pipeline took for others."""
     read = {}
-    if values.get("sampling.noise") in ("independent", "evolving"):
+    if values.get("sampling.noise") in _TAKEN_FOR_SHARED:
         read["sampling.noise"] = "shared"
     if values.get("guidance.smooth") in range(2, 65):
         read["guidance.smooth"] = 1

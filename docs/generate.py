@@ -10,8 +10,9 @@ import re
 from collections.abc import Callable, Iterator
 from functools import cache
 from itertools import groupby
+from operator import itemgetter
 from pathlib import Path
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import griffe
 from fastapi.openapi.utils import get_openapi
@@ -25,14 +26,12 @@ from soundini.web.api import make_router
 
 ROOT = Path(__file__).parents[1]
 CARD = ROOT / "src/soundini/models/embedded/MODEL_CARD.md"
-PRESETS = ("fast", "quality", "paper")
+PRESETS = ("pipeline", "paper", "fast", "quality")
 PART = re.compile(
     r"(<!-- generated: ([a-z ]+?)\s((?:::: \S+\n)*)-->\n).*?(<!-- end -->)", re.DOTALL
 )
 ROLE = re.compile(r":(?:class|meth|func|data|attr|mod):`(?:~(?:\w+\.)+)?")
 LONGEST_LINE = 100
-RETIRED = {("train", "judge")}
-"""Commands that do nothing, and remain only for the scripts that call them."""
 OF_THE_PAGE = ("examples", "settings", "looking first")
 """Groups of routes that mainly the web app needs."""
 
@@ -64,7 +63,8 @@ def settings() -> str:
 def _in_presets(name: str) -> str:
     """Return the value in the first preset, and in the others if it differs."""
     first, *others = [str(setting(_preset(preset), name)) for preset in PRESETS]
-    differ = [f"{p}: `{v}`" for p, v in zip(PRESETS[1:], others, strict=True) if v != first]
+    alike = groupby(zip(PRESETS[1:], others, strict=True), itemgetter(1))
+    differ = [f"{', '.join(p for p, _ in pairs)}: `{v}`" for v, pairs in alike if v != first]
     return "<br>".join([f"`{first}`" if first else "empty", *differ])
 
 
@@ -126,7 +126,7 @@ def _helps(command: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], str]]:
         parse([*command, "--help"])
     paper.seek(0)
     text = paper.read()
-    if command and command not in RETIRED:
+    if command:
         yield command, text
     for name in re.findall(r"^│ +• ([a-z][a-z -]*?)(?:  | *│)", text, re.MULTILINE):
         yield from _helps((*command, *name.split()))
@@ -243,7 +243,7 @@ def _list(title: str, items: list[tuple[object, str]]) -> str:
 
 def routes() -> str:
     """Write a table for each group of routes, from their descriptions. Those of the web app are only named."""
-    paths = get_openapi(title="soundini", version="1", routes=make_router(None).routes)["paths"]
+    paths = get_openapi(title="soundini", version="1", routes=make_router(Mock()).routes)["paths"]
     groups: dict[str, list[tuple[str, ...]]] = {}
     for path, methods in paths.items():
         for method, route in methods.items():

@@ -11,9 +11,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini import load_preset
 from soundini.cli import main
-from soundini.config.presets import override
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
 from soundini.media.video import Video
 from soundini.sampling.packs import load_pack
@@ -110,7 +108,7 @@ def stopped_job(place, home, monkeypatch, capfd):
     folder = home / "jobs" / "burning-3f9a"
     folder.parent.mkdir()
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.paper.loop.window.sample", fail)
+        patch.setattr("soundini.sampling.windows.method.denoise", fail)
         words = "edit street.mp4 --sound fire.wav --mask mask.png -o stopped.mp4 --end 4 --models debug --job"
         assert main([*words.split(), str(folder), *TINY]) == 2
     assert f"soundini resume {folder.name}" in capfd.readouterr().err
@@ -181,6 +179,7 @@ def test_commands_run(name, capfd):
         code = main(shortened(arguments))
         printed = capfd.readouterr()
         assert code == 0, f"{arguments}\n{printed.err}"
+        assert "the paper's method needs" not in printed.out, f"{arguments} must ask for an effect"
         check_output(arguments)
 
 
@@ -215,10 +214,8 @@ PYTHON = [b for b in BLOCKS if b.language == "python" and b.reason is None]
 
 
 @pytest.mark.parametrize("block", PYTHON, ids=str)
-def test_python_runs(block, place, monkeypatch):
-    """Run with the frames and the mask that the text names, and small settings."""
-    small = override(load_preset("fast"), SMALL)
-    monkeypatch.setattr("soundini.request.edit.load_preset", lambda _name: small)
+def test_python_runs(block, place):
+    """Run with the frames and the mask that the text names."""
     with Video(place / "street.mp4") as reader:
         frames = np.stack([frame.rgb for frame in reader.frames(0, 4)])
     make.write_video(place / "street.mp4", frames, audio=crackle(0.2, make.RATE).samples)

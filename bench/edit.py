@@ -47,8 +47,8 @@ class Case:
 HALF_HD = 960, 540
 SECONDS = 2
 QUICKER = (
-    Case("effect", HALF_HD, SECONDS, "--mattes quick"),
-    Case("effect", HALF_HD, SECONDS, "--mattes fine"),
+    Case("effect", HALF_HD, SECONDS, "--preset fast --mattes quick"),
+    Case("effect", HALF_HD, SECONDS, "--preset fast --mattes fine"),
     Case("material", HALF_HD, SECONDS, "--text gold --mattes fine", sound=""),
 )
 CASES = (

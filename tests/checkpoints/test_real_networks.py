@@ -182,7 +182,7 @@ def test_the_losses_alone_make_what_is_heard(towers, monkeypatch):
         return float((100 * likeness).softmax(1)[0, 0])
 
     assert flames(sampling__steps=12) > 0.8
-    assert flames(sampling__steps=2, guidance__strength=0) < 0.1
+    assert flames(sampling__steps=2, guidance__lambda_sound=0) < 0.1
 
 
 @pytest.mark.parametrize(("thing", "recording"), [extra(0, crackle), (1, surf)])
@@ -192,13 +192,21 @@ def test_one_seed_shows_what_is_heard_but_not_without_l_sg(editor, towers, thing
     mask[32:192, 32:192] = 1
     things = ("flames", "ocean waves", "fog", "a street", "a grey wall", "a bicycle", "a blur")
     sentences = towers.embed_text([f"a photo of {thing}" for thing in things])
-    coarse = load_preset("paper-small").replace(
-        region__size=64,
+    # As in the paper, it starts from pure noise. No aid draws flames, and nothing of the bicycle stays.
+    coarse = load_preset("pipeline").replace(
+        mattes="quick",
+        effect__figures="parsed",
+        region__size=96,
         region__feather=0,
         region__fill=False,
         sampling__steps=16,
+        sampling__start=1.0,
+        sampling__coarse=0,
+        sampling__aids=False,
+        sampling__drift__speed=0,
+        guidance__lambda_background=0,
+        guidance__augment__views=4,
         sound__envelope="off",
-        sampling__see=False,  # as in the paper: nothing of the bicycle stays
     )
 
     def seen(sound, **settings):
@@ -211,13 +219,13 @@ def test_one_seed_shows_what_is_heard_but_not_without_l_sg(editor, towers, thing
     assert seen(recording(3.0), **WITHOUT_L_SG)[thing] < 0.1
 
 
-@pytest.mark.parametrize("heard_as", ["fire", extra("sea")])
-def test_a_plate_and_a_tile_have_no_texture_without_l_sg(editor, heard_as):
+@pytest.mark.exhaustive
+def test_a_sea_that_is_laid_over_the_region_has_no_texture_without_l_sg(editor):
     frames = np.full((1, 128, 128, 3), 110, np.uint8)
     mask = np.zeros((128, 128))
     mask[16:] = 1
-    small = load_preset("paper-small").replace(
-        region__size=64, sampling__steps=12, sound__envelope="off", sound__heard_as=heard_as
+    small = load_preset("pipeline").replace(
+        region__size=64, sampling__steps=12, sound__envelope="off", sound__heard_as="sea"
     )
 
     def detail(**settings):

@@ -187,9 +187,9 @@ def test_the_pack_edits_and_leaves_a_record(edit, full_home, out):
     words = ("--text", "fire", "--text-weight", "300")
     code, said, err = edit("--models", "paper-256", *small, *words)
     assert (code, err) == (0, "")
-    assert "text" in said
     record = json.loads(out.with_suffix(".recipe.json").read_text())
     assert set(record["models"]["sha256"]) == set(SIX)
+    assert record["losses"]["sound"] > 0  # L_SG, in which the text takes the place of the sound
     recipe = record["request"]["recipe"]
     assert recipe["sampling"]["method"] == "ddpm"  # the preset follows the models
     assert (recipe["guidance"]["text"], recipe["guidance"]["lambda_text"]) == ("fire", 300)

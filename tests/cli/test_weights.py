@@ -185,7 +185,7 @@ def test_the_pack_edits_and_leaves_a_record(edit, full_home, out):
     small = (*(word for setting in few for word in ("--set", setting)), "--end", "2")
     # the later --models counts
     words = ("--text", "fire", "--text-weight", "300")
-    code, said, err = edit("--models", "paper-256", *small, *words)
+    code, _, err = edit("--models", "paper-256", *small, *words)
     assert (code, err) == (0, "")
     record = json.loads(out.with_suffix(".recipe.json").read_text())
     assert set(record["models"]["sha256"]) == set(SIX)

@@ -122,7 +122,7 @@ class HalfSize(OwnPrior):
 def test_the_fast_gradient_guides_a_prior_of_ones_own_whatever_it_predicts(debug, kind, prediction):
     pack = with_prior_object(debug, kind(SCHEDULE, prediction))
     own = "guidance.gradient=fast", "guidance.perceptual=none", "sampling.steps=5"
-    recipe = paper_recipe(*UNGUIDED, *own, "sampling.start=0.4")
+    recipe = paper_recipe(*UNGUIDED, *own, "sampling.start=0.4", "guidance.limit=10")
     free, guided = (
         [*loop_of(pack, recipe, random_frames(side=16), [WeightedTerm(x, Brightness())]).run()][-1]
         for x in (0, 1000)

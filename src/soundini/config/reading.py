@@ -29,6 +29,8 @@ def is_read(name: str, recipe: Recipe, *, samples_frames: bool, samples_textures
         return is_target or not guidance.lambda_text
     if name == "guidance.lambda_sound" and guidance.words:
         return False
+    if name == "sampling.drift.speed":
+        return recipe.method not in BASELINES
     if not (is_tuning(name) or name == "region.fill"):
         return True
     if name == "sampling.eta" and recipe.sampling.method != "ddim":

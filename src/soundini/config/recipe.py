@@ -20,7 +20,7 @@ class DriftConfig(Section):
     """Motion of the pictures themselves, such as flames that rise and water that flows."""
 
     speed: float = Field(default=1.0, ge=0, le=10)
-    """Factor on their speed. With 0 nothing travels, but effects still flicker."""
+    """Factor on the speed at which flames rise and water flows. With 0 nothing travels, but effects still flicker."""
 
 
 class SamplingConfig(Section):

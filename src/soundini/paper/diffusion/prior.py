@@ -44,7 +44,8 @@ class Prediction:
 class Prior(nn.Module, ABC):
     """A diffusion model of pictures. Only :meth:`output` has to be written.
 
-    A latent model also overrides :meth:`encode` and :meth:`decode`, and one that reads text :meth:`read`.
+    A latent model also overrides :meth:`encode` and :meth:`decode`, and one that reads text :meth:`read`. On a file, a latent model
+    gets the gentle guidance of Stable Diffusion in each setting that still has the value of the preset.
 
     Args:
         schedule: the noise schedule of its training, or the ``config`` of its scheduler in diffusers.
@@ -159,7 +160,8 @@ class Prior(nn.Module, ABC):
             xstart = (x - s * value) / a
             eps = value
         elif self.prediction_type == "sample":
-            xstart = value
+            # A constant output would let no gradient reach x_t, so x_0 then follows x_t as under v-prediction.
+            xstart = value if value.requires_grad else value + a * (x - x.detach())
             eps = (x - a * value) / max(s, 1e-8)
         else:
             xstart = a * x - s * value

@@ -20,7 +20,7 @@ SWATCH_TONING = 0.5
 SWATCH_MOTTLE = 4.0
 """Standard deviation of the noise in a swatch. CLIP makes little of a flat colour."""
 GUIDANCE_GAIN = 25.0
-"""Factor on ``guidance.strength``. The prior knows no pictures, so guidance has to move it by many standard deviations."""
+"""By how many standard deviations guidance moves the predicted noise at each step."""
 
 
 class _UnitGaussian(nn.Module):

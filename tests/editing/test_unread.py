@@ -44,6 +44,8 @@ def edit(installed, tmp_path, monkeypatch):
         (PAINTED, "sampling.steps=4"),
         (NEW, "guidance.lambda_flow=1"),
         (NEW, "sampling.noise=shared"),
+        (NEW, "guidance.lambda_sound=2"),
+        (PAPER, "guidance.lambda_text=2"),
         (PAPER, "atlases.steps=3"),
         (PAPER, "sampling.eta=0.5"),
         (BLENDED, "guidance.lambda_flow=1"),

@@ -57,9 +57,10 @@ def edit(editor, frames, kind, is_drawn=False, sound=NOISE, **options):
 
 
 def burning(frames):
-    return (
-        (frames[..., 0] > 225) & (frames[..., 1] > 125) & (frames[..., 0] > 60.0 + frames[..., 2])
-    )
+    """Return where flames are bright or orange, which neither the lit lawn nor the red coat is."""
+    red, green, blue = np.moveaxis(np.float32(frames), -1, 0)
+    is_bright = (red > 225) & (green > 125) & (red > blue + 60)
+    return is_bright | ((red > 130) & (red > green + 20) & (green > blue + 40))
 
 
 def middle_of(frame):
@@ -107,27 +108,29 @@ def test_each_piece_of_a_region_burns_and_not_the_gap(editor):
     assert min(burning(edited[1, :, part]).sum() for part in (np.s_[42:62], np.s_[100:126])) > 80
 
 
-def test_bangs_take_the_pieces_of_a_region_in_turn(editor):
+def test_every_bang_bursts_in_each_piece_of_a_region(editor):
     edited = edit(
-        editor, [view()] * 12, "explosion", mask=box(42, 62) + box(100, 126), times=[0, 1]
+        editor, [view()] * 10, "explosion", mask=box(42, 62) + box(100, 126), times=[0, 1]
     )
-    assert [middle_of(edited[n])[0] > 0.7 for n in (2, 11)] == [True, False]
+    for piece in (np.s_[42:62], np.s_[100:126]):
+        first, between, second = burning(edited[[1, 7, 9], :, piece]).sum((1, 2))
+        assert min(first, second) > 80 > between
 
 
 def test_an_explosion_stays_in_a_mask_that_moves(editor):
     masks = np.stack([box(40 + 8 * n, 64 + 8 * n) for n in range(8)])
     edited = edit(editor, [view()] * 8, "explosion", mask=masks)
-    assert middle_of(edited[7])[0] == pytest.approx(108 / WIDTH, abs=0.06)
-    assert burning(edited[7]).sum() > 0.5 * burning(edited[3]).sum()
+    cloud = edited[:, 30:, 40:].argmax(-1) != 1  # it turns to smoke, but is never green
+    assert 40 + np.nonzero(cloud[7])[1].mean() == pytest.approx(108, abs=0.06 * WIDTH)
+    assert cloud[7].sum() > 0.5 * cloud[3].sum()
 
 
-def test_each_shot_chooses_its_canvas(editor):
+def test_each_shot_chooses_its_canvas(editor, monkeypatch):
+    windows = paper_factory.paint_instead_of_sampling(monkeypatch)
     frames = [view()] * 8 + [view(0, 50, 5, 90)[::-1]] * 8
     masks = np.stack([np.ones((HEIGHT, WIDTH), np.float32)] * 8 + [box(20, 70)] * 8)
-    *_, end = editor.stream(
-        np.array(frames), NOISE, heard_as="fire", mask=masks, recipe=SAMPLED, frame_rate=RATE
-    )
-    assert "plate" in end.sampled
+    edit(editor, frames, "fire", mask=masks)
+    assert [each.entry.kind for each in windows] == ["frame", "fire"]
 
 
 @BOTH

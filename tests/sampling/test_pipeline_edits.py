@@ -107,6 +107,8 @@ def prepare(pack, sound, tmp_path):
         video = demo_clip() if frames is None else tmp_path / "in.mp4"
         if frames is not None:
             make.write_video(video, frames, fps=rate)
+        if settings.get("guidance__text"):  # the weight of the sound would be refused
+            settings["guidance__lambda_sound"] = load_preset("pipeline").guidance.lambda_sound
         request = EditRequest(
             video=video,
             sound=str(sound),

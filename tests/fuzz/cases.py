@@ -16,7 +16,8 @@ from soundini.cli.main import run_command
 from soundini.cli.options import ClipOptions, EditOptions, MaskOptions, RecipeOptions
 from soundini.config.presets import override
 from soundini.editing.files import prepare_edit
-from soundini.paper.packs.networks import load_encoders
+from soundini.models.config import read_config
+from soundini.paper.packs.priors import load_denoiser
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.request.record import Record
 from soundini.sampling.packs import load_pack
@@ -211,7 +212,7 @@ def packs(case):
         path.write_bytes(mutate(case.rng, path.read_bytes()))
 
     def run() -> int:
-        (load_pack if case.rng.randrange(4) else load_encoders)(folder)
+        load_denoiser(folder, read_config(folder), None)  # the whole pack would need CLIP
         return 0
 
     return lambda: run_command(run)

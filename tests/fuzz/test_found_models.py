@@ -6,8 +6,9 @@ import pytest
 
 from soundini.checkpoints.files import read_checkpoint
 from soundini.errors import ModelError
+from soundini.models.config import read_config
 from soundini.paper.diffusion.schedule import NoiseSchedule
-from soundini.paper.packs.priors import load_denoiser, read_config
+from soundini.paper.packs.priors import load_denoiser
 
 
 @pytest.mark.parametrize("content", ["[]", '{"name": 1}', "[" * 100_000, "null"])

@@ -34,7 +34,7 @@ def counts(told):
 
 
 def test_excerpts_give_the_counts_of_the_whole(edit, long_video, tmp_path, read):
-    other = make.write_sound(tmp_path / "other.wav", make.tone(6, 900))
+    other = make.write_sound(tmp_path / "other.wav", make.tone(10, 900))
     asked = ("--dry-run", "--stride", "3", "--start", "4", "--sound-at", "8s")
     asked += ("--set", "window.frames=6")
     asked += ("--and", "-s", other, "--box", "0.7,0.2,0.2,0.6")

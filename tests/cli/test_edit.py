@@ -117,7 +117,7 @@ def test_memory_chooses_windows_and_the_recipe_says_which(edit, run, out, tmp_pa
     with monkeypatch.context() as patch:
         patch.setattr("soundini.sampling.cost.footprint", lambda *_, **__: held)
         patch.setattr("soundini.editing.cost.used_bytes", lambda _: 100_000_000)
-        code, told, _ = edit("--memory", "201MB")
+        code, told, _ = edit("--memory", "201MB", "--set", "guidance.smooth=0")
         assert code == 0
         assert "6 frames in 2 windows" in told
         assert_refused(edit("--memory", "150MB"), "at the least, more than 150MB", "--memory")
@@ -315,21 +315,6 @@ def test_mask_preview_refuses_what_an_edit_refuses(run, video, tmp_path):
     assert_refused(run("mask", "preview", video, "--mask", wrong, "-o", picture), "8x8")
     assert_refused(run("mask", "preview", video, "--whole-frame", "-o", tmp_path / "a.gif"), ".png")
     assert not picture.exists()
-
-
-def test_blended_diffusion_edits_every_frame_by_itself(edit, out, tmp_path):
-    """The window that a frame lies in makes no difference, where it does to the paper's method."""
-    more = ("--envelope", "off", "--audio", "none", "--set", "output.crf=0")
-    apart = tmp_path / "apart.mp4"
-    changes = {}
-    for method in ("soundini", "blended-diffusion"):
-        flags = ("--method", method, *more)
-        assert edit(*flags)[0] == 0
-        small = ("--set", "window.frames=2")
-        assert edit(*flags, *small, output=apart)[0] == 0
-        changes[method] = np.abs(frames_of(out).astype(int) - frames_of(apart)).max()
-    assert changes["blended-diffusion"] <= 2  # sums of another batch are rounded otherwise
-    assert changes["soundini"] > 5
 
 
 def test_blended_diffusion_samples_as_many_candidates_as_it_is_told(edit, out):

@@ -21,8 +21,8 @@ from soundini.batch.cluster.connection import WorkerNeeds
 from soundini.batch.cluster.pool import _cause
 from soundini.batch.cluster.run import JOBS, ClusterBatch, Worker
 from soundini.batch.file import read_batch
-from soundini.batch.row import Outcome
 from soundini.batch.place import Place, RemotePlace
+from soundini.batch.row import Outcome
 from soundini.batch.run import Begun, LocalBatch, Lost
 from soundini.errors import ConfigError
 from soundini.events import FrameDone, MasksReady, StepDone
@@ -239,6 +239,6 @@ def test_a_worker_reports_its_plan_and_then_frames_or_steps(folder, monkeypatch,
 
 def test_a_worker_says_that_it_lacks_the_mattes_that_the_check_chose(folder):
     worker = Worker(folder, "", None, torch.get_num_threads(), __version__)
-    outcome = worker.do(("edit", replace(batch(folder, effect="rain").rows[0], mattes="fine"))
+    outcome = worker.do(("edit", replace(batch(folder, effect="rain").rows[0], mattes="fine")))
     assert outcome.state == "done"
     assert any("weights fetch recommended" in str(warning) for warning in outcome.warnings)

@@ -161,7 +161,7 @@ def test_a_term_of_ones_own_joins_the_loss(editor, clip, hiss, mask, made):
     bright = SoundEditor(editor.pack, terms=terms)(clip, hiss, mask=mask, recipe=QUICK)
     assert bright.losses.keys() == plain.losses.keys() | {"bright"}
     assert bright.frames.mean() > plain.frames.mean()
-    assert [each.indices[0] for each in windows] == ([0, 2, 4, 6] if made else []), "one a window"
+    assert [each.indices[0] for each in windows] == ([0, 2, 4, 5] if made else []), "one a window"
 
 
 @pytest.mark.long

@@ -260,6 +260,18 @@ def test_an_editor_names_the_models_that_it_lacks(clip):
             "--text gold --models paper-cpu",
             (M,),
         ),
+        (
+            "-s take.wav --preset fast --strength 0.5",
+            "sampling.start",
+            "-s take.wav --strength 0.5",
+            (P,),
+        ),
+        (
+            "--text gold --and --effect snow --stride 2",
+            "window.stride",
+            "--text gold --and --effect snow",
+            (M, E),
+        ),
         ("--text gold --models embedded", "--models materials", None, (M,)),
         ("--text jade --models embedded", "--models paper-cpu", None, (M,)),
         ("-s take.wav --effect lava --models embedded", "--models materials", None, (M,)),

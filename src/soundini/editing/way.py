@@ -37,6 +37,7 @@ from soundini.request.starting import (
     named_models,
     with_options,
 )
+from soundini.request.unread import refuse_unread
 from soundini.soundtrack.hearing import is_drawn, listen, says_undrawn
 from soundini.soundtrack.passages import Passage, passages
 
@@ -127,16 +128,18 @@ def start_of(
     if stored:
         draws = old == SMALL_PACK and preset in PLAIN_PRESETS and not names_method
         return Start(EMBEDDED if draws else None, preset)
-    names = [name for sound in sounds for name in sound.values]
-    is_tuning_asked = any(is_tuning(name) or name.startswith("joint") for name in names)
+    tuned = [any(is_tuning(n) or n.startswith("joint") for n in x.values) for x in sounds]
     pairs = [(sound.has_sound, recipe) for sound, recipe in zip(sounds, recipes, strict=True)]
-    if words := [x.guidance.words for has_sound, x in pairs if _is_described(x, has_sound)]:
-        is_new = is_tuning_asked and not any(map(_effect_named, words))
+    if described := [n for n, (has_sound, x) in enumerate(pairs) if _is_described(x, has_sound)]:
+        is_new = any(
+            (tuned[0] or tuned[n]) and not _effect_named(recipes[n].guidance.words)
+            for n in described
+        )
         return Start(LIGHT_PACK if is_new else None, preset)
     is_plain = (has and x.method == "auto" and not x.effect.name for has, x in pairs)
     if preset or not any(is_plain) or any(_is_only_material(x.effect.name) for x in recipes):
         return Start(None, preset)
-    return replace(DEFAULT, is_default=not is_tuning_asked)
+    return replace(DEFAULT, is_default=not any(tuned))
 
 
 def require_method(offer: Offer | None = None) -> None:
@@ -187,6 +190,7 @@ def choose_ways(
     named = [one for one, way in zip(request.each, ways, strict=True) if way == "material"]
     undrawn = [one for one, own in zip(request.each, heard, strict=True) if _has_material(own)]
     if not named and not undrawn:
+        refuse_unread(request)  # before the settings of sampling are left behind
         return _on(EMBEDDED, request, ways, heard) if request.models in PRESET_PACKS else request
     if request.models != LIGHT_PACK and all(map(_is_ready, (*named, *undrawn))):
         return _on(READY_PACK, request, ways, heard)
@@ -347,7 +351,9 @@ def _on(
         if way == "material" or (_has_material(own) and not is_partly_drawn):
             recipes.append(carried_over(one.recipe, one.models, models))
             continue
-        drawn = carried_over(one.recipe, one.models, EMBEDDED, with_sampling=False)
+        # Settings of sampling that it cannot have inherited stay, and are refused if nothing reads them.
+        is_own = one.models == EMBEDDED and not is_tuned(request.recipe, EMBEDDED)
+        drawn = carried_over(one.recipe, one.models, EMBEDDED, with_sampling=is_own)
         recipes.append(drawn if models == EMBEDDED else drawn.replace(method="drawn"))
         if _has_material(own):
             rest = carried_over(one.recipe, one.models, models).replace(sound__passages="undrawn")

@@ -20,7 +20,7 @@ SWATCH_TONING = 0.5
 SWATCH_MOTTLE = 4.0
 """Standard deviation of the noise in a swatch. CLIP makes little of a flat colour."""
 GUIDANCE_GAIN = 25.0
-"""By how many standard deviations guidance moves the predicted noise at each step."""
+"""Standard deviations by which guidance moves the predicted noise. They are many, because the prior knows no pictures."""
 
 
 class _UnitGaussian(nn.Module):

@@ -41,7 +41,6 @@ MEANT = {
     "sound.offset": st.floats(-9, 9),
     "region.dilate": st.floats(-9, 9),
     "region.invert": st.booleans(),
-    "sampling.drift.speed": st.floats(2, 10),
 }
 OTHERS = {
     "method": st.sampled_from(["auto", "soundini", "drawn", *BASELINES]),
@@ -56,6 +55,7 @@ OTHERS = {
     "window.stride": st.integers(1, 64),
     "sampling.method": st.sampled_from(["ddpm", "ddim", "dpmpp_2m"]),
     "sampling.eta": st.floats(0, 1),
+    "sampling.drift.speed": st.floats(0, 10),
     "sampling.noise": st.sampled_from(["independent", "evolving"]),
     "guidance.gradient": st.sampled_from(["exact", "fast", "secondary"]),
     "guidance.lambda_flow": st.floats(0, 9),
@@ -175,6 +175,8 @@ def test_any_valid_record_migrates_once_to_a_valid_one_that_means_the_same(
             {"sampling.steps": 1, "atlases.steps": 9},
             ("sampling.steps", "atlases.steps"),
         ),
+        ("0.36.0 placed", {"sampling.drift.speed": 2}, ()),
+        ("0.36.0 baseline", {"sampling.drift.speed": 2}, ("sampling.drift.speed",)),
         ("0.36.0 gold", {"guidance.lambda_sound": 2}, ("guidance.lambda_sound",)),
         (
             "0.36.0 painted",

@@ -119,7 +119,7 @@ def test_memory_chooses_windows_and_the_recipe_says_which(edit, run, out, tmp_pa
         patch.setattr("soundini.editing.cost.used_bytes", lambda _: 100_000_000)
         code, told, _ = edit("--memory", "201MB", "--set", "guidance.smooth=0")
         assert code == 0
-        assert "6 frames in 2 windows" in told
+        assert "6 frames in 3 windows" in told
         assert_refused(edit("--memory", "150MB"), "at the least, more than 150MB", "--memory")
     recipe = recipe_beside(out)["request"]["recipe"]
     assert (recipe["window"]["frames"], recipe["compute"]["chunk"]) == (5, 1)

@@ -193,14 +193,14 @@ def test_another_version_is_no_worker(tmp_path):
 def test_command_edits_with_real_weights_on_a_cluster(cluster, folder):
     for name in ("clip1.mp4", "clip2.mp4"):
         (folder / name).unlink()
-    quick = ["sampling.steps=2", "region.size=32", "window.frames=4"]
-    made = batch(folder, output="out", set=quick)
+    made = batch(folder, output="out")
     expected = alone(made, folder / "out")
     command = [sys.executable, "-m", "soundini", "batch", str(folder / "jobs.yaml")]
     command += ["--cluster", cluster.address, "--worker-memory", "2GB"]
     ended = subprocess.run(command, capture_output=True, text=True, timeout=240)
     assert ended.returncode == 0, ended.stderr
     assert "1 done, 0 done before, 0 failed" in ended.stdout
+    assert ended.stdout.count("the paper's method needs CLIP") == 1, "as the worker found"
     assert contents(folder / "out") == expected
 
 

@@ -57,7 +57,7 @@ from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam
 from soundini.placement.staging import Staging
 from soundini.request.edit import AddedSound, EditRequest, preset_for
-from soundini.sampling.packs import load_pack
+from soundini.sampling.packs import load_pack, with_encoder_object
 from soundini.sampling.pictures import regions
 from soundini.sampling.pictures.burning import _faded_out
 from soundini.sampling.pictures.regions import SurfaceWindow
@@ -1229,9 +1229,10 @@ def test_a_fire_keeps_its_pace_where_the_frame_rate_drops(prepare):
     assert float(rise[-1] / rise[0]) == pytest.approx(8)
 
 
-def test_words_run_the_pipeline_with_an_encoder_that_reads_none(prepare, debug, monkeypatch):
+def test_words_run_the_pipeline_with_an_encoder_that_reads_none(prepare, pack, debug, monkeypatch):
     monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "fire")
-    with prepare([STILL], "", models=debug, guidance__text="flames") as edit:
+    models = with_encoder_object(pack, debug.joint)
+    with prepare([STILL], "", models=models, guidance__text="flames") as edit:
         assert isinstance(sampler := edit.passes[0].sampler, PipelineSampler)
     assert sampler.entry_kinds == ["fire"]
 

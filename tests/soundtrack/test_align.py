@@ -5,7 +5,7 @@ from cue_factory import track_of
 from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
 from soundini.paper.packs.debug import debug_pack
-from soundini.paper.pipeline.targets import embed_track, typical_targets
+from soundini.paper.pipeline.targets import embed_track
 from soundini.soundtrack.timeline import plays_of
 
 
@@ -57,7 +57,7 @@ def test_what_the_user_says_replaces_what_is_heard_and_nothing_else():
     assert (said.is_labelled, as_heard.is_labelled) == (True, False)
     assert likeliest(said.chosen_effects) == ["one", "one"]
     joint = debug_pack().joint
-    targets = typical_targets(embed_track(said, joint), joint, 0.8)
+    targets = embed_track(said, joint)
     assert (targets @ joint.prototypes["one"] > 0.95).all()
 
 

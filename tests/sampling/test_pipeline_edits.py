@@ -6,6 +6,7 @@ from contextlib import closing
 from dataclasses import replace
 from functools import partial, partialmethod
 from itertools import pairwise
+from types import SimpleNamespace
 from unittest.mock import Mock
 
 import cv2
@@ -1231,7 +1232,9 @@ def test_a_fire_keeps_its_pace_where_the_frame_rate_drops(prepare):
 
 def test_words_run_the_pipeline_with_an_encoder_that_reads_none(prepare, pack, debug, monkeypatch):
     monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "fire")
-    models = with_encoder_object(pack, debug.joint)
+    needed = "dim image_size sample_rate window_seconds embed_images embed_sound"
+    encoder = SimpleNamespace(**{name: getattr(debug.joint, name) for name in needed.split()})
+    models = with_encoder_object(pack, encoder)
     with prepare([STILL], "", models=models, guidance__text="flames") as edit:
         assert isinstance(sampler := edit.passes[0].sampler, PipelineSampler)
     assert sampler.entry_kinds == ["fire"]

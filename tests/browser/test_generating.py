@@ -369,7 +369,7 @@ def test_a_stored_project_of_keyframes_runs_by_the_papers_method(arrive, field, 
     page = visitor.page
     stored = {"generate": True, "description": "", "diffusion": "keyframes", "format": 4}
     visitor.leave(page.evaluate(DRAFT) | stored).open()
-    page.locator(".bar-name").get_by_text("fire · The paper's method").wait_for()
+    page.locator(".bar-name").get_by_text("fire · The paper's method").wait_for(state="attached")
     visitor.generate()
     assert downloaded(visitor)[0] == "field-Take-1-blazing-fire.mp4"
     assert visitor.jobs()[0]["form"]["preset"] == "pipeline"

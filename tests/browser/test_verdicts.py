@@ -4,8 +4,8 @@ import pytest
 
 from web_visitor import STROKE
 
-GOOD = {"flicker": 6.1, "seams": 1.37, "seam_step": 9.0, "follows": 0.7}
-"""Of a good fire, which changes from frame to frame by itself."""
+GOOD = {"seams": 1.37, "seam_step": 9.0, "follows": 0.7}
+"""Of a good fire."""
 
 
 @pytest.fixture
@@ -25,7 +25,7 @@ def told(visit, media):
     visitor.page.route("**/api/v1/jobs", answer)
 
     visitor.page.locator(".result details summary").click()
-    assert not visitor.page.locator(".verdict.is-steady, .verdict.is-seamless").count()
+    assert not visitor.page.locator(".verdict.is-seamless").count()
 
     def call(**changed):
         figures.update(GOOD | changed)
@@ -38,8 +38,8 @@ def told(visit, media):
 
 
 def test_words_fit_the_figures(told):
-    assert told() == ["Moves as the effect does", "Follows the sound", "No visible seams"]
-    assert told(flicker=-1.0, seams=2.0, seam_step=3.0)[::2] == ["Looks steady", "No visible seams"]
-    assert told(seams=9.35, seam_step=3.0)[2] == "No visible seams"
-    assert told(flicker=28.0, seams=2.0, seam_step=12.0)[::2] == ["Flickers", "Seams may show"]
-    assert told(flicker=None, seam_step=None, seams=None) == ["Follows the sound"]
+    assert told() == ["Follows the sound", "No visible seams"]
+    assert told(seams=2.0, seam_step=3.0)[1] == "No visible seams"
+    assert told(seams=9.35, seam_step=3.0)[1] == "No visible seams"
+    assert told(seams=2.0, seam_step=12.0)[1] == "Seams may show"
+    assert told(seam_step=None, seams=None) == ["Follows the sound"]

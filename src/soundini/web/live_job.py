@@ -211,8 +211,6 @@ class LiveJob:
         return Summary[SavedMessage](
             frames=end.frames,
             seconds=end.seconds,
-            temporal=None if end.temporal is None else end.temporal.ratio,
-            flicker=None if end.temporal is None else end.temporal.excess,
             follows=end.follows,
             seams=None if end.seams is None else end.seams.ratio,
             seam_step=None if end.seams is None else end.seams.border - end.seams.elsewhere,

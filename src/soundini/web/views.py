@@ -321,10 +321,10 @@ class Summary[Words](JsonRecord):
     """Frames of the video."""
     seconds: float
     """Wall time of sampling, or else of drawing, over all attempts."""
-    temporal: float | None
-    """Warp error of the edit over that of the source, inside the mask: 1 is as steady as the source; None if not measured."""
+    temporal: float | None = None
+    """Warp error of the edit over that of the source, inside the mask, if a stored job has it. New jobs have None."""
     flicker: float | None = None
-    """Change from frame to frame along the motion, minus that of the source, in levels of 255; may be negative."""
+    """Change from frame to frame along the motion, minus that of the source, in levels of 255; None like ``temporal``."""
     follows: float | None = None
     """Rank correlation of strength with the change inside the mask, -1 to 1; None for few frames or a steady sound."""
     seams: float | None

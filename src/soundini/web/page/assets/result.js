@@ -39,8 +39,6 @@ const back = makeButton(
 
 // In levels of 255. Flames, rain and snow move by themselves: good edits of them change by 4 to 6 more than their source, and those
 // of which every frame is drawn anew by 20 to 30. Of seams, a share alone says little: flames change by a fifth more at some frames.
-const STEADY = 2;
-const FLICKERS = 12;
 const SEAM_SHARE = 1.5;
 const SEAM_STEP = 6;
 const FOLLOWS = 0.5;
@@ -112,8 +110,6 @@ const row = (name, value) =>
   );
 const verdicts = (summary) => {
   const names = [];
-  if (typeof summary.flicker === "number")
-    names.push(summary.flicker <= STEADY ? "steady" : summary.flicker <= FLICKERS ? "lively" : "flickers");
   if (typeof summary.follows === "number")
     names.push(summary.follows >= FOLLOWS ? "follows" : summary.follows >= PARTLY ? "partly" : "apart");
   if (typeof summary.seam_step === "number")
@@ -124,7 +120,6 @@ const details = (job) => {
   const { summary } = job;
   const acted = summary.acted.map((name) => textOr(`loss.${name}`, name)).join(", ");
   const figures = [
-    ...(typeof summary.flicker === "number" ? [row("flicker", summary.flicker.toFixed(1))] : []),
     ...(typeof summary.follows === "number" ? [row("follows", summary.follows.toFixed(2))] : []),
     ...(summary.losses.sound === undefined ? [] : [row("semantic", summary.losses.sound.toFixed(3))]),
     ...(typeof summary.seam_step === "number"

@@ -104,7 +104,7 @@ def test_a_bang_in_rain_is_followed_exactly(make):
 
 def test_the_pipeline_does_not_follow_bumps():
     times, config = np.arange(0.05, 6, 0.1), PipelineConfig(follow_loudness=True)
-    pack = Mock(has_looks=False, device="cpu")
+    pack = Mock(has_looks=False, device="cpu", denoiser=Mock(reads_text=False))
     track = hear_audio(pack, config, bumped(shower(6.0)), times)
     assert make_timeline(pack, config, track, torch.ones(60, 2)).levels.min() > 0.9
 

@@ -53,7 +53,10 @@ def test_a_soft_passage_is_raised_with_its_swell_but_noise_is_not():
 
 
 def test_the_first_frames_of_a_swell_do_not_anticipate_it():
-    pack, config = Mock(has_looks=False, device="cpu"), PipelineConfig(follow_loudness=True)
+    pack, config = (
+        Mock(has_looks=False, device="cpu", denoiser=Mock(reads_text=False)),
+        PipelineConfig(follow_loudness=True),
+    )
     sound = sound_of(np.where(TIMES < 0.125, 1 / 16, 1) * HISS)
     track = hear_audio(pack, config, sound, (np.arange(6) + 0.5) / 24)
     levels = make_timeline(pack, config, track, torch.ones(6, 2)).sound.peak

@@ -1,8 +1,30 @@
 """Refuse results of broken arithmetic, such as float16 on some GPUs. As pixels, they would be white or black."""
 
 import numpy as np
+import torch
+from torch import Tensor
 
 from soundini.errors import NotFiniteError, Option
+
+
+class FiniteGradients:
+    """The gradients of a loop. In float16 one may overflow, and its frame is then not guided in that step."""
+
+    def __init__(self) -> None:
+        self._were_finite: list[bool] = []
+
+    def of(self, loss: Tensor, x: Tensor, *, retain_graph: bool = False) -> Tensor:
+        if not loss.requires_grad:
+            return torch.zeros_like(x)
+        (gradient,) = torch.autograd.grad(loss, x, retain_graph=retain_graph)
+        is_finite = gradient.isfinite().all((1, 2, 3), keepdim=True)
+        self._were_finite.append(bool(is_finite.all()))
+        return gradient if self._were_finite[-1] else torch.where(is_finite, gradient, 0)
+
+    def check(self) -> None:
+        """Refuse a result whose guidance has overflowed in every step."""
+        if self._were_finite and not any(self._were_finite):
+            raise not_finite()
 
 
 def check_finite(values: np.ndarray) -> None:

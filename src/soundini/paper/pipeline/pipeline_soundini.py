@@ -16,6 +16,7 @@ from torch import Tensor
 from soundini.base.seeds import stable_seed
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, take_step
+from soundini.paper.finite import FiniteGradients
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.geometry import binary
 from soundini.paper.guidance.context import GuidanceContext
@@ -216,7 +217,7 @@ def denoise(
 ) -> Iterator[SamplingStep]:
     """Run the paper's loop at each size, from the beginning or from a state. An aid that is off returns what it is given."""
     prior, schedule = pipe.pack.denoiser, pipe.pack.denoiser.schedule
-    T = schedule.num_timesteps
+    T, gradients = schedule.num_timesteps, FiniteGradients()
     done, x = (state.index, state.x) if state else (0, None)
     for stage in (each for each in stages if each.stop > done):
         begins = x is None or done <= stage.first
@@ -258,11 +259,11 @@ def denoise(
                     )
                     loss, losses = total_loss(context)
                     # ∇L with respect to x_t, through the U-Net
-                    gradient = _gradient(loss, x, retain_graph=bool(own_terms))
+                    gradient = gradients.of(loss, x, retain_graph=bool(own_terms))
                     gradient = aids.share_gradient(gradient, guided, space.m, i)
                     if own_terms:  # they act on each frame by itself
                         loss, own_losses = weighted_sum(own_terms, context)
-                        gradient = gradient + _gradient(loss, x)
+                        gradient = gradient + gradients.of(loss, x)
                         losses |= own_losses
                     frames = frames.detach()
                     del context, loss, x_in, x_t  # or a retained graph would outlive its step
@@ -277,13 +278,9 @@ def denoise(
             x = space.restored(x, eps, step.t_next).contiguous()
             losses = {name: each.detach().mean() for name, each in losses.items()}
             preview = space.preview(x_hat, frames)
+            if i + 1 == stages[-1].stop:
+                gradients.check()
             yield SamplingStep(i, stages[-1].stop, t, step.t_next, x, preview, losses)
-
-
-def _gradient(loss: Tensor, x: Tensor, *, retain_graph: bool = False) -> Tensor:
-    if not loss.requires_grad:
-        return torch.zeros_like(x)
-    return torch.autograd.grad(loss, x, retain_graph=retain_graph)[0]
 
 
 def _limited(shift: Tensor, m: Tensor, limit: float) -> Tensor:

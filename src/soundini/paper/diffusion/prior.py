@@ -44,8 +44,8 @@ class Prediction:
 class Prior(nn.Module, ABC):
     """A diffusion model of pictures. Only :meth:`output` has to be written.
 
-    A latent model also overrides :meth:`encode` and :meth:`decode`, and one that reads text :meth:`read`. On a file, a latent model
-    gets the gentle guidance of Stable Diffusion in each setting that still has the value of the preset.
+    A latent model also overrides :meth:`encode` and :meth:`decode`, and one that reads text :meth:`read`. On a file, a
+    latent model gets the gentle guidance of Stable Diffusion in each setting that still has the value of the preset.
 
     Args:
         schedule: the noise schedule of its training, or the ``config`` of its scheduler in diffusers.

@@ -289,6 +289,12 @@ def test_a_row_loses_retired_settings_and_values_and_keeps_its_way():
     assert dropped == ("window.overlap", "sampling.noise")
 
 
+@pytest.mark.parametrize(("level", "is_kept"), [("0.003", False), ('"0.03"', False), ("0.5", True)])
+def test_the_former_strength_of_a_row_does_not_become_its_noise_level(level, is_kept):
+    row, dropped = migrate("row", {"settings": [f"sampling.start={level}"]})
+    assert (len(row["settings"]), dropped) == ((1, ()) if is_kept else (0, ("strength",)))
+
+
 def test_a_drawn_edit_gets_todays_preset_and_carries_only_its_users_changes():
     quality = {"effect.exposures": 3, "region.detail": 1920, "output.x264_preset": "medium"}
     quality |= {"effect.figures": "followed", "region.size": 128, "effect.amount": 0.5}

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from typing import Any
 
 from soundini.config.presets import PIPELINE, parse_assignments
@@ -17,6 +18,8 @@ from soundini.migration.recipes import (
 
 _NOISE = "noise"
 """The preset with which the embedded U-Net imitated the drawn effects."""
+_FORMER_STRENGTH = 0.05
+"""Up to this, the key ``strength`` of a row meant the step of guidance. As a noise level, it would edit nothing."""
 
 
 def migrate_row(row: Raw, dropped: list[str]) -> Raw:
@@ -28,6 +31,9 @@ def migrate_row(row: Raw, dropped: list[str]) -> Raw:
         return row
     gone = {n: v for n, v in _values_in(row["settings"]).items() if is_gone(n, v)}
     kept = [line for line in row["settings"] if not _values_in([line]).keys() & gone.keys()]
+    if weak := [line for line in kept if _is_former_strength(line)]:
+        dropped.append("strength")
+        kept = [line for line in kept if line not in weak]
     return row | {"settings": [*_as_lines(without_retired(gone, dropped)), *kept]}
 
 
@@ -129,6 +135,13 @@ def _acting(values: Raw, dropped: list[str], sampler: Sampler, asked: Raw) -> Ra
     kept = {n: v for n, v in values.items() if still_acts(n, asked | values, sampler)}
     dropped += [name for name in values if name not in kept]
     return kept
+
+
+def _is_former_strength(line: str) -> bool:
+    level = _values_in([line]).get("sampling.start")
+    with suppress(TypeError, ValueError):
+        return float(level) <= _FORMER_STRENGTH  # pyright: ignore[reportArgumentType]
+    return False
 
 
 def _values_in(lines: Iterable[str]) -> Raw:

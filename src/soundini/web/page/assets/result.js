@@ -37,8 +37,7 @@ const back = makeButton(
   make("span", {}, text("result.back")),
 );
 
-// In levels of 255. Flames, rain and snow move by themselves: good edits of them change by 4 to 6 more than their source, and those
-// of which every frame is drawn anew by 20 to 30. Of seams, a share alone says little: flames change by a fifth more at some frames.
+// The step is in levels of 255. Of seams, a share alone says little: flames change by a fifth more at some frames.
 const SEAM_SHARE = 1.5;
 const SEAM_STEP = 6;
 const FOLLOWS = 0.5;

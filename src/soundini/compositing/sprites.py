@@ -1,13 +1,12 @@
 """Track fires and explosions through a shot, and show a picture at each."""
 
 import math
-from collections.abc import Callable, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
 from typing import Protocol
 
 import cv2
 import numpy as np
-from pydantic import TypeAdapter
 
 from soundini.base.pixels import add_scaled, blur, scale, smoothstep
 from soundini.compositing.backdrop import Backdrop
@@ -104,9 +103,6 @@ class Element(Protocol):
         ...
 
 
-_STATES = TypeAdapter(list[Sprites])
-
-
 class SpriteCompositor:
     """Composites the sprites of one element into successive frames. Each frame is tracked once.
 
@@ -120,21 +116,11 @@ class SpriteCompositor:
         self._ahead: dict[int, Sprites] = {}
         self._pictures: dict[int, np.ndarray] = {}
 
-    def track(
-        self, frames: Sequence[CuedFrame], stored: Sequence[object] = ()
-    ) -> list[dict[str, object]]:
-        """Track the next frames before they are rendered, and return their states as JSON values.
-
-        Args:
-            stored: what this returned before a job was interrupted. Those frames are not tracked again.
-        """
-        known = {state.frame: state for state in _STATES.validate_python(stored)}
-        for at in frames:
-            if (state := known.get(at.number)) is None:
-                state = self._latest.carry(at)
-                self._element.update(at, state)
-            self._ahead[at.number] = self._latest = state
-        return [asdict(self._ahead[at.number]) for at in frames]
+    def track(self, at: CuedFrame) -> None:
+        """Track the next frame before it is rendered."""
+        state = self._latest.carry(at)
+        self._element.update(at, state)
+        self._ahead[at.number] = self._latest = state
 
     def main_sprite(self, at: CuedFrame) -> Sprite | None:
         """Return the first active sprite of a frame that is tracked and not yet rendered."""
@@ -143,7 +129,7 @@ class SpriteCompositor:
     def begin(self, at: CuedFrame, cutout: np.ndarray) -> Callable[[], Frame]:
         """Put a cut-out at each sprite of the next frame, and return a function that composites them in any thread."""
         if at.number not in self._ahead:
-            self.track([at])
+            self.track(at)
         scene, state = at.scene, self._ahead.pop(at.number)
         self._pictures = {x.number: self._pictures.get(x.number, cutout) for x in state.fading}
         self._pictures |= {x.number: cutout for x in state.active}

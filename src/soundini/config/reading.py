@@ -2,7 +2,7 @@
 
 from soundini.config.recipe import BASELINES, Recipe, is_tuning
 
-_OF_BASELINE = dict(zip(("blended", "atlases", "vqgan"), BASELINES, strict=True))
+_OF_BASELINE: dict[str, str] = dict(zip(("blended", "atlases", "vqgan"), BASELINES, strict=True))
 _OF_NEW_MATERIALS = (
     *("sampling.method", "sampling.steps", "sampling.start", "sampling.eta"),
     *("guidance.lambda_sound", "guidance.lambda_directional", "guidance.lambda_range"),

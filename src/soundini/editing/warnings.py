@@ -261,11 +261,13 @@ def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
         one.has_place and not one.drawing and "thunderstorm" not in (x.name for x in one.effects)
     )
     has_edge = mask.has_region or (one.placements.has_edge and not (stands and not one.has_region))
+    only_bursts = one.scene_sampler and {*one.scene_sampler.entry_kinds} == {"explosion"}
+    has_rim = has_edge and not (only_bursts and all(x.spills for x in one.placements.shots))
     unused = {
         "label": config.label and not has_files,
         "track": config.track and not (has_files or (one.placements.has_edge and not is_found)),
         "dilate": config.dilate and not has_edge,
-        "feather": config.explicit_feather and config.feather and not has_edge,
+        "feather": config.explicit_feather and config.feather and not has_rim,
         "spread": config.spread and (region.chosen or not has_edge),
     }
     for name in filter(unused.get, unused):

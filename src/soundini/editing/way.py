@@ -172,7 +172,7 @@ def choose_ways(
         recipes = [
             x if _is_made_for(x, pack) else carried_over(x, EMBEDDED, pack) for x in request.recipes
         ]
-        request = EditRequest(**dict(request.with_recipes(recipes)) | {"models": pack})
+        request = EditRequest.model_validate(dict(request.with_recipes(recipes), models=pack))
         any_models = False
     recipes = [
         _with_names_resolved(recipe, one, any_models=any_models)

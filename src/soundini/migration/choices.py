@@ -116,7 +116,7 @@ def _has_keyframes(rows: Sequence[Raw], preset: str) -> bool:
     return preset != PIPELINE and any(row.get("generate") for row in rows)
 
 
-def _of_form(row: Raw, dropped: list[str], sampler: Sampler | None, asked: object) -> Raw:
+def _of_form(row: Raw, dropped: list[str], sampler: Sampler | None, asked: Raw) -> Raw:
     """Migrate a sound of a form or a draft. Unlike a row of a batch, it is known to be of an earlier release."""
     row = migrate_row(row, dropped)
     if sampler is None or "settings" not in row:

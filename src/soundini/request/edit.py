@@ -237,7 +237,8 @@ class EditRequest(Section):
         recipes = [_with_method(recipe, self.models) for recipe in self.recipes]
         if recipes != [*self.recipes]:
             stated = self.with_recipes(recipes)
-            self.__dict__.update(recipe=stated.recipe, also=stated.also)
+            object.__setattr__(self, "recipe", stated.recipe)
+            object.__setattr__(self, "also", stated.also)
         return self
 
     @property

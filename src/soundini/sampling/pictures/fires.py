@@ -137,7 +137,7 @@ class FireWindow(PipelineWindow):
             rows,
             strict=False,
         ):
-            fire.compositor.track([at])
+            fire.compositor.track(at)
             sprite = fire.compositor.main_sprite(at) or STAND_IN
             size = (
                 (crops[0].picture.shape[2], crops[0].picture.shape[3])

@@ -99,7 +99,13 @@ class SceneSampler(Sampler):
     @property
     def shows_hits(self) -> bool:
         has_bolts = "thunderstorm" in treatments_of(self.dynamics.look)
-        return has_bolts or "frame" in self.entry_kinds or "explosion" in self.entry_kinds
+        has_sparks = self.dynamics.push is not None and {"fire", "burning"} & {*self.entry_kinds}
+        return (
+            has_bolts
+            or bool(has_sparks)
+            or "frame" in self.entry_kinds
+            or "explosion" in self.entry_kinds
+        )
 
     def select(self, frames: list[int]) -> Self:
         return replace(

@@ -113,7 +113,7 @@ fresh-edits: | $(BIN)/uv
 	mkdir $(VENV)/home
 	ln -s "$$($(BIN)/python -c 'from soundini.base.files import home_folder; print(home_folder().resolve())')/models" $(VENV)/home
 	cd $(VENV) && export SOUNDINI_HOME="$$PWD/home" && bin/soundini demo --preset fast -o demo \
-		&& bin/soundini edit demo/street.mp4 --sound demo/waves.wav --method soundini --end 6 --set sampling.steps=4 -o demo/sampled.mp4
+		&& bin/soundini edit demo/street.mp4 --sound demo/waves.wav --preset pipeline --end 6 --set sampling.steps=4 -o demo/sampled.mp4
 
 # Write the newest versions that work together on every system and Python, without torch's CUDA libraries.
 versions: $(VENV)/.installed-test ## update constraints.txt

@@ -19,13 +19,13 @@ from soundini.base.generators import finish
 from soundini.config.presets import PIPELINE
 from soundini.editing.arrays import array_clip, array_request, chosen_request
 from soundini.editing.inputs import making_masks
-from soundini.editing.way import Asked
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, UNETS
+from soundini.request.default import Asked
 from soundini.request.edit import MaskRequest
 from soundini.request.mattes import has_large_parser, with_mattes
 from soundini.request.starting import PLAIN_PRESETS

@@ -214,6 +214,6 @@ def test_without_clip_what_can_be_drawn_is_drawn(run, fire_then_patter, moss, ou
 
 
 def test_a_light_installation_says_what_it_heard(run, video, patter, moss, out, monkeypatch):
-    monkeypatch.setattr("soundini.editing.way.find_spec", lambda _: None)
+    monkeypatch.setattr("soundini.request.default.find_spec", lambda _: None)
     result = run("edit", video, "-s", patter, *moss, "-o", out)
     assert_refused(result, "heard as Rain", "--effect, which needs no download", "pip install")

@@ -108,7 +108,7 @@ def media(tmp_path_factory):
 def warnings_of(media, monkeypatch):
     """Plan an edit and return its warnings. One that needs CLIP is only decided, and only that of the heap of guesses runs."""
     monkeypatch.chdir(media)
-    monkeypatch.setattr("soundini.editing.way.converted_file", lambda _: media / "clip")
+    monkeypatch.setattr("soundini.request.default.converted_file", lambda _: media / "clip")
     monkeypatch.setattr("soundini.paper.packs.pack.clip_file", Mock())
     monkeypatch.setattr("soundini.paper.packs.pack.load_clip", Mock())
     monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "")

@@ -23,7 +23,7 @@ from soundini.batch.run import LocalBatch
 from soundini.cli import main
 from soundini.config.presets import differing
 from soundini.editing.arguments import EditWarning
-from soundini.editing.cost import guessed_seconds
+from soundini.editing.overview import Overview
 from soundini.events import FrameDone
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import shower, write_wav
@@ -191,7 +191,7 @@ def test_without_clip_it_is_drawn_and_says_so_first(planned, entrance, capsys, c
 
 
 def test_without_torch_the_first_line_names_both_commands(planned, monkeypatch, capsys):
-    monkeypatch.setattr("soundini.editing.way.find_spec", lambda _: None)
+    monkeypatch.setattr("soundini.request.default.find_spec", lambda _: None)
     assert planned(by_edit).way == DRAWN
     first = capsys.readouterr().out.splitlines()[0]
     assert first.endswith('pip install ".[paper]" && soundini weights fetch recommended')
@@ -289,7 +289,9 @@ def test_the_guess_grows_with_the_frames_in_which_the_sound_is_heard():
     def guess(during="", **keys):
         recipe = load_preset("pipeline").replace(sound__during=during)
         files = {"video": "long.mp4", "sound": "rain.wav", "output": "out.mp4"}
-        return guessed_seconds(EditRequest(**files, models="paper-small", recipe=recipe, **keys))
+        return Overview.guess_seconds(
+            EditRequest(**files, models="paper-small", recipe=recipe, **keys)
+        )
 
     make.write_video(Path("long.mp4"), 120, fps=8)
     assert guess() > 3 * guess(end="12")

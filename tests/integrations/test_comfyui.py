@@ -13,12 +13,12 @@ import torch
 
 import media_factory as make
 from soundini import MaskError, MediaError, SoundEditor, load_preset
-from soundini.editing.way import Asked
 from soundini.effects.registry import all_effects
 from soundini.events import StepDone
 from soundini.media.synthetic.sounds import shower
 from soundini.models.pack import embedded_pack
 from soundini.models.store import LARGE_PARSER, converted_file
+from soundini.request.default import Asked
 from soundini.request.edit import MaskRequest
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.parts import PARTS

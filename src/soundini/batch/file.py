@@ -19,11 +19,11 @@ from soundini.config.recipe import Recipe
 from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
-from soundini.editing.way import Asked, Start, start_of
 from soundini.errors import ConfigError, Message, ModelError
 from soundini.migration.records import migrate
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import is_hub_name
+from soundini.request.default import Asked, Start, start_of
 from soundini.request.edit import (
     NO_SOUND,
     PRESET_PACKS,

@@ -18,11 +18,11 @@ from soundini.batch.events import Begun, Lost
 from soundini.batch.file import BatchPlan
 from soundini.batch.place import Place, refuse_links
 from soundini.batch.row import Outcome, Row
-from soundini.editing.cost import guessed_seconds
 from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
+from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
-from soundini.editing.way import DEFAULT, choose_ways, require_method
+from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, Message, NewerFormatError, Option, SoundiniError
 from soundini.events import EditEvent, FileDone
 from soundini.jobs.job import JOB_PATIENCE, Job, delete_job, jobs_folder
@@ -30,6 +30,7 @@ from soundini.jobs.listing import JobStatus
 from soundini.media.layer import layer_files
 from soundini.migration.records import FORMAT, dropped_notes
 from soundini.models.store import SMALL_PACK
+from soundini.request.default import DEFAULT, require_method
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.mattes import with_mattes
 from soundini.request.own_files import keep_other_files
@@ -188,7 +189,7 @@ def check_row(row: Row, place: Place, models: ModelCache, jobs: Path) -> Row:
         checking = preparing_edit(request, models.open(request), new_folder=True)
         with closing(finish(checking)) as edit:
             frames, mattes = len(edit.frames), edit.request.recipe.mattes
-        return replace(row, frames=frames, mattes=mattes, seconds=guessed_seconds(request))
+        return replace(row, frames=frames, mattes=mattes, seconds=Overview.guess_seconds(request))
     except SoundiniError as error:
         return replace(row, problem=error.message)
     except OSError as error:

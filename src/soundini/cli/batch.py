@@ -184,8 +184,8 @@ def _foretell(rows: Sequence[Row], *, may_offer: bool) -> bool:
     """
     from soundini.cli.fetching import offer_method
     from soundini.cli.job import is_slow, print_wait
-    from soundini.editing.cost import guessed_seconds
-    from soundini.editing.way import DEFAULT
+    from soundini.editing.overview import Overview
+    from soundini.request.default import DEFAULT
 
     slow = [
         x.edit for x in rows if x.request and is_slow(x.edit) and not os.path.lexists(x.edit.output)
@@ -194,7 +194,7 @@ def _foretell(rows: Sequence[Row], *, may_offer: bool) -> bool:
     if not slow or (needs_clip and DEFAULT.here(offer_method if may_offer else None).fallback):
         return False
     try:
-        guesses = [guessed_seconds(request) for request in slow]
+        guesses = [Overview.guess_seconds(request) for request in slow]
     except SoundiniError:  # the check fetches the files, or says what is wrong
         return False
     print_wait(sum(guesses), is_all=all(guesses))
@@ -203,10 +203,11 @@ def _foretell(rows: Sequence[Row], *, may_offer: bool) -> bool:
 
 def _print_ways(rows: Sequence[Row], *, has_told: bool) -> None:
     """Print the ways of the rows that will be edited, once why plain ones are drawn, and the wait unless that was told."""
-    from soundini.cli.job import is_slow, print_wait, print_way
+    from soundini.cli.job import is_slow, print_wait
+    from soundini.cli.ways import print_way
 
     rows = sorted(rows, key=lambda row: row.fallback is None)
-    print_way(*(row.edit for row in rows), fallback=rows[0].fallback if rows else None)
+    print_way(*(row.edit for row in rows), fallback=shown((rows and rows[0].fallback) or ""))
     if not has_told and (guesses := [row.seconds for row in rows if is_slow(row.edit)]):
         print_wait(sum(guesses), is_all=all(guesses))
 

@@ -70,8 +70,10 @@ class Demo:
             print(f"video: frames {start} to {int(end) - 1} of {FILE}, from the package {PACKAGE}")
         strip = check_picture(self.output / "before-after.png", force=self.force)
         sound = self.sound or self._write_crackle()
-        from soundini.cli.job import do_edit, print_way
-        from soundini.editing.way import Asked, start_of
+        from soundini.cli.job import do_edit
+        from soundini.cli.options import shown
+        from soundini.cli.ways import print_way
+        from soundini.request.default import Asked, start_of
 
         asked = [Asked(has_sound=True, values={})]
         plain = start_of(asked, self.models, self.preset).here()
@@ -90,7 +92,7 @@ class Demo:
 
         def announce(request: EditRequest) -> EditRequest:
             is_lacking = request.output == film and not self.sampled
-            print_way(request, fallback=plain.fallback if is_lacking else None)
+            print_way(request, fallback=shown(plain.fallback or "") if is_lacking else "")
             return request
 
         done = do_edit(request, force=self.force, announce=announce)

@@ -45,7 +45,7 @@ class Doctor:
 
     def run(self) -> int:
         """Print everything. Each missing part has its own line."""
-        from soundini.editing.way import DEFAULT
+        from soundini.request.default import DEFAULT
         from soundini.request.record import versions
 
         if self.prior:

@@ -19,6 +19,7 @@ from soundini.cli.progress import (
     shown_preparation,
     stop_on_interrupt,
 )
+from soundini.cli.ways import print_way
 from soundini.errors import (
     ConfigError,
     MaskError,
@@ -29,14 +30,12 @@ from soundini.errors import (
     shell_command,
 )
 from soundini.events import EditDone, EditEvent, FileDone, StepDone
-from soundini.models.ready import READY_PACK
-from soundini.request.edit import OWN_METHODS, EditRequest, way_of
+from soundini.request.edit import EditRequest
 from soundini.request.mattes import has_large_parser, needs_fine
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
 
 if TYPE_CHECKING:
-    from soundini.config.recipe import Recipe
     from soundini.editing.edit import FileEdit
     from soundini.editing.passes import Pass
     from soundini.jobs.job import Job
@@ -47,17 +46,6 @@ SOONER = Message(
     "to edit only a part, use {start} and {end}; for an effect that is drawn at once, {preset}",
     {"start": Option("start"), "end": Option("end"), "preset": Option("preset", "fast")},
 )
-
-
-def print_way(*requests: EditRequest, width: int = 12, fallback: Message | None = None) -> None:
-    """Print the way of each sound and the models: one line for each request that differs in them.
-
-    Args:
-        fallback: why plain edits are drawn, for the end of the first line.
-    """
-    for number, line in enumerate(dict.fromkeys(map(_describe_ways, requests))):
-        why = f"; {shown(fallback)}" if fallback and not number else ""
-        print(f"{'way':{width}}{line}{why}", flush=True)
 
 
 def print_wait(seconds: float, *, is_all: bool = True) -> None:
@@ -83,27 +71,6 @@ def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
     is_missed = needs_fine(request, covers_ground=covers_ground) and not has_large_parser()
     better = "; for truer floors and figures, run: soundini weights fetch recommended" * is_missed
     print(f"mattes      {request.recipe.mattes}{better}", flush=True)
-
-
-def _describe_ways(request: EditRequest) -> str:
-    ways = dict.fromkeys(_describe_way(recipe, request.models) for recipe in request.recipes)
-    models = ", ".join(filter(None, (request.models, request.prior, request.listener)))
-    return f"{'; '.join(ways)}; models: {models}"
-
-
-def _describe_way(recipe: Recipe, models: str) -> str:
-    way = way_of(recipe, models)
-    if way == "effect":
-        return "an effect, drawn"
-    if way == "material" and models == READY_PACK:
-        return "a ready material, painted"
-    if way == "material":
-        if not recipe.guidance.words:
-            return "a material, sampled (a fire, an explosion or a storm is drawn)"
-        return "a material, sampled"
-    if recipe.method not in OWN_METHODS:
-        return f"the baseline {recipe.method}"
-    return "the paper's method"
 
 
 def prepare(
@@ -155,15 +122,15 @@ def do_edit(
     request = announce(request)
     _set_up_heap(request)
     request, doubts = with_guesses(request)
-    from soundini.editing.cost import guessed_seconds
     from soundini.editing.files import run_edit
+    from soundini.editing.overview import Overview
     from soundini.editing.source import open_source
     from soundini.request.part import keep_earlier_layer
 
     if not force:
         keep_earlier_layer(request, open_source)
     if is_slow(request):
-        print_wait(guessed_seconds(request))
+        print_wait(Overview.guess_seconds(request))
     edit = prepare(request, console, _foretell(request, console))
     with closing(edit):
         times = [float(time) for time in edit.times[:-1]]

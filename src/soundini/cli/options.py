@@ -32,7 +32,7 @@ from soundini.request.starting import SUBJECTS, for_other_way, starting_fields, 
 from soundini.request.unread import refuse_unread
 
 if TYPE_CHECKING:
-    from soundini.editing.way import Start
+    from soundini.request.default import Start
 
 _CHOICE = "|"
 _NONE = "none"
@@ -228,7 +228,8 @@ class EditOptions:
         with no_collection():
             from soundini.cli.fetching import offer_clip, offer_method
             from soundini.editing.overview import Overview
-            from soundini.editing.way import choose_ways, require_method
+            from soundini.editing.way import choose_ways
+            from soundini.request.default import require_method
 
         record = None if self.recipe.recipe is None else Record.read(self.recipe.recipe)
         is_recorded = record is not None and record.ways == request.ways
@@ -248,15 +249,15 @@ class EditOptions:
 
     def announce(self, request: EditRequest, width: int = 12) -> EditRequest:
         """Decide, and print the ways. The line also says if a plain edit lacks the paper's method."""
-        from soundini.cli.job import print_way
+        from soundini.cli.ways import print_way
 
         request = self.decide(request)
-        print_way(request, width=width, fallback=self._start().here().fallback)
+        print_way(request, width=width, fallback=shown(self._start().here().fallback or ""))
         return request
 
     def _start(self) -> Start:
         with no_collection():
-            from soundini.editing.way import Asked, start_of
+            from soundini.request.default import Asked, start_of
 
         options = self.recipe
         stored = read_request(options.recipe) if options.recipe is not None else None

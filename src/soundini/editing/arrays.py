@@ -9,12 +9,13 @@ import numpy as np
 from soundini.base.resize import fit_within
 from soundini.config.recipe import Recipe
 from soundini.config.section import with_values
-from soundini.editing.way import Asked, choose_ways, start_of
+from soundini.editing.way import choose_ways
 from soundini.errors import Message
 from soundini.masks.clip import ClipToMask
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
 from soundini.media.video import VideoFrame
+from soundini.request.default import Asked, start_of
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, MaskRequest
 from soundini.request.starting import starting_fields
 from soundini.scene.footage import FootageReader

@@ -4,7 +4,6 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import compress
 
 import numpy as np
 
@@ -15,13 +14,11 @@ from soundini.compositing.stream import Frame
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
 from soundini.editing.edit import FileEdit
-from soundini.editing.overview import Overview
+from soundini.editing.overview import CODING_SECONDS
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
 from soundini.materials.painting import PAINTING_BYTES, PAINTING_SECONDS
-from soundini.models.store import LAPTOP_PACKS, SMALL_PACK
-from soundini.request.edit import EditRequest
-from soundini.sampling.windows.plan import stride_at
+from soundini.models.store import LAPTOP_PACKS
 from soundini.scene.mattes import KEYFRAME_STEP, READ_AHEAD
 from soundini.scene.objects.followed import SURVEY_SECONDS
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
@@ -37,10 +34,8 @@ _PARSING_SECONDS, _FINE_SECONDS = 0.06, 0.05
 """Processor time of the mattes of a frame, and what fine ones add. All of these hold at a :func:`slowness` of 1."""
 _OBJECT_SECONDS, _ROUGH_SECONDS, _LOADING_SECONDS = 0.1, 0.08, 6.0
 """That of following a figure or the ground through a frame, of following an object without the network, and of loading it."""
-_CODING_SECONDS, _DRAWING_SECONDS, _COMPOSITING_SECONDS = 0.017, 0.05, 0.22
-"""That in which a million pixels are decoded and encoded, drawn into, and get a sampled picture."""
-_METHOD_SECONDS = 50.0, 2.2, 0.67
-"""That of the paper's method as it usually is, with its masks: once, for a sampled frame, and for a million edited pixels."""
+_DRAWING_SECONDS, _COMPOSITING_SECONDS = 0.05, 0.22
+"""That in which a million pixels are drawn into, and get a sampled picture."""
 
 
 @dataclass(frozen=True)
@@ -97,30 +92,6 @@ def _timed_seconds(edit: FileEdit) -> float:
     return seconds
 
 
-def guessed_seconds(request: EditRequest) -> float:
-    """Guess the time of the paper's method on the CPU, before any picture is decoded or a model is loaded.
-
-    It is 0 for other ways, and for other models than ``paper-small``, of which only a timed step tells.
-    """
-    is_method = [way == "paper" for way in request.ways]
-    is_usual = all(recipe.method in ("soundini", "drawn") for recipe in request.recipes)
-    if request.models != SMALL_PACK or request.prior or not (any(is_method) and is_usual):
-        return 0.0
-    overview, usual = Overview.of(request), Recipe()
-    rate = len(overview.frames) / float(overview.edges[-1] - overview.edges[0])
-    work, of_sampled, of_pixels = _METHOD_SECONDS
-    megapixels = overview.pixels / 1e6
-    work += len(overview.frames) * _CODING_SECONDS * megapixels
-    for recipe, strength in compress(
-        zip(request.recipes, overview.strengths(), strict=True), is_method
-    ):
-        effort = recipe.sampling.steps / usual.sampling.steps
-        effort *= (recipe.region.size / usual.region.size) ** 2
-        each = of_sampled * effort / stride_at(recipe.window, rate) + of_pixels * megapixels
-        work += np.count_nonzero(strength) * each
-    return slowness() * float(work) / thread_count()
-
-
 def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
     """Tell the time of an edit at little cost, or return 0 where a step of sampling may take long.
 
@@ -131,7 +102,7 @@ def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
         return 0.0
     megapixels = edit.info.width * edit.info.height / 1e6
     parsed = np.count_nonzero(np.any([one.needs_mattes for one in edit.stems], 0))
-    work = len(edit.frames) * _CODING_SECONDS * megapixels
+    work = len(edit.frames) * CODING_SECONDS * megapixels
     work += parsed * (_PARSING_SECONDS + _FINE_SECONDS * (edit.request.recipe.mattes == "fine"))
     if unfollowed := edit.unfollowed:
         work += _LOADING_SECONDS + _OBJECT_SECONDS * unfollowed

@@ -34,13 +34,14 @@ from soundini.editing.inputs import planning
 from soundini.editing.models import load_with_objects
 from soundini.editing.source import open_source
 from soundini.editing.warnings import warnings_of
-from soundini.editing.way import Asked, choose_ways, start_of
+from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, Message, needing_torch
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, TemporalFigures
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import SMALL_PACK
+from soundini.request.default import Asked, start_of
 from soundini.request.edit import (
     NO_SOUND,
     AddedSound,

@@ -3,11 +3,14 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import islice
+from itertools import compress, islice
 
 import numpy as np
 
+from soundini.base.pace import slowness
+from soundini.base.threads import thread_count
 from soundini.config.pointing import parse_place
+from soundini.config.recipe import Recipe
 from soundini.editing.edited_frames import find_edited
 from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
@@ -18,11 +21,13 @@ from soundini.editing.source import open_source
 from soundini.editing.stems import heard_in_stems
 from soundini.hearing.looks import blazes
 from soundini.models.pack import Pack
+from soundini.models.store import SMALL_PACK
 from soundini.request.edit import EditRequest, is_sampled
 from soundini.request.mattes import with_mattes
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
 from soundini.request.unread import without_unread
+from soundini.sampling.windows.plan import stride_at
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.soundtrack.align import AlignedSound
@@ -35,6 +40,11 @@ TAIL = 0.5
 """Seconds that are read after it."""
 EXCERPT_FRAMES = 97
 """Fewest frames that a dry run reads of a long part."""
+
+CODING_SECONDS = 0.017
+"""Processor time in which a million pixels are decoded and encoded, at a :func:`slowness` of 1."""
+_METHOD_SECONDS = 50.0, 2.2, 0.67
+"""That of the paper's method as it usually is, with its masks: once, for a sampled frame, and for a million edited pixels."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -63,6 +73,30 @@ class Overview:
         is_quick = info.is_photograph or is_quick_to_read(len(times), info.width, info.height)
         frames = range(first, first + len(times))
         return cls(request, frames, np.array([*times, end]), info.width * info.height, is_quick)
+
+    @staticmethod
+    def guess_seconds(request: EditRequest) -> float:
+        """Guess the time of the paper's method on the CPU, before any picture is decoded or a model is loaded.
+
+        It is 0 for other ways, and for other models than ``paper-small``, of which only a timed step tells.
+        """
+        is_method = [way == "paper" for way in request.ways]
+        is_usual = all(recipe.method in ("soundini", "drawn") for recipe in request.recipes)
+        if request.models != SMALL_PACK or request.prior or not (any(is_method) and is_usual):
+            return 0.0
+        overview, usual = Overview.of(request), Recipe()
+        rate = len(overview.frames) / float(overview.edges[-1] - overview.edges[0])
+        work, of_sampled, of_pixels = _METHOD_SECONDS
+        megapixels = overview.pixels / 1e6
+        work += len(overview.frames) * CODING_SECONDS * megapixels
+        for recipe, strength in compress(
+            zip(request.recipes, overview.strengths(), strict=True), is_method
+        ):
+            effort = recipe.sampling.steps / usual.sampling.steps
+            effort *= (recipe.region.size / usual.region.size) ** 2
+            each = of_sampled * effort / stride_at(recipe.window, rate) + of_pixels * megapixels
+            work += np.count_nonzero(strength) * each
+        return slowness() * float(work) / thread_count()
 
     @staticmethod
     def check(request: EditRequest) -> None:

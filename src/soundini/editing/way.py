@@ -1,155 +1,35 @@
 """Decide the way of each sound: an effect, a material, or diffusion. No picture is decoded for that."""
 
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
-from dataclasses import dataclass, replace
-from importlib.util import find_spec
-from typing import Any, NamedTuple
+from collections.abc import Sequence
 
-from soundini.base.installed import is_installing
-from soundini.config.presets import PIPELINE
-from soundini.config.recipe import Recipe, is_tuning
+from soundini.config.recipe import Recipe
 from soundini.editing.models import load_listener
 from soundini.editing.overview import Overview
-from soundini.effects.registry import find_effect
-from soundini.errors import ConfigError, Message, ModelError, Option
+from soundini.errors import ConfigError, ModelError, Option
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import read_table
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK, find_ready
-from soundini.models.store import CLIP, LIGHT_PACK, RECOMMENDED, SMALL_PACK, converted_file
+from soundini.models.store import LIGHT_PACK, SMALL_PACK
+from soundini.request.default import Offer, effect_named, find_lack, is_described, is_only_material
 from soundini.request.edit import (
-    MATERIAL_PACKS,
     OWN_METHODS,
     PRESET_PACKS,
     AddedSound,
     EditRequest,
     Way,
     is_sampled,
-    recipe_of_next_sound,
     way_of,
 )
 from soundini.request.starting import (
     PLAIN_PRESETS,
-    WITHOUT_FRAMES,
     carried_over,
     is_tuned,
     named_models,
-    with_options,
 )
 from soundini.request.unread import refuse_unread
 from soundini.soundtrack.hearing import is_drawn, listen, says_undrawn
 from soundini.soundtrack.passages import Passage, passages
-
-type Offer = Callable[[], object]
-"""Called if CLIP is missing, to get it."""
-
-
-class Asked(NamedTuple):
-    """What the options say of one sound.
-
-    Args:
-        values: its settings by their dotted names. A further sound does not repeat those that it inherits from the first.
-    """
-
-    has_sound: bool
-    values: Mapping[str, Any]
-
-
-@dataclass(frozen=True)
-class Start:
-    """The models and the preset to which the options of an edit are applied, see :func:`start_of`. None names none.
-
-    Args:
-        any_models: whether :func:`choose_ways` may choose others.
-        is_default: whether it is the paper's method only because nothing else was asked for.
-        fallback: why a plain edit does not get the paper's method here, and the command that brings it.
-    """
-
-    models: str | None = None
-    preset: str | None = None
-    any_models: bool = True
-    is_default: bool = False
-    fallback: Message | None = None
-
-    def here(self, offer: Offer | None = None) -> Start:
-        """Return the same start, or that of the preset ``fast`` for a plain edit if this machine lacks the paper's method."""
-        if not self.is_default or (lack := _lack(offer)) is None:
-            return self
-        note = Message(
-            "the paper's method needs {what}, so the preset fast draws instead; {remedy}", lack
-        )
-        return Start(fallback=note)
-
-
-DEFAULT = Start(SMALL_PACK, PIPELINE, any_models=False, is_default=True)
-"""The start of a plain edit."""
-
-
-def start_of(
-    sounds: Sequence[Asked],
-    models: str | None = None,
-    preset: str | None = None,
-    *,
-    has_own_parts: bool = False,
-    stored: Mapping[str, Any] | None = None,
-) -> Start:
-    """Decide what the options of an edit are applied to. Every entrance gets its default here, on any machine the same.
-
-    A sound that names no effect, material or method gets the paper's method, unless a preset, models or a stored recipe say
-    otherwise. Effects are drawn beside it. An edit has one pack, so a material keeps its other sounds drawn.
-
-    Args:
-        sounds: the first sound, and those that are added.
-        has_own_parts: whether the user brings a prior, an encoder or terms.
-        stored: as for :func:`soundini.request.starting.starting_fields`, or None.
-
-    Raises:
-        ConfigError: a setting is wrong, or the models cannot run the method that is named.
-    """
-    first = with_options(Recipe(), sounds[0].values)
-    recipes = [first, *(with_options(recipe_of_next_sound(first), x.values) for x in sounds[1:])]
-    named = named_models(models, preset, has_own_parts)
-    if named in MATERIAL_PACKS and any(x.method == "soundini" for x in recipes):
-        raise ConfigError(
-            "{models} only makes materials, and {option} samples the frames; leave one of them out",
-            models=named,
-            option=Option("method", "soundini"),
-        )
-    names_method = any(recipe.samples_frames for recipe in recipes)
-    if named == EMBEDDED:
-        named = named_models(None, preset, has_own_parts or names_method) or named
-    old = (stored or {}).get("models", EMBEDDED)
-    if not named and names_method and old in WITHOUT_FRAMES:
-        named = SMALL_PACK
-    if named:
-        has_stored_prior = stored and stored.get("prior") and not models
-        return Start(None if has_stored_prior else named, preset, any_models=False)
-    if stored:
-        draws = old == SMALL_PACK and preset in PLAIN_PRESETS and not names_method
-        return Start(EMBEDDED if draws else None, preset)
-    tuned = [any(is_tuning(n) or n.startswith("joint") for n in x.values) for x in sounds]
-    pairs = [(sound.has_sound, recipe) for sound, recipe in zip(sounds, recipes, strict=True)]
-    if described := [n for n, (has_sound, x) in enumerate(pairs) if _is_described(x, has_sound)]:
-        is_new = any(
-            (tuned[0] or tuned[n]) and not _effect_named(recipes[n].guidance.words)
-            for n in described
-        )
-        return Start(LIGHT_PACK if is_new else None, preset)
-    is_plain = (has and x.method == "auto" and not x.effect.name for has, x in pairs)
-    if preset or not any(is_plain) or any(_is_only_material(x.effect.name) for x in recipes):
-        return Start(None, preset)
-    return replace(DEFAULT, is_default=not any(tuned))
-
-
-def require_method(offer: Offer | None = None) -> None:
-    """Raise a :class:`ModelError` if this machine lacks what the paper's method needs."""
-    if (lack := _lack(offer)) is not None:
-        raise ModelError(
-            "the paper's method needs {what}; {remedy}; or draw an effect with {option}",
-            option=Option("preset", "fast"),
-            **lack,
-        )
 
 
 def choose_ways(
@@ -194,7 +74,7 @@ def choose_ways(
         return _on(EMBEDDED, request, ways, heard) if request.models in PRESET_PACKS else request
     if request.models != LIGHT_PACK and all(map(_is_ready, (*named, *undrawn))):
         return _on(READY_PACK, request, ways, heard)
-    if (lack := _lack(offer)) is None:
+    if (lack := find_lack(offer)) is None:
         return _on(LIGHT_PACK, request, ways, heard)
     found = [each for own in heard for each in own]
     if named or not ([] in heard or any(each.weight and is_drawn(each.effect) for each in found)):
@@ -213,7 +93,7 @@ def _with_names_resolved(recipe: Recipe, one: EditRequest, *, any_models: bool) 
     models, has_sound = one.models, bool(one.sound)
     needs_object = has_sound and not one.mask.object
     name, words = recipe.effect.name, recipe.guidance.words.strip()
-    if not words and _is_only_material(name):
+    if not words and is_only_material(name):
         recipe, name, words = recipe.replace(effect__name="", guidance__text=name), "", name
     if not words:
         return recipe
@@ -225,7 +105,7 @@ def _with_names_resolved(recipe: Recipe, one: EditRequest, *, any_models: bool) 
             name=name,
             option=Option("also"),
         )
-    if not name and not recipe.sound.heard_as and (effect := _effect_named(words)):
+    if not name and not recipe.sound.heard_as and (effect := effect_named(words)):
         is_drawing = not is_sampled(recipe, models)
         is_painted = is_ready and any_models and not needs_object and recipe.method != "drawn"
         if (is_drawing and not is_painted) or (models == READY_PACK and not is_ready):
@@ -245,27 +125,11 @@ def _with_names_resolved(recipe: Recipe, one: EditRequest, *, any_models: bool) 
     return recipe
 
 
-def _effect_named(words: str) -> str:
-    with suppress(ConfigError):
-        return find_effect(words).name
-    return ""
-
-
-def _is_only_material(name: str) -> bool:
-    return bool(name and find_ready(name)) and not _effect_named(name)
-
-
-def _is_described(recipe: Recipe, has_sound: bool) -> bool:
-    """Return whether a text names a ready material, or stands for the sound."""
-    words = recipe.guidance.words.strip()
-    return bool(words) and (not has_sound or find_ready(words) is not None)
-
-
 def _names_material(recipe: Recipe, *, has_sound: bool) -> bool:
     """Return whether the text is a material. Beside a sound, other texts choose an effect or guide the sampling of frames."""
     if recipe.effect.name or recipe.method not in OWN_METHODS:
         return False
-    return _is_described(recipe, has_sound) and (not has_sound or recipe.preset in PLAIN_PRESETS)
+    return is_described(recipe, has_sound) and (not has_sound or recipe.preset in PLAIN_PRESETS)
 
 
 def _pack_asked_for(request: EditRequest) -> str | None:
@@ -362,19 +226,6 @@ def _on(
             )
     request = request.with_recipes(recipes)
     return request.model_copy(update={"models": models, "also": (*request.also, *added)})
-
-
-def _lack(offer: Offer | None) -> dict[str, str] | None:
-    """Return ``what`` all sampling needs and this machine lacks, with the ``remedy``; or None if it lacks nothing."""
-    fetching = f"soundini weights fetch {RECOMMENDED}"
-    has_torch = not is_installing() and find_spec("torch")
-    if not (has_torch and find_spec("open_clip")):
-        remedy = f'in your clone of soundini, run: pip install ".[paper]" && {fetching}'
-        return {"what": "CLIP" if has_torch else "PyTorch and CLIP", "remedy": remedy}
-    if offer is not None and not converted_file(CLIP).is_file():
-        offer()
-    has_clip = converted_file(CLIP).is_file()
-    return None if has_clip else {"what": "CLIP", "remedy": f"run: {fetching}"}
 
 
 def _needs_clip(named: Sequence[EditRequest], heard: Sequence[Passage], remedy: str) -> ModelError:

@@ -10,10 +10,10 @@ import torch
 from soundini.base.boxes import round_side
 from soundini.config.recipe import Recipe
 from soundini.events import StepDone
-from soundini.media.sound import Sound
 from soundini.paper.geometry import resized
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.inputs import read_audio
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 from soundini.paper.pipeline.setup import set_up_models
@@ -55,8 +55,8 @@ def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Tria
         target = torch.nn.functional.normalize(texts.mean(0, keepdim=True))
     set_up_models(pack, recipe)
     config = PipelineConfig.for_file(recipe, pack).replace(natural_motion=False, key_flames=False)
-    sound = Sound(np.random.default_rng(0).normal(0, 0.1, (1, 16_000)).astype(np.float32), 16_000)
-    track = hear_audio(pack, config, sound, np.array([0.5]), "fire")
+    hiss = read_audio(np.random.default_rng(0).normal(0, 0.1, 16_000), 16_000, fps=1, frames=1)
+    track = hear_audio(pack, config, *hiss, "fire")
     timeline = replace(make_timeline(pack, config, track, target), prompts=np.array([WANTED]))
     side = round_side(recipe.region.size, prior.stride)
     first = round_side(recipe.sampling.coarse or side, prior.stride)

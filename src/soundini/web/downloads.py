@@ -7,11 +7,11 @@ from importlib.util import find_spec
 from urllib.parse import urlsplit
 
 from soundini.base.installed import is_installing
-from soundini.editing.way import require_method
 from soundini.errors import ModelError, SoundiniError, needing_torch
 from soundini.models.downloading import AddressFailed, Arrived
 from soundini.models.ready import READY_PACK
 from soundini.models.store import OBJECTS, Entry, converted_file, fetched_as
+from soundini.request.default import require_method
 from soundini.request.edit import EditRequest, is_sampled
 from soundini.web.limits import MIB, Limits
 from soundini.web.views import ClipState, ClipView

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from soundini.hearing.table import read_table
-from soundini.sampling.phrases import with_prompts
+from soundini.sampling.pictures.prompts import with_prompts
 from soundini.scene.parts import PARTS
 
 Timeline = make_dataclass("Timeline", ["sound", "prompts"])

@@ -28,11 +28,11 @@ from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.paper.pipeline.tunings import FROM_SWATCH, TUNINGS, Tuning, tunings_of
-from soundini.sampling.phrases import with_prompts
 from soundini.sampling.pictures.burning import LINGERING, BurningWindow
 from soundini.sampling.pictures.coats import CoatWindow
 from soundini.sampling.pictures.depths import DepthsWindow
 from soundini.sampling.pictures.fires import FireWindow
+from soundini.sampling.pictures.prompts import with_prompts
 from soundini.sampling.pictures.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pictures.stems import is_sparse
 from soundini.sampling.pictures.swatches import StillWindow, SwatchRenderer

@@ -15,7 +15,7 @@ sounds: {fire: noise.wav}
 variants:
   ours: [sampling.steps=2, region.size=32]
   noisy: [sampling.steps=2, region.size=32, sampling.noise=independent]
-sweep: {setting: guidance.lambda_flow, values: [20, 0]}
+sweep: {setting: guidance.lambda_flow, values: [7000, 0]}
 frames: 4
 """
 

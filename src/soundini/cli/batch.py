@@ -207,7 +207,7 @@ def _print_ways(rows: Sequence[Row], *, has_told: bool) -> None:
     from soundini.cli.ways import print_way
 
     rows = sorted(rows, key=lambda row: row.fallback is None)
-    print_way(*(row.edit for row in rows), fallback=shown((rows and rows[0].fallback) or ""))
+    print_way(*(row.edit for row in rows), fallback=shown(rows[0].fallback or "" if rows else ""))
     if not has_told and (guesses := [row.seconds for row in rows if is_slow(row.edit)]):
         print_wait(sum(guesses), is_all=all(guesses))
 

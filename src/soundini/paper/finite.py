@@ -8,23 +8,24 @@ from soundini.errors import NotFiniteError, Option
 
 
 class FiniteGradients:
-    """The gradients of a loop. In float16 one may overflow, and its frame is then not guided in that step."""
+    """The gradients of one loss in a loop. In float16 one may overflow, and its frame is then not guided in that step."""
 
     def __init__(self) -> None:
-        self._were_finite: list[bool] = []
+        self._were_finite: list[Tensor] = []
 
     def of(self, loss: Tensor, x: Tensor, *, retain_graph: bool = False) -> Tensor:
         if not loss.requires_grad:
             return torch.zeros_like(x)
         (gradient,) = torch.autograd.grad(loss, x, retain_graph=retain_graph)
         is_finite = gradient.isfinite().all((1, 2, 3), keepdim=True)
-        self._were_finite.append(bool(is_finite.all()))
-        return gradient if self._were_finite[-1] else torch.where(is_finite, gradient, 0)
+        self._were_finite.append(is_finite.all())
+        return torch.where(is_finite, gradient, 0)
 
-    def check(self) -> None:
-        """Refuse a result whose guidance has overflowed in every step."""
-        if self._were_finite and not any(self._were_finite):
-            raise not_finite()
+    def vouch_for(self, result: Tensor) -> Tensor:
+        """Return the result of the loop, or NaN if every step has overflowed. Nothing is read back from the device."""
+        if not self._were_finite:
+            return result
+        return torch.where(torch.stack(self._were_finite).any(), result, torch.nan)
 
 
 def check_finite(values: np.ndarray) -> None:

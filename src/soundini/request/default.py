@@ -132,7 +132,8 @@ def require_method(offer: Offer | None = None) -> None:
         raise ModelError(
             "the paper's method needs {what}; {remedy}; or draw an effect with {option}",
             option=Option("preset", "fast"),
-            **lack,
+            what=lack["what"],
+            remedy=lack["remedy"],
         )
 
 

@@ -32,9 +32,9 @@ def first_user(place, server, monkeypatch):
     monkeypatch.setattr("builtins.input", lambda _: "y")
 
 
-def first_frame(name):
+def last_frame(name):
     with Video(Path(name)) as video:
-        return next(iter(video.frames(0, 1))).rgb.astype(float)
+        return [*video.frames(0, None)][-1].rgb.astype(float)
 
 
 @pytest.mark.parametrize(
@@ -75,8 +75,14 @@ def test_a_prior_samples(place, run, monkeypatch, command, dtype):
         assert all(0.2 < seen[:, 0].mean() < 0.9 for _, seen in passes), "it sees around a hole"
     else:
         assert {t for t, _ in passes} == {749, 499, 249}
-    change = abs(first_frame(edited) - first_frame(source))
-    assert change[-4:].mean() < 3 < change[: len(change) // 3].mean()
+    change = abs(last_frame(edited) - last_frame(source))
+    # A staged fire grows from the foot of its box, which is at seven tenths of the frame.
+    shown = (
+        change[: len(change) // 3]
+        if "sky" in command
+        else change[len(change) // 3 : len(change) * 7 // 10]
+    )
+    assert change[-4:].mean() < 3 < shown.mean()
 
 
 def test_the_other_commands_run(place, run):

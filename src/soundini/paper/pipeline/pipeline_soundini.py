@@ -217,7 +217,7 @@ def denoise(
 ) -> Iterator[SamplingStep]:
     """Run the paper's loop at each size, from the beginning or from a state. An aid that is off returns what it is given."""
     prior, schedule = pipe.pack.denoiser, pipe.pack.denoiser.schedule
-    T, gradients = schedule.num_timesteps, FiniteGradients()
+    T, gradients, own_gradients = schedule.num_timesteps, FiniteGradients(), FiniteGradients()
     done, x = (state.index, state.x) if state else (0, None)
     for stage in (each for each in stages if each.stop > done):
         begins = x is None or done <= stage.first
@@ -263,7 +263,7 @@ def denoise(
                     gradient = aids.share_gradient(gradient, guided, space.m, i)
                     if own_terms:  # they act on each frame by itself
                         loss, own_losses = weighted_sum(own_terms, context)
-                        gradient = gradient + gradients.of(loss, x)
+                        gradient = gradient + own_gradients.of(loss, x)
                         losses |= own_losses
                     frames = frames.detach()
                     del context, loss, x_in, x_t  # or a retained graph would outlive its step
@@ -279,7 +279,7 @@ def denoise(
             losses = {name: each.detach().mean() for name, each in losses.items()}
             preview = space.preview(x_hat, frames)
             if i + 1 == stages[-1].stop:
-                gradients.check()
+                x = own_gradients.vouch_for(gradients.vouch_for(x))
             yield SamplingStep(i, stages[-1].stop, t, step.t_next, x, preview, losses)
 
 

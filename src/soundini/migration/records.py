@@ -16,9 +16,9 @@ from soundini.migration.recipes import migrate_recipe
 
 FORMAT = 5
 """Version of the files that this release writes."""
-ORIGINAL = f".before-format-{FORMAT}.json"
-"""Suffix of the copy of a record as it was."""
-ORIGINALS = r"\.before-format-\d+\.json"
+ORIGINAL = f".json.before-format-{FORMAT}"
+"""Suffix of the copy of a record as it was. A program that lists ``*.json`` does not take it for a record."""
+ORIGINALS = r"(?:\.json\.before-format-\d+|\.before-format-4\.json)"
 """Pattern of that suffix, and of those of the copies that earlier migrations made."""
 
 type Kind = Literal["edit", "job", "ticket", "draft", "recipe", "row", "pack"]

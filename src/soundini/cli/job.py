@@ -30,6 +30,7 @@ from soundini.errors import (
     shell_command,
 )
 from soundini.events import EditDone, EditEvent, FileDone, StepDone
+from soundini.placement.staging import WORLD
 from soundini.request.edit import EditRequest
 from soundini.request.mattes import has_large_parser, needs_fine
 from soundini.request.own_files import keep_other_files
@@ -408,7 +409,9 @@ def _describe_picture(one: Pass) -> str:
         row = one.track.table.get(label)
         words = f'; it shows "{row.phrases[0]}"' if row else f"; the kind of material is {label}"
     stands = one.has_place and not one.has_region and any(each.spreads for each in one.effects)
-    if (region := one.region.chosen) and not stands:
+    if (region := one.region.chosen) == WORLD:
+        words += "; all but the subject becomes its world"
+    elif region and not stands:
         other = Message("choose another with {option}", {"option": Option("region")})
         words += f"; the region that suits it is {region} ({shown(other)})"
     return words

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
+import cv2
 import numpy as np
 
 from soundini.base.pixels import blur, grey, lerp, smoothstep, tint
@@ -95,11 +96,11 @@ class Flames:
         layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size)
         extent, explodes = self.extent(at, sprite), self._explodes(at)
         picture = picture[:, :: -1 if sprite.number % 2 else 1].copy()
-        bend = _turbulence(at, at.age, explodes) if explodes else _reshaping(at, sprite)
+        bend = _turbulence(at, at.age, explodes) if explodes else reshaping(at, sprite.number)
         lay_over(layer, picture, extent, bend)
         if not explodes:
             add_sparks(layer, at, extent, sprite.number)
-        _add_flash(layer, at, extent, at.age if self.explodes.get(at.number) else math.inf)
+        add_flash(layer, at, extent, at.age if self.explodes.get(at.number) else math.inf)
         return sprite.opacity * float(lerp(1, cloud_opacity(at), explodes)) * _defocused(layer, at)
 
 
@@ -132,7 +133,7 @@ class Cloud:
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         lay_over(layer, picture, extent := self.extent(at, sprite), _turbulence(at, sprite.age))
-        _add_flash(layer, at, extent, sprite.age)
+        add_flash(layer, at, extent, sprite.age)
         return sprite.opacity * _defocused(layer, at)
 
 
@@ -165,13 +166,13 @@ def _turbulence(at: CuedFrame, age: float, amount: float = 1.0) -> Bend:
     return bend
 
 
-def _reshaping(at: CuedFrame, sprite: Sprite) -> Bend | None:
+def reshaping(at: CuedFrame, number: int) -> Bend | None:
     """Give each further fire an outline of its own. All of them show one picture."""
-    if not sprite.number:
+    if not number:
         return None
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        down, across = _displacements(at, rows + sprite.number, columns, 0.45, octaves=1)
+        down, across = _displacements(at, rows + number, columns, 0.45, octaves=1)
         return rows + _RESHAPING * (1.15 - rows) * down, columns + 0.5 * _RESHAPING * across
 
     return bend
@@ -211,22 +212,22 @@ def add_sparks(layer: np.ndarray, at: CuedFrame, extent: Spot, number: int = 0) 
     if at.push is None:
         return
     rows, onsets = len(layer), at.push.onsets[0] + (0, 0, number)
-    foot, size = rows * complex(extent.column, extent.row), at.scene.size
+    foot, size = rows * complex(extent.column, extent.row), (rows, layer.shape[1])
     light = draw_sparks(size, foot, rows * min(extent.height, 1), rows * extent.width, onsets)
     if light is not None:
         layer += (np.dstack([light, light[..., 0]]) - layer * light[..., :1]) * min(1, 3 * at.held)
 
 
-def _add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> None:
+def add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> None:
     """Draw the glare of a bang into a layer. It reaches far beyond the crop that is sampled."""
     if age > 5 * _FLASH:
         return
-    rows, columns = (each / len(layer) for each in at.scene.coarse_grid)
+    rows, columns = (each / at.scene.size[0] for each in at.scene.coarse_grid)
     away = (
         np.hypot(rows - extent.row + 0.22 * extent.height, columns - extent.column) / extent.height
     )
     glare = at.peak * math.exp(-age / _FLASH) / (1 + (away / 0.2) ** 2)
-    layer[..., :3] += tint(at.scene.enlarged(glare.astype(np.float32)), _GLARE)
+    layer[..., :3] += tint(cv2.resize(glare.astype(np.float32), layer.shape[1::-1]), _GLARE)
 
 
 def _defocused(layer: np.ndarray, at: CuedFrame) -> np.ndarray:

@@ -1,37 +1,47 @@
-"""Film a place out of focus behind the subject of a close-up."""
+"""Film a place around the subject: out of focus behind a close-up, or as a world in which the subject stands."""
 
 from dataclasses import dataclass
+from functools import cached_property
 
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, grey, lerp, scale, screen, smoothstep
+from soundini.base.pixels import add_scaled, blend, blur, grey, lerp, scale, screen, smoothstep
 from soundini.base.resize import fit_within, shrink, size_within
+from soundini.compositing.foam import add_foam
 from soundini.compositing.layers import CuedFrame
-from soundini.compositing.sets import EmptySet
+from soundini.compositing.scenery import Scenery
+from soundini.compositing.standing import Stander, dry_alpha, mirror_images, shade_of
 from soundini.compositing.stream import Frame
-from soundini.compositing.surface import GLOOM, Tiling
-from soundini.compositing.tiles import Projection
+from soundini.compositing.surface import CALM, GLOOM, Tiling
+from soundini.compositing.tiles import Projection, Tile, lay_tiles
+from soundini.hearing.looks import Flowing, floods, is_water
 from soundini.kit.scene import Scene
 from soundini.placement.staging import Staging
+from soundini.placement.vantage import Stance, Vantage
 from soundini.scene.ground import GROUND
 from soundini.scene.parts import LIVING
-from soundini.scene.subject import own_colours, subject_alpha, things_alpha, without_holes
+from soundini.scene.subject import (
+    own_colours,
+    refine_edge,
+    subject_alpha,
+    things_alpha,
+    without_holes,
+)
 
-_SIDE = 480
-"""Longer side in pixels at which a place is made."""
+_SIDE, _WORLD_SIDE = 480, 960
+"""Longer side in pixels at which a place is made, and a world."""
 _DEFOCUS, _BOKEH = 0.0072, 5.0
 """Radius of the lens's disc in longer sides of the frame, and the light that a camera has cut off from highlights."""
 _OVERLAP = 0.14
 """Share of a picture's width over which its ends are joined, so that a pan finds no edge."""
-_TILT = 0.14
-"""How far the horizon follows a camera that tilts, in frame heights."""
-_SWATCH, _FAR = 0.8, 0.2
-"""Side of the nearest swatch in shorter sides of the frame, and the scale of the ground at the horizon."""
-_FACE = (0.78, 1.12)
-"""Least and largest factor on the brightness of the subject. Beyond these, a face turns grey or white."""
-_TAKEN, _CAST, _SHARED = 0.3, 0.045, 0.2
-"""Exponent of the change of light that the subject takes, its largest colour cast, and that exponent the other way."""
+_FACE, _BODY = (0.78, 1.12, 0.045), (0.62, 1.15, 0.14)
+"""Least and largest factor on the brightness of a close-up, and its largest colour cast. Beyond these, a face turns grey.
+
+The subject of a world takes more of the light.
+"""
+_TAKEN, _SHARED = 0.3, 0.2
+"""Exponent of the change of light that the subject takes, and that exponent the other way."""
 _TABLE_LIGHT = 2.5
 """Exponent of the subject's loss of light in that of its table, which has no face to keep."""
 _LEDGE_REACH = 0.18
@@ -40,40 +50,153 @@ _REPLACED = (6, 18)
 """Mean change in grey levels between which another sound counts as having replaced the sky."""
 _WRAP = 0.3
 """Share of the place's light that wraps around the outline."""
+_WADING, _AMONG_PLANTS, _ON_FLAT = (0.09, 0.15), 0.085, 0.012
+"""How deep figures stand, in their own heights: in calm and in rough water, among plants, and on anything else."""
+_GLOSS = (0.75, 0.5)
+"""Strength of their images in calm and in rough water."""
+_HAZE, _AIR = 0.38, 0.06
+"""Opacity of the air at the horizon, and the distance below it at which that falls to a third, in picture heights."""
+_BANKS = np.array((0.55, 0.68, 0.45), np.float32)
+"""Factor on the colours of water that mirrors its banks."""
+_TILES = (1.6, 3.2)
+"""Tiles of the land below a sky to each swatch, across and in depth."""
 
 
 @dataclass(frozen=True, eq=False)
 class Place:
+    """One frame of a place. Its *plate* is all that the camera would see without the subject.
+
+    Args:
+        land: what the ground is made of, if the sampled picture is not the ground.
+    """
+
     at: CuedFrame
     staging: Staging
-    tiling: Tiling
+    scenery: Scenery
+    land: Tile
 
-    def render(self) -> Frame:
-        """Return the frame with the place in it. While that comes or goes, the old background loses its focus first."""
-        scene, cover = self.at.scene, self.tiling.cover
+    @cached_property
+    def size(self) -> tuple[int, int]:
+        """Height and width of the plate."""
+        return size_within(self.at.scene.size, _WORLD_SIDE if self.staging.is_world else _SIDE)
+
+    @property
+    def frame(self) -> int:
+        """Its number in the shot."""
+        return self.at.placement.frames.index(self.at.number)
+
+    @property
+    def stance(self) -> Stance:
+        return self.at.placement.stance
+
+    @property
+    def horizon(self) -> float:
+        return float(self._vantage.horizons[self.frame])
+
+    @property
+    def turn(self) -> float:
+        return float(self._vantage.turns[self.frame])
+
+    @cached_property
+    def far(self) -> Scenery:
+        """The scenery in the pixels of the plate."""
+        return self.scenery.seen(self._vantage, self.frame, self.size)
+
+    def travel_at(self, row: float) -> float:
+        """Return how far the camera has moved the ground on some row to the right, in picture heights."""
+        across = self._vantage.plane(self.frame)[0]
+        return -float(across @ (0, row, 1) / across[0])
+
+    def floor(self) -> np.ndarray:
+        """Return the land in perspective, in plain light."""
+        plane = np.diag([*_TILES, 1]) @ self._vantage.plane(self.frame)
+        plane = plane @ np.diag([self._vantage.aspect, 1, 1])
+        floor = np.zeros((*self.size, 3), np.float32)
+        is_below = (self._rows > self.horizon - 0.02) + floor[..., 0]
+        for box, colours, _ in lay_tiles(self.land, plane, Flowing(), is_below):
+            floor[box] = colours
+        return floor
+
+    def with_shadows(self, plate: np.ndarray, depth: float, amount: float = 1) -> np.ndarray:
+        shade = shade_of(self._standers, depth, self.size) * (1 - self.far.banks)
+        return scale(plate, 1 - amount * shade)
+
+    def show_surface(self, tiling: Tiling) -> Frame:
+        """Return the frame with a place whose ground, sky or wall is a sampled picture."""
+        assert isinstance(tiling.tile, Projection)
+        picture, sunk = tiling.tile.sharp[..., :3], None
+        if self.staging.part == "ground":
+            plate, sunk = self._around_ground(picture, tiling)
+        else:
+            plate = self._spread(picture)
+        if self.staging.part == "sky":
+            plate = plate * np.float32(lerp(*GLOOM, tiling.level))
+            plate, sunk = self._below_sky(plate) if self.staging.horizon < 1 else (plate, None)
+        return self.show(plate * _light_of(self._small), tiling.cover, sunk)
+
+    def show(
+        self,
+        plate: np.ndarray,
+        cover: float,
+        sunk: np.ndarray | None = None,
+        before: np.ndarray | None = None,
+    ) -> Frame:
+        """Put the subject before a plate, in its light. While the place comes or goes, the old background loses its focus.
+
+        Args:
+            sunk: how much of the subject the plate hides.
+            before: premultiplied RGBA that lies in front of the subject.
+        """
+        scene, small, is_world = self.at.scene, self._small, self.staging.is_world
         alpha, table = self._kept_alphas()
-        height, width = size_within(scene.size, _SIDE)
-        size = width, height
-        small = shrink(scene.picture, size)
+        size = self.size[::-1]
         behind = shrink((1 - alpha) * (1 - table), size) ** 4 + 1e-6
         old = np.average(small, (0, 1), behind).astype(np.float32)
-        plate = _through_lens(self._plate(small))
+        plate = self._in_motion(plate) if is_world else _through_lens(plate)
         if cover < 1:
             sigma = 4 * _DEFOCUS * max(size)
             hazy = scale(blur(scale(small, behind), sigma), 1 / blur(behind, sigma))
             plate = lerp(hazy, plate, float(smoothstep(cover, 0.2, 1)))
-        light = _new_light(old, plate.mean((0, 1)))
+        light = _new_light(old, plate.mean((0, 1)), _BODY if is_world else _FACE)
         subject = (own_colours(scene.picture, alpha) * light).clip(0, 1)
-        rim = _WRAP * blur(shrink(1 - alpha, size), 0.006 * max(size))
+        reach = 0.006 * max(size) * min(1, self.stance.height if is_world else 1)
+        rim = _WRAP * blur(shrink(1 - alpha, size), reach)
         screen(subject, _enlarged(scale(blur(plate, 0.02 * max(size)), rim), scene))
         lit = scene.picture * np.minimum(light, light**_TABLE_LIGHT)
         picture = blend(_enlarged(plate, scene), lit, table)
-        picture = blend(picture, subject, alpha)
+        picture = blend(
+            picture,
+            subject,
+            alpha if sunk is None else alpha * (1 - shrink(sunk, scene.size[::-1])),
+        )
+        if before is not None:
+            colours, opacity = np.dsplit(cover * _enlarged(before, scene).clip(0, 1), [3])
+            picture = add_scaled(colours.copy(), picture, 1 - opacity[..., 0])
         return self.at.with_scene(lerp(scene.picture, picture, min(1, 4 * cover)), None)
+
+    @property
+    def _vantage(self) -> Vantage:
+        return self.at.placement.vantage(self.staging)
+
+    @cached_property
+    def _small(self) -> np.ndarray:
+        return shrink(self.at.scene.picture, self.size[::-1])
+
+    @cached_property
+    def _rows(self) -> np.ndarray:
+        return (np.arange(self.size[0], dtype=np.float32)[:, None] + 0.5) / self.size[0]
+
+    @cached_property
+    def _standers(self) -> list[Stander]:
+        figures = self.at.scene.layers.figures if self.staging.is_world else ()
+        return list(filter(None, (Stander.of(each, self.size) for each in figures or ())))
 
     def _kept_alphas(self) -> tuple[np.ndarray, np.ndarray]:
         """Return the alpha of the subject, and that of the table or ledge in front of it. The far end of a table fades out."""
         scene, layers = self.at.scene, self.at.scene.layers
+        if self.staging.is_world:
+            alpha = refine_edge(scene.picture, layers.front) if self.stance.is_cut else layers.front
+            return alpha, np.zeros_like(alpha)
         if not self.staging.is_tabletop:
             subject = subject_alpha(layers)
             return subject, _ledge_alpha(scene, subject, self.staging.ledge)
@@ -88,42 +211,95 @@ class Place:
         seated *= smoothstep(layers.of("building", "plants", "sky"), 0.6, 0.3)
         return cv2.max(things, seated * np.maximum.accumulate(layers.front, 0)), table
 
-    def _plate(self, small: np.ndarray) -> np.ndarray:
-        """Return the place as the camera sees it, in the light of the footage, but still sharp."""
-        at, staging, tiling = self.at, self.staging, self.tiling
-        assert isinstance(tiling.tile, Projection)
-        height, width = small.shape[:2]
-        right, down = _shift(at)
-        rows, columns = np.indices((height, width), np.float32)
-        rows, columns = rows - down * height, columns - right * height
-        top = staging.horizon * height * (staging.part == "ground")
-        picture = _endless(tiling.tile.sharp[..., :3])
-        y = (rows - top) / (height - top) * len(picture)
+    def _spread(self, picture: np.ndarray) -> np.ndarray:
+        """Fill the plate with a picture that is far away."""
+        (height, width), picture = self.size, _endless(picture)
+        rows, columns = np.indices(self.size, np.float32)
+        y = (rows / height - self.horizon + min(self.staging.horizon, 0.95)) * len(picture)
         y = np.abs(len(picture) - 1 - np.abs(len(picture) - 1 - np.abs(y)))
-        x = columns / width % 1 * picture.shape[1]
-        plate = cv2.remap(picture, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
-        side = min(height, width)
-        below, aside = (rows - staging.horizon * height) / side, (columns - width / 2) / side
-        around = EmptySet(below, aside, at.seed, at.seconds)
-        if staging.part == "ground":
-            plate, land = around.around_ground(plate, tiling.look)
-            plate = self._with_earlier_sky(plate, small, 1 - land)
-        elif staging.part == "sky":
-            plate = plate * np.float32(lerp(*GLOOM, tiling.level))
-            plate = around.below_sky(plate) if staging.horizon < 1 else plate
-        return plate * _light_of(small)
+        x = (columns - self.turn * height) / width % 1 * picture.shape[1]
+        return cv2.remap(picture, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_WRAP)
 
-    def _with_earlier_sky(
-        self, plate: np.ndarray, small: np.ndarray, sky: np.ndarray
-    ) -> np.ndarray:
+    def _around_ground(self, picture: np.ndarray, tiling: Tiling) -> tuple[np.ndarray, np.ndarray]:
+        """Put the scenery behind a picture of the ground, and the subject's feet into it."""
+        far, (height, width), look = self.far, self.size, tiling.look
+        top = self.horizon * height
+        warp = np.array([(width / picture.shape[1], 0, 0), (0, (height - top) / len(picture), top)])
+        ground = cv2.warpAffine(
+            picture, warp, (width, height), flags=cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT
+        ).clip(0, 1)
+        low_sky = (far.banks - far.land) * np.exp(-np.abs(self._rows - self.horizon) / 0.2) + 1e-9
+        air = np.average(far.picture, (0, 1), low_sky).astype(np.float32)
+        haze = _HAZE * np.exp(-(self._rows - self.horizon).clip(0) / _AIR) + 0 * far.land
+        ground = blend(blend(ground, ground * _BANKS, far.mirrored), air, haze * (1 - far.land))
+        plate = self._with_earlier_sky(blend(ground, far.picture, far.banks), far.banks - far.land)
+        if is_water(look):
+            return self._in_water(plate, tiling)
+        return self._on_land(plate, _AMONG_PLANTS if look.motion.is_upright else _ON_FLAT)
+
+    def _below_sky(self, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Put dark land below a picture of the sky. It has the sky's light, so lightning shows on it."""
+        far, below = self.far, self._rows - self.horizon + 0 * self.far.land
+        light = np.quantile(sky[::4, ::4], 0.6, (0, 1)).astype(np.float32)
+        glow = (1.35 * light + 0.1).clip(0, 1)
+        sky = blend(sky, glow, 0.55 * np.exp(below.clip(max=0) / 0.11))
+        # At its rim, the land holds some of the day's sky with which it was sampled.
+        hills = cv2.erode(far.land, np.ones((3, 1))) * far.land
+        land = blend(self.floor(), far.picture, far.banks)
+        land = lerp(grey(land)[..., None], land, 0.55) * (1.15 * light + 0.09)
+        land = blend(land, 0.6 * glow, 0.3 * np.exp(-np.abs(below) / _AIR))
+        plate = blend(sky, land, np.maximum(hills, smoothstep(below, -0.004, 0)))
+        return self._on_land(plate, 0.6 * _AMONG_PLANTS)
+
+    def _on_land(self, plate: np.ndarray, depth: float) -> tuple[np.ndarray, np.ndarray]:
+        """Return a plate with shadows, and what its blades hide of the subject. Round tufts would cut holes into a shoe."""
+        blades = cv2.blur(_relief(plate), (1, round(0.04 * len(plate)) | 1))
+        blades = np.tanh(blades / (blades[round(self.horizon * len(plate)) :].std() + 1e-3))
+        return self.with_shadows(plate, 0.6 * depth), self._sunk(depth * (0.8 + 0.5 * blades))
+
+    def _in_water(self, plate: np.ndarray, tiling: Tiling) -> tuple[np.ndarray, np.ndarray]:
+        """Return a plate with the subject's image and its foam, and what the water hides of it."""
+        rough, waves = float(smoothstep(tiling.level, *CALM)), _relief(plate)
+        depth = float(lerp(*_WADING, rough)) if floods(tiling.look) else _ON_FLAT
+        sunk = self._sunk(depth * (1 + 0.3 * cv2.blur(waves, (9, 9))))
+        if not self._standers:
+            return plate, sunk
+        image, alpha = mirror_images(self._standers, self._small, depth, cv2.blur(waves, (15, 1)))
+        alpha = alpha * (1 - self.far.banks) * smoothstep(waves, 1.1, 0.2)
+        plate = blend(plate, 0.6 * image + 0.2 * plate, float(lerp(*_GLOSS, rough)) * alpha)
+        plate = self.with_shadows(plate, depth, 0.35)
+        if not floods(tiling.look):
+            return plate, sunk
+        front = shrink(self.at.scene.layers.front, self.size[::-1])
+        size = round(len(plate) * min(1, 1.6 * self.stance.height))
+        plate, wet = add_foam(plate, 1 - front * (1 - sunk), front, size, rough)
+        return plate, np.maximum(wet * sunk, (wet - 1 + front).clip(0) * (front > 0.9))
+
+    def _sunk(self, depth: np.ndarray) -> np.ndarray:
+        """Return how much of the figures at each pixel lies within some share of their height above the ground."""
+        whole = dry_alpha(self._standers, np.full_like(depth, -9))
+        return (1 - (dry_alpha(self._standers, depth) + 1e-4) / (whole + 1e-4)).clip(0, 1)
+
+    def _in_motion(self, plate: np.ndarray) -> np.ndarray:
+        kernel = self.at.motion_blur if self.size == self.at.scene.size else None
+        return plate if kernel is None else cv2.filter2D(plate, -1, kernel)
+
+    def _with_earlier_sky(self, plate: np.ndarray, sky: np.ndarray) -> np.ndarray:
         """Keep the sky that another sound has put behind the subject."""
-        frame = self.at.frame
+        frame, sky = self.at.frame, sky.clip(0, 1)
         if frame.source is frame.seen.picture:
             return plate
         change = cv2.absdiff(*map(self.at.stage.inside, (frame.source, frame.seen.picture)))
         change = shrink(change, sky.shape[::-1]).max(2).astype(np.float32)
         is_replaced = float(smoothstep(np.average(change, weights=sky + 1e-6), *_REPLACED))
-        return blend(plate, small, is_replaced * sky)
+        return blend(plate, self._small, is_replaced * sky)
+
+
+def _relief(picture: np.ndarray) -> np.ndarray:
+    """Return how far each pixel is lighter than its surroundings, from -1 to 1."""
+    light = grey(picture)
+    relief = blur(light, 0.002 * len(light)) - blur(light, 0.03 * len(light))
+    return np.tanh(relief / (relief[len(light) // 2 :].std() + 1e-3))
 
 
 def _ledge_alpha(scene: Scene, subject: np.ndarray, row: float) -> np.ndarray:
@@ -137,31 +313,17 @@ def _ledge_alpha(scene: Scene, subject: np.ndarray, row: float) -> np.ndarray:
     return scene.enlarged(blur(np.maximum(below, smoothstep(rows, -0.1, 0)), 1))
 
 
-def plane_of_place(staging: Staging, size: tuple[int, int]) -> np.ndarray:
-    """Return the homography from the pixels of a frame to the swatches of a place, before the camera moves it."""
-    height, width = size
-    side = _SWATCH * min(size)
-    slope = (1 - _FAR) / (height * (1 - staging.horizon)) if staging.part == "ground" else 0
-    across, down = (1 / side, 0, -width / 2 / side), (0, 1 / side, -height / side)
-    return np.array([across, down, (0, slope, 1 - slope * height)])
-
-
-def free_column(at: CuedFrame) -> float:
+def free_column(at: CuedFrame, staging: Staging) -> float:
     """Return where in the picture of a place a bolt keeps farthest from the subject, as a share of its width."""
     taken = at.scene.coarse_parts(*LIVING).mean(0)
     places = (np.arange(len(taken)) + 0.5) / len(taken)
     crowded = np.exp(-np.abs(np.subtract.outer(places, places)) / 0.08) @ taken / len(taken)
     place = places[(crowded + 0.02 * smoothstep(np.abs(places - 0.5), 0.3, 0.5)).argmin()]
     height, width = at.scene.size
-    place = float(place - _shift(at)[0] * height / width) % 1
+    turn = at.placement.vantage(staging).turns[at.placement.frames.index(at.number)]
+    place = float(place - turn * height / width) % 1
     # The beginning of the picture fades in over its end.
     return place * (1 - _OVERLAP) + (1 - _OVERLAP) * (place < _OVERLAP / 2)
-
-
-def _shift(at: CuedFrame) -> tuple[float, float]:
-    """Return how far the camera has moved a place (right, down), in frame heights."""
-    right, down = at.cue.camera[0].tolist()
-    return right, _TILT * float(np.tanh(down / _TILT))
 
 
 def _endless(picture: np.ndarray) -> np.ndarray:
@@ -192,11 +354,12 @@ def _light_of(picture: np.ndarray) -> np.ndarray:
     )
 
 
-def _new_light(old: np.ndarray, new: np.ndarray) -> np.ndarray:
+def _new_light(old: np.ndarray, new: np.ndarray, limits: tuple[float, float, float]) -> np.ndarray:
     """Return the factor on the subject's colours, given the mean colour of its background before and after."""
     change = _TAKEN * np.log((new + 0.05) / (old + 0.05))
-    cast = _CAST * np.tanh(0.5 * (change - change.mean()) / _CAST)
-    return (np.exp(change.mean()).clip(*_FACE) * np.exp(cast)).astype(np.float32)
+    least, most, hue = limits
+    cast = hue * np.tanh(0.5 * (change - change.mean()) / hue)
+    return (np.exp(change.mean()).clip(least, most) * np.exp(cast)).astype(np.float32)
 
 
 def _enlarged(small: np.ndarray, scene: Scene) -> np.ndarray:

@@ -1,13 +1,18 @@
-"""Draw the empty set of a place: its sky, hills and trees. It is only ever seen out of focus."""
+"""Draw the empty set of a place: its sky, hills and trees. Sampling starts from it."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
+from typing import Literal
 
 import numpy as np
 
 from soundini.base.pixels import blend, lerp, read_lattice, scale, smoothstep, tint
-from soundini.hearing.looks import is_rain, is_water
+from soundini.hearing.looks import blazes, is_rain, is_water
 from soundini.hearing.table import MOTIONS, Look
+
+Land = Literal["sea", "river", "hills", "rain", "skyline", "smoke"]
+"""A skyline is the land below a sky that is sampled by itself."""
 
 _DAYS = np.array(
     [
@@ -20,13 +25,26 @@ _DAYS = np.array(
 )
 """Colours of the zenith, the haze and the sunlight, of which the seed chooses one row."""
 _RAINY = np.array(((0.42, 0.46, 0.52), (0.68, 0.72, 0.75), (0.8, 0.83, 0.87)), np.float32)
-_HILLS = np.array((0.33, 0.45, 0.55), np.float32)
+_HILLS = np.array(((0.3, 0.42, 0.55), (0.22, 0.34, 0.3)), np.float32)
 _SHADED, _SUNLIT = np.array(((0.07, 0.11, 0.08), (0.43, 0.5, 0.27)), np.float32)
 """Colours of leaves."""
 _STONES = np.array((0.56, 0.53, 0.46), np.float32)
-_MIRRORED = np.array((0.55, 0.68, 0.45), np.float32)
+_SOOT, _GLOW = np.array(((0.07, 0.04, 0.04), (0.9, 0.36, 0.1)), np.float32)
+"""Colours of smoke far from a fire, and right above it."""
+_GRASS = (0.36, 0.44, 0.24)
+_WATER = (0.3, 0.45, 0.55)
 _BENDS = 2.6
 """Distance between the bends of a river that a pan passes, in frame heights."""
+
+
+def land_of(look: Look, *, is_sky: bool) -> Land:
+    if is_sky:
+        return "smoke" if blazes(look) else "skyline"
+    if is_rain(look):
+        return "rain"
+    if is_water(look):
+        return "sea" if look.motion == MOTIONS["surge"] else "river"
+    return "hills"
 
 
 @dataclass(frozen=True, eq=False)
@@ -36,82 +54,96 @@ class EmptySet:
     Args:
         below: distance below the horizon.
         aside: distance to the right of where the camera first looked.
-        seconds: for which its clouds have drifted.
     """
 
     below: np.ndarray
     aside: np.ndarray
     seed: int
-    seconds: float
 
-    def around_ground(self, ground: np.ndarray, look: Look) -> tuple[np.ndarray, np.ndarray]:
-        """Put a sky above a picture of the ground, and land where they meet. Also return the alpha of all but the sky."""
-        zenith, haze, sun = _RAINY if is_rain(look) else _DAYS[self.seed % len(_DAYS)]
-        below, is_sea = self.below, is_water(look) and look.motion == MOTIONS["surge"]
-        air = lerp(haze, zenith, 0.45 * is_water(look))
-        picture = blend(ground * sun, air, 0.4 * np.exp(-below.clip(0) / 0.09))
-        land = smoothstep(below, -0.003, 0.003)
-        picture = blend(self._sky(zenith, haze, sun), picture, land)
-        ridges = (self._noise(1, 1.1, 0) - 0.9 * is_sea + 1.2).clip(0) * (0.045 - 0.02 * is_sea)
-        hills = smoothstep(below + ridges * (1 + 0.12 * self._noise(2, 7, 0)), 0, 0.005) * (
-            1 - land
-        )
-        picture = blend(picture, lerp(_HILLS, haze, 0.4) * sun, hills)
-        if is_sea:
-            return picture, land + hills
-        if is_water(look):
-            return self._between_banks(picture, haze, sun, land + hills)
-        crowns = 0.028 + 0.02 * self._noise(3, 2.2, 0).clip(-1) + 0.007 * self._noise(4, 16, 16)
-        trees = smoothstep(below + crowns, 0, 0.006) * smoothstep(below, 0.018, 0.004)
-        leaves = lerp(self._leaves(20) * sun, haze, 0.22)
-        return blend(picture, leaves, trees), np.maximum(land + hills, trees)
+    def draw(self, kind: Land, look: Look) -> tuple[np.ndarray, ...]:
+        """Return the picture and the three fields of a :class:`~soundini.compositing.scenery.Scenery`."""
+        zenith, haze, sun = _RAINY if kind == "rain" else _DAYS[self.seed % len(_DAYS)]
+        is_above = smoothstep(self.below, 0.003, -0.003)
+        ground = _WATER if is_water(look) else look.colour if kind == "hills" else ()
+        sky = self._smoke() if kind == "smoke" else self._sky(zenith, haze, sun)
+        picture = blend(sky, sun * np.array(ground or _GRASS, np.float32), 1 - is_above)
+        land, mirrored = np.zeros_like(is_above), np.zeros_like(is_above)
+        for hills, colours in self._ranges(kind, haze):
+            picture, land = (
+                blend(picture, colours * sun, hills * is_above),
+                np.maximum(land, hills * is_above),
+            )
+        if kind == "river":
+            picture, land, mirrored = self._between_banks(picture, haze, sun, land)
+        elif kind != "sea":
+            crowns = (
+                0.03
+                + 0.02 * self._noise(3, 2.2, 0).clip(-1)
+                + 0.005 * self._fractal(4, 22 * self.aside, 22 * self.below)
+            )
+            trees = smoothstep(self.below + crowns, 0, 0.004) * smoothstep(self.below, 0.014, 0.004)
+            picture = blend(picture, lerp(self._leaves(26) * sun, haze, 0.14), trees)
+            land = np.maximum(land, trees)
+        if kind == "smoke":
+            picture = blend(picture, 0.3 * picture * _GLOW, np.maximum(land, 1 - is_above))
+        return picture.clip(0, 1), land, np.maximum(land, is_above), mirrored
 
-    def below_sky(self, sky: np.ndarray) -> np.ndarray:
-        """Put dark land below a picture of the sky. It has the sky's light, so lightning shows on it."""
-        below, light = self.below, np.quantile(sky[::4, ::4], 0.6, (0, 1)).astype(np.float32)
-        glow = (1.35 * light + 0.1).clip(0, 1)
-        picture = blend(sky, glow, 0.7 * np.exp(below.clip(max=0) / 0.13))
-        hills = 0.05 + 0.028 * self._noise(1, 1.1, 0) + 0.004 * self._noise(2, 7, 0)
-        picture = blend(picture, 0.62 * light, smoothstep(below + hills, 0, 0.006))
-        crowns = 0.018 * self._noise(3, 2.2, 0) + 0.009 * self._noise(4, 16, 16)
-        land = (0.5 * self._leaves(9) + 0.2) * light
-        return blend(picture, land, smoothstep(below + crowns, 0, 0.008))
+    def _ranges(self, kind: Land, haze: np.ndarray) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+        """Yield the alpha and the colours of a far and a near range of hills. At sea, only an island or a cape shows."""
+        tall = 0.06 + 0.02 * float(np.tanh(self._lattice[1, 1]))
+        for number, (height, air) in enumerate(((tall, 0.42), (0.55 * tall, 0.2))):
+            outline = self._fractal(30 + 5 * number, 1.3 * self.aside, 0 * self.aside, 0.45)
+            ridge = height * (1.3 + 0.55 * outline - 1.5 * (kind == "sea")).clip(0, 2.4)
+            folds = self._fractal(
+                40 + number, 16 * self.aside + 9 * self.below, 13 * self.below, 0.7
+            )
+            colours = scale(_HILLS[number] + 0 * folds[..., None], 1 + 0.09 * folds)
+            yield smoothstep(self.below + ridge, 0, 0.004), lerp(colours, haze, air)
 
     def _sky(self, zenith: np.ndarray, haze: np.ndarray, sun: np.ndarray) -> np.ndarray:
         up = (-self.below).clip(0)
-        sky = haze + tint(np.tanh(2.6 * up) ** 0.8, zenith - haze)
+        sky = haze + tint(np.tanh(3.4 * up) ** 0.8, zenith - haze)
         # Clouds lie on a ceiling, so they shrink towards the horizon.
         far = 1 / (up + 0.4)
-        clouds = self._fractal(5, 1.5 * self.aside * far**0.6 - 0.02 * self.seconds, 2.6 * far)
-        cover = 0.8 * smoothstep(clouds, 0.1, 1.5) * smoothstep(up, 0, 0.08)
-        white = tint(1 - 0.1 * smoothstep(clouds, 1, 2.4), (0.97 * sun).clip(0, 1))
+        clouds, above = (
+            self._fractal(5, 2 * self.aside * far**0.6, 3.4 * far - x) for x in (0, 0.2)
+        )
+        cover = 0.9 * smoothstep(clouds, 0.4, 1.4) * smoothstep(up, 0, 0.08)
+        white = tint(1 - 0.14 * smoothstep(above - clouds, -0.3, 0.8), (0.99 * sun).clip(0, 1))
         return blend(sky, white, cover)
+
+    def _smoke(self) -> np.ndarray:
+        """Return billows that are lit from below."""
+        up = (-self.below).clip(0)
+        x, y = 3.2 * self.aside - 1.2 * up, 3.2 * self.below
+        billows, lower = (np.abs(self._fractal(5, x, y + step, 0.5)) for step in (0, 0.16))
+        lit = np.exp(-up / 0.42) * (0.55 + 0.16 * billows + 0.42 * (billows - lower))
+        return _SOOT + tint(lit.clip(0, 1.1), _GLOW - _SOOT)
 
     def _between_banks(
         self, picture: np.ndarray, haze: np.ndarray, sun: np.ndarray, solid: np.ndarray
-    ) -> tuple[np.ndarray, np.ndarray]:
-        """Add wooded banks that come nearer towards both sides, and darken the water that mirrors them."""
+    ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+        """Add wooded banks that come nearer towards both sides. Also return all land, and where the water mirrors it."""
         turn = np.pi * (self.aside - 0.25 * self._lattice[0, 0].clip(-1, 1)) / _BENDS
         near = np.abs(np.sin(turn)) ** 1.3
-        above = 0.012 + 0.17 * near + 0.006 * self._noise(3, 9, 0) - self.below
+        above = 0.012 + 0.14 * near + 0.006 * self._noise(3, 9, 0) - self.below
         mirrored = 0.6 * smoothstep(above, -0.04 - 0.25 * near, 0) * (above < 0.004)
-        picture = blend(picture, picture * _MIRRORED, mirrored)
         # Three rows of trees, of which the farthest is the tallest and the palest.
-        for row, (height, air) in enumerate(((0.8, 0.3), (0.5, 0.12), (0.2, 0.03))):
+        for row, (height, air) in enumerate(((0.5, 0.2), (0.33, 0.08), (0.15, 0.02))):
             outline = self._fractal(20 + row, (6 + 2 * row) * self.aside, 5 * self.below)
             tall = height * (0.1 + near) * (1 + 0.2 * outline)
             leaves = scale(
-                self._leaves(11 - row), 0.6 + 0.55 * (above / tall.clip(0.01)).clip(0, 1)
+                self._leaves(17 - 2 * row), 0.6 + 0.55 * (above / tall.clip(0.01)).clip(0, 1)
             )
             trees = blend(leaves * sun, haze, air + 0.2 * (1 - near) ** 4)
             alpha = smoothstep(above, -0.004, 0.004) * smoothstep(tall - above, 0, 0.012)
             picture, solid = blend(picture, trees, alpha), np.maximum(solid, alpha)
         stones = smoothstep(np.abs(above - 0.004), 0.008 + 0.03 * near, 0)
         stones *= smoothstep(self._noise(10, 22, 45), -0.6, 0.9)
-        return blend(picture, _STONES * sun, stones), solid
+        return blend(picture, _STONES * sun, stones), np.maximum(solid, stones), mirrored
 
     def _leaves(self, fineness: int) -> np.ndarray:
-        """Return sunlit and shaded foliage, with glints that a lens turns into discs."""
+        """Return sunlit and shaded foliage, with glints."""
         lit = self._fractal(fineness, fineness * self.aside, 1.2 * fineness * self.below, 0.85)
         leaves = _SHADED + tint(smoothstep(0.55 * lit, -1.3, 1.6), _SUNLIT - _SHADED)
         return leaves + 0.3 * smoothstep(self._noise(13, 90, 90) + 0.3 * lit, 2.2, 2.8)[..., None]

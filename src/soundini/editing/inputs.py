@@ -38,6 +38,7 @@ from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import LAPTOP_PACKS
+from soundini.placement.staging import makes_worlds
 from soundini.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.request.encoder import with_encoder
 from soundini.request.mattes import with_mattes
@@ -323,7 +324,12 @@ def _refining(
 
 
 def _follows_figures(request: EditRequest) -> bool:
-    return any(x.recipe.effect.figures == "followed" and not x.mask.object for x in request.each)
+    """Return whether a sound needs the main figures. An object or a world follows what it needs itself."""
+    return any(
+        x.recipe.effect.figures == "followed"
+        and not (x.mask.object or (x.mask.whole_frame and makes_worlds(x.recipe)))
+        for x in request.each
+    )
 
 
 def _span(request: EditRequest, reader: Video, first: int, stop: int | None) -> tuple[float, float]:

@@ -13,7 +13,7 @@ from soundini.drawing.settings import effect_settings
 from soundini.effects.birds import BirdSettings, birds, draw_flying_birds
 from soundini.effects.gust import GustSettings, draw_flying_leaves, gust
 from soundini.effects.night import draw_fireflies, night
-from soundini.effects.rain import RainSettings, rain
+from soundini.effects.rain import RainSettings, draw_drops, rain
 from soundini.effects.underwater import UnderwaterSettings, underwater
 from soundini.errors import Message
 from soundini.hearing.listener import NO_EFFECT
@@ -38,9 +38,11 @@ _FLYING = {
     birds.name: replace(birds, draw=draw_flying_birds),
     gust.name: replace(gust, draw=draw_flying_leaves),
     night.name: replace(night, draw=draw_fireflies, strikes=True),
+    rain.name: replace(rain, draw=draw_drops),
 }
 """What flies over the sampled picture of a row with one of these effects, and shows where its sound comes from."""
 _SUBDUED = {
+    rain.name: RainSettings(density=0.8, wind=0.25),
     birds.name: BirdSettings(density=0.55),
     gust.name: GustSettings(leaves=0.7, color="#b08c46"),
 }
@@ -76,10 +78,14 @@ def with_bubbles(drawn: Classes, kinds: Sequence[Kind]) -> Classes:
     )
 
 
-def with_flying(drawn: Classes, dynamics: Dynamics, kinds: Sequence[Kind]) -> Classes:
-    """Add the effects of which only what flies is drawn. A thing that takes a texture gets none."""
-    is_scene = np.isin(treatments_of(dynamics.look), LASTING) & (np.array(kinds) != "coat")
+def with_flying(
+    drawn: Classes, dynamics: Dynamics, kinds: Sequence[Kind], is_world: Sequence[bool]
+) -> Classes:
+    """Add the effects of which only what flies is drawn. A thing that takes a texture gets none, and a stormy world gets rain."""
+    treatments = treatments_of(dynamics.look)
+    is_scene = np.isin(treatments, LASTING) & (np.array(kinds) != "coat")
     effects = np.where(is_scene, [getattr(look, "effect", "") for look in dynamics.look], "")
+    effects = np.where((treatments == "thunderstorm") & is_world, rain.name, effects)
     names = [x for x in _FLYING if dynamics.push and x in effects and x not in drawn.names]
     shares = np.column_stack([drawn.shares, *(effects == name for name in names)])
     return Classes((*drawn.names, *names), shares)

@@ -148,9 +148,9 @@ class Overview:
             with open_source(request) as video:
                 bounds = part_bounds(video, request.start, request.end)
                 reader = footage_reader(video.info, *bounds, request.models, footage)
-        words, has_region = recipe.guidance.words, request.mask.has_region
+        words = recipe.guidance.words
         described = looks_of(track, pack, words) if words else None
-        return foresee(track, driver, recipe, reader, has_region=has_region, described=described)
+        return foresee(track, driver, recipe, reader, mask=request.mask, described=described)
 
     def name_effect(self, pack: Pack) -> str:
         """Name the effect at whose site the first sound is sampled, if any."""

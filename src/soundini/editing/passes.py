@@ -46,7 +46,8 @@ from soundini.placement.wading import bare_feet, find_waders
 from soundini.sampling.windows.plan import within_shots
 from soundini.sampling.windows.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
-from soundini.scene.mattes import MatteSource
+from soundini.scene.mattes import Mattes, MatteSource
+from soundini.scene.subject import as_figures, parsed_cast
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, listen
@@ -263,13 +264,40 @@ class Pass:
             number = int(self.cues.frames[row])
             divided = self.placements.of_frame(number).kept.of_frame(number, self.region.frame_size)
             kept, overlay = divided.in_scene, divided.overlay
-            if mattes is not None and self.shows_water:
+            if mattes is not None and self.shows_water and not self._world_at(row):
                 waders = find_waders(stage.inside(self._without_whole(divided.may_wade, number)))
                 kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
             kept = kept if overlay is None else np.maximum(kept, overlay.is_solid)
+        if kept is not None and self._world_at(row):
+            kept = None if overlay is None else overlay.is_solid
         added = added if added is not None and self.takes_added and added.any() else None
         frame = replace(frame.passed_on(mask), front=kept, waders=waders, overlay=overlay)
-        return replace(frame, added=added)
+        return replace(frame, added=added, seen=self._as_shown(frame.seen, row))
+
+    def _world_at(self, row: int) -> Staging | None:
+        """Return the staging of a frame, if that shows a world."""
+        if not ((sampler := self.scene_sampler) and sampler.dynamics.held[row]):
+            return None
+        return staging if (staging := sampler.staging_of(row)).is_world else None
+
+    def _as_shown(self, seen: Seen, row: int) -> Seen:
+        """Give a world mattes of its own, in which only the subject and what is kept remain. Later passes read those too."""
+        if seen.mattes is None or not (world := self._world_at(row)):
+            return seen
+        number, cast = int(self.cues.frames[row]), self.region.cast
+        figures = (
+            cast.figures(number - self.footage.frames.start, seen)
+            if cast
+            else parsed_cast(seen.layers())
+        )
+        placement = self.placements.of_frame(number)
+        if self.region.kept is not None:
+            kept = placement.kept.of_frame(number, self.region.frame_size).in_scene
+            figures += as_figures(seen.stage.inside(kept))
+        horizon = placement.vantage(world).horizons[placement.frames.index(number)]
+        return replace(
+            seen, mattes=Mattes.of_empty_land(figures, horizon, seen.mattes.parts.shape[1:])
+        )
 
     def _without_whole(self, alpha: np.ndarray, number: int) -> np.ndarray:
         """Take all that is kept whole in a frame of the video out of an alpha."""
@@ -439,7 +467,8 @@ def _with_overlay(one: Pass) -> Pass:
     drawn = whole = find_drawn(one.track, one.recipe)
     if sampler := one.scene_sampler:
         whole = with_bubbles(drawn, sampler.entry_kinds)
-        drawn = with_flying(whole, sampler.dynamics, sampler.entry_kinds)
+        is_world = [sampler.staging_of(row).is_world for row in range(len(one.cues))]
+        drawn = with_flying(whole, sampler.dynamics, sampler.entry_kinds, is_world)
     if not (one.cues.strength @ drawn.shares).any() or (
         one.region.is_object and drawn.names == ("rain",)
     ):

@@ -14,7 +14,8 @@ from soundini.editing.regions import regions_for
 from soundini.hearing.looks import ShownLooks, blazes, is_sky, lies
 from soundini.hearing.pictures import phrase_of
 from soundini.hearing.table import Look
-from soundini.placement.staging import Staging, stage
+from soundini.placement.staging import WORLD, Staging, can_be_world, makes_worlds, stage
+from soundini.request.edit import MaskRequest
 from soundini.scene.footage import FootageReader
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import AlignedSound
@@ -41,6 +42,7 @@ PLACES = {
     "overhead": "hanging at the top of the frame",
     "backdrop": "in place of the background",
     "place": "in place of the background, out of focus",
+    "world": "as a world around the subject",
     "given": "in your region",
     "drawn": "drawn, not sampled",
 }
@@ -112,7 +114,7 @@ def foresee(
     recipe: Recipe,
     reader: FootageReader | None,
     *,
-    has_region: bool,
+    mask: MaskRequest,
     described: ShownLooks | None = None,
 ) -> list[PlannedPassage]:
     """Predict what :func:`plan_of` will return, before any mask is made and without loading CLIP.
@@ -123,7 +125,11 @@ def foresee(
     """
 
     def stagings_of(own: SoundTrack, look: Look) -> list[Staging] | None:
-        if has_region:
+        if mask.whole_frame and makes_worlds(recipe) and can_be_world(look):
+            return [Staging("place", WORLD)]
+        if mask.whole_frame:
+            return []
+        if mask.has_region:
             return None
         if reader is None:  # few videos have the water that a sea would prefer
             region = "ground,water" if lies(look) else next(iter(look.parts), "")
@@ -191,6 +197,8 @@ def _placed(look: Look, stagings: list[Staging] | None) -> tuple[str, str]:
         return "", "given"
     replacing = [each for each in stagings if each.mode in ("place", "backdrop")]
     ((staging, _),) = Counter(replacing or stagings or [Staging()]).most_common(1)
+    if staging.is_world:
+        return "", "world"
     if blazes(look):
         return "", "wall" if staging.mode == "wall" else "spot"
     if staging.mode != "surface":

@@ -24,12 +24,22 @@ from soundini.masks.spool import MaskSpool
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
-from soundini.placement.staging import ROOM, SCRAP, stage
+from soundini.placement.staging import (
+    ROOM,
+    SCRAP,
+    WORLD,
+    can_be_world,
+    makes_worlds,
+    parts_in,
+    stage,
+)
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.framing import Framing
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.followed import subjects_of
+from soundini.scene.objects.followed_cast import FollowedCast, following_cast
+from soundini.scene.objects.following import load_network
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
@@ -69,7 +79,9 @@ class RegionSource:
     ) -> Generator[MaskMade, None, tuple[str, ...]]:
         """Name the parts that suit a sound in each frame, unless the user has given a region."""
         maker, request = self.maker, self.request
-        if self.array is not None or request.has_region or request.whole_frame:
+        if request.whole_frame:
+            return whole_frame_regions(self.load(), maker.recipe, hear, maker.clip.reader)
+        if self.array is not None or request.has_region:
             return ()
         kept = yield from maker.resolving(request.keep, "keep")
         return suited_regions(self.load(), maker.recipe, hear, maker.clip.reader, kept).by_frame
@@ -82,7 +94,7 @@ class RegionSource:
             if self.maker.may_sketch:  # something small may show between the glimpses
                 exact = replace(self, maker=replace(self.maker, may_sketch=False))
                 return (yield from exact.reading(by_frame))
-            if not {*by_frame} - {"", BACKGROUND, SUBJECT}:
+            if not {*by_frame} - {"", BACKGROUND, SUBJECT, WORLD}:
                 raise
         # The parts were chosen by rough glimpses, and the frames themselves show none of them.
         return (yield from self._reading(tuple(name and BACKGROUND for name in by_frame)))
@@ -90,9 +102,10 @@ class RegionSource:
     def _reading(self, by_frame: tuple[str, ...]) -> Generator[MaskMade, None, Region]:
         maker, request, suited = self.maker, self.request, SuitedRegions(by_frame)
         clip, is_inverted = maker.clip, maker.recipe.region.invert
-        if main := next(iter(suited.names), None):
+        parts = () if request.whole_frame else tuple(map(parts_in, by_frame))
+        if main := next(iter(SuitedRegions(parts).names), None):
             request = request.model_copy(update={"object" if main == SUBJECT else "region": main})
-        made = yield from maker.making(request, by_frame, self.array, self.inherited)
+        made = yield from maker.making(request, parts, self.array, self.inherited)
         masks = yield from maker.spooling(made.region)
         if made.kept is not None and hidden_share(masks, made.kept) > HIDDEN:
             values = {"option": Option("keep")}
@@ -101,7 +114,7 @@ class RegionSource:
         if (request.paths or self.array is not None) and takes_outlines(maker.recipe):
             is_object = is_thing(masks.bounds, clip.frame_size[1])
         chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
-        is_sketch = maker.sketches(request, by_frame)
+        is_sketch = maker.sketches(request, parts)
         return Region(
             masks,
             _by_shot(masks.bounds, clip.reader.read(FLOW_SIDE)) if is_sketch else masks.bounds,
@@ -114,7 +127,17 @@ class RegionSource:
             by_frame,
             each_kept=made.each_kept,
             is_sketch=is_sketch,
+            cast=(yield from self._following_cast(by_frame)),
         )
+
+    def _following_cast(
+        self, by_frame: tuple[str, ...]
+    ) -> Generator[MaskMade, None, FollowedCast | None]:
+        clip, is_world = self.maker.clip, [name == WORLD for name in by_frame]
+        network = (
+            any(is_world) and not clip.is_rough and load_network(self.maker.recipe.compute.device)
+        )
+        return (yield from following_cast(clip.reader, network, is_world)) if network else None
 
 
 def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]:
@@ -124,6 +147,18 @@ def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]
         own = {*filter(None, bounds[shot.first : shot.first + len(shot)])}
         united += [reduce(Box.union, own) if own else None] * len(shot)
     return united
+
+
+def whole_frame_regions(
+    pack: Pack, recipe: Recipe, hear: Callable[[], SoundTrack], reader: FootageReader
+) -> tuple[str, ...]:
+    """Make a world of each frame, if the sound has a picture that can be one."""
+    if not (makes_worlds(recipe) and pack.has_prior and pack.is_described):
+        return ()
+    shown = looks_of(hear(), pack, recipe.guidance.words).by_frame
+    if as_only_drawn(hear(), recipe) or not any(map(can_be_world, shown)):
+        return ()
+    return (WORLD,) * len(reader.read(FLOW_SIDE).frames)
 
 
 def suited_regions(

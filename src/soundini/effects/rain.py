@@ -35,14 +35,18 @@ class RainSettings(Settings):
 )
 def rain(scene: Scene[RainSettings], canvas: Canvas) -> Iterator[Layer]:
     """Let it rain, from a drizzle to a downpour on wet ground."""
-    settings = scene.settings
     day = scene.brightness
     canvas.grade(gain=(0.70, 0.74, 0.78), saturation=0.7)
     canvas.clouds(AIR, brightness=0.82 * day, shade=0.28)
-    canvas.wet_ground(settings.wetness, rings=True)
+    canvas.wet_ground(scene.settings.wetness, rings=True)
     canvas.key_light(KEY)
     canvas.fog(AIR, 0.22, brightness=0.6 * day)
     yield "light"  # drops glint in the dark
+    draw_drops(scene, canvas)
+
+
+def draw_drops(scene: Scene[RainSettings], canvas: Canvas) -> None:
+    settings, day = scene.settings, scene.brightness
     canvas.particles(
         DROPS,
         AIR,

@@ -43,8 +43,9 @@ from soundini.placement.sites import (
     point_in_frame,
     point_on_stage,
 )
-from soundini.placement.staging import Staging, stage
+from soundini.placement.staging import WORLD, Staging, parts_in, stage
 from soundini.placement.survey import Survey, Track, survey_shot
+from soundini.placement.vantage import Stance, Vantage
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.framing import Framing
 from soundini.scene.layers import bystanders
@@ -99,6 +100,7 @@ class Placement:
     _unsaved: dict[tuple[Effect, ...], _Save] = field(default_factory=dict, init=False)
     _verdicts: dict[RegionTest | tuple[Effect, ...], bool] = field(default_factory=dict, init=False)
     _sites: dict[tuple[Effect, int], list[Site]] = field(default_factory=dict, init=False)
+    _vantages: dict[float, Vantage] = field(default_factory=dict, init=False)
     _planes: dict[tuple[Facing, str], tuple[list[TiledPlane], Iterator[TiledPlane]]] = field(
         default_factory=dict, init=False
     )
@@ -220,15 +222,41 @@ class Placement:
 
     def _stage(self, look: Look) -> Staging:
         """Stage a picture, unless the user has said where it goes."""
-        region = ",".join(self._suited)
+        region = self.region.suited[self.shot.first] if self.region.suited else ""
         is_put = self.point or self.region.added is not None
-        if self.is_given or (is_put if blazes(look) else not region):
+        if self.is_given or (is_put and region != WORLD if blazes(look) else not region):
             return Staging("site" if blazes(look) else "surface", region)
-        return stage(self.framing, look, self.recipe, region)
+        staging = stage(self.framing, look, self.recipe, region)
+        if not staging.is_world:
+            return staging
+        layout = self._survey.shot.layout
+        filmed = layout.horizon + float(np.median(self.shot.moved[:, 1]))
+        horizon = self.stance.horizon(staging.part, filmed if layout.ground > HAS_GROUND else None)
+        return replace(staging, horizon=horizon)
+
+    @cached_property
+    def stance(self) -> Stance:
+        cast, rows = self.region.cast, range(self.shot.first, self.shot.first + len(self.shot))
+        return Stance.of([*map(cast.stance, rows)] if cast else [], self.shot, self.framing)
+
+    def vantage(self, staging: Staging) -> Vantage:
+        """Return the camera of a place. Behind a subject without feet, that moves with the background."""
+        if staging.horizon not in self._vantages:
+            moves = np.diff(self.shot.moved, axis=0).tolist()
+
+            def motion(frame: int, row: float, column: float) -> tuple[float, float, float]:
+                if staging.is_world and not self.stance.is_cut:
+                    return self._survey.shot.ground_motion(frame, row, column)
+                return *moves[frame], 0
+
+            self._vantages[staging.horizon] = Vantage.of(
+                self.shot, staging.horizon, self.stance, motion
+            )
+        return self._vantages[staging.horizon]
 
     @property
     def _suited(self) -> list[str]:
-        return names_in(self.region.suited[self.shot.first]) if self.region.suited else []
+        return names_in(parts_in(self.region.suited[self.shot.first])) if self.region.suited else []
 
     def choose_facing(self, look: Look) -> Facing:
         """Tell how the surface of a picture faces the camera."""

@@ -9,7 +9,7 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
-from soundini.hearing.looks import blazes, is_rain, is_sky, stands, submerges
+from soundini.hearing.looks import blazes, is_rain, is_sky, is_water, stands, submerges
 from soundini.hearing.table import Look
 from soundini.kit.light import SMALL_SKY
 from soundini.kit.water import HAS_GROUND
@@ -21,6 +21,8 @@ from soundini.scene.parts import FOREGROUND
 Mode = Literal["surface", "rising", "overhead", "backdrop", "place", "site", "wall"]
 Part = Literal["ground", "sky", ""]
 
+WORLD = "world"
+"""Stands for the region of a picture that replaces all but the subject, whatever the framing."""
 ROOM = 0.2
 """Share of the frame that a picture needs on the ground or a wall. A sky needs less, because it lights all the land."""
 SCRAP = 0.035
@@ -38,8 +40,10 @@ class Staging:
     Args:
         mode: a *surface* covers its region, or else ``part``. Without enough ground it is *rising* from the bottom of the
             frame. Without a sky it hangs *overhead*, or is a *backdrop* that fades out at the floor. A *place* replaces all
-            that is behind the subject. Flames stand at a *site*, or as a *wall* behind the figures.
-        region: the parts of the scene that its masks show, with commas between them; empty if the user gave them.
+            that is behind the subject: out of focus in a portrait, and in focus as a world. Flames stand at a *site*, or as
+            a *wall* behind the figures.
+        region: the parts of the scene that its masks show, with commas between them; empty if the user gave them;
+            or :data:`WORLD`.
         part: what it is, if the region is something else.
         horizon: the row at which the ground of a place ends, as a share of the height.
         is_tabletop: whether the ground is a table.
@@ -52,6 +56,10 @@ class Staging:
     horizon: float = 1.0
     is_tabletop: bool = False
     ledge: float = 1.0
+
+    @property
+    def is_world(self) -> bool:
+        return self.region == WORLD and self.mode == "place"
 
     def box(self, size: tuple[int, ...]) -> Box | None:
         """Return where in a frame its pictures are shown, or None if that is around its region."""
@@ -73,15 +81,21 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
     """
     is_free = recipe.samples_frames and recipe.region.fill == "auto" and not recipe.region.invert
     replaces = is_free and not _hangs_in_front(look)
+    if region == WORLD and can_be_world(look):
+        part = "sky" if blazes(look) or is_sky(look) or look.treatment == "soft" else "ground"
+        return Staging("place", region, part, _find_horizon(framing, part))
     # Flames find their own site, and would go out wherever the mask of a smaller region is empty.
     needs_all = (replaces and framing.is_portrait) or (is_free and blazes(look))
+    is_open = not region
     region = region or (BACKGROUND if needs_all else _choose_region(framing, look))
     plain = Staging(region=region, is_tabletop=framing.kind == "tabletop")
     if blazes(look):
         is_wall = look.treatment == "fire" and not framing.has_footing
         return replace(plain, mode="wall" if is_wall else "site")
     part = needed_part(look.parts)
-    if recipe.region.invert or {*names_in(region)} & {*look.parts, *FOREGROUND} - {BACKGROUND}:
+    if recipe.region.invert or {*names_in(parts_in(region))} & {*look.parts, *FOREGROUND} - {
+        BACKGROUND
+    }:
         return plain
     if replaces and framing.is_portrait:
         part = _part_of_place(look)
@@ -92,6 +106,16 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
         return replace(plain, part=part)
     if part == "ground" and is_rain(look):  # it wets whatever ground there is
         return replace(plain, part=part)
+    # Water may rise through a room, but a band of meadow would cut through its furniture.
+    if (
+        part == "ground"
+        and is_open
+        and replaces
+        and makes_worlds(recipe)
+        and not is_water(look)
+        and framing.has_subject
+    ):
+        return stage(framing, look, recipe, WORLD)
     if part == "ground":
         return replace(plain, mode="rising", part=part)
     if part == "sky" and replaces and plain.is_tabletop:
@@ -101,6 +125,21 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
     if replaces and look.treatment == "soft" and fades_out:
         return replace(plain, mode="backdrop", part=part)
     return replace(plain, mode="overhead", part=part) if part else plain
+
+
+def makes_worlds(recipe: Recipe) -> bool:
+    """Return whether the whole frame becomes a world. Otherwise the sound is drawn, painted or sampled over all of it."""
+    is_free = recipe.region.fill == "auto" and not recipe.region.invert
+    return recipe.samples_frames and recipe.sampling.aids and is_free
+
+
+def can_be_world(look: Look) -> bool:
+    return blazes(look) or not _hangs_in_front(look)
+
+
+def parts_in(region: str) -> str:
+    """Return the parts of the scene by which a region gets its masks."""
+    return BACKGROUND if region == WORLD else region
 
 
 def needed_part(parts: Sequence[str]) -> Part:

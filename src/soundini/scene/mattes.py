@@ -90,6 +90,19 @@ class Mattes:
     flow: np.ndarray | None = None
     ground_logits: np.ndarray | None = None
 
+    @classmethod
+    def of_empty_land(
+        cls, figures: Sequence[Figure], horizon: float, size: tuple[int, ...]
+    ) -> Mattes:
+        """Put exact figures between a sky and a ground that meet at some share of the height."""
+        parts = np.zeros((len(PARTS), *size), np.float32)
+        row = round(horizon * size[0])
+        parts[PARTS.index("sky"), :row] = parts[PARTS.index("ground"), row:] = 1
+        for each in figures:
+            parts *= 1 - (alpha := shrink(each.alpha, (size[1], size[0])))
+            parts[PARTS.index(each.exact_part)] += alpha
+        return cls(parts, tuple(figures))
+
     def layers(self, picture: np.ndarray) -> Layers:
         """Enlarge them to their picture, which is in [0, 1] and of any size."""
         return Layers(self.parts, picture, self.figures, self.outlines, self.ground_logits)

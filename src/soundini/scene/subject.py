@@ -7,9 +7,9 @@ import numpy as np
 
 from soundini.base.pixels import blur, lerp, scale, smoothstep
 from soundini.base.resize import fit_within, shrink
-from soundini.scene.figures import FIGURE_SHARE, pieces
+from soundini.scene.figures import FIGURE_SHARE, Figure, lowest_row, pieces
 from soundini.scene.layers import Layers
-from soundini.scene.parts import LIVING, total_share
+from soundini.scene.parts import FOREGROUND, LIVING, total_share
 
 _SIDE = 160
 """Longer side in pixels at which the colours around an outline are measured."""
@@ -19,15 +19,17 @@ _BYSTANDER = (0.12, 0.25)
 """Areas relative to the largest figure between which one that the frame's bottom does not cut comes to be kept."""
 _HOLE = (21, 21)
 """Size of the largest hole that is closed, in those pixels."""
+_SPECK = 0.01
+"""Share of an alpha below which a piece is no figure."""
 _ISLAND = 0.05
 """Share of a table below which a piece that lies above all others is none."""
 _FUSIONS = (0.07, 0.011)
 """Sides of the two boxes of blur fusion, in longer sides of the picture."""
 
 
-def subject_alpha(layers: Layers) -> np.ndarray:
-    """Return the alpha of the people and animals near the camera. Far ones go with the background, or they would float."""
-    alpha = layers.of(*LIVING)
+def subject_alpha(layers: Layers, kinds: tuple[str, ...] = LIVING) -> np.ndarray:
+    """Return the alpha of the figures near the camera. Far ones go with the background, or they would float."""
+    alpha = layers.of(*kinds)
     small = fit_within(alpha, _SIDE)
     labels = cv2.connectedComponents((small > FIGURE_SHARE).view(np.uint8))[1].astype(np.intp)
     areas = np.bincount(labels.ravel(), small.ravel())
@@ -38,6 +40,17 @@ def subject_alpha(layers: Layers) -> np.ndarray:
     kept = cv2.dilate(kept[labels], np.ones((5, 5), np.uint8))
     alpha = cv2.max(alpha, shrink(_doubtful_holes(layers, small), alpha.shape[::-1]))
     return refine_edge(layers.picture, alpha * shrink(kept, alpha.shape[::-1]))
+
+
+def parsed_cast(layers: Layers) -> list[Figure]:
+    """Return the subject of a world as the parser sees it, for lack of a network that follows it."""
+    return as_figures(subject_alpha(layers, FOREGROUND))
+
+
+def as_figures(alpha: np.ndarray) -> list[Figure]:
+    """Make an exact figure of each piece of an alpha. It stands on its lowest row."""
+    each = (alpha * piece for piece in pieces(alpha > 0.02, _SPECK))
+    return [Figure(0, own, lowest_row(own), exact_part="person") for own in each]
 
 
 def _doubtful_holes(layers: Layers, alpha: np.ndarray) -> np.ndarray:

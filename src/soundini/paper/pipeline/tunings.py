@@ -181,6 +181,22 @@ FROM_SWATCH = replace(
     enlarged=2.0,
 )
 """Frames that start from a still picture. They take only a last stage."""
+FROM_DRAWING = replace(
+    TUNINGS["soft"],
+    stages=(
+        Refinement(
+            scale=1,
+            steps=0.7,
+            guided=0.8,
+            levels=(0.48, 0.04),
+            gain=2.4,
+            views=0.75,
+            view_side=4 / 3,
+            zoom=0.55,
+        ),
+    ),
+)
+"""A panorama that starts from a drawing. The small prior keeps its horizon, and gives it the detail of a photograph."""
 
 
 def tunings_of(sound: Dynamics, config: PipelineConfig) -> np.ndarray:

@@ -69,7 +69,7 @@ class CoatWindow(PipelineWindow):
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         """Start from a swatch that sticks to the thing, or from a colour that moves with it."""
-        frames, swatch, size = self.batch.frames, self.layer.swatch, self._size
+        frames, swatch, size = self.batch.frames, self.layer.drafts.swatch, self._size
         start, mask = Start.plain(self.timeline, size), self._cut([each.mask for each in frames])
         if swatch is None:
             pictures = self._cut([each.source for each in frames]) / 127.5 - 1

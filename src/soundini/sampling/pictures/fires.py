@@ -64,7 +64,7 @@ class FireWindow(PipelineWindow):
     def _is_wall(self) -> bool:
         """Whether the fire is a wall. An explosion that shares its take bursts from that."""
         placement = self.sampler.placement_of(self.batch.window.start)
-        return placement.staging(LOOKS["flames"]).mode == "wall"
+        return placement.staging(LOOKS["flames"]).mode in ("wall", "place")
 
     def make_element(self) -> Element:
         if self.batch.entry.kind == "explosion":
@@ -82,9 +82,12 @@ class FireWindow(PipelineWindow):
         return Start(source, source, heat, self.timeline).ignited(heat), FlowPairs.still(heat[1:])
 
     def find_heat(self, crops: list[Crop]) -> Tensor:
+        return self.fill_with_heat(*crops[0].picture.shape[2:])
+
+    def fill_with_heat(self, height: int, width: int) -> Tensor:
         sound = replace(self.timeline.sound, peak=FILLED**2 * self.timeline.sound.peak)
         timeline = replace(self.timeline, sound=sound, levels=FILLED**2 * self.timeline.levels)
-        regions = F.pad(torch.ones(len(crops), 1, *crops[0].picture.shape[2:]), (1, 1, 1, 1))
+        regions = F.pad(torch.ones(len(self.timeline.frames), 1, height, width), (1, 1, 1, 1))
         seed, moves = self.sampler.recipe.seed, self.config.natural_motion
         heat = heat_of(regions, timeline, seed, moves=moves)[..., 1:-1, 1:-1]
         if self.batch.entry.kind != "fire" or not self._is_wall:

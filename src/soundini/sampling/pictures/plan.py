@@ -144,6 +144,8 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
     is_open = placement.recipe.region.fill == "auto"
     if is_open and submerges(look) and not placement.is_given:
         return "depths"
+    if blazes(look) and placement.staging(look).is_world:
+        return "explosion" if look.treatment == "explosion" else "fire"
     if is_open and overlaid and placement.is_given:
         names_figure = any(name in FOREGROUND for name in names_in(placement.region.named))
         is_thing = names_figure or placement.is_a(outlines_thing)

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 import torch
@@ -11,7 +12,7 @@ from torch import Tensor
 from soundini.base.boxes import Box
 from soundini.compositing.fronts import COVERED, cover_of
 from soundini.compositing.layers import BOLT_DECAY, CuedFrame
-from soundini.compositing.place import Place, free_column
+from soundini.compositing.place import free_column
 from soundini.compositing.stream import Frame, figures_of
 from soundini.compositing.surface import CALM, Tiling, begin_surface
 from soundini.compositing.tiles import Projection
@@ -27,6 +28,7 @@ from soundini.paper.pipeline.timeline import per_frame
 from soundini.placement.placement import Placement
 from soundini.placement.plane import FLOOR
 from soundini.placement.staging import Staging
+from soundini.sampling.pictures.places import Setting, flows_of_planes, plane_in_crop
 from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
 from soundini.sampling.windows.rendering import cue_frame, to_array
 from soundini.soundtrack.dynamics import LASTING
@@ -115,6 +117,7 @@ class _Surface(TakeLayer):
     staging: Staging
     is_storm: bool
     foams: bool
+    setting: Setting | None
 
     def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
         # A storm is dark between claps, and a bolt lights it.
@@ -124,8 +127,8 @@ class _Surface(TakeLayer):
         if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
             cover, level = min(at.held / COVERED, 1), _UNDIMMED
         tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
-        if self.staging.mode == "place":
-            return Place(at, self.staging, tiling).render
+        if self.setting:
+            return partial(self.setting.place(at, self.drafts).show_surface, tiling)
         return begin_surface(at, tiling)
 
 
@@ -150,11 +153,13 @@ class SurfaceWindow(RegionWindow):
         return self._staging.box(self.sampler.frame_size) or self.box
 
     def make_start(self) -> tuple[Start, FlowPairs]:
-        """Take the motion of a road from the placement, since dense flow sees a smooth one stand still. A place has none."""
+        """Take the motion of a road from the placement, since dense flow sees a smooth one stand still."""
         if self._staging.mode == "place":
-            shape = len(self.batch.frames), 3, *self.batch.window.size
-            empty = torch.zeros(shape, device=self.sampler.pack.device)
-            return self.start_from(empty, 1 + empty[:, :1]), FlowPairs.still(empty[1:, :1])
+            size, frames = self.batch.window.size, self.timeline.frames.tolist()
+            empty = torch.zeros(len(frames), 3, *size, device=self.sampler.pack.device)
+            planes = [plane_in_crop(self._placement, self._staging, n, size) for n in frames]
+            motion = flows_of_planes(planes, size, empty.device)
+            return self.start_from(empty, 1 + empty[:, :1]), motion
         start, motion = super().make_start()
         placement = self._placement
         if placement.choose_facing(self._look) is not FLOOR or self._staging.part:
@@ -178,6 +183,7 @@ class SurfaceWindow(RegionWindow):
             self._staging,
             bool(shares["thunderstorm"][0]),
             bool(shares["water"][0]),
+            Setting.of(self.sampler, self.batch.window.start),
         )
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
@@ -195,7 +201,12 @@ class SurfaceWindow(RegionWindow):
         aids = loud, sampler.pack, config, sampler.recipe.seed
         window, box = self.batch.window, self.shown_box
         camera = sampler.cues.camera[window.start : window.stop] * sampler.frame_size[0]
-        camera = camera * (self._staging.mode != "place")  # the compositor moves that
+        if self._staging.mode == "place":  # the compositor moves its horizon
+            placement = self._placement
+            travels = placement.vantage(self._staging).travels[
+                self.timeline.frames - placement.frames.start
+            ]
+            camera = np.outer(travels, (sampler.frame_size[0], 0))
         moved, bolts = torch.from_numpy(camera / (box.width, box.height)), self._aim_bolts()
         return prepare_start(bare, cover, *aids, is_overlay=False, bolts=bolts, moved=moved)
 
@@ -238,7 +249,7 @@ class SurfaceWindow(RegionWindow):
         for i in np.flatnonzero(self.timeline.flashes).tolist():
             at = cue_frame(self.sampler, self.batch.frames[i], self.batch.window.start + i)
             if self._staging.mode == "place":
-                bolts[i] = free_column(at)
+                bolts[i] = free_column(at, self._staging)
             elif not at.placement.is_given:
                 site, *_ = at.find_sites(thunderstorm)
                 bolts[i] = (site.x * self.sampler.frame_size[1] - box.x) / box.width

@@ -27,11 +27,14 @@ from soundini.paper.pipeline.stages import (
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import guided_stride
 from soundini.paper.pipeline.timeline import Timeline
-from soundini.paper.pipeline.tunings import FROM_SWATCH, TUNINGS, Tuning, tunings_of
+from soundini.paper.pipeline.tunings import FROM_DRAWING, FROM_SWATCH, TUNINGS, Tuning, tunings_of
+from soundini.placement.staging import Staging
+from soundini.sampling.pictures.blazes import BlazeWindow
 from soundini.sampling.pictures.burning import LINGERING, BurningWindow
 from soundini.sampling.pictures.coats import CoatWindow
 from soundini.sampling.pictures.depths import DepthsWindow
 from soundini.sampling.pictures.fires import FireWindow
+from soundini.sampling.pictures.places import SceneryRenderer, Setting
 from soundini.sampling.pictures.prompts import with_prompts
 from soundini.sampling.pictures.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pictures.stems import is_sparse
@@ -105,7 +108,7 @@ class PipelineSampler(SceneSampler):
             side = region.size
             if self.config.second_stage:
                 side *= (FROM_SWATCH if self._has_swatch(take.start) else tuning).enlarged
-            if self.staging_of(take.start).mode == "place":
+            if _is_defocused(self.staging_of(take.start)):
                 side *= _DEFOCUSED[self._has_swatch(take.start)]
             shape = box if box and self.entry_kinds[take.start] != "coat" else Box(0, 0, 1, 1)
             size = area_size(shape, round(side), stride)
@@ -129,8 +132,8 @@ class PipelineSampler(SceneSampler):
             entry = PlanEntry(window, kind, rows, len(rows), len(plan) - 1 if shared else None)
             follows = bool(plan and plan[-1].rows) and not shared and start not in cuts
             is_sudden = len(window) == 1 or self._timeline.is_onset[window.sampled_rows[:2]].any()
-            if self._has_swatch(start):
-                plan += [] if shared else [self._plan_swatch(window)]
+            for draft in () if shared else self._plan_drafts(window):
+                plan.append(replace(draft, predecessor=entry.predecessor))
                 entry = replace(entry, predecessor=len(plan) - 1)
             if follows and not is_sudden:
                 entry = replace(entry, fades_in=True)
@@ -147,6 +150,8 @@ class PipelineSampler(SceneSampler):
     def renderer(self, batch: WindowFrames) -> Renderer:
         window = batch.window
         rows = list(range(window.start, window.stop))
+        if batch.entry.kind == "scenery":
+            return SceneryRenderer(self, batch, self.config)
         if batch.entry.kind == "swatch":
             # Other frames would change its last bits, and so its key in the store.
             alone = self.dynamics[rows], self.cues.frames[rows], self.embeds[rows]
@@ -156,6 +161,8 @@ class PipelineSampler(SceneSampler):
         if self.pack.denoiser.reads_text:
             words, placement = self.recipe.guidance.words, self.placement_of(window.start)
             timeline = with_prompts(timeline, words, placement, batch.entry.kind)
+        if batch.entry.is_layer and self.staging_of(window.start).is_world:
+            return BlazeWindow(self, batch, timeline, self.config)
         return _WINDOWS[batch.entry.kind](self, batch, timeline, self.config)
 
     def denoise(
@@ -172,7 +179,7 @@ class PipelineSampler(SceneSampler):
         loop = self._loop_of(inputs, recipe)
         # A resumed window has recorded some of its steps already.
         given = loop.stages, loop.start, loop.motion, loop.seam.first, loop.seed
-        video = None if entry.kind == "swatch" else self.placements.footage.video
+        video = None if entry.is_draft else self.placements.footage.video
         return StoredSample(self.pack, given, recipe.compute.compile, video=video)
 
     def _loop_of(self, inputs: WindowInputs, recipe: Recipe) -> Loop:
@@ -217,6 +224,8 @@ class PipelineSampler(SceneSampler):
             self._tunings[entry.window.start],
         )
         config = self.config.replace(min_change=self.recipe_of(entry).guidance.min_change)
+        if entry.kind == "scenery":
+            return plan_refinements(prior, config, size, FROM_DRAWING.stages)
         coarse, config = size, with_steps_for(tuning, config)
         if 0 < side < self.recipe.region.size:
             coarse = area_size(Box(0, 0, size[1], size[0]), side, prior.stride)
@@ -229,6 +238,7 @@ class PipelineSampler(SceneSampler):
         tuning = (
             FROM_SWATCH if self._starts_from_swatch(entry) else self._tunings[entry.window.start]
         )
+        tuning = FROM_DRAWING if entry.kind == "scenery" else tuning
         if not (tuning.stages and self.config.second_stage):
             return entry
         return replace(
@@ -274,12 +284,25 @@ class PipelineSampler(SceneSampler):
         )
         return is_still and self.config.second_stage
 
-    def _plan_swatch(self, first: Window) -> PlanEntry:
-        side = round_side(
-            TUNINGS["still"].enlarged * self.recipe.region.size, self.pack.denoiser.stride
-        )
-        window = replace(first, stop=first.start + 1, size=(side, side), keyframes=None)
-        return PlanEntry(window, "swatch", [first.start], 1, is_draft=True)
+    def _plan_drafts(self, first: Window) -> Iterator[PlanEntry]:
+        """Yield what is sampled once before the first window of a take."""
+        row, side, stride = first.start, self.recipe.region.size, self.pack.denoiser.stride
+
+        def draft(kind: Kind, size: tuple[int, int]) -> PlanEntry:
+            window = replace(first, stop=row + 1, size=size, keyframes=None)
+            return PlanEntry(window, kind, [row], 1, is_draft=True)
+
+        setting = self.entry_kinds[row] != "frame" and Setting.of(self, row)
+        if (
+            setting
+            and setting.is_sampled
+            and self.pack.has_looks
+            and method_of(self.recipe) is SOUNDINI
+        ):
+            yield draft("scenery", setting.size)
+        if self._has_swatch(row):
+            square = round_side(TUNINGS["still"].enlarged * side, stride)
+            yield draft("swatch", (square, square))
 
     @cached_property
     def _takes(self) -> list[range]:
@@ -375,7 +398,7 @@ class PipelineSampler(SceneSampler):
         sparser = np.array([tuning.sparser for tuning in self._tunings])
         if self.stem is not None:
             sparser *= 1 + is_sparse(self.stem, self.dynamics)
-        is_place = [self.staging_of(row).mode == "place" for row in range(len(sparser))]
+        is_place = [_is_defocused(self.staging_of(row)) for row in range(len(sparser))]
         sparser = sparser * np.where(is_place, _SPARSER_PLACE, 1)
         rates = (sparser / self.cues.durations.clip(1e-3)).round(3)
         return np.array([stride_at(self.recipe.window, rate) for rate in rates])
@@ -388,3 +411,7 @@ class PipelineSampler(SceneSampler):
                 timeline.shares[name][take.start : take.stop] = share
         # A bolt fades until the next sampled frame. In a pan, a second one would show beside it.
         return timeline.with_lightning(self.pack, 0)
+
+
+def _is_defocused(staging: Staging) -> bool:
+    return staging.mode == "place" and not staging.is_world

@@ -6,16 +6,13 @@ The small prior knows no perspective, and guidance over a whole lawn is too thin
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from itertools import pairwise
 
-import cv2
 import numpy as np
 import torch
 from torch import Tensor
 
 from soundini.base.pixels import lerp, smoothstep
 from soundini.compositing.billboards import Billboards
-from soundini.compositing.place import plane_of_place
 from soundini.compositing.stream import Frame
 from soundini.compositing.tiles import Tile, lay_tiles, remove_seam
 from soundini.hearing.looks import Flowing, is_sky
@@ -26,9 +23,10 @@ from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL
+from soundini.sampling.pictures.places import flows_of_planes, plane_in_crop
 from soundini.sampling.pictures.regions import SurfaceWindow
 from soundini.sampling.pictures.stirring import stir
-from soundini.sampling.pictures.window import PipelineInputs, Swatch, render_alone
+from soundini.sampling.pictures.window import Drafts, PipelineInputs, render_alone
 from soundini.sampling.windows.rendering import to_array
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.scene_sampler import SceneSampler
@@ -67,14 +65,18 @@ class SwatchRenderer(Renderer):
             kind = (
                 "coat" if self.sampler.entry_kinds[self.batch.window.start] == "coat" else "still"
             )
-            alone = render_alone(self.sampler, self.batch, 0, kind, to_array(picture))
+            alone = render_alone(self.sampler, self.batch, 0, kind, self._with(to_array(picture)))
             return alone.glimpse(alone.start.frames)
 
         return composite
 
-    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Swatch]:
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Drafts]:
         picture = to_array(torch.from_numpy(finished.result))
-        return list(self.batch.frames), Swatch(_mute_specks(picture))
+        return list(self.batch.frames), self._with(_mute_specks(picture))
+
+    def _with(self, swatch: np.ndarray) -> Drafts:
+        earlier = self.batch.inherited
+        return replace(earlier, swatch=swatch) if isinstance(earlier, Drafts) else Drafts(swatch)
 
 
 class StillWindow(SurfaceWindow):
@@ -82,7 +84,7 @@ class StillWindow(SurfaceWindow):
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         size, device = self.batch.window.size, self.sampler.pack.device
-        planes, swatch = self._planes, self.layer.swatch
+        planes, swatch = self._planes, self.layer.drafts.swatch
         assert swatch is not None
         if self._billboards:
             lay = self._billboards.render
@@ -91,14 +93,8 @@ class StillWindow(SurfaceWindow):
         frames = torch.empty(len(planes), 3, *size, device=device)
         for frame, plane in zip(frames, planes, strict=True):
             frame.copy_(torch.from_numpy(2 * lay(plane, size) - 1).movedim(2, 0))
-        flows = torch.zeros(2, len(planes) - 1, 2, *size)
-        for i, (here, there) in enumerate(pairwise(planes)):
-            flows[0, i], flows[1, i] = (
-                _flow_between(here, there, size),
-                _flow_between(there, here, size),
-            )
         start = Start(frames, frames, torch.ones_like(frames[:, :1]), self.timeline)
-        return start, FlowPairs.unoccluded(*flows.to(device))
+        return start, flows_of_planes(planes, size, device)
 
     def pictures(self, sampled: Tensor) -> Tensor:
         start = self.start
@@ -117,7 +113,7 @@ class StillWindow(SurfaceWindow):
     @cached_property
     def _billboards(self) -> Billboards | None:
         """The pieces of the swatch, unless it lies flat."""
-        facing, swatch = self._placement.choose_facing(self._look), self.layer.swatch
+        facing, swatch = self._placement.choose_facing(self._look), self.layer.drafts.swatch
         if not (facing is CEILING or (facing is FLOOR and self._look.motion.is_upright)):
             return None
         assert swatch is not None
@@ -136,6 +132,8 @@ class StillWindow(SurfaceWindow):
 
     def _find_plane(self, frame: int) -> np.ndarray:
         """Return the homography from pixels of the crop to swatches."""
+        if self._staging.mode == "place":
+            return plane_in_crop(self._placement, self._staging, frame, self.batch.window.size)
         placement, facing, box = (
             self._placement,
             self._placement.choose_facing(self._look),
@@ -143,8 +141,6 @@ class StillWindow(SurfaceWindow):
         )
         (height, width), (rows, columns) = self.sampler.frame_size, self.batch.window.size
         crop = np.array([(box.width / columns, 0, box.x), (0, box.height / rows, box.y), (0, 0, 1)])
-        if self._staging.mode == "place":
-            return plane_of_place(self._staging, (height, width)) @ crop
         plane = placement.find_plane(self._look, frame) / (width, height, 1)
         side = _SWATCH[facing] * _FINER.get(facing, 1)
         return np.diag([1, 1, side / facing.tile]) @ plane @ crop
@@ -172,10 +168,3 @@ def _lay_flat(tile: Tile, plane: np.ndarray, size: tuple[int, int]) -> np.ndarra
     for box, colours, _ in lay_tiles(tile, plane * (size[1], size[0], 1), Flowing(), whole):
         picture[box] = colours
     return picture
-
-
-def _flow_between(here: np.ndarray, there: np.ndarray, size: tuple[int, int]) -> Tensor:
-    """Return the flow of a plane from one crop to another, given its homographies: ``[2, h, w]``."""
-    points = np.dstack([*np.indices(size, np.float32)[::-1]])
-    moves = cv2.perspectiveTransform(points, np.linalg.solve(there, here)) - points
-    return torch.from_numpy(moves.clip(-max(size), max(size))).movedim(2, 0)

@@ -14,6 +14,7 @@ from torch import Tensor
 
 from soundini.base.memory import return_memory
 from soundini.compositing.fronts import behind_front
+from soundini.compositing.scenery import Scenery
 from soundini.compositing.stream import Frame
 from soundini.hearing.looks import is_sky
 from soundini.paper.flow.pairs import FlowPairs
@@ -58,8 +59,11 @@ class PipelineInputs(WindowInputs):
 
 
 @dataclass(frozen=True)
-class Swatch(Handover):
-    picture: np.ndarray
+class Drafts(Handover):
+    """What has been sampled once for a take: the swatch from which its frames start, and the scenery of its place."""
+
+    swatch: np.ndarray | None = None
+    scenery: Scenery | None = None
 
 
 @dataclass
@@ -68,11 +72,10 @@ class TakeLayer(SampledLayer):
 
     Attributes:
         sample: that frame as it was sampled, and ``seam`` its steps.
-        swatch: from which the frames start, if the take has one.
     """
 
     sample: Tensor = field(init=False)
-    swatch: np.ndarray | None = field(default=None, init=False)
+    drafts: Drafts = field(default=Drafts(), init=False)
     seam: Mapping[str, np.ndarray] = field(default_factory=dict, init=False)
 
 
@@ -91,8 +94,8 @@ class PipelineWindow(Renderer):
         self.layer = (
             batch.inherited if isinstance(batch.inherited, TakeLayer) else self.make_layer()
         )
-        if isinstance(batch.inherited, Swatch):
-            self.layer.swatch = batch.inherited.picture
+        if isinstance(batch.inherited, Drafts):
+            self.layer.drafts = batch.inherited
         self._recorded = dict(batch.stored.seam if batch.stored else {})
 
     @abstractmethod
@@ -117,9 +120,9 @@ class PipelineWindow(Renderer):
     @property
     def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]]:
         def composite(pictures: Tensor) -> tuple[int, np.ndarray]:
-            middle, swatch = len(pictures) // 2, self.layer.swatch
+            middle, drafts = len(pictures) // 2, self.layer.drafts
             alone = render_alone(
-                self.sampler, self.batch, self.rows[middle], self.batch.entry.kind, swatch
+                self.sampler, self.batch, self.rows[middle], self.batch.entry.kind, drafts
             )
             return alone.glimpse(pictures[middle, None])
 
@@ -194,14 +197,13 @@ def _behind_front(sampler: SceneSampler, frame: Frame, row: int) -> Frame:
 
 
 def render_alone(
-    sampler: SceneSampler, batch: WindowFrames, i: int, kind: Kind, swatch: np.ndarray | None
+    sampler: SceneSampler, batch: WindowFrames, i: int, kind: Kind, drafts: Drafts
 ) -> PipelineWindow:
     """Return the renderer of one frame of a window. It has a layer of its own, so using it leaves the edit as it is."""
     row = batch.window.start + i
     entry = PlanEntry(
         replace(batch.window, start=row, stop=row + 1, keyframes=None), kind, [row], 1
     )
-    inherited = None if swatch is None else Swatch(swatch)
-    renderer = sampler.renderer(WindowFrames(entry, [batch.frames[i]], 0, inherited, None, None))
+    renderer = sampler.renderer(WindowFrames(entry, [batch.frames[i]], 0, drafts, None, None))
     assert isinstance(renderer, PipelineWindow)
     return renderer

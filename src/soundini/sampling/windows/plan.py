@@ -17,6 +17,7 @@ Kind = Literal[
     "copy",
     "frame",
     "surface",
+    "scenery",
     "swatch",
     "still",
     "texture",
@@ -88,7 +89,7 @@ class PlanEntry:
     @property
     def canvas(self) -> str:
         """What the losses see: the ``frame``, or a ``tile``."""
-        return "tile" if self.kind in ("texture", "swatch") else "frame"
+        return "tile" if self.kind in ("texture", "swatch", "scenery") else "frame"
 
     @property
     def is_layer(self) -> bool:

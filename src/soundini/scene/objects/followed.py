@@ -85,13 +85,13 @@ class FollowedObjects:
 
 def subjects_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
     """Return a prompt for the main subject of a shot, if it has one."""
-    return _in_frames(shot, subjects(_glimpses(shot), mattes.parts))
+    return in_frames(shot, subjects(_glimpses(shot), mattes.parts))
 
 
 def figures_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
     """Return a prompt for each of the main figures of a shot."""
     found = subjects(_glimpses(shot), mattes.parts, MAIN_FIGURES, is_early=len(shot) > _OPENING)
-    return _in_frames(shot, [prompt for prompt in found if not prompt.is_box])
+    return in_frames(shot, [prompt for prompt in found if not prompt.is_box])
 
 
 def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
@@ -101,7 +101,7 @@ def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
     """
     glimpses = [*_glimpses(shot).items()]
     frame, picture = glimpses[len(glimpses) // 2]
-    return [_in_frames(shot, x) for x in standing_things(frame, mattes.parts(picture), MAIN_THINGS)]
+    return [in_frames(shot, x) for x in standing_things(frame, mattes.parts(picture), MAIN_THINGS)]
 
 
 def frame_of_ground(shot: ShotFootage, mattes: MatteSource) -> int | None:
@@ -115,7 +115,7 @@ def _glimpses(shot: ShotFootage) -> dict[int, np.ndarray]:
     return {n: shot.stage(n).inside(copy) for n, copy in shot.glimpses(GLIMPSES).items()}
 
 
-def _in_frames(shot: ShotFootage, prompts: Sequence[Prompt]) -> list[Prompt]:
+def in_frames(shot: ShotFootage, prompts: Sequence[Prompt]) -> list[Prompt]:
     """Move prompts from the picture between the bars to the whole frame."""
     left, top, right, bottom = shot.edges
     wide, high = right - left, bottom - top
@@ -134,12 +134,12 @@ def following(
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow objects through their shots, each by its own prompts, as far as frames are edited."""
     footage = reader.read(READ_SIDE)
-    total = sum(len(_rows_of(shot, footage)) * len(objects) for shot, objects in prompts.items())
+    total = sum(len(rows_of(shot, footage)) * len(objects) for shot, objects in prompts.items())
     progress = partial(MaskMade, total=total, is_following=True)
     done = 0
     found: dict[ShotFootage, list[Followed]] = {shot: [] for shot in prompts}
     for shot, objects in prompts.items():
-        rows, edited = _rows_of(shot, footage), np.flatnonzero(shot.is_edited)
+        rows, edited = rows_of(shot, footage), np.flatnonzero(shot.is_edited)
         pictures = partial(reader.scenes, READ_SIDE, rows)
         for own in objects if len(edited) else ():
             own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
@@ -153,7 +153,8 @@ def following(
     return FollowedObjects(footage, found)
 
 
-def _rows_of(shot: ShotFootage, footage: Footage) -> range:
+def rows_of(shot: ShotFootage, footage: Footage) -> range:
+    """Return the rows through which an object is followed. A photograph has one."""
     return range(shot.first, shot.first + (1 if footage.is_still else len(shot)))
 
 
@@ -163,13 +164,15 @@ def follow_later(
     prompts: Sequence[Prompt],
     network: ObjectNetwork,
     ground: np.ndarray | None = None,
+    *,
+    is_quick: bool = True,
 ) -> PendingObject:
-    """Prepare to follow an object quickly. For ``ground``, see :func:`follow`."""
+    """Prepare to follow an object. For the last two arguments, see :func:`follow`."""
     footage = reader.read(READ_SIDE)
-    rows = _rows_of(shot, footage)
+    rows = rows_of(shot, footage)
     pictures, parser = partial(reader.scenes, READ_SIDE, rows), footage.mattes.parser
     prompts = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in prompts]
-    work = partial(follow, pictures, prompts, parser, network, ground=ground, is_quick=True)
+    work = partial(follow, pictures, prompts, parser, network, ground=ground, is_quick=is_quick)
     return PendingObject(work, network, len(rows))
 
 
@@ -277,7 +280,7 @@ class Lifts:
         self, footage: Footage, shot: ShotFootage, logits: Callable[[int], np.ndarray]
     ) -> None:
         self._shot, self._logits = shot, logits
-        self._frames = len(_rows_of(shot, footage))
+        self._frames = len(rows_of(shot, footage))
         seconds = float(footage.times[shot.first + len(shot)] - footage.times[shot.first])
         self._jump = round(LONGEST_JUMP * len(shot) / seconds) | 1
         self._feet: dict[int, float | None] = {}

@@ -1,0 +1,249 @@
+"""Choose what a shot is about: its main figures with what they hold or ride, or the things on its table.
+
+The network is asked with boxes. At a point it would find a shirt or a wheel, and many points together confuse it.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cache, cached_property
+from itertools import islice
+from typing import TYPE_CHECKING
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import Box, bounds, roi_box
+from soundini.base.resize import fit_within
+from soundini.scene.figures import depths_in, pieces
+from soundini.scene.flow import estimate_flow
+from soundini.scene.objects.logits import pasted, whole
+from soundini.scene.objects.prompts import Prompt, share_of
+from soundini.scene.parts import FOREGROUND
+
+if TYPE_CHECKING:
+    from soundini.scene.objects.network import Sam
+
+MOST = 6
+"""Objects of a shot that are followed, at most."""
+_SIDE = 320
+"""Longer side in pixels at which they are chosen."""
+_SMALLEST = 0.0006
+"""Least share of the frame that one covers."""
+_INSIDE = 0.6
+"""Least share of a mask that lies where it was looked for."""
+_LEAST_QUALITY, _SURE = 0.55, 0.78
+"""Quality that the network has to give to the lead, and to anything else."""
+_CENTRE_SPREAD, _LIVELY = 0.3, 0.012
+"""Distance from the middle at which a pixel counts for 0.6, and the speed at which it counts twice, in frame sides."""
+_MOVING = 0.004
+"""Speed against the background from which something moves, in frame sides."""
+_NOISE, _DISPLACED = 6, 0.4
+"""Grey levels by which a pixel's own motion must explain it better than the camera's, and the least share of such pixels."""
+_MINOR, _BEHIND = 0.12, 0.3
+"""A companion has at least this share of the lead's weight, and stands at most this share of its height farther up."""
+_CROWD, _IN_CROWD = 0.3, 0.6
+"""Share of the figures' area outside the largest few from which they are a crowd, and a companion's least weight in it."""
+_REACH = 0.04
+"""Distance within which something touches a figure, as a share of that figure's longer side."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Piece:
+    """One mask of the network, ``bool [h, w]``.
+
+    Args:
+        kind: the part that the parser sees most in it.
+        weight: its area, in which what is central and what moves count more, and less if the network doubts it.
+        is_moving: whether it moves against what is around it.
+    """
+
+    mask: np.ndarray
+    quality: float
+    kind: str
+    weight: float
+    is_moving: bool
+
+    @cached_property
+    def box(self) -> Box:
+        return _box_of(self.mask)
+
+    @cached_property
+    def around(self) -> np.ndarray:
+        return _widened(self.mask, round(_REACH * max(self.box.width, self.box.height)))
+
+    def touches(self, other: _Piece) -> bool:
+        return bool(self.around[other.mask].any())
+
+    def fills_gap_in(self, larger: _Piece) -> bool:
+        """Return whether it lies between a figure's limbs. The parser and the flow both take such a gap for the figure."""
+        hull = np.zeros(self.mask.shape, np.uint8)
+        cv2.fillConvexPoly(hull, cv2.convexHull(np.argwhere(larger.mask)[:, ::-1].astype("i")), 1)
+        return bool(hull[self.mask].mean() > 0.5)
+
+    def rides(self, mount: _Piece) -> bool:
+        is_above = mount.box.x < self.box.x + self.box.width / 2 < mount.box.right
+        is_seated = self.box.y < mount.box.y and self.box.bottom < mount.box.bottom
+        return (
+            self.kind == "person" != mount.kind and is_above and is_seated and mount.touches(self)
+        )
+
+    def prompts(self, frame: int) -> list[Prompt]:
+        (height, width), box = self.mask.shape, self.box
+        row, column = divmod(int(depths_in(self.mask).argmax()), width)
+        around = box.x / width, box.y / height, box.width / width, box.height / height
+        return [Prompt(frame, *around), Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)]
+
+
+def choose_cast(
+    sam: Sam, frame: int, pictures: Sequence[np.ndarray], parts: np.ndarray, *, is_tabletop: bool
+) -> list[list[list[Prompt]]]:
+    """Return the members of a shot, the lead first, each as the prompts of its objects. A crowd is left out.
+
+    Args:
+        pictures: a frame, and one that follows it soon, ``uint8``.
+        parts: those of the first.
+    """
+    view = _View(sam, pictures, parts)
+    is_figure = view.share(*FOREGROUND) > 0.5
+    figures = [*islice(view.pieces_in(is_figure), MOST)]
+    covered = _united(figures, is_figure)
+    is_crowd = bool((is_figure & ~covered).sum() > _CROWD * is_figure.sum())
+    members = _main_members(figures, is_crowd=is_crowd)
+    taken = _united([each for own in members for each in own], is_figure)
+    for member in members:
+        member += view.held_by(member, taken, without=FOREGROUND * is_crowd)
+        taken |= _united(member, taken)
+    if is_tabletop:
+        things = islice(view.pieces_in((view.share("other") > 0.5) & ~taken), MOST)
+        things = [each for each in things if each.quality > _SURE]
+        members += [[each] for each in things if each.weight > _MINOR * things[0].weight]
+    chosen = sorted((x for own in members for x in own), key=lambda x: -x.weight)[:MOST]
+    found = ([each.prompts(frame) for each in own if each in chosen] for own in members)
+    return list(filter(None, found))
+
+
+class _View:
+    """One frame, in which the network is asked many times."""
+
+    def __init__(self, sam: Sam, pictures: Sequence[np.ndarray], parts: np.ndarray) -> None:
+        self._sam, self._encoded = sam, sam.encode(pictures[0])
+        here, there = (fit_within(each, _SIDE) for each in pictures)
+        self._shape = height, width = here.shape[0], here.shape[1]
+        self.share = cache(lambda *names: share_of(names, parts, self._shape))
+        self._speeds, self._is_displaced = _own_motion(here, there, self.share(*FOREGROUND) < 0.5)
+        y, x = np.ogrid[-0.5 : 0.5 : height * 1j, -0.5 : 0.5 : width * 1j]
+        lively = 1 + (self._speeds / _LIVELY).clip(max=2)
+        self._interest = lively * np.exp(-(x * x + y * y) / (2 * _CENTRE_SPREAD**2))
+        self._asked: dict[Box, _Piece] = {}
+
+    def pieces_in(self, area: np.ndarray, allowed: np.ndarray | None = None) -> Iterator[_Piece]:
+        """Yield the objects of an area, the weightiest first. They lie mostly in it, or where they are allowed."""
+        left, allowed = area.copy(), area.copy() if allowed is None else allowed.copy()
+        while True:
+            found = [self._in_box(box) for box in self._boxes(left)]
+            found += [
+                self._in_box(roi_box(x.box, self._shape, pad=0.03, min_size=1)) for x in found
+            ]
+            found = [x for x in found if x.mask.mean() > _SMALLEST and x.quality > _LEAST_QUALITY]
+            if not (found := [x for x in found if allowed[x.mask].mean() > _INSIDE]):
+                return
+            yield (best := max(found, key=lambda each: each.weight))
+            allowed &= ~best.mask
+            left &= ~_widened(best.mask, 2)
+
+    def held_by(
+        self, member: list[_Piece], taken: np.ndarray, *, without: tuple[str, ...]
+    ) -> list[_Piece]:
+        """Find what moves and touches a member, apart from some parts. The parser takes few such things for figures."""
+        free = ~taken & (self.share("sky", "ground", "water", "plants", *without) < 0.6)
+        near = _widened(np.any([each.around for each in member], 0), 7) & ~_widened(taken, 2)
+        found = self.pieces_in(free & near & (self._speeds > _MOVING), free)
+        return [
+            piece
+            for piece in islice(found, 2)
+            if piece.is_moving and piece.quality > _SURE and piece.weight < member[0].weight
+            if any(each.touches(piece) for each in member) and not piece.fills_gap_in(member[0])
+        ]
+
+    def _boxes(self, area: np.ndarray) -> Iterator[Box]:
+        """Yield boxes that may hold one object: around the pieces of an area, and around what moves in them."""
+        speeds = cv2.blur(self._speeds, (5, 5))
+        for least in (-1, _MOVING, _LIVELY):
+            mask = (area & (speeds > least)).view(np.uint8)
+            found = pieces(mask, pixels=round(_SMALLEST * area.size))
+            yield from map(_box_of, sorted(found, key=lambda x: -self._interest[x].sum())[:2])
+        if (depths := depths_in(area)).max() > 2:  # in a crowd, a loose box around a shirt
+            row, column = divmod(int((np.sqrt(depths) * self._interest).argmax()), area.shape[1])
+            point = (column + 0.5) / area.shape[1], (row + 0.5) / len(area), 1
+            for proposal in self._sam.propose(self._encoded, [point]):
+                box = _box_of(pasted(proposal.logits, whole(self._shape), self._shape) > 0)
+                yield from (roi_box(box, self._shape, pad=pad, min_size=1) for pad in (0, 0.3))
+
+    def _in_box(self, box: Box) -> _Piece:
+        if box not in self._asked:
+            height, width = self._shape
+            corners = (
+                (box.x / width, box.y / height, 2),
+                (box.right / width, box.bottom / height, 3),
+            )
+            (found,) = self._sam.propose(self._encoded, corners)
+            mask = pasted(found.logits, whole(self._shape), self._shape) > 0
+            kind = max((*FOREGROUND, "other"), key=lambda name: self.share(name)[mask].sum())
+            weight = float(self._interest[mask].sum()) * found.quality**3
+            is_moving = bool(self._is_displaced[mask].sum() > _DISPLACED * mask.sum())
+            self._asked[box] = _Piece(mask, found.quality, kind, weight, is_moving)
+        return self._asked[box]
+
+
+def _own_motion(
+    here: np.ndarray, there: np.ndarray, is_background: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return the speed of each pixel against the background in longer sides of the frame, and where its colour proves that.
+
+    The flow alone would carry a plain wall along with the figure before it.
+    """
+    points = np.dstack([*np.indices(here.shape[:2], np.float32)[::-1]])
+    ends, few = points + estimate_flow(here, there), np.zeros_like(is_background)
+    few[::6, ::6] = is_background[::6, ::6] | (is_background.mean() < 0.1)
+    camera, _ = cv2.estimateAffine2D(points[few], ends[few], ransacReprojThreshold=1)
+    resting = points if camera is None else cv2.transform(points, camera)
+    moved, stayed = (
+        cv2.absdiff(here, cv2.remap(there, x, None, cv2.INTER_LINEAR)).max(2).astype(np.float32)  # pyright: ignore[reportCallIssue, reportArgumentType]
+        for x in (ends, resting)
+    )
+    speeds = np.linalg.norm(ends - resting, axis=2) / max(here.shape)
+    return speeds, cv2.blur(stayed - 2 * moved, (3, 3)) > _NOISE
+
+
+def _main_members(figures: list[_Piece], *, is_crowd: bool) -> list[list[_Piece]]:
+    """Join riders and mounts, and keep the lead and those who are about as near and as prominent."""
+    members: list[list[_Piece]] = []
+    for figure in figures:
+        if own := next((x for x in members if figure.rides(x[0]) or x[0].rides(figure)), None):
+            own.append(figure)
+        else:
+            members.append([figure])
+    if not members:
+        return []
+    boxes = [_box_of(_united(each, each[0].mask)) for each in members]
+    least = _IN_CROWD if is_crowd else _MINOR
+    behind = boxes[0].bottom - _BEHIND * boxes[0].height
+    return [
+        member
+        for member, box in zip(members, boxes, strict=True)
+        if member is members[0] or (member[0].quality > _SURE and box.bottom > behind)
+        if member[0].weight > least * members[0][0].weight
+    ]
+
+
+def _united(some: Sequence[_Piece], like: np.ndarray) -> np.ndarray:
+    return np.any([np.zeros_like(like), *(each.mask for each in some)], 0)
+
+
+def _widened(mask: np.ndarray, pixels: int) -> np.ndarray:
+    return cv2.dilate(mask.view(np.uint8), np.ones((2 * max(1, pixels) + 1,) * 2)) > 0
+
+
+def _box_of(mask: np.ndarray) -> Box:
+    """Return the box around a mask without its specks."""
+    return bounds(np.any(pieces(mask, 0.03) or [mask], 0)) or whole(mask.shape)

@@ -1,0 +1,128 @@
+"""Follow the cast of each shot, so that all else can be replaced."""
+
+from collections.abc import Generator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property, reduce
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import bounds
+from soundini.base.resize import fit_within
+from soundini.events import MaskMade
+from soundini.scene.figures import Figure, lowest_row, pieces
+from soundini.scene.footage import Footage, FootageReader, Seen
+from soundini.scene.objects.cast import choose_cast
+from soundini.scene.objects.edges import fitted_matte
+from soundini.scene.objects.followed import Lifts, figures_of, follow_later, in_frames, rows_of
+from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
+from soundini.scene.objects.logits import SURE
+from soundini.scene.objects.pending import PendingObject
+from soundini.scene.shot import ShotFootage
+
+_SOON = 2
+"""Frames between the two in which the cast is told from its background by its motion."""
+_SCRAP = 0.02
+"""Share of an object below which a loose piece of its matte is dropped."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Member:
+    """A figure with what it holds or rides, in one shot."""
+
+    footage: Footage
+    shot: ShotFootage
+    objects: Sequence[PendingObject]
+
+    def logits(self, frame: int) -> np.ndarray:
+        found = [_without_scraps(each.logits(frame)) for each in self.objects]
+        largest = max(each.size for each in found)  # one that was never found has no size
+        return reduce(cv2.max, (each for each in found if each.size == largest))
+
+    @cached_property
+    def lifts(self) -> Lifts:
+        return Lifts(self.footage, self.shot, self.logits)
+
+
+@dataclass(frozen=True, eq=False)
+class FollowedCast:
+    """The members of each shot, the lead first. Rows count the frames of the footage from 0.
+
+    Args:
+        footage: in pieces, each of which has its own cast.
+    """
+
+    footage: Footage
+    members: Mapping[ShotFootage, Sequence[_Member]]
+
+    def figures(self, row: int, seen: Seen) -> list[Figure]:
+        """Return those who are in a frame, with exact mattes of the picture between its bars."""
+        members, frame = self._at(row)
+        picture, figures = seen.stage.unfaded(fit_within(seen.picture, READ_SIDE)), []
+        for number, member in enumerate(members, 1):
+            alpha = seen.stage.inside(fitted_matte(member.logits(frame), picture))
+            if alpha.max() > 0.5:
+                foot = lowest_row(alpha) + member.lifts.at(frame)
+                figures.append(Figure(-number, alpha, foot, exact_part="person"))
+        return figures
+
+    def stance(self, row: int) -> tuple[float, float, float] | None:
+        """Return the lead's highest row, the row on which it stands and its column, in heights of the picture."""
+        members, frame = self._at(row)
+        for lead in members[:1]:
+            logits = lead.shot.stage(frame).inside(lead.logits(frame))
+            if box := bounds(logits > 0):
+                top, foot, column = np.array([box.y, box.bottom, box.x + box.width / 2]) / len(
+                    logits
+                )
+                return top, foot + lead.lifts.at(frame), column
+        return None
+
+    def _at(self, row: int) -> tuple[Sequence[_Member], int]:
+        shot = self.footage.shot_of(row)
+        return self.members.get(shot, ()), 0 if self.footage.is_still else row - shot.first
+
+
+def following_cast(
+    reader: FootageReader, network: ObjectNetwork, is_wanted: Sequence[bool]
+) -> Generator[MaskMade, None, FollowedCast]:
+    """Choose and follow the cast wherever some frames are edited. Stop iterating to cancel."""
+    footage = reader.read(READ_SIDE).in_pieces()
+    shots = [x for x in footage.camera.shots if is_wanted[x.first] and not x.idle]
+    members, done, total = {}, 0, sum(len(rows_of(shot, footage)) for shot in shots)
+    for shot in shots:
+        members[shot] = _members_of(reader, footage, shot, network)
+        for frame in range(len(rows_of(shot, footage))):
+            for each in (each for member in members[shot] for each in member.objects):
+                each.reach(frame)
+            yield MaskMade(done := done + 1, total, is_following=True)
+    return FollowedCast(footage, members)
+
+
+def _members_of(
+    reader: FootageReader, footage: Footage, shot: ShotFootage, network: ObjectNetwork
+) -> list[_Member]:
+    """Choose the cast in a frame that shows the main figure whole. Only the lead is worth the network's full size."""
+    rows, mattes = rows_of(shot, footage), footage.mattes
+    frame = min(next((x.frame for x in figures_of(shot, mattes)), len(rows) // 2), len(rows) - 1)
+    other = frame + _SOON if frame + _SOON < len(rows) else max(0, frame - _SOON)
+    first, last = sorted((frame, other))
+    scenes = [*reader.scenes(READ_SIDE, rows[first : last + 1])]
+    pictures = [shot.stage(n).inside(scenes[n - first]) for n in (frame, other)]
+    framing = mattes.framing(reader.read(READ_SIDE).shot_of(shot.first))
+    parts, is_tabletop = mattes.parts(pictures[0]), framing.kind == "tabletop"
+    members = []
+    for member in choose_cast(network.sam, frame, pictures, parts, is_tabletop=is_tabletop):
+        prompts = (in_frames(shot, each) for each in member)
+        objects = [follow_later(reader, shot, x, network, is_quick=bool(members)) for x in prompts]
+        members.append(_Member(footage, shot, objects))
+    return members
+
+
+def _without_scraps(logits: np.ndarray) -> np.ndarray:
+    """Drop the specks that lie away from an object. They would float in an empty scene."""
+    reach = np.ones((round(0.02 * max(logits.shape)) | 1,) * 2, np.uint8)
+    inside = logits > 0
+    near = pieces(cv2.dilate(inside.view(np.uint8), reach))
+    kept = [each for each in near if inside[each].sum() > _SCRAP * inside.sum()]
+    return np.where(np.any(kept, 0), logits, np.float32(-SURE))

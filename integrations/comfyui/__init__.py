@@ -47,6 +47,7 @@ _KEEP = (
     "What stays in front of the edit, one a line: an object as above, parts of the scene such as animal,"
     " or the path of a mask."
 )
+_MASK = "White is edited; one for all frames, or one each. All white makes a world around the subject."
 _ADD = "What joins the region, named in the same way."
 _MATTES = (
     ["auto", "quick", "fine"],
@@ -99,7 +100,7 @@ class EditBySound:
             },
             "optional": {
                 "audio": ("AUDIO", {"tooltip": _AUDIO}),
-                "mask": ("MASK", {"tooltip": "White is edited; one for all frames, or one each."}),
+                "mask": ("MASK", {"tooltip": _MASK}),
                 "region": ("STRING", {"default": "", "tooltip": f"Instead of a mask: {PARTS}."}),
                 "heard_as": ("STRING", {"default": "", "tooltip": "What the sound is: rain."}),
                 "models": ("STRING", {"default": "", "tooltip": _MODELS}),

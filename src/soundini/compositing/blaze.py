@@ -14,11 +14,11 @@ from soundini.compositing.place import Place
 from soundini.compositing.stream import Frame
 from soundini.kit.layout import Spot
 
-_BEHIND = ((0.0, 0.2, 0.6), (0.35, 0.36, 0.85), (0.8, 0.75, 1.0))
+_BEHIND = ((0.0, 0.3, 0.6), (0.35, 0.55, 0.85), (0.75, 0.95, 1.0))
 """Rows behind the subject: how far each stands from the horizon to its feet, its height in picture heights, its brightness."""
-_BEFORE, _CLEARING = 0.42, 0.3
+_BEFORE, _CLEARING = 0.55, 0.3
 """Height of the row along the frame's bottom, and the distance from the subject within which it stays low."""
-_WIDTH, _SPACING = 1.7, 0.7
+_WIDTH, _SPACING = 1.4, 0.7
 """Width of a picture of flames in its heights, and the distance between two in its widths."""
 _ASH, _FIRELIGHT = 0.3, np.array([1.0, 0.42, 0.12], np.float32)
 """Share of its brightness that the ground keeps, and the colour of the light on it."""

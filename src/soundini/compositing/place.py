@@ -8,14 +8,15 @@ import numpy as np
 
 from soundini.base.pixels import add_scaled, blend, blur, grey, lerp, scale, screen, smoothstep
 from soundini.base.resize import fit_within, shrink, size_within
+from soundini.compositing.billboards import Billboards
 from soundini.compositing.foam import add_foam
 from soundini.compositing.layers import CuedFrame
 from soundini.compositing.scenery import Scenery
 from soundini.compositing.standing import Stander, dry_alpha, mirror_images, shade_of
 from soundini.compositing.stream import Frame
 from soundini.compositing.surface import CALM, GLOOM, Tiling
-from soundini.compositing.tiles import Projection, Tile, lay_tiles
-from soundini.hearing.looks import Flowing, floods, is_water
+from soundini.compositing.tiles import Projection
+from soundini.hearing.looks import floods, is_water
 from soundini.kit.scene import Scene
 from soundini.placement.staging import Staging
 from soundini.placement.vantage import Stance, Vantage
@@ -35,7 +36,7 @@ _DEFOCUS, _BOKEH = 0.0072, 5.0
 """Radius of the lens's disc in longer sides of the frame, and the light that a camera has cut off from highlights."""
 _OVERLAP = 0.14
 """Share of a picture's width over which its ends are joined, so that a pan finds no edge."""
-_FACE, _BODY = (0.78, 1.12, 0.045), (0.62, 1.15, 0.14)
+_FACE, _BODY = (0.78, 1.12, 0.045), (0.55, 1.15, 0.22)
 """Least and largest factor on the brightness of a close-up, and its largest colour cast. Beyond these, a face turns grey.
 
 The subject of a world takes more of the light.
@@ -50,7 +51,9 @@ _REPLACED = (6, 18)
 """Mean change in grey levels between which another sound counts as having replaced the sky."""
 _WRAP = 0.3
 """Share of the place's light that wraps around the outline."""
-_WADING, _AMONG_PLANTS, _ON_FLAT = (0.09, 0.15), 0.085, 0.012
+_FIRELIT = 0.9
+"""Light on the subject from flames around it, in multiples of its own."""
+_WADING, _AMONG_PLANTS, _ON_FLAT = (0.09, 0.15), 0.07, 0.012
 """How deep figures stand, in their own heights: in calm and in rough water, among plants, and on anything else."""
 _GLOSS = (0.75, 0.5)
 """Strength of their images in calm and in rough water."""
@@ -58,8 +61,6 @@ _HAZE, _AIR = 0.38, 0.06
 """Opacity of the air at the horizon, and the distance below it at which that falls to a third, in picture heights."""
 _BANKS = np.array((0.55, 0.68, 0.45), np.float32)
 """Factor on the colours of water that mirrors its banks."""
-_TILES = (1.6, 3.2)
-"""Tiles of the land below a sky to each swatch, across and in depth."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -73,7 +74,7 @@ class Place:
     at: CuedFrame
     staging: Staging
     scenery: Scenery
-    land: Tile
+    land: Billboards
 
     @cached_property
     def size(self) -> tuple[int, int]:
@@ -109,12 +110,13 @@ class Place:
 
     def floor(self) -> np.ndarray:
         """Return the land in perspective, in plain light."""
-        plane = np.diag([*_TILES, 1]) @ self._vantage.plane(self.frame)
-        plane = plane @ np.diag([self._vantage.aspect, 1, 1])
-        floor = np.zeros((*self.size, 3), np.float32)
-        is_below = (self._rows > self.horizon - 0.02) + floor[..., 0]
-        for box, colours, _ in lay_tiles(self.land, plane, Flowing(), is_below):
-            floor[box] = colours
+        height, width = self.size
+        top = max(0, int(self.horizon * height) - 2)
+        crop = np.array(
+            [(self._vantage.aspect / width, 0, 0), (0, 1 / height, top / height), (0, 0, 1)]
+        )
+        floor = self.land.render(self._vantage.plane(self.frame) @ crop, (height - top, width))
+        floor = np.pad(floor, ((top, 0), (0, 0), (0, 0)), "edge")
         return floor
 
     def with_shadows(self, plate: np.ndarray, depth: float, amount: float = 1) -> np.ndarray:
@@ -159,6 +161,11 @@ class Place:
             plate = lerp(hazy, plate, float(smoothstep(cover, 0.2, 1)))
         light = _new_light(old, plate.mean((0, 1)), _BODY if is_world else _FACE)
         subject = (own_colours(scene.picture, alpha) * light).clip(0, 1)
+        if is_world:  # colours fade in dim light
+            subject = lerp(grey(subject)[..., None], subject, min(1, 0.25 + float(light.max())))
+        if before is not None:  # its light comes from below
+            glow = blur(shrink(plate + before[..., :3], (24, 16)), 2.5)
+            subject = (subject * (1 + _FIRELIT * _enlarged(glow, scene).clip(0))).clip(0, 1)
         reach = 0.006 * max(size) * min(1, self.stance.height if is_world else 1)
         rim = _WRAP * blur(shrink(1 - alpha, size), reach)
         screen(subject, _enlarged(scale(blur(plate, 0.02 * max(size)), rim), scene))
@@ -228,11 +235,12 @@ class Place:
         ground = cv2.warpAffine(
             picture, warp, (width, height), flags=cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT
         ).clip(0, 1)
-        low_sky = (far.banks - far.land) * np.exp(-np.abs(self._rows - self.horizon) / 0.2) + 1e-9
+        sky = (far.banks - far.land).clip(0) * (self._rows < self.horizon)
+        low_sky = sky * np.exp(-np.abs(self._rows - self.horizon) / 0.2) + 1e-9
         air = np.average(far.picture, (0, 1), low_sky).astype(np.float32)
         haze = _HAZE * np.exp(-(self._rows - self.horizon).clip(0) / _AIR) + 0 * far.land
         ground = blend(blend(ground, ground * _BANKS, far.mirrored), air, haze * (1 - far.land))
-        plate = self._with_earlier_sky(blend(ground, far.picture, far.banks), far.banks - far.land)
+        plate = self._with_earlier_sky(blend(ground, far.picture, far.banks), sky)
         if is_water(look):
             return self._in_water(plate, tiling)
         return self._on_land(plate, _AMONG_PLANTS if look.motion.is_upright else _ON_FLAT)
@@ -249,13 +257,13 @@ class Place:
         land = lerp(grey(land)[..., None], land, 0.55) * (1.15 * light + 0.09)
         land = blend(land, 0.6 * glow, 0.3 * np.exp(-np.abs(below) / _AIR))
         plate = blend(sky, land, np.maximum(hills, smoothstep(below, -0.004, 0)))
-        return self._on_land(plate, 0.6 * _AMONG_PLANTS)
+        return self._on_land(plate, 0.4 * _AMONG_PLANTS)
 
     def _on_land(self, plate: np.ndarray, depth: float) -> tuple[np.ndarray, np.ndarray]:
         """Return a plate with shadows, and what its blades hide of the subject. Round tufts would cut holes into a shoe."""
         blades = cv2.blur(_relief(plate), (1, round(0.04 * len(plate)) | 1))
         blades = np.tanh(blades / (blades[round(self.horizon * len(plate)) :].std() + 1e-3))
-        return self.with_shadows(plate, 0.6 * depth), self._sunk(depth * (0.8 + 0.5 * blades))
+        return self.with_shadows(plate, 0.6 * depth), self._sunk(depth * (0.75 + 0.3 * blades))
 
     def _in_water(self, plate: np.ndarray, tiling: Tiling) -> tuple[np.ndarray, np.ndarray]:
         """Return a plate with the subject's image and its foam, and what the water hides of it."""
@@ -286,7 +294,7 @@ class Place:
 
     def _with_earlier_sky(self, plate: np.ndarray, sky: np.ndarray) -> np.ndarray:
         """Keep the sky that another sound has put behind the subject."""
-        frame, sky = self.at.frame, sky.clip(0, 1)
+        frame = self.at.frame
         if frame.source is frame.seen.picture:
             return plate
         change = cv2.absdiff(*map(self.at.stage.inside, (frame.source, frame.seen.picture)))

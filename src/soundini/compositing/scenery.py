@@ -6,7 +6,7 @@ from typing import Self
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, smoothstep
+from soundini.base.pixels import blend, blur, lerp, smoothstep
 from soundini.compositing.sets import EmptySet, Land, land_of
 from soundini.hearing.table import Look
 from soundini.placement.vantage import Vantage
@@ -24,6 +24,8 @@ _NEAR = {"river": 0.2}
 """How far some kinds reach below the horizon, in shorter sides of the picture. The others need only a margin."""
 _SKYLINE = 0.24
 """Height of the strip that holds the hills below a sampled sky, likewise."""
+_TAKEN = 0.8
+"""Share of a sample that replaces its drawing. All of it has burnt-out clouds."""
 _SPECKS = 0.75
 """Share of its finest detail that a sampled sky loses. Guidance leaves specks in what should be smooth."""
 
@@ -68,6 +70,7 @@ class Scenery:
 
     def with_sample(self, picture: np.ndarray) -> Self:
         picture = cv2.resize(picture, self.land.shape[::-1], interpolation=cv2.INTER_AREA)
+        picture = lerp(self.picture, picture, _TAKEN)
         smooth = cv2.bilateralFilter(picture, 7, 0.12, 2)
         return replace(self, picture=blend(picture, smooth, _SPECKS * (1 - blur(self.land, 2))))
 

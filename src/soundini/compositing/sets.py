@@ -33,6 +33,8 @@ _SOOT, _GLOW = np.array(((0.07, 0.04, 0.04), (0.9, 0.36, 0.1)), np.float32)
 """Colours of smoke far from a fire, and right above it."""
 _GRASS = (0.36, 0.44, 0.24)
 _WATER = (0.3, 0.45, 0.55)
+_FAR_FIELD = 0.05
+"""Distance below the horizon over which the scenery gives way to the ground, in shorter sides of the frame."""
 _BENDS = 2.6
 """Distance between the bends of a river that a pan passes, in frame heights."""
 
@@ -86,14 +88,16 @@ class EmptySet:
             land = np.maximum(land, trees)
         if kind == "smoke":
             picture = blend(picture, 0.3 * picture * _GLOW, np.maximum(land, 1 - is_above))
+        if kind in ("hills", "skyline"):  # things on the ground become too small to tell apart
+            is_above = smoothstep(self.below, _FAR_FIELD, 0.004)
         return picture.clip(0, 1), land, np.maximum(land, is_above), mirrored
 
     def _ranges(self, kind: Land, haze: np.ndarray) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         """Yield the alpha and the colours of a far and a near range of hills. At sea, only an island or a cape shows."""
-        tall = 0.06 + 0.02 * float(np.tanh(self._lattice[1, 1]))
+        tall = (0.075 + 0.02 * float(np.tanh(self._lattice[1, 1]))) * (1 - 0.4 * (kind == "sea"))
         for number, (height, air) in enumerate(((tall, 0.42), (0.55 * tall, 0.2))):
             outline = self._fractal(30 + 5 * number, 1.3 * self.aside, 0 * self.aside, 0.45)
-            ridge = height * (1.3 + 0.55 * outline - 1.5 * (kind == "sea")).clip(0, 2.4)
+            ridge = height * (1.3 + 0.8 * np.tanh(outline) - 1.6 * (kind == "sea")).clip(0, 2.4)
             folds = self._fractal(
                 40 + number, 16 * self.aside + 9 * self.below, 13 * self.below, 0.7
             )
@@ -106,10 +110,10 @@ class EmptySet:
         # Clouds lie on a ceiling, so they shrink towards the horizon.
         far = 1 / (up + 0.4)
         clouds, above = (
-            self._fractal(5, 2 * self.aside * far**0.6, 3.4 * far - x) for x in (0, 0.2)
+            self._fractal(5, 2.4 * self.aside * far**0.6, 3.8 * far - x, 0.66) for x in (0, 0.2)
         )
-        cover = 0.9 * smoothstep(clouds, 0.4, 1.4) * smoothstep(up, 0, 0.08)
-        white = tint(1 - 0.14 * smoothstep(above - clouds, -0.3, 0.8), (0.99 * sun).clip(0, 1))
+        cover = 0.8 * smoothstep(clouds, 0.3, 1.7) * smoothstep(up, 0, 0.08)
+        white = tint(1 - 0.14 * smoothstep(above - clouds, -0.3, 0.8), (0.95 * sun).clip(0, 1))
         return blend(sky, white, cover)
 
     def _smoke(self) -> np.ndarray:

@@ -14,6 +14,8 @@ from soundini.scene.figures import Figure
 
 _STRIDE, _STEEPEST = 0.13, 0.3
 """How far a farther foot may stand above the nearest in heights of its figure, and the slope of the line between them."""
+_SOFT = 0.008
+"""Half the width of a waterline, in heights of a figure."""
 _CUT = 0.12
 """Width at the frame's bottom, in heights of a figure, from which more than a foot is cut off there."""
 _SHADOW_LENGTH, _LEAN = 0.2, 2.2
@@ -72,7 +74,9 @@ class Stander:
 
 def dry_alpha(standers: Sequence[Stander], depth: np.ndarray) -> np.ndarray:
     """Return what shows of figures that have sunk by some share of their height, which may differ from pixel to pixel."""
-    dry = (each.alpha * (0.5 - each.below(depth)).clip(0, 1) for each in standers)
+    dry = (
+        each.alpha * smoothstep(each.below(depth) / each.height, _SOFT, -_SOFT) for each in standers
+    )
     return reduce(cv2.max, dry, np.zeros_like(depth))
 
 

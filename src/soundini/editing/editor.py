@@ -255,6 +255,7 @@ class SoundEditor:
             sound: a file, a :class:`~soundini.Sound`, what soundfile, scipy or torchaudio read, or samples with ``sample_rate``.
             mask: one image or array for all frames, or one for each. White, 1, and every label or colour are edited. The recipe's
                 ``region`` inverts, dilates, feathers and tracks it. Without one, the effect goes where it belongs.
+                One that is white everywhere means ``whole_frame``, see :func:`soundini.edit_file`.
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
             object: an object to track and edit instead, as in :func:`soundini.edit_file`.
             keep: something to protect from the edit, as in :func:`soundini.edit_file`.
@@ -295,6 +296,9 @@ class SoundEditor:
         heard = None if sound is None else as_sound(sound, sample_rate)
         placed = placed_sound(heard, settings, len(rgb), frame_rate)
         array = None if mask is None else as_mask(mask, rgb.shape[:3])
+        if array is not None and array.min() == 1 and not request.mask.has_region:
+            whole = request.mask.model_copy(update={"whole_frame": True})
+            array, request = None, request.model_copy(update={"mask": whole})
         if fallback:
             warnings.warn(str(fallback), EditWarning, stacklevel=2)
         pack = self._pack_for(request)
@@ -430,7 +434,7 @@ def edit_file(
         box: x, y, width and height in pixels, or in fractions of the frame.
         ellipse: centre x, centre y, radius x, radius y.
         polygon: x1, y1, x2, y2, ...
-        whole_frame: edit everything.
+        whole_frame: edit everything. If frames are sampled, the subject stays, and all else becomes the sound's world.
         region: parts of the scene by name: ``"sky"``, ``"ground"``, ``"water"``, ``"plants"``, ``"building"``, ``"mountain"``,
             ``"person"``, ``"animal"``, ``"vehicle"``; several in a list, or joined by commas.
         object: an object to track through its shot: a point ``(x, y)`` or a box ``(x, y, width, height)`` on the first

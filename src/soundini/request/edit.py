@@ -68,7 +68,7 @@ class MaskRequest(Section):
         box: ``x,y,w,h`` in pixels, or in fractions of the frame.
         ellipse: ``cx,cy,rx,ry``.
         polygon: ``x1,y1,x2,y2,...``.
-        whole_frame: edit everything.
+        whole_frame: edit everything. If frames are sampled, the subject stays, and all else becomes the sound's world.
         region: parts of the scene, such as ``sky`` or ``person,animal``.
         object: what is followed: ``x,y`` or ``x,y,w,h``, at a time as in ``x,y@2s``; ``not:x,y`` to take away;
             ``subject``; or several of these, joined by semicolons.

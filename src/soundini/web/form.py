@@ -72,6 +72,8 @@ class FurtherSound(Section):
     """Painted keyframes; no two of one frame."""
     region: str | None = Field(default=None, max_length=100)
     """Parts of the scene by name, several joined by commas: ``sky``, ``person,animal``."""
+    whole_frame: bool = False
+    """Edit everything. If frames are sampled, the subject stays, and all else becomes the sound's world."""
     object: str | None = Field(default=None, max_length=2000)
     """An object that is followed, as for ``--object``: ``0.4,0.6@48``, several joined by semicolons, or ``subject``."""
     add: Repairs = ()
@@ -118,8 +120,6 @@ class EditForm(FurtherSound):
     """Left, top, width and height, as shares of the frame."""
     ellipse: tuple[Place, Place, Place, Place] | None = None
     """Centre x and y, radius across and down, as shares of the frame."""
-    whole_frame: bool = False
-    """Edit everything."""
     dilate: float = Field(default=0, ge=-512, le=512)
     """Pixels by which the mask grows, or shrinks where negative."""
     feather: float | None = Field(default=None, ge=0, le=1)
@@ -265,7 +265,7 @@ class EditForm(FurtherSound):
         shared = tuple(
             line for line in self.settings if not line.lstrip().startswith(_OF_ONE_SOUND)
         )
-        nowhere = {"box": None, "ellipse": None, "whole_frame": False}
+        nowhere = {"box": None, "ellipse": None}
         others = (
             first.model_copy(
                 update={**nowhere, **dict(more), "settings": (*shared, *more.settings)}

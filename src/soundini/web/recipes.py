@@ -189,7 +189,7 @@ def _further_sound(effect: AddedSound, first: Recipe, find: _Find) -> dict[str, 
     own.pop("region.spread", None)  # follows from the region
     masks = [_painted(text, find) for text in effect.mask.paths]
     sound = SELF if effect.sound == SELF else find("sound", effect.sound)
-    drawn = effect.mask.model_dump(exclude_defaults=True).keys() & {*_SHAPES, "whole_frame"}
+    drawn = effect.mask.model_dump(exclude_defaults=True).keys() & {*_SHAPES}
     repairs, is_complete = _mask_corrections(dict(effect.mask), find)
     others = [name for name in own if not name.startswith(("sound.", _OF_EFFECT))]
     is_found = is_complete and all(masks) and (sound or not effect.sound)
@@ -198,6 +198,7 @@ def _further_sound(effect: AddedSound, first: Recipe, find: _Find) -> dict[str, 
     return {
         "sound": sound,
         "masks": masks,
+        "whole_frame": effect.mask.whole_frame,
         "region": effect.mask.region,
         "object": effect.mask.object,
         **repairs,

@@ -12,12 +12,12 @@ import torch
 
 from soundini.base.boxes import Box, area_size
 from soundini.base.seeds import stable_seed
+from soundini.compositing.billboards import Billboards
 from soundini.compositing.layers import CuedFrame
 from soundini.compositing.place import Place
 from soundini.compositing.scenery import PHRASES, Scenery, extent_of
 from soundini.compositing.sets import Land, land_of
 from soundini.compositing.stream import Frame
-from soundini.compositing.tiles import Tile
 from soundini.hearing.looks import Flowing, blazes
 from soundini.hearing.table import MOTIONS, Look
 from soundini.materials.ready import load_material
@@ -92,13 +92,14 @@ class Setting:
         )
 
     def place(self, at: CuedFrame, drafts: Drafts) -> Place:
-        floor = _tile_of("glowing embers" if blazes(self.look) else "grass")
+        floor = _land_of("glowing embers" if blazes(self.look) else "moss")
         return Place(at, self.staging, drafts.scenery or self.drawing, floor)
 
 
 @cache
-def _tile_of(material: str) -> Tile:
-    return Tile.of(load_material(material).texture.colours())
+def _land_of(material: str) -> Billboards:
+    """Return pieces of a ready material. Dark land shows too little to be worth a sample of its own."""
+    return Billboards(load_material(material).texture.colours().transpose(1, 2, 0).copy())
 
 
 @dataclass(frozen=True)

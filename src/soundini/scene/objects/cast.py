@@ -3,7 +3,7 @@
 The network is asked with boxes. At a point it would find a shirt or a wheel, and many points together confuse it.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property
 from itertools import islice
@@ -94,16 +94,17 @@ class _Piece:
         return [Prompt(frame, *around), Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)]
 
 
-def choose_cast(
-    sam: Sam, frame: int, pictures: Sequence[np.ndarray], parts: np.ndarray, *, is_tabletop: bool
-) -> list[list[list[Prompt]]]:
+def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[list[list[Prompt]]]:
     """Return the members of a shot, the lead first, each as the prompts of its objects. A crowd is left out.
 
-    Args:
-        pictures: a frame, and one that follows it soon, ``uint8``.
-        parts: those of the first.
+    All are chosen in the view that shows the lead best. What hides a part of it there would hide that in every frame.
     """
-    view = _View(sam, pictures, parts)
+
+    def weight_of_lead(view: View) -> float:
+        leads = view.pieces_in(view.share(*FOREGROUND, *["other"] * is_tabletop) > 0.5)
+        return next((each.weight for each in leads), 0)
+
+    view = max(views, key=weight_of_lead)
     is_figure = view.share(*FOREGROUND) > 0.5
     figures = [*islice(view.pieces_in(is_figure), MOST)]
     covered = _united(figures, is_figure)
@@ -118,14 +119,21 @@ def choose_cast(
         things = [each for each in things if each.quality > _SURE]
         members += [[each] for each in things if each.weight > _MINOR * things[0].weight]
     chosen = sorted((x for own in members for x in own), key=lambda x: -x.weight)[:MOST]
-    found = ([each.prompts(frame) for each in own if each in chosen] for own in members)
+    found = ([each.prompts(view.frame) for each in own if each in chosen] for own in members)
     return list(filter(None, found))
 
 
-class _View:
-    """One frame, in which the network is asked many times."""
+class View:
+    """One frame of a shot, in which the network is asked many times.
 
-    def __init__(self, sam: Sam, pictures: Sequence[np.ndarray], parts: np.ndarray) -> None:
+    Args:
+        pictures: that frame, and one soon before or after it, ``uint8``.
+    """
+
+    def __init__(
+        self, sam: Sam, frame: int, pictures: Sequence[np.ndarray], parts: np.ndarray
+    ) -> None:
+        self.frame = frame
         self._sam, self._encoded = sam, sam.encode(pictures[0])
         here, there = (fit_within(each, _SIDE) for each in pictures)
         self._shape = height, width = here.shape[0], here.shape[1]

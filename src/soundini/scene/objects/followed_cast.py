@@ -12,16 +12,20 @@ from soundini.base.resize import fit_within
 from soundini.events import MaskMade
 from soundini.scene.figures import Figure, lowest_row, pieces
 from soundini.scene.footage import Footage, FootageReader, Seen
-from soundini.scene.objects.cast import choose_cast
+from soundini.scene.objects.cast import View, choose_cast
 from soundini.scene.objects.edges import fitted_matte
-from soundini.scene.objects.followed import Lifts, figures_of, follow_later, in_frames, rows_of
+from soundini.scene.objects.followed import Lifts, follow_later, in_frames, rows_of
 from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
 from soundini.scene.objects.logits import SURE
 from soundini.scene.objects.pending import PendingObject
-from soundini.scene.shot import ShotFootage
+from soundini.scene.shot import ShotFootage, spread_evenly
 
+_VIEWS = 3
+"""Frames of a shot of which one is chosen to prompt the network."""
 _SOON = 2
 """Frames between the two in which the cast is told from its background by its motion."""
+_DOUBTED = -3.5
+"""Mean logit above which a hole in an object is taken for a part of it."""
 _SCRAP = 0.02
 """Share of an object below which a loose piece of its matte is dropped."""
 
@@ -35,7 +39,7 @@ class _Member:
     objects: Sequence[PendingObject]
 
     def logits(self, frame: int) -> np.ndarray:
-        found = [_without_scraps(each.logits(frame)) for each in self.objects]
+        found = [_filled(_without_scraps(each.logits(frame))) for each in self.objects]
         largest = max(each.size for each in found)  # one that was never found has no size
         return reduce(cv2.max, (each for each in found if each.size == largest))
 
@@ -102,21 +106,37 @@ def following_cast(
 def _members_of(
     reader: FootageReader, footage: Footage, shot: ShotFootage, network: ObjectNetwork
 ) -> list[_Member]:
-    """Choose the cast in a frame that shows the main figure whole. Only the lead is worth the network's full size."""
+    """Choose the cast of a shot, and prepare to follow it. Only the lead is worth the network's full size."""
     rows, mattes = rows_of(shot, footage), footage.mattes
-    frame = min(next((x.frame for x in figures_of(shot, mattes)), len(rows) // 2), len(rows) - 1)
-    other = frame + _SOON if frame + _SOON < len(rows) else max(0, frame - _SOON)
-    first, last = sorted((frame, other))
-    scenes = [*reader.scenes(READ_SIDE, rows[first : last + 1])]
-    pictures = [shot.stage(n).inside(scenes[n - first]) for n in (frame, other)]
-    framing = mattes.framing(reader.read(READ_SIDE).shot_of(shot.first))
-    parts, is_tabletop = mattes.parts(pictures[0]), framing.kind == "tabletop"
-    members = []
-    for member in choose_cast(network.sam, frame, pictures, parts, is_tabletop=is_tabletop):
+
+    def view(copy: int) -> View:
+        frame = min(copy, len(rows) - 1)
+        other = frame + _SOON if frame + _SOON < len(rows) else max(0, frame - _SOON)
+        first, last = sorted((frame, other))
+        scenes = [*reader.scenes(READ_SIDE, rows[first : last + 1])]
+        pictures = [shot.stage(n).inside(scenes[n - first]) for n in (frame, other)]
+        return View(network.sam, frame, pictures, mattes.parts(shot.picture(copy)))
+
+    views = map(view, spread_evenly(shot.views, min(_VIEWS, len(rows))))
+    framing, members = mattes.framing(reader.read(READ_SIDE).shot_of(shot.first)), []
+    for member in choose_cast(views, is_tabletop=framing.kind == "tabletop"):
         prompts = (in_frames(shot, each) for each in member)
         objects = [follow_later(reader, shot, x, network, is_quick=bool(members)) for x in prompts]
         members.append(_Member(footage, shot, objects))
     return members
+
+
+def _filled(logits: np.ndarray) -> np.ndarray:
+    """Close the holes of which the network is not sure, such as a saddle or a print. A gap under an arm stays open."""
+    solid = cv2.morphologyEx((logits > 0).view(np.uint8), cv2.MORPH_CLOSE, np.ones((5, 5)))
+    count, labels = cv2.connectedComponents(np.pad(1 - solid, 1, constant_values=1), connectivity=4)
+    labels = labels[1:-1, 1:-1].astype(np.intp)
+    areas, sums = (np.bincount(labels.ravel(), x, count) for x in (None, logits.ravel()))
+    is_doubted = sums > _DOUBTED * areas
+    is_doubted[1] = False  # all around the object
+    is_doubted[0] = True
+    inside = cv2.erode(is_doubted[labels].view(np.uint8), np.ones((5, 5))) > 0
+    return np.where(inside, np.maximum(logits, np.float32(SURE / 2)), logits)
 
 
 def _without_scraps(logits: np.ndarray) -> np.ndarray:

@@ -55,6 +55,8 @@ export const NO_EFFECT = {
   material: "",
   generate: false,
 };
+// Stands for the whole frame among the parts of the scene. It is never chosen beside another.
+export const WHOLE = "whole";
 export const MOST_ROWS = 8;
 const rowOf = (fields) => Object.fromEntries(ROW.map((name) => [name, fields[name]]));
 
@@ -386,7 +388,7 @@ const rowFields = (form, first, video) => {
       ],
     });
   }
-  for (const name of form.region?.split(",") ?? [])
+  for (const name of form.whole_frame ? [WHOLE] : (form.region?.split(",") ?? []))
     shapes.push({ tool: "part", name: name.trim().toLowerCase(), frame: first });
   // The page's own forms have masks only if something is painted.
   const layers = (form.masks ?? []).map(({ frame, file }) => ({ frame, base: file, items: shapes }));

@@ -13,6 +13,7 @@ import {
   repairsOf,
   rows,
   soundSettings,
+  WHOLE,
 } from "./draft.js";
 import { isMute } from "./effects.js";
 import { generatedFilm, isReady, sketched } from "./generated.js";
@@ -32,6 +33,12 @@ export const onlyParts = (layers = draft.layers) =>
   layers[0].items.length > 0 &&
   layers[0].items.every((item) => item.tool === "part");
 
+export const isWhole = (row = draft) => !row.object && namesIn(row.layers[0]).includes(WHOLE);
+export const toggleWhole = () => {
+  const items = [{ tool: "part", name: WHOLE, frame: draft.frame }];
+  change({ object: "", track: false, layers: isWhole() ? [] : [{ frame: draft.frame, base: null, items }] });
+};
+
 // Return the layer that applies to a frame.
 export const layerAt = (frame, layers = draft.layers) => {
   const layer = layers.filter((one) => one.frame <= frame).at(-1) ?? layers[0] ?? null;
@@ -48,7 +55,7 @@ const putLayer = (frame, layer) => {
 const addItem = (frame, item) => {
   const held = layerAt(frame);
   const isKey = draft.track && held?.frame !== frame && item.tool !== "eraser";
-  const before = isKey ? [] : (held?.items ?? []);
+  const before = isKey || isWhole() ? [] : (held?.items ?? []);
   const at = draft.track || draft.layers.length > 1 ? frame : (draft.layers[0]?.frame ?? frame);
   putLayer(at, { base: isKey ? null : (held?.base ?? null), items: [...before, item] });
 };
@@ -150,7 +157,7 @@ export const paintLayer = async (canvas, video, layer, stroke = null) => {
   const items = [...(layer?.items ?? []), ...(stroke ? [stroke] : [])];
   const base = layer?.base ? await baseOf(layer.base) : layer?.picture;
   const pictures = await Promise.all(
-    items.map(async (item) => item.name && (await partsOf(video, item.frame))?.picture(item.name)),
+    items.map(async ({ name, frame }) => name && name !== WHOLE && (await partsOf(video, frame))?.picture(name)),
   );
   if (latest.get(canvas) !== mine) return;
   const pen = canvas.getContext("2d");
@@ -159,6 +166,14 @@ export const paintLayer = async (canvas, video, layer, stroke = null) => {
   if (base) pen.drawImage(base, 0, 0, canvas.width, canvas.height);
   items.forEach((item, i) => {
     if (item.points) return trace(pen, item);
+    if (item.name === WHOLE)
+      return trace(pen, {
+        tool: "box",
+        points: [
+          [0, 0],
+          [canvas.width, canvas.height],
+        ],
+      });
     pen.globalCompositeOperation = "source-over";
     return pictures[i] && pen.drawImage(pictures[i], 0, 0, canvas.width, canvas.height);
   });
@@ -192,6 +207,7 @@ const fileOf = async (layer) => {
 const regionOf = async (row) => {
   const { layers, track } = row;
   if (objectOf(row)) return { object: objectOf(row) };
+  if (isWhole(row)) return { whole_frame: true };
   if (onlyParts(layers)) return { region: namesIn(layers[0]).join(",") };
   const masks = [];
   for (const layer of layers) masks.push({ frame: layer.frame, file: await fileOf(layer) });

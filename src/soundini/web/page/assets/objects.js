@@ -19,7 +19,7 @@ import { debounce, make, makeButton, text } from "./dom.js";
 import { isStarting, mattes, redraw as drawAgain, watchEdit } from "./edit.js";
 import * as following from "./following.js";
 import { isPlanned } from "./generated.js";
-import { addPart, dropPart, isPlayed, isWanted, namesIn, wholeForm } from "./layers.js";
+import { addPart, dropPart, isPlayed, isWanted, isWhole, namesIn, wholeForm } from "./layers.js";
 import { SURFACES, surfacesOf } from "./parts.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import * as picker from "./picker.js";
@@ -69,7 +69,10 @@ const asDrawn = ({ region, place, sketch }, { settings, keep }) => ({
   settings: [...settings.filter((line) => sketch || !line.startsWith("effect.settings.")), "region.tight=true"],
   ...(region
     ? { region }
-    : { whole_frame: ["frame", "drawn"].includes(place) && !draft.object && !draft.layers.length }),
+    : {
+        whole_frame:
+          isWhole() || (["frame", "world", "drawn"].includes(place) && !draft.object && !draft.layers.length),
+      }),
 });
 // Return the picture of all that the open bar changes in a frame, or will once it is generated.
 export const regionAt = async (at) => {

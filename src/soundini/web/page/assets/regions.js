@@ -8,7 +8,19 @@ import * as following from "./following.js";
 import { isReady, lacksSketch, shownFilm, sketched } from "./generated.js";
 import { watchHeard } from "./heard.js";
 import { watchJobs } from "./jobs.js";
-import { addStroke, clear, dropPart, isRepair, isWanted, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
+import {
+  addStroke,
+  clear,
+  dropPart,
+  isRepair,
+  isWanted,
+  isWhole,
+  layerAt,
+  namesIn,
+  onlyParts,
+  paintLayer,
+  toggleWhole,
+} from "./layers.js";
 import { watchPlan } from "./plan.js";
 import { plays, toggle } from "./playback.js";
 import { screen } from "./stage.js";
@@ -63,6 +75,11 @@ const follow = makeButton(
   { class: "small", title: text("mask.track_info"), onclick: () => change({ track: !draft.track }) },
   text("mask.track"),
 );
+const whole = makeButton(
+  { class: "small", title: text("paint.whole_info"), onclick: toggleWhole },
+  icon(ICONS.world),
+  make("span", {}, text("paint.whole")),
+);
 const leave = () => choose(false);
 const done = makeButton({ class: "small", onclick: leave });
 const toolGroup = make("div", { class: "group" }, ...tools.map(([, toolsButton]) => toolsButton));
@@ -77,6 +94,7 @@ export const element = make(
     { class: "row tools", role: "toolbar", "aria-label": text("paint.tools") },
     size,
     follow,
+    whole,
     toolGroup,
     clearButton,
     zoomButton,
@@ -146,7 +164,7 @@ const look = async () => {
   const mine = ++looks;
   redraw();
   const isAutomatic = !draft.object && !draft.layers.length;
-  const isFine = onlyParts() && mattes === "fine"; // the parts that the page knows are the quick ones
+  const isFine = onlyParts() && !isWhole() && mattes === "fine"; // the parts that the page knows are the quick ones
   const isWished = choosing || (lacksSketch(draft) && isRefined());
   const isAsked = isWanted(draft) && (draft.repairs.length || (isWished && (isAutomatic || isFine)));
   setLooking(isShaded() && !found);
@@ -308,6 +326,7 @@ const chip = (name) =>
 const advice = (layer) => {
   if (objects.picked) return text("object.fate");
   if (objects.isRepaired && isOutlined) return text("object.check");
+  if (isWhole()) return text("paint.whole_info");
   if (isOutlined && draft.sound && (tool === "choose" || isRepair(tool))) return text("paint.repair");
   if (draft.object && isOutlined) return text("object.fate");
   if (draft.object) return text(following.knownNow()(draft.frame) ? "object.again" : "object.not_yet");
@@ -326,6 +345,8 @@ const showTools = () => {
   size.hidden = !paints();
   clearButton.disabled = !layer && !draft.object && !draft.repairs.length;
   follow.setAttribute("aria-pressed", String(draft.track));
+  whole.setAttribute("aria-pressed", String(isWhole()));
+  whole.hidden = Boolean(objects.picked);
   follow.hidden = !layer || onlyParts();
   button.classList.toggle("is-set", !clearButton.disabled);
   objects.fates.hidden = !isOutlined || !draft.object || Boolean(draft.sound) || objects.isRepaired || Boolean(notice);

@@ -51,8 +51,8 @@ _REPLACED = (6, 18)
 """Mean change in grey levels between which another sound counts as having replaced the sky."""
 _WRAP = 0.3
 """Share of the place's light that wraps around the outline."""
-_FIRELIT = 0.9
-"""Light on the subject from flames around it, in multiples of its own."""
+_FIRELIT = 1.0
+"""Light on the subject from flames around it, in multiples of its own. What is white stays so."""
 _WADING, _AMONG_PLANTS, _ON_FLAT = (0.09, 0.15), 0.07, 0.012
 """How deep figures stand, in their own heights: in calm and in rough water, among plants, and on anything else."""
 _GLOSS = (0.75, 0.5)
@@ -163,9 +163,9 @@ class Place:
         subject = (own_colours(scene.picture, alpha) * light).clip(0, 1)
         if is_world:  # colours fade in dim light
             subject = lerp(grey(subject)[..., None], subject, min(1, 0.25 + float(light.max())))
-        if before is not None:  # its light comes from below
+        if before is not None:
             glow = blur(shrink(plate + before[..., :3], (24, 16)), 2.5)
-            subject = (subject * (1 + _FIRELIT * _enlarged(glow, scene).clip(0))).clip(0, 1)
+            subject += _FIRELIT * _enlarged(glow, scene).clip(0, 1) * subject * (1 - subject)
         reach = 0.006 * max(size) * min(1, self.stance.height if is_world else 1)
         rim = _WRAP * blur(shrink(1 - alpha, size), reach)
         screen(subject, _enlarged(scale(blur(plate, 0.02 * max(size)), rim), scene))
@@ -254,7 +254,7 @@ class Place:
         # At its rim, the land holds some of the day's sky with which it was sampled.
         hills = cv2.erode(far.land, np.ones((3, 1))) * far.land
         land = blend(self.floor(), far.picture, far.banks)
-        land = lerp(grey(land)[..., None], land, 0.55) * (1.15 * light + 0.09)
+        land = lerp(grey(land)[..., None], land, 0.55) * (1.4 * light + 0.14)
         land = blend(land, 0.6 * glow, 0.3 * np.exp(-np.abs(below) / _AIR))
         plate = blend(sky, land, np.maximum(hills, smoothstep(below, -0.004, 0)))
         return self._on_land(plate, 0.4 * _AMONG_PLANTS)

@@ -16,7 +16,7 @@ from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
 from soundini.editing.edited_frames import find_edited
 from soundini.editing.passes import Pass, plan_pass, track_of
-from soundini.editing.regions import RegionSource, only_burns
+from soundini.editing.regions import RegionSource, has_world, only_burns
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
 from soundini.editing.stems import choosing_stems, dividing, has_stems, heard_in_stems
@@ -38,7 +38,6 @@ from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import LAPTOP_PACKS
-from soundini.placement.staging import makes_worlds
 from soundini.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.request.encoder import with_encoder
 from soundini.request.mattes import with_mattes
@@ -206,7 +205,11 @@ def planning(
         clip.reader.footage = footage.only_where(is_edited)
     if is_edited.any():
         notes += [_WITHOUT_SAM] * (_follows_figures(request) and lacks_library())
-        yield from _refining(request, clip, with_things=has_site)
+        are_worlds = all(
+            alone.mask.whole_frame and has_world(pack, alone.recipe, partial(hear, i))
+            for i, alone in enumerate(request.each)
+        )
+        yield from _refining(request, clip, with_things=has_site, has_cast=are_worlds)
         if covers_ground:
             yield from clip.segment_ground(request.recipe)
     passes: list[Pass] = []
@@ -309,27 +312,26 @@ def _effects(request: EditRequest, track: SoundTrack) -> list[Effect]:
 
 
 def _refining(
-    request: EditRequest, clip: ClipToMask, *, with_things: bool = False
+    request: EditRequest, clip: ClipToMask, *, with_things: bool = False, has_cast: bool = False
 ) -> Generator[MaskMade]:
-    """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte."""
+    """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte.
+
+    Args:
+        has_cast: whether the edit follows figures of its own choice, as a world does.
+    """
     if clip.is_rough:
         return
     if request.recipe.mattes == "fine":
         plain = yield from clip.reading()
         video = None if clip.video is None else clip.video.info.path
         clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
-    if _follows_figures(request):
+    if _follows_figures(request) and not has_cast:
         yield from clip.reading()
         follow_figures(clip.reader, request.recipe.compute.device, with_things=with_things)
 
 
 def _follows_figures(request: EditRequest) -> bool:
-    """Return whether a sound needs the main figures. An object or a world follows what it needs itself."""
-    return any(
-        x.recipe.effect.figures == "followed"
-        and not (x.mask.object or (x.mask.whole_frame and makes_worlds(x.recipe)))
-        for x in request.each
-    )
+    return any(x.recipe.effect.figures == "followed" and not x.mask.object for x in request.each)
 
 
 def _span(request: EditRequest, reader: Video, first: int, stop: int | None) -> tuple[float, float]:

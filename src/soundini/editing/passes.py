@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from soundini.base.resize import shrink
+from soundini.base.resize import shrink, size_within
 from soundini.compositing.compositor import composited
 from soundini.compositing.stream import Frame, Stream
 from soundini.config.recipe import Recipe
@@ -63,6 +63,8 @@ if TYPE_CHECKING:
 
 SHORTER_BY = 0.5
 """Seconds by which a sound must be too short for a warning."""
+_PARTS_SIDE = 160
+"""Longer side in cells of the parts of a world."""
 DRAWN_WINDOW = 8
 """Frames of a pass without sampling that count as one window. The windows of stored jobs are numbered so."""
 
@@ -242,7 +244,8 @@ class Pass:
         if self.painting is not None:
             return self.painting.needs_mattes(self.cues, is_masked) | is_drawn
         if (sampler := self.scene_sampler) and (sampler.needs_mattes or self.region.is_sketch):
-            return is_drawn | sampler.is_in_window
+            is_world = np.array([bool(self._world_at(row)) for row in range(len(self.cues))])
+            return (is_drawn | sampler.is_in_window) & ~(is_world & bool(self.region.cast))
         if self.method == "sampled":
             return is_drawn
         return (self.cues.strength > 0) & is_masked
@@ -282,7 +285,7 @@ class Pass:
 
     def _as_shown(self, seen: Seen, row: int) -> Seen:
         """Give a world mattes of its own, in which only the subject and what is kept remain. Later passes read those too."""
-        if seen.mattes is None or not (world := self._world_at(row)):
+        if not (world := self._world_at(row)) or not (seen.mattes or self.region.cast):
             return seen
         number, cast = int(self.cues.frames[row]), self.region.cast
         figures = (
@@ -295,9 +298,8 @@ class Pass:
             kept = placement.kept.of_frame(number, self.region.frame_size).in_scene
             figures += as_figures(seen.stage.inside(kept))
         horizon = placement.vantage(world).horizons[placement.frames.index(number)]
-        return replace(
-            seen, mattes=Mattes.of_empty_land(figures, horizon, seen.mattes.parts.shape[1:])
-        )
+        size = size_within(seen.stage.inside(seen.picture).shape, _PARTS_SIDE)
+        return replace(seen, mattes=Mattes.of_empty_land(figures, horizon, size))
 
     def _without_whole(self, alpha: np.ndarray, number: int) -> np.ndarray:
         """Take all that is kept whole in a frame of the video out of an alpha."""

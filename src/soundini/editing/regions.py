@@ -80,7 +80,8 @@ class RegionSource:
         """Name the parts that suit a sound in each frame, unless the user has given a region."""
         maker, request = self.maker, self.request
         if request.whole_frame:
-            return whole_frame_regions(self.load(), maker.recipe, hear, maker.clip.reader)
+            frames = maker.clip.reader.read(FLOW_SIDE).frames
+            return (WORLD,) * len(frames) * has_world(self.load, maker.recipe, hear)
         if self.array is not None or request.has_region:
             return ()
         kept = yield from maker.resolving(request.keep, "keep")
@@ -149,16 +150,12 @@ def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]
     return united
 
 
-def whole_frame_regions(
-    pack: Pack, recipe: Recipe, hear: Callable[[], SoundTrack], reader: FootageReader
-) -> tuple[str, ...]:
-    """Make a world of each frame, if the sound has a picture that can be one."""
-    if not (makes_worlds(recipe) and pack.has_prior and pack.is_described):
-        return ()
-    shown = looks_of(hear(), pack, recipe.guidance.words).by_frame
-    if as_only_drawn(hear(), recipe) or not any(map(can_be_world, shown)):
-        return ()
-    return (WORLD,) * len(reader.read(FLOW_SIDE).frames)
+def has_world(load: Callable[[], Pack], recipe: Recipe, hear: Callable[[], SoundTrack]) -> bool:
+    """Return whether a sound would make a world of a whole frame."""
+    if not (makes_worlds(recipe) and load().has_prior and load().is_described):
+        return False
+    shown = looks_of(hear(), load(), recipe.guidance.words).by_frame
+    return not as_only_drawn(hear(), recipe) and any(map(can_be_world, shown))
 
 
 def suited_regions(

@@ -39,6 +39,10 @@ _MOVING = 0.004
 """Speed against the background from which something moves, in frame sides."""
 _NOISE, _DISPLACED = 6, 0.4
 """Grey levels by which a pixel's own motion must explain it better than the camera's, and the least share of such pixels."""
+_ALIKE, _FEW = 14.0, 0.02
+"""Distance in CIELAB within which colours are alike, and the share of the background that may be like a held thing."""
+_SLIGHT = 0.02
+"""Least weight of a held thing, relative to its figure."""
 _MINOR, _BEHIND = 0.12, 0.3
 """A companion has at least this share of the lead's weight, and stands at most this share of its height farther up."""
 _CROWD, _IN_CROWD = 0.3, 0.6
@@ -74,11 +78,9 @@ class _Piece:
     def touches(self, other: _Piece) -> bool:
         return bool(self.around[other.mask].any())
 
-    def fills_gap_in(self, larger: _Piece) -> bool:
-        """Return whether it lies between a figure's limbs. The parser and the flow both take such a gap for the figure."""
-        hull = np.zeros(self.mask.shape, np.uint8)
-        cv2.fillConvexPoly(hull, cv2.convexHull(np.argwhere(larger.mask)[:, ::-1].astype("i")), 1)
-        return bool(hull[self.mask].mean() > 0.5)
+    def lies_within(self, figures: np.ndarray) -> bool:
+        """Return whether it lies between the limbs of some figures."""
+        return bool(_hull_of(figures)[self.mask].mean() > 0.5)
 
     def rides(self, mount: _Piece) -> bool:
         is_above = mount.box.x < self.box.x + self.box.width / 2 < mount.box.right
@@ -136,6 +138,7 @@ class View:
         self.frame = frame
         self._sam, self._encoded = sam, sam.encode(pictures[0])
         here, there = (fit_within(each, _SIDE) for each in pictures)
+        self._colours = cv2.cvtColor(here.astype(np.float32) / 255, cv2.COLOR_RGB2LAB)
         self._shape = height, width = here.shape[0], here.shape[1]
         self.share = cache(lambda *names: share_of(names, parts, self._shape))
         self._speeds, self._is_displaced = _own_motion(here, there, self.share(*FOREGROUND) < 0.5)
@@ -162,16 +165,30 @@ class View:
     def held_by(
         self, member: list[_Piece], taken: np.ndarray, *, without: tuple[str, ...]
     ) -> list[_Piece]:
-        """Find what moves and touches a member, apart from some parts. The parser takes few such things for figures."""
+        """Find what a member holds, apart from some parts: what moves along beside it, and what lies in its arms.
+
+        The parser and the flow both take a gap between two limbs for the figure, so only its colour tells a thing from that.
+        """
         free = ~taken & (self.share("sky", "ground", "water", "plants", *without) < 0.6)
         near = _widened(np.any([each.around for each in member], 0), 7) & ~_widened(taken, 2)
-        found = self.pieces_in(free & near & (self._speeds > _MOVING), free)
+        beside = self.pieces_in(free & near & (self._speeds > _MOVING), free)
+        found = [x for x in islice(beside, 2) if x.is_moving and not x.lies_within(member[0].mask)]
+        free &= ~_united(found, free) & (self.share(*FOREGROUND, "other") > 0.5)
+        within = self.pieces_in(free & _hull_of(taken) & ~_widened(taken, 2), free)
+        found += [x for x in islice(within, 2) if x.lies_within(taken) and self._stands_out(x)]
         return [
             piece
-            for piece in islice(found, 2)
-            if piece.is_moving and piece.quality > _SURE and piece.weight < member[0].weight
-            if any(each.touches(piece) for each in member) and not piece.fills_gap_in(member[0])
+            for piece in found
+            if piece.quality > _SURE and _SLIGHT < piece.weight / member[0].weight < 1
+            if any(each.touches(piece) for each in member)
         ]
+
+    def _stands_out(self, piece: _Piece) -> bool:
+        """Return whether hardly any of the background near a piece has its colour."""
+        around = _widened(piece.mask, _SIDE // 6) & ~_widened(piece.mask, 2)
+        around = self._colours[around & (self.share(*FOREGROUND) < 0.5)]
+        distances = np.linalg.norm(around - np.median(self._colours[piece.mask], 0), axis=1)
+        return bool((distances < _ALIKE).sum() <= _FEW * len(around))
 
     def _boxes(self, area: np.ndarray) -> Iterator[Box]:
         """Yield boxes that may hold one object: around the pieces of an area, and around what moves in them."""
@@ -246,6 +263,11 @@ def _main_members(figures: list[_Piece], *, is_crowd: bool) -> list[list[_Piece]
 
 def _united(some: Sequence[_Piece], like: np.ndarray) -> np.ndarray:
     return np.any([np.zeros_like(like), *(each.mask for each in some)], 0)
+
+
+def _hull_of(mask: np.ndarray) -> np.ndarray:
+    corners = cv2.convexHull(np.argwhere(mask)[:, ::-1].astype(np.int32))
+    return cv2.fillConvexPoly(np.zeros(mask.shape, np.uint8), corners, 1) > 0
 
 
 def _widened(mask: np.ndarray, pixels: int) -> np.ndarray:

@@ -26,22 +26,42 @@ _SOON = 2
 """Frames between the two in which the cast is told from its background by its motion."""
 _DOUBTED = -3.5
 """Mean logit above which a hole in an object is taken for a part of it."""
+_SWOLLEN = 3.0
+"""Factor by which a held thing may grow more than its figure."""
+_SEAM = 0.02
+"""Width of a crack between two figures, at most, in longer sides of the picture."""
 _SCRAP = 0.02
 """Share of an object below which a loose piece of its matte is dropped."""
 
 
 @dataclass(frozen=True, eq=False)
 class _Member:
-    """A figure with what it holds or rides, in one shot."""
+    """A figure with what it holds or rides, in one shot.
+
+    Args:
+        objects: the figure first.
+        prompted: the frame in which they were chosen.
+    """
 
     footage: Footage
     shot: ShotFootage
-    objects: Sequence[PendingObject]
+    objects: list[PendingObject]
+    prompted: int
+
+    def follow_to(self, frame: int) -> None:
+        """Give up a held thing that has swollen. It was a gap or a shadow, and has slipped onto the scenery."""
+        figure, *others = (
+            np.count_nonzero(each.logits(frame) > 0)
+            / (1 + np.count_nonzero(each.logits(self.prompted) > 0))
+            for each in self.objects
+        )
+        kept = zip(self.objects[1:], others, strict=True)
+        self.objects[1:] = [each for each, growth in kept if growth < _SWOLLEN * max(1, figure)]
 
     def logits(self, frame: int) -> np.ndarray:
-        found = [_filled(_without_scraps(each.logits(frame))) for each in self.objects]
+        found = [_without_scraps(each.logits(frame)) for each in self.objects]
         largest = max(each.size for each in found)  # one that was never found has no size
-        return reduce(cv2.max, (each for each in found if each.size == largest))
+        return _filled(reduce(cv2.max, (each for each in found if each.size == largest)))
 
     @cached_property
     def lifts(self) -> Lifts:
@@ -66,6 +86,7 @@ class FollowedCast:
         for number, member in enumerate(members, 1):
             alpha = seen.stage.inside(fitted_matte(member.logits(frame), picture))
             if alpha.max() > 0.5:
+                alpha = reduce(_with_seam, (each.alpha for each in figures), alpha)
                 foot = lowest_row(alpha) + member.lifts.at(frame)
                 figures.append(Figure(-number, alpha, foot, exact_part="person"))
         return figures
@@ -97,8 +118,8 @@ def following_cast(
     for shot in shots:
         members[shot] = _members_of(reader, footage, shot, network)
         for frame in range(len(rows_of(shot, footage))):
-            for each in (each for member in members[shot] for each in member.objects):
-                each.reach(frame)
+            for member in members[shot]:
+                member.follow_to(frame)
             yield MaskMade(done := done + 1, total, is_following=True)
     return FollowedCast(footage, members)
 
@@ -122,8 +143,15 @@ def _members_of(
     for member in choose_cast(views, is_tabletop=framing.kind == "tabletop"):
         prompts = (in_frames(shot, each) for each in member)
         objects = [follow_later(reader, shot, x, network, is_quick=bool(members)) for x in prompts]
-        members.append(_Member(footage, shot, objects))
+        members.append(_Member(footage, shot, objects, member[0][0].frame))
     return members
+
+
+def _with_seam(alpha: np.ndarray, other: np.ndarray) -> np.ndarray:
+    """Add to a figure the crack between it and another that it overlaps. Neither matte claims that."""
+    disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (round(_SEAM * max(alpha.shape)) | 1,) * 2)
+    both = cv2.morphologyEx(cv2.max(alpha, other), cv2.MORPH_CLOSE, disc)
+    return cv2.max(alpha, reduce(cv2.min, (cv2.dilate(x, disc) for x in (alpha, other)), both))
 
 
 def _filled(logits: np.ndarray) -> np.ndarray:

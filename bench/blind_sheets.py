@@ -2,6 +2,7 @@
 
     python bench/blind_sheets.py pairs SHEETS NEW OLD [--passages passages.csv] [--columns 3]
     python bench/blind_sheets.py frames SHEETS FILMS passages.csv
+    python bench/blind_sheets.py films SHEETS FILMS passages.csv
 
 NEW, OLD and FILMS are folders that pipeline_cases.py wrote. Each row of passages.csv has the name of a film, the middle of a
 passage in seconds, and its sound. The judge writes one word for each sheet into SHEETS/votes.txt, in order. The same command
@@ -19,6 +20,7 @@ from PIL import Image, ImageDraw, ImageOps
 from soundini.media.video import Video
 
 _WIDTH, _ROWS, _GAP = 1800, 2, 30
+_SOUNDS = ["birdsong", "crickets", "explosion", "fire", "rain", "river", "thunder", "underwater", "waves", "wind"]
 
 
 def pairs(
@@ -56,6 +58,18 @@ def frames(sheets: Path, films: Path, passages: Path, /) -> None:
     print(", ".join(sorted({label for *_, label in rows})))
 
 
+def films(sheets: Path, folder: Path, passages: Path, /) -> None:
+    """Show six frames of each film. A vote is one of the sounds, a comma, and whether the judge would post it: yes, barely or no."""
+    rows = np.random.default_rng(1).permutation(_read_rows(passages)).tolist()
+    if votes := [vote.split(",") for vote in _read_votes(sheets)]:
+        for (name, _, sound), (heard, posts) in sorted(zip(rows, votes, strict=True)):
+            print(name, "right" if heard == sound else heard, posts)
+        return
+    for number, (name, *_) in enumerate(rows):
+        Image.fromarray(_strip(folder / f"{name}.mp4", 3)).save(sheets / f"{number:02}.png")
+    print(", ".join(_SOUNDS))
+
+
 def _strip(film: Path, columns: int) -> np.ndarray:
     side = _WIDTH // columns
     with Video(film) as video:
@@ -75,4 +89,6 @@ def _read_votes(sheets: Path) -> list[str]:
 
 
 if __name__ == "__main__":
-    tyro.extras.subcommand_cli_from_dict({"pairs": pairs, "frames": frames}, description=__doc__)
+    tyro.extras.subcommand_cli_from_dict(
+        {"pairs": pairs, "frames": frames, "films": films}, description=__doc__
+    )

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from soundini.paper.guidance.terms import WeightedTerm
     from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
-__version__ = "0.37.0"
+__version__ = "0.38.0"
 
 _LAZY = {
     "EditResult": "soundini.editing.editor",

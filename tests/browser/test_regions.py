@@ -145,6 +145,26 @@ def test_the_download_changes_the_region(visit, server, clip, way, region):
     assert visitor.trouble == []
 
 
+def test_the_whole_frame_is_offered_beside_the_regions_and_becomes_a_world(visit, server, clip):
+    path, source = clip
+    visitor = visit(has_torch=True)
+    visitor.choose("video", path)
+    visitor.frame(0)
+    open_way(visitor, server, "paper")
+    visitor.choose_where()
+    visitor.click("Whole frame")
+    visitor.page.get_by_text("all else becomes the world of the sound").wait_for()
+    assert min(visitor.painted(SKY, GROUND)) > 250
+    visitor.click("Done")
+    visitor.page.get_by_text("as a world around the subject").first.wait_for(timeout=LONG)
+    visitor.generate()
+    visitor.drawn()
+    frame = downloaded(visitor)[3]
+    assert min(change_at(point, frame, source) for point in (SKY, GROUND)) > CHANGED
+    assert all(job["form"]["whole_frame"] for job in visitor.jobs())
+    assert visitor.trouble == []
+
+
 def test_a_generated_surface_is_repaired_and_then_shortened_without_sampling(visit, server, clip):
     path, source = clip
     visitor = visit(has_torch=True)

@@ -30,7 +30,14 @@ from lawn import (
     with_thing,
 )
 from paper_factory import Blur, paint_instead_of_sampling
-from soundini import SoundiniError, SoundiniPipeline, WeightedTerm, edit_file, load_preset
+from soundini import (
+    SoundEditor,
+    SoundiniError,
+    SoundiniPipeline,
+    WeightedTerm,
+    edit_file,
+    load_preset,
+)
 from soundini.base.generators import finish
 from soundini.cli import job, main
 from soundini.compositing.billboards import Billboards
@@ -59,7 +66,7 @@ from soundini.paper.pipeline.seam import Seam
 from soundini.placement.staging import Staging
 from soundini.request.edit import AddedSound, EditRequest, preset_for
 from soundini.sampling.packs import load_pack, with_encoder_object
-from soundini.sampling.pictures import regions
+from soundini.sampling.pictures import regions, swatches
 from soundini.sampling.pictures.burning import _faded_out
 from soundini.sampling.pictures.regions import SurfaceWindow
 from soundini.sampling.pictures.sampler import PipelineSampler
@@ -176,6 +183,7 @@ def test_one_window_gives_the_samples_of_the_pipeline(
         frames,
         heard_as,
         {"whole_frame": True},
+        region__fill=False,
         sound__envelope="loudness",
         window__stride=1,
         window__frames=12,
@@ -629,6 +637,8 @@ def test_changes_of_sound_are_composited_alike_from_stored_windows(
         ("0s:violin,0.3s:sea", {"region": "ground"}),
         ("0s:coin,0.3s:fire", {"region": "person"}),
         ("steam", {"whole_frame": True}),
+        ("fire", {"whole_frame": True}),
+        ("chirp", {"whole_frame": True}),
     ],
 )
 def test_a_preview_shows_the_edit_in_its_scene_and_changes_nothing(on_lawn, prepare, said, mask):
@@ -876,6 +886,84 @@ def test_a_place_moves_with_the_camera(on_lawn, prepare, monkeypatch):
     assert np.argmin(errors) == pytest.approx(12, abs=2)
 
 
+WHOLE = {"whole_frame": True}
+
+
+@pytest.mark.parametrize(
+    "said",
+    ["sea", "stream", "rain", "chirp", "guitar", "thunderstorm", "cricket", "fire", "explosion"],
+)
+def test_a_whole_frame_becomes_a_world_around_its_subject(on_lawn, prepare, said):
+    """The subject keeps its detail, and the rest is no more like its source than like another scene."""
+    one, other = (with_person(view(seed=seed, column=56), 56, 16, np.s_[12:52]) for seed in (0, 9))
+    with prepare([one] * 3, said, WHOLE, sound__times="0") as edit:
+        assert [each.place for each in plan_of(edit.passes[0])] == ["world"]
+        edited = frames_in(edit.run(sources(edit)))[-1]
+
+    def likeness(frame, box):
+        detail = (x[box] - cv2.blur(x, (9, 9))[box] for x in (edited, np.float32(frame)))
+        return np.corrcoef(*(each.ravel() for each in detail))[0, 1]
+
+    assert likeness(one, coat := np.s_[17:36, 61:67]) > likeness(view(column=56), coat) + 0.3
+    for scenery in (np.s_[:20, :48], np.s_[32:, 80:]):
+        assert likeness(one, scenery) < likeness(other, scenery) + 0.15
+
+
+def test_a_shot_without_a_subject_becomes_the_world_alone(on_lawn, prepare):
+    change = change_of(prepare([room(72)], "sea", WHOLE))[0]
+    assert (np.abs(change).max(2) > 20).mean() > 0.8
+
+
+@pytest.mark.parametrize("kept", ["building", "hut.png"])
+def test_what_is_kept_stays_in_a_world(on_lawn, prepare, tmp_path, monkeypatch, kept):
+    monkeypatch.chdir(tmp_path)
+    frame, hut = with_thing(view(), np.s_[30:60, 90:110], 150), np.s_[34:46, 94:106]
+    Image.fromarray(np.uint8(255 * (frame == 150).all(2))).save("hut.png")
+    gone, stays = (
+        np.abs(change_of(prepare([frame], "cricket", WHOLE | {"keep": keep}))[0][hut]).mean()
+        for keep in ([], [kept])
+    )
+    assert stays < 0.7 * gone
+
+
+def test_the_ground_of_a_world_stays_under_the_feet_in_a_pan(on_lawn, prepare, monkeypatch):
+    let_nothing_fly(monkeypatch)
+    wide = np.vstack([cloth(26, 200, SKY, 0), cloth(46, 200, LAWN, 1)])
+    frames = [with_person(wide[:, 4 * n : 4 * n + 128], 90, 16, np.s_[16:60]) for n in range(7)]
+    with prepare(frames, "cricket", WHOLE) as edit:
+        first, *_, last = frames_in(edit.run(sources(edit)))[:, 58:62]
+    errors = [np.abs(last[:, :40] - first[:, shift : shift + 40]).mean() for shift in range(40)]
+    assert np.argmin(errors) == pytest.approx(24, abs=1)
+
+
+def test_the_scenery_is_sampled_once_for_a_shot(prepare, pack, monkeypatch, samples):
+    monkeypatch.setattr(SceneParser, "parse_resized", parse_by_colour)
+    with prepare([view()] * 24, "sea", WHOLE, models=pack, sound__during="0s-0.5s,2.5s-3s") as edit:
+        kinds = [each.kind for each in edit.passes[0].sampler.plan if each.rows]
+        list(edit.run(sources(edit)))
+    assert kinds.count("scenery") == 2
+    assert len(samples) == len(kinds) - 1
+
+
+def test_a_job_of_a_world_resumes_to_the_same_frames(on_lawn, prepare, tmp_path):
+    with prepare([view()] * 8, "chirp", WHOLE) as edit, Job.create(edit, tmp_path / "job") as job:
+        whole = frames_in(edit.run(sources(edit)))
+        with closing(job.run(edit, 0)) as events:
+            next(x for x in events if isinstance(x, FrameDone))
+        rest = frames_in(job.run(finish(job.preparing(pack=edit.pack))))
+    np.testing.assert_array_equal(rest, whole)
+
+
+def test_a_white_mask_of_an_array_is_the_whole_frame(on_lawn, prepare, sound):
+    with prepare([view()] * 2, "sea", WHOLE) as edit:
+        frames = sources(edit)
+        wanted = frames_in(edit.run(frames))
+    editor = SoundEditor.from_pretrained("paper-small")
+    given = {"mask": np.ones(frames.shape[1:3]), "frame_rate": 8, "heard_as": "sea"}
+    edited = frames_in(editor.stream(frames, sound, recipe=RECIPE, **given))
+    assert np.abs(edited - wanted).mean() < 0.2 * np.abs(frames - wanted).mean()
+
+
 def test_no_bolt_grows_out_of_a_head(on_lawn, prepare, monkeypatch):
     aim, aimed = SurfaceWindow._aim_bolts, {}
     monkeypatch.setattr(SurfaceWindow, "_aim_bolts", lambda x: aimed.update(aim(x)) or aim(x))
@@ -984,7 +1072,7 @@ def test_a_sea_takes_the_ground_beside_a_far_strip_of_water(on_lawn, prepare, mo
 
 
 def test_stars_behind_a_close_up_keep_their_size(on_lawn, prepare, monkeypatch):
-    monkeypatch.setattr(Billboards, "render", Mock(side_effect=AssertionError))
+    monkeypatch.setattr(swatches, "Billboards", Mock(side_effect=AssertionError))
     frame = with_person(cloth(72, 128, (190, 190, 190), 0), 40, 48, np.s_[8:])
     assert np.abs(change_of(prepare([frame], "cricket", {}))[0, :30, :32]).mean() > 20
 

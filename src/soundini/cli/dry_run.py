@@ -141,7 +141,7 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     if sampler.stride > 1:
         count, drafts = len({row for x in plan for row in x.rows}), sum(x.is_draft for x in plan)
         counted = f"{count} of {len(frames)} frames"
-        draft = next((x.kind for x in plan if x.is_draft), "")
+        draft = " or a ".join(dict.fromkeys(x.kind for x in plan if x.is_draft))
         counted = f"{count + drafts}: {drafts} on a {draft}, and {counted}" if drafts else counted
         print(f"sampled      {counted}; the others are interpolated")
     for each in busy if boxes else ():

@@ -116,8 +116,7 @@ class Place:
             [(self._vantage.aspect / width, 0, 0), (0, 1 / height, top / height), (0, 0, 1)]
         )
         floor = self.land.render(self._vantage.plane(self.frame) @ crop, (height - top, width))
-        floor = np.pad(floor, ((top, 0), (0, 0), (0, 0)), "edge")
-        return floor
+        return np.pad(floor, ((top, 0), (0, 0), (0, 0)), "edge")
 
     def with_shadows(self, plate: np.ndarray, depth: float, amount: float = 1) -> np.ndarray:
         shade = shade_of(self._standers, depth, self.size) * (1 - self.far.banks)

@@ -271,8 +271,8 @@ class Pass:
                 waders = find_waders(stage.inside(self._without_whole(divided.may_wade, number)))
                 kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
             kept = kept if overlay is None else np.maximum(kept, overlay.is_solid)
-        if kept is not None and self._world_at(row):
-            kept = None if overlay is None else overlay.is_solid
+        if kept is not None and self._world_at(row):  # all else that is kept joins its subject
+            kept = None if overlay is None else overlay.is_solid.astype(np.float32)
         added = added if added is not None and self.takes_added and added.any() else None
         frame = replace(frame.passed_on(mask), front=kept, waders=waders, overlay=overlay)
         return replace(frame, added=added, seen=self._as_shown(frame.seen, row))

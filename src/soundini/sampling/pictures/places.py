@@ -1,6 +1,6 @@
 """What the windows of a place share: its scenery, which is sampled once, and the motion of its ground."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from itertools import pairwise
@@ -9,6 +9,7 @@ from typing import Self
 import cv2
 import numpy as np
 import torch
+from torch import Tensor
 
 from soundini.base.boxes import Box, area_size
 from soundini.base.seeds import stable_seed
@@ -30,7 +31,7 @@ from soundini.paper.pipeline.targets import as_targets
 from soundini.paper.pipeline.timeline import Timeline
 from soundini.placement.placement import Placement
 from soundini.placement.staging import Staging
-from soundini.sampling.pictures.window import Drafts, PipelineInputs
+from soundini.sampling.pictures.window import Drafts, PipelineInputs, render_alone
 from soundini.sampling.windows.rendering import to_array
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.scene_sampler import SceneSampler
@@ -129,9 +130,20 @@ class SceneryRenderer(Renderer):
         start = Start(frames, frames, torch.ones_like(frames[:, :1]), timeline)
         return PipelineInputs.of(self.batch.entry, start, FlowPairs.still(start.matte[1:]), Seam())
 
+    @property
+    def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]]:
+        def composite(picture: Tensor) -> tuple[int, np.ndarray]:
+            kind = self.sampler.entry_kinds[self.batch.window.start]
+            alone = render_alone(self.sampler, self.batch, 0, kind, self._drafts(picture))
+            return alone.glimpse(alone.start.frames)
+
+        return composite
+
     def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Drafts]:
-        picture = to_array(torch.from_numpy(finished.result))
-        return list(self.batch.frames), Drafts(scenery=self._setting.drawing.with_sample(picture))
+        return list(self.batch.frames), self._drafts(torch.from_numpy(finished.result))
+
+    def _drafts(self, picture: Tensor) -> Drafts:
+        return Drafts(scenery=self._setting.drawing.with_sample(to_array(picture)))
 
 
 def _steady(look: Look) -> Dynamics:

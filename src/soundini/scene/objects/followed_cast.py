@@ -172,5 +172,5 @@ def _without_scraps(logits: np.ndarray) -> np.ndarray:
     reach = np.ones((round(0.02 * max(logits.shape)) | 1,) * 2, np.uint8)
     inside = logits > 0
     near = pieces(cv2.dilate(inside.view(np.uint8), reach))
-    kept = [each for each in near if inside[each].sum() > _SCRAP * inside.sum()]
-    return np.where(np.any(kept, 0), logits, np.float32(-SURE))
+    scraps = [each for each in near if inside[each].sum() < _SCRAP * inside.sum()]
+    return np.where(np.any(scraps, 0), np.float32(-SURE), logits)

@@ -1,0 +1,119 @@
+"""What a shot is about. In place of the network, each colour is an object."""
+
+from types import SimpleNamespace
+
+import cv2
+import numpy as np
+import pytest
+
+import media_factory as make
+from soundini.scene.objects.cast import View, choose_cast
+from soundini.scene.objects.followed_cast import _Member
+from soundini.scene.objects.logits import SURE
+from soundini.scene.parts import PARTS
+
+SIZE = 180, 320
+WALL = make.texture(*SIZE, 0)[..., :1].repeat(3, 2)
+DANCER = ("person", np.s_[50:165, 140:180])
+
+
+class ByLabels:
+    """Proposes the object that fits a box best, or lies at a point."""
+
+    def __init__(self, labels):
+        self.masks = [labels == n for n in range(1, labels.max() + 1)]
+
+    def encode(self, picture):
+        return None
+
+    def propose(self, _, points):
+        (left, top, _), (right, bottom, _) = points[0], points[-1]
+        box = np.zeros(SIZE, bool)
+        box[int(top * 180) : int(bottom * 180) + 1, int(left * 320) : int(right * 320) + 1] = True
+        best = max(self.masks, key=lambda x: (x & box).sum() / (x | box).sum(), default=box & False)
+        return [SimpleNamespace(logits=np.float32(np.where(best, SURE, -SURE)), quality=0.9)]
+
+
+def view_of(*things, moving=(0,), frame=0):
+    """Return a view of some parts in boxes, of which the first is in front, and the labels of its pixels."""
+    labels, parts = np.zeros(SIZE, int), np.full(SIZE, PARTS.index("building"))
+    here, there = WALL.copy(), WALL.copy()
+    for number, (part, box) in reversed([*enumerate(things)]):
+        labels[box], parts[box] = number + 1, PARTS.index(part)
+        colour = np.array([(200, 60, 40), (40, 60, 200), (40, 200, 60)][number % 3])
+        cloth = np.uint8(colour + (make.texture(*SIZE, number + 1)[..., :1] - 128.0) / 3)
+        here[box] = cloth[box]
+        shift = 5 * (number in moving)
+        cv2.copyTo(
+            np.roll(cloth, shift, 1), np.roll(np.uint8(labels == number + 1), shift, 1), there
+        )
+    shares = np.eye(len(PARTS), dtype=np.float32)[:, parts]
+    return View(ByLabels(labels), frame, [here, there], shares), labels
+
+
+def cast_of(*things, is_tabletop=False, **more):
+    """Return the members, each as the places of its objects among the things."""
+    view, labels = view_of(*things, **more)
+    return [
+        [int(labels[int(point.y * 180), int(point.x * 320)]) - 1 for _, point in member]
+        for member in choose_cast([view], is_tabletop=is_tabletop)
+    ]
+
+
+def test_a_crowd_goes_although_it_touches_the_dancer():
+    crowd = [("person", np.s_[40:120, x : x + 26]) for x in range(0, 300, 26)]
+    assert cast_of(DANCER, *crowd) == [[0]]
+
+
+def test_a_partner_stays_and_a_far_car_goes():
+    partner, car = ("person", np.s_[60:160, 220:255]), ("vehicle", np.s_[60:95, 20:90])
+    assert cast_of(DANCER, partner, car) == [[0], [1]]
+
+
+def test_a_rider_belongs_to_the_horse():
+    horse, rider = ("animal", np.s_[80:160, 110:210]), ("person", np.s_[40:80, 145:170])
+    assert cast_of(horse, rider) == [[0, 1]]
+
+
+@pytest.mark.parametrize(("moving", "cast"), [((0, 1), [[0, 1]]), ((0,), [[0]])])
+def test_a_thing_at_the_feet_stays_only_if_it_moves(moving, cast):
+    assert cast_of(DANCER, ("other", np.s_[165:178, 120:200]), moving=moving) == cast
+
+
+@pytest.mark.parametrize(("is_tabletop", "count"), [(True, 2), (False, 0)])
+def test_things_are_the_subject_only_on_a_tabletop(is_tabletop, count):
+    cups = ("other", np.s_[90:140, 100:140]), ("other", np.s_[90:140, 190:230])
+    assert len(cast_of(*cups, is_tabletop=is_tabletop, moving=())) == count
+
+
+def test_the_cast_is_chosen_where_nothing_hides_the_lead():
+    hidden, whole = view_of(("person", np.s_[50:165, 140:152])), view_of(DANCER, frame=8)
+    (((box, _),),) = choose_cast([hidden[0], whole[0]], is_tabletop=False)
+    assert box.frame == 8
+
+
+def followed(*boxes):
+    def logits(frame):
+        field = np.full(SIZE, -SURE, np.float32)
+        field[boxes[frame]] = SURE
+        return field
+
+    return SimpleNamespace(logits=logits)
+
+
+def test_a_held_thing_that_slips_onto_the_scenery_is_given_up():
+    figure = followed(DANCER[1], DANCER[1])
+    ball = followed(np.s_[150:165, 180:195], np.s_[140:158, 184:202])
+    gap = followed(np.s_[120:135, 125:140], np.s_[100:, :140])
+    member = _Member(None, None, [figure, ball, gap], 0)
+    member.follow_to(1)
+    assert member.objects == [figure, ball]
+
+
+@pytest.mark.parametrize(("logit", "is_closed"), [(-1, True), (-SURE, False)])
+def test_a_doubtful_hole_closes_and_a_speck_goes(logit, is_closed):
+    field = followed(DANCER[1]).logits(0)
+    field[80:100, 150:170], field[10:14, 10:14] = logit, SURE
+    logits = _Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
+    assert (logits[90, 160] > 0) == is_closed
+    assert logits[:40].max() < 0

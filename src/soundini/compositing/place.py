@@ -280,7 +280,7 @@ class Place:
         front = shrink(self.at.scene.layers.front, self.size[::-1])
         size = round(len(plate) * min(1, 1.6 * self.stance.height))
         plate, wet = add_foam(plate, 1 - front * (1 - sunk), front, size, rough)
-        return plate, np.maximum(wet * sunk, (wet - 1 + front).clip(0) * (front > 0.9))
+        return plate, wet * sunk
 
     def _sunk(self, depth: np.ndarray) -> np.ndarray:
         """Return how much of the figures at each pixel lies within some share of their height above the ground."""

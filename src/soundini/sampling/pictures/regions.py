@@ -10,7 +10,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box
-from soundini.compositing.fronts import COVERED, cover_of
+from soundini.compositing.fronts import COVERED, FULL_FROM, cover_of
 from soundini.compositing.layers import BOLT_DECAY, CuedFrame
 from soundini.compositing.place import free_column
 from soundini.compositing.stream import Frame, figures_of
@@ -126,6 +126,8 @@ class _Surface(TakeLayer):
         shown, cover = Projection.of(to_array(picture), self.box), cover_of(at, self.look)
         if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
             cover, level = min(at.held / COVERED, 1), _UNDIMMED
+        if self.staging.is_world:  # half of one would be a haze of the old scene
+            cover = min(at.held / FULL_FROM, 1)
         tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
         if self.setting:
             return partial(self.setting.place(at, self.drafts).show_surface, tiling)

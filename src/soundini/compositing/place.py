@@ -43,6 +43,8 @@ The subject of a world takes more of the light.
 """
 _TAKEN, _SHARED = 0.3, 0.2
 """Exponent of the change of light that the subject takes, and that exponent the other way."""
+_DAYLIGHT = 0.45
+"""Mean brightness of a world by day."""
 _TABLE_LIGHT = 2.5
 """Exponent of the subject's loss of light in that of its table, which has no face to keep."""
 _LEDGE_REACH = 0.18
@@ -158,6 +160,8 @@ class Place:
             sigma = 4 * _DEFOCUS * max(size)
             hazy = scale(blur(scale(small, behind), sigma), 1 / blur(behind, sigma))
             plate = lerp(hazy, plate, float(smoothstep(cover, 0.2, 1)))
+        # A white wall does not light a subject better than the day does.
+        old = old * min(1, _DAYLIGHT / (old.mean() + 1e-6)) if is_world else old
         light = _new_light(old, plate.mean((0, 1)), _BODY if is_world else _FACE)
         subject = (own_colours(scene.picture, alpha) * light).clip(0, 1)
         if is_world:  # colours fade in dim light

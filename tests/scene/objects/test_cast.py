@@ -55,8 +55,11 @@ def cast_of(*things, is_tabletop=False, **more):
     """Return the members, each as the places of its objects among the things."""
     view, labels = view_of(*things, **more)
     return [
-        [int(labels[int(point.y * 180), int(point.x * 320)]) - 1 for _, point in member]
-        for member in choose_cast([view], is_tabletop=is_tabletop)
+        [
+            int(labels[int(point.y * 180), int(point.x * 320)]) - 1
+            for _, point in filter(None, [*role.objects, role.table])
+        ]
+        for role in choose_cast([view], is_tabletop=is_tabletop)
     ]
 
 
@@ -86,10 +89,17 @@ def test_things_are_the_subject_only_on_a_tabletop(is_tabletop, count):
     assert len(cast_of(*cups, is_tabletop=is_tabletop, moving=())) == count
 
 
+@pytest.mark.parametrize(("part", "cast"), [("other", [[0, 1]]), ("ground", [[0]])])
+def test_the_table_behind_which_somebody_ends_stays_and_a_floor_does_not(part, cast):
+    assert (
+        cast_of(("person", np.s_[20:110, 130:190]), (part, np.s_[110:, 40:280]), moving=()) == cast
+    )
+
+
 def test_the_cast_is_chosen_where_nothing_hides_the_lead():
     hidden, whole = view_of(("person", np.s_[50:165, 140:152])), view_of(DANCER, frame=8)
-    (((box, _),),) = choose_cast([hidden[0], whole[0]], is_tabletop=False)
-    assert box.frame == 8
+    (lead,) = choose_cast([hidden[0], whole[0]], is_tabletop=False)
+    assert lead.objects[0][0].frame == 8
 
 
 def followed(*boxes):
@@ -101,11 +111,12 @@ def followed(*boxes):
     return SimpleNamespace(logits=logits)
 
 
-def test_a_held_thing_that_slips_onto_the_scenery_is_given_up():
+def test_a_held_thing_that_swells_or_is_left_behind_is_given_up():
     figure = followed(DANCER[1], DANCER[1])
     ball = followed(np.s_[150:165, 180:195], np.s_[140:158, 184:202])
     gap = followed(np.s_[120:135, 125:140], np.s_[100:, :140])
-    member = _Member(None, None, [figure, ball, gap], 0)
+    post = followed(np.s_[60:90, 180:190], np.s_[60:90, 280:290])
+    member = _Member(None, None, [figure, ball, gap, post], 0)
     member.follow_to(1)
     assert member.objects == [figure, ball]
 

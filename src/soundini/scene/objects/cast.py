@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property
 from itertools import islice
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import cv2
 import numpy as np
@@ -45,8 +45,12 @@ _SLIGHT = 0.02
 """Least weight of a held thing, relative to its figure."""
 _MINOR, _BEHIND = 0.12, 0.3
 """A companion has at least this share of the lead's weight, and stands at most this share of its height farther up."""
-_CROWD, _IN_CROWD = 0.3, 0.6
+_CROWD, _IN_CROWD = 0.3, 0.5
 """Share of the figures' area outside the largest few from which they are a crowd, and a companion's least weight in it."""
+_BEYOND = 0.45
+"""How far a table may reach above the end of the person behind it, in heights of that person."""
+_GROUP = 3
+"""Most people who are no crowd by their number alone. More hide each other, and lose their heads."""
 _REACH = 0.04
 """Distance within which something touches a figure, as a share of that figure's longer side."""
 
@@ -58,14 +62,12 @@ class _Piece:
     Args:
         kind: the part that the parser sees most in it.
         weight: its area, in which what is central and what moves count more, and less if the network doubts it.
-        is_moving: whether it moves against what is around it.
     """
 
     mask: np.ndarray
     quality: float
     kind: str
     weight: float
-    is_moving: bool
 
     @cached_property
     def box(self) -> Box:
@@ -96,8 +98,20 @@ class _Piece:
         return [Prompt(frame, *around), Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)]
 
 
-def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[list[list[Prompt]]]:
-    """Return the members of a shot, the lead first, each as the prompts of its objects. A crowd is left out.
+class Role(NamedTuple):
+    """The prompts of one member of a cast.
+
+    Args:
+        objects: of a figure, and then of what it holds or rides.
+        table: of what hides its lower half. Without that, it would end in the air.
+    """
+
+    objects: list[list[Prompt]]
+    table: list[Prompt]
+
+
+def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[Role]:
+    """Return the members of a shot, the lead first. A crowd is left out.
 
     All are chosen in the view that shows the lead best. What hides a part of it there would hide that in every frame.
     """
@@ -111,6 +125,10 @@ def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[list[list[P
     figures = [*islice(view.pieces_in(is_figure), MOST)]
     covered = _united(figures, is_figure)
     is_crowd = bool((is_figure & ~covered).sum() > _CROWD * is_figure.sum())
+    is_crowd |= (
+        sum(x.kind == "person" and x.weight > _MINOR * figures[0].weight for x in figures) > _GROUP
+        and not is_tabletop
+    )
     members = _main_members(figures, is_crowd=is_crowd)
     taken = _united([each for own in members for each in own], is_figure)
     for member in members:
@@ -120,9 +138,13 @@ def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[list[list[P
         things = islice(view.pieces_in((view.share("other") > 0.5) & ~taken), MOST)
         things = [each for each in things if each.quality > _SURE]
         members += [[each] for each in things if each.weight > _MINOR * things[0].weight]
+    tables = (view.table_before(x[0], is_tabletop=is_tabletop) for x in members[:1])
+    if table := next(tables, None):  # all else stands on it or behind it
+        lead, *others = (each for own in members for each in own)
+        members = [[lead, *(x for x in others if x.box.y < table.box.y + 3)]]
     chosen = sorted((x for own in members for x in own), key=lambda x: -x.weight)[:MOST]
     found = ([each.prompts(view.frame) for each in own if each in chosen] for own in members)
-    return list(filter(None, found))
+    return [Role(own, table.prompts(view.frame) if table else []) for own in found if own]
 
 
 class View:
@@ -172,7 +194,11 @@ class View:
         free = ~taken & (self.share("sky", "ground", "water", "plants", *without) < 0.6)
         near = _widened(np.any([each.around for each in member], 0), 7) & ~_widened(taken, 2)
         beside = self.pieces_in(free & near & (self._speeds > _MOVING), free)
-        found = [x for x in islice(beside, 2) if x.is_moving and not x.lies_within(member[0].mask)]
+        found = [
+            x
+            for x in islice(beside, 2)
+            if self._moves_alone(x) and not x.lies_within(member[0].mask)
+        ]
         free &= ~_united(found, free) & (self.share(*FOREGROUND, "other") > 0.5)
         within = self.pieces_in(free & _hull_of(taken) & ~_widened(taken, 2), free)
         found += [x for x in islice(within, 2) if x.lies_within(taken) and self._stands_out(x)]
@@ -182,6 +208,45 @@ class View:
             if piece.quality > _SURE and _SLIGHT < piece.weight / member[0].weight < 1
             if any(each.touches(piece) for each in member)
         ]
+
+    def table_before(self, figure: _Piece, *, is_tabletop: bool) -> _Piece | None:
+        """Find the furniture behind which a person ends. Its far edge is near that end, which a floor's is not."""
+        box, (height, width) = figure.box, self._shape
+        end = figure.mask[box.bottom - max(2, box.height // 8) : box.bottom].any(0)
+        row = box.bottom + max(3, height // 25)
+        if figure.kind != "person" or row >= height or not end.any():
+            return None
+        floor, found = self.share("ground", "water", "plants") * (not is_tabletop), []
+        below = np.zeros(self._shape, bool)
+        below[box.bottom - box.height // 2 :] = (
+            self.share("ground")[box.bottom - box.height // 2 :] > 0.5
+        )
+        boxes = [
+            *self._boxes_at(int(np.flatnonzero(end).mean()), row),
+            *[_box_of(below)] * is_tabletop,
+        ]
+        for piece in map(self._in_box, boxes):
+            beside = (
+                figure.around[box.bottom - box.height // 12]
+                & piece.mask[box.bottom - box.height // 12]
+            )
+            if beside.any() and not is_tabletop:  # the person stands on it
+                continue
+            is_low = piece.box.y > box.bottom - _BEYOND * box.height
+            is_wide = piece.box.width > max(box.width, width / 3)
+            if is_low and is_wide and piece.quality > _SURE and floor[piece.mask].mean() < 0.5:
+                found += [piece] * figure.touches(piece)
+        return max(found, key=lambda each: each.mask.sum(), default=None)
+
+    def _moves_alone(self, piece: _Piece) -> bool:
+        """Return whether it moves, and what is around it does not. In a travelling shot, a far house moves with its street."""
+        around = (
+            _widened(piece.mask, 12) & ~_widened(piece.mask, 4) & (self.share(*FOREGROUND) < 0.5)
+        )
+        is_faster = (
+            2 * self._speeds[around] < np.median(self._speeds[piece.mask])
+        ).sum() >= around.sum() / 2
+        return bool(is_faster and self._is_displaced[piece.mask].mean() > _DISPLACED)
 
     def _stands_out(self, piece: _Piece) -> bool:
         """Return whether hardly any of the background near a piece has its colour."""
@@ -197,12 +262,18 @@ class View:
             mask = (area & (speeds > least)).view(np.uint8)
             found = pieces(mask, pixels=round(_SMALLEST * area.size))
             yield from map(_box_of, sorted(found, key=lambda x: -self._interest[x].sum())[:2])
-        if (depths := depths_in(area)).max() > 2:  # in a crowd, a loose box around a shirt
+        if (
+            depths := depths_in(area)
+        ).max() > 2:  # in a crowd, a loose box around a shirt holds its wearer
             row, column = divmod(int((np.sqrt(depths) * self._interest).argmax()), area.shape[1])
-            point = (column + 0.5) / area.shape[1], (row + 0.5) / len(area), 1
-            for proposal in self._sam.propose(self._encoded, [point]):
-                box = _box_of(pasted(proposal.logits, whole(self._shape), self._shape) > 0)
-                yield from (roi_box(box, self._shape, pad=pad, min_size=1) for pad in (0, 0.3))
+            yield from self._boxes_at(column, row)
+
+    def _boxes_at(self, column: int, row: int) -> Iterator[Box]:
+        """Yield a tight and a loose box around each object that the network sees at a pixel."""
+        point = (column + 0.5) / self._shape[1], (row + 0.5) / self._shape[0], 1
+        for proposal in self._sam.propose(self._encoded, [point]):
+            box = _box_of(pasted(proposal.logits, whole(self._shape), self._shape) > 0)
+            yield from (roi_box(box, self._shape, pad=pad, min_size=1) for pad in (0, 0.3))
 
     def _in_box(self, box: Box) -> _Piece:
         if box not in self._asked:
@@ -215,8 +286,7 @@ class View:
             mask = pasted(found.logits, whole(self._shape), self._shape) > 0
             kind = max((*FOREGROUND, "other"), key=lambda name: self.share(name)[mask].sum())
             weight = float(self._interest[mask].sum()) * found.quality**3
-            is_moving = bool(self._is_displaced[mask].sum() > _DISPLACED * mask.sum())
-            self._asked[box] = _Piece(mask, found.quality, kind, weight, is_moving)
+            self._asked[box] = _Piece(mask, found.quality, kind, weight)
         return self._asked[box]
 
 

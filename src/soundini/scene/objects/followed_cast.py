@@ -3,11 +3,13 @@
 from collections.abc import Generator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, reduce
+from itertools import compress
 
 import cv2
 import numpy as np
 
 from soundini.base.boxes import bounds
+from soundini.base.pixels import blur
 from soundini.base.resize import fit_within
 from soundini.events import MaskMade
 from soundini.scene.figures import Figure, lowest_row, pieces
@@ -18,16 +20,17 @@ from soundini.scene.objects.followed import Lifts, follow_later, in_frames, rows
 from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
 from soundini.scene.objects.logits import SURE
 from soundini.scene.objects.pending import PendingObject
+from soundini.scene.objects.prompts import Prompt
 from soundini.scene.shot import ShotFootage, spread_evenly
 
 _VIEWS = 3
 """Frames of a shot of which one is chosen to prompt the network."""
 _SOON = 2
 """Frames between the two in which the cast is told from its background by its motion."""
-_DOUBTED = -3.5
+_DOUBTED = -2.0
 """Mean logit above which a hole in an object is taken for a part of it."""
-_SWOLLEN = 3.0
-"""Factor by which a held thing may grow more than its figure."""
+_SWOLLEN, _LEFT_BEHIND = 3.0, 0.7
+"""Factor by which a held thing may grow more than its figure, and how far it may go, in roots of that figure's area."""
 _SEAM = 0.02
 """Width of a crack between two figures, at most, in longer sides of the picture."""
 _SCRAP = 0.02
@@ -47,19 +50,28 @@ class _Member:
     shot: ShotFootage
     objects: list[PendingObject]
     prompted: int
+    table: PendingObject | None = None
 
     def follow_to(self, frame: int) -> None:
-        """Give up a held thing that has swollen. It was a gap or a shadow, and has slipped onto the scenery."""
-        figure, *others = (
-            np.count_nonzero(each.logits(frame) > 0)
-            / (1 + np.count_nonzero(each.logits(self.prompted) > 0))
-            for each in self.objects
-        )
-        kept = zip(self.objects[1:], others, strict=True)
-        self.objects[1:] = [each for each, growth in kept if growth < _SWOLLEN * max(1, figure)]
+        """Give up a held thing that swells or is left behind. It was a gap, or a piece of the scenery."""
+        if self.table:  # the things on it belong to the figure wherever they are
+            self.logits(frame)
+            return
+        figure, *things = (each.logits(frame) > 0 for each in self.objects)
+        first, *firsts = ((each.logits(self.prompted) > 0).sum() + 1 for each in self.objects)
+        growth, reach = max(1, figure.sum() / first), _LEFT_BEHIND * np.sqrt(first)
+        away = cv2.distanceTransform((~figure).view(np.uint8), cv2.DIST_L2, 3)
+
+        def is_held(thing: np.ndarray, area: int) -> bool:
+            if not (thing.any() and figure.any()):
+                return True
+            return thing.sum() < _SWOLLEN * growth * area and away[thing].min() < reach
+
+        self.objects[1:] = compress(self.objects[1:], map(is_held, things, firsts, strict=True))
 
     def logits(self, frame: int) -> np.ndarray:
         found = [_without_scraps(each.logits(frame)) for each in self.objects]
+        found += [_convex(self.table.logits(frame))] if self.table else []
         largest = max(each.size for each in found)  # one that was never found has no size
         return _filled(reduce(cv2.max, (each for each in found if each.size == largest)))
 
@@ -138,12 +150,15 @@ def _members_of(
         pictures = [shot.stage(n).inside(scenes[n - first]) for n in (frame, other)]
         return View(network.sam, frame, pictures, mattes.parts(shot.picture(copy)))
 
+    def follow(prompts: list[Prompt], *, is_quick: bool) -> PendingObject:
+        return follow_later(reader, shot, in_frames(shot, prompts), network, is_quick=is_quick)
+
     views = map(view, spread_evenly(shot.views, min(_VIEWS, len(rows))))
     framing, members = mattes.framing(reader.read(READ_SIDE).shot_of(shot.first)), []
-    for member in choose_cast(views, is_tabletop=framing.kind == "tabletop"):
-        prompts = (in_frames(shot, each) for each in member)
-        objects = [follow_later(reader, shot, x, network, is_quick=bool(members)) for x in prompts]
-        members.append(_Member(footage, shot, objects, member[0][0].frame))
+    for role in choose_cast(views, is_tabletop=framing.kind == "tabletop"):
+        objects = [follow(x, is_quick=bool(members or n)) for n, x in enumerate(role.objects)]
+        table = follow(role.table, is_quick=True) if role.table else None
+        members.append(_Member(footage, shot, objects, role.objects[0][0].frame, table))
     return members
 
 
@@ -152,6 +167,14 @@ def _with_seam(alpha: np.ndarray, other: np.ndarray) -> np.ndarray:
     disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (round(_SEAM * max(alpha.shape)) | 1,) * 2)
     both = cv2.morphologyEx(cv2.max(alpha, other), cv2.MORPH_CLOSE, disc)
     return cv2.max(alpha, reduce(cv2.min, (cv2.dilate(x, disc) for x in (alpha, other)), both))
+
+
+def _convex(logits: np.ndarray) -> np.ndarray:
+    """Fill in what the things on a table hide of it."""
+    solid = np.any(pieces(logits > 0, 0.1) or [logits > 0], 0).view(np.uint8)
+    if solid.any():
+        cv2.fillConvexPoly(solid, cv2.convexHull(cv2.findNonZero(solid)), 1)
+    return SURE * (2 * blur(solid.astype(np.float32), 1) - 1)
 
 
 def _filled(logits: np.ndarray) -> np.ndarray:

@@ -225,7 +225,7 @@ class Place:
         """Fill the plate with a picture that is far away."""
         (height, width), picture = self.size, _endless(picture)
         rows, columns = np.indices(self.size, np.float32)
-        y = (rows / height - self.horizon + min(self.staging.horizon, 0.95)) * len(picture)
+        y = (rows / height - self.horizon + float(np.median(self._vantage.horizons))) * len(picture)
         y = np.abs(len(picture) - 1 - np.abs(len(picture) - 1 - np.abs(y)))
         x = (columns - self.turn * height) / width % 1 * picture.shape[1]
         return cv2.remap(picture, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_WRAP)

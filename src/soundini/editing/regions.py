@@ -135,9 +135,9 @@ class RegionSource:
         self, by_frame: tuple[str, ...]
     ) -> Generator[MaskMade, None, FollowedCast | None]:
         clip, is_world = self.maker.clip, [name == WORLD for name in by_frame]
-        network = (
-            any(is_world) and not clip.is_rough and load_network(self.maker.recipe.compute.device)
-        )
+        if clip.is_rough or not any(is_world):
+            return None
+        network = load_network(self.maker.recipe.compute.device)
         return (yield from following_cast(clip.reader, network, is_world)) if network else None
 
 

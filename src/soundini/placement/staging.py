@@ -93,9 +93,8 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
         is_wall = look.treatment == "fire" and not framing.has_footing
         return replace(plain, mode="wall" if is_wall else "site")
     part = needed_part(look.parts)
-    if recipe.region.invert or {*names_in(parts_in(region))} & {*look.parts, *FOREGROUND} - {
-        BACKGROUND
-    }:
+    named = {*names_in(parts_in(region))} - {BACKGROUND}
+    if recipe.region.invert or named & {*look.parts, *FOREGROUND}:
         return plain
     if replaces and framing.is_portrait:
         part = _part_of_place(look)
@@ -107,14 +106,8 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
     if part == "ground" and is_rain(look):  # it wets whatever ground there is
         return replace(plain, part=part)
     # Water may rise through a room, but a band of meadow would cut through its furniture.
-    if (
-        part == "ground"
-        and is_open
-        and replaces
-        and makes_worlds(recipe)
-        and not is_water(look)
-        and framing.has_subject
-    ):
+    is_solid = part == "ground" and replaces and not is_water(look)
+    if is_solid and is_open and makes_worlds(recipe) and framing.has_subject:
         return stage(framing, look, recipe, WORLD)
     if part == "ground":
         return replace(plain, mode="rising", part=part)

@@ -293,12 +293,8 @@ class PipelineSampler(SceneSampler):
             return PlanEntry(window, kind, [row], 1, is_draft=True)
 
         setting = self.entry_kinds[row] != "frame" and Setting.of(self, row)
-        if (
-            setting
-            and setting.is_sampled
-            and self.pack.has_looks
-            and method_of(self.recipe) is SOUNDINI
-        ):
+        can_sample = self.pack.has_looks and method_of(self.recipe) is SOUNDINI
+        if setting and setting.is_sampled and can_sample:
             yield draft("scenery", setting.size)
         if self._has_swatch(row):
             square = round_side(TUNINGS["still"].enlarged * side, stride)

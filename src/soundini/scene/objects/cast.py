@@ -123,12 +123,7 @@ def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[Role]:
     view = max(views, key=weight_of_lead)
     is_figure = view.share(*FOREGROUND) > 0.5
     figures = [*islice(view.pieces_in(is_figure), MOST)]
-    covered = _united(figures, is_figure)
-    is_crowd = bool((is_figure & ~covered).sum() > _CROWD * is_figure.sum())
-    is_crowd |= (
-        sum(x.kind == "person" and x.weight > _MINOR * figures[0].weight for x in figures) > _GROUP
-        and not is_tabletop
-    )
+    is_crowd = _are_crowd(figures, is_figure, is_tabletop=is_tabletop)
     members = _main_members(figures, is_crowd=is_crowd)
     taken = _united([each for own in members for each in own], is_figure)
     for member in members:
@@ -138,8 +133,8 @@ def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[Role]:
         things = islice(view.pieces_in((view.share("other") > 0.5) & ~taken), MOST)
         things = [each for each in things if each.quality > _SURE]
         members += [[each] for each in things if each.weight > _MINOR * things[0].weight]
-    tables = (view.table_before(x[0], is_tabletop=is_tabletop) for x in members[:1])
-    if table := next(tables, None):  # all else stands on it or behind it
+    table = view.table_before(members[0][0], is_tabletop=is_tabletop) if members else None
+    if table:  # all else stands on it or behind it
         lead, *others = (each for own in members for each in own)
         members = [[lead, *(x for x in others if x.box.y < table.box.y + 3)]]
     chosen = sorted((x for own in members for x in own), key=lambda x: -x.weight)[:MOST]
@@ -216,36 +211,28 @@ class View:
         row = box.bottom + max(3, height // 25)
         if figure.kind != "person" or row >= height or not end.any():
             return None
-        floor, found = self.share("ground", "water", "plants") * (not is_tabletop), []
-        below = np.zeros(self._shape, bool)
-        below[box.bottom - box.height // 2 :] = (
-            self.share("ground")[box.bottom - box.height // 2 :] > 0.5
-        )
-        boxes = [
-            *self._boxes_at(int(np.flatnonzero(end).mean()), row),
-            *[_box_of(below)] * is_tabletop,
-        ]
-        for piece in map(self._in_box, boxes):
-            beside = (
-                figure.around[box.bottom - box.height // 12]
-                & piece.mask[box.bottom - box.height // 12]
-            )
-            if beside.any() and not is_tabletop:  # the person stands on it
-                continue
+        boxes = [*self._boxes_at(int(np.flatnonzero(end).mean()), row)]
+        if is_tabletop:
+            is_below = np.arange(height)[:, None] >= box.bottom - box.height // 2
+            boxes.append(_box_of(is_below & (self.share("ground") > 0.5)))
+        floor, ankles = self.share("ground", "water", "plants"), box.bottom - box.height // 12
+
+        def is_table(piece: _Piece) -> bool:
             is_low = piece.box.y > box.bottom - _BEYOND * box.height
             is_wide = piece.box.width > max(box.width, width / 3)
-            if is_low and is_wide and piece.quality > _SURE and floor[piece.mask].mean() < 0.5:
-                found += [piece] * figure.touches(piece)
+            if not (is_low and is_wide and piece.quality > _SURE and figure.touches(piece)):
+                return False
+            is_stood_on = (figure.around & piece.mask)[ankles].any()
+            return is_tabletop or bool(floor[piece.mask].mean() < 0.5 and not is_stood_on)
+
+        found = filter(is_table, map(self._in_box, boxes))
         return max(found, key=lambda each: each.mask.sum(), default=None)
 
     def _moves_alone(self, piece: _Piece) -> bool:
         """Return whether it moves, and what is around it does not. In a travelling shot, a far house moves with its street."""
-        around = (
-            _widened(piece.mask, 12) & ~_widened(piece.mask, 4) & (self.share(*FOREGROUND) < 0.5)
-        )
-        is_faster = (
-            2 * self._speeds[around] < np.median(self._speeds[piece.mask])
-        ).sum() >= around.sum() / 2
+        ring = _widened(piece.mask, 12) & ~_widened(piece.mask, 4)
+        around = self._speeds[ring & (self.share(*FOREGROUND) < 0.5)]
+        is_faster = 2 * (2 * around < np.median(self._speeds[piece.mask])).sum() >= len(around)
         return bool(is_faster and self._is_displaced[piece.mask].mean() > _DISPLACED)
 
     def _stands_out(self, piece: _Piece) -> bool:
@@ -262,9 +249,8 @@ class View:
             mask = (area & (speeds > least)).view(np.uint8)
             found = pieces(mask, pixels=round(_SMALLEST * area.size))
             yield from map(_box_of, sorted(found, key=lambda x: -self._interest[x].sum())[:2])
-        if (
-            depths := depths_in(area)
-        ).max() > 2:  # in a crowd, a loose box around a shirt holds its wearer
+        # In a crowd, a loose box around a shirt holds its wearer.
+        if (depths := depths_in(area)).max() > 2:
             row, column = divmod(int((np.sqrt(depths) * self._interest).argmax()), area.shape[1])
             yield from self._boxes_at(column, row)
 
@@ -308,6 +294,13 @@ def _own_motion(
     )
     speeds = np.linalg.norm(ends - resting, axis=2) / max(here.shape)
     return speeds, cv2.blur(stayed - 2 * moved, (3, 3)) > _NOISE
+
+
+def _are_crowd(figures: list[_Piece], is_figure: np.ndarray, *, is_tabletop: bool) -> bool:
+    """Judge by how much of the parser's figures they leave over, and by their number. On a table, it takes cups for people."""
+    left_over = (is_figure & ~_united(figures, is_figure)).sum()
+    people = sum(x.kind == "person" and x.weight > _MINOR * figures[0].weight for x in figures)
+    return bool(left_over > _CROWD * is_figure.sum()) or (people > _GROUP and not is_tabletop)
 
 
 def _main_members(figures: list[_Piece], *, is_crowd: bool) -> list[list[_Piece]]:

@@ -1,4 +1,4 @@
-"""The sky and the far land of a place. They are one picture for a whole shot, which sampling starts from a drawing."""
+"""The sky and the far land of a place. They are one picture for a whole shot: a drawing, or a sample that starts from it."""
 
 from dataclasses import dataclass, replace
 from typing import Self
@@ -20,7 +20,7 @@ PHRASES: dict[Land, str] = {
     "smoke": "thick billowing smoke lit orange by a wildfire at night",
 }
 """What each kind of land is sampled by."""
-_NEAR = {"river": 0.2}
+_NEAR = {"river": 0.24}
 """How far some kinds reach below the horizon, in shorter sides of the picture. The others need only a margin."""
 _SKYLINE = 0.24
 """Height of the strip that holds the hills below a sampled sky, likewise."""

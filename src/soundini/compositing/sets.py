@@ -1,4 +1,4 @@
-"""Draw the empty set of a place: its sky, hills and trees. Sampling starts from it."""
+"""Draw the empty set of a place: its sky, hills and trees. In a world, sampling starts from it."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -130,10 +130,10 @@ class EmptySet:
         """Add wooded banks that come nearer towards both sides. Also return all land, and where the water mirrors it."""
         turn = np.pi * (self.aside - 0.25 * self._lattice[0, 0].clip(-1, 1)) / _BENDS
         near = np.abs(np.sin(turn)) ** 1.3
-        above = 0.012 + 0.14 * near + 0.006 * self._noise(3, 9, 0) - self.below
+        above = 0.012 + 0.17 * near + 0.006 * self._noise(3, 9, 0) - self.below
         mirrored = 0.6 * smoothstep(above, -0.04 - 0.25 * near, 0) * (above < 0.004)
         # Three rows of trees, of which the farthest is the tallest and the palest.
-        for row, (height, air) in enumerate(((0.5, 0.2), (0.33, 0.08), (0.15, 0.02))):
+        for row, (height, air) in enumerate(((0.8, 0.3), (0.5, 0.12), (0.2, 0.03))):
             outline = self._fractal(20 + row, (6 + 2 * row) * self.aside, 5 * self.below)
             tall = height * (0.1 + near) * (1 + 0.2 * outline)
             leaves = scale(

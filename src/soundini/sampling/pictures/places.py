@@ -1,4 +1,4 @@
-"""What the windows of a place share: its scenery, which is sampled once, and the motion of its ground."""
+"""What the windows of a place share: its scenery, which a world samples once, and the motion of its ground."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -69,13 +69,8 @@ class Setting:
         return land_of(self.look, is_sky=self.staging.part == "sky")
 
     @property
-    def is_sampled(self) -> bool:
-        """Whether its scenery shows more than a dark outline out of focus."""
-        return self.staging.is_world or self.staging.part == "ground"
-
-    @property
     def size(self) -> tuple[int, int]:
-        """The size at which its scenery is sampled."""
+        """The size of its scenery."""
         vantage = self.placement.vantage(self.staging)
         *_, width, height = extent_of(self.kind, vantage)
         factor = (width * height / vantage.aspect) ** 0.5

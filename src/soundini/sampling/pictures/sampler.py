@@ -292,9 +292,9 @@ class PipelineSampler(SceneSampler):
             window = replace(first, stop=row + 1, size=size, keyframes=None)
             return PlanEntry(window, kind, [row], 1, is_draft=True)
 
-        setting = self.entry_kinds[row] != "frame" and Setting.of(self, row)
+        setting = Setting.of(self, row)
         can_sample = self.pack.has_looks and method_of(self.recipe) is SOUNDINI
-        if setting and setting.is_sampled and can_sample:
+        if setting and setting.staging.is_world and can_sample:
             yield draft("scenery", setting.size)
         if self._has_swatch(row):
             square = round_side(TUNINGS["still"].enlarged * side, stride)

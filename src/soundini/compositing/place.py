@@ -152,7 +152,7 @@ class Place:
         """
         scene, small, is_world = self.at.scene, self._small, self.staging.is_world
         alpha, table = self._kept_alphas()
-        size = self.size[::-1]
+        size = self.size[1], self.size[0]
         behind = shrink((1 - alpha) * (1 - table), size) ** 4 + 1e-6
         old = np.average(small, (0, 1), behind).astype(np.float32)
         plate = self._in_motion(plate) if is_world else _through_lens(plate)
@@ -177,7 +177,7 @@ class Place:
         picture = blend(
             picture,
             subject,
-            alpha if sunk is None else alpha * (1 - shrink(sunk, scene.size[::-1])),
+            alpha if sunk is None else alpha * (1 - shrink(sunk, alpha.shape[::-1])),
         )
         if before is not None:
             colours, opacity = np.dsplit(cover * _enlarged(before, scene).clip(0, 1), [3])
@@ -190,7 +190,7 @@ class Place:
 
     @cached_property
     def _small(self) -> np.ndarray:
-        return shrink(self.at.scene.picture, self.size[::-1])
+        return shrink(self.at.scene.picture, (self.size[1], self.size[0]))
 
     @cached_property
     def _rows(self) -> np.ndarray:
@@ -281,7 +281,7 @@ class Place:
         plate = self.with_shadows(plate, depth, 0.35)
         if not floods(tiling.look):
             return plate, sunk
-        front = shrink(self.at.scene.layers.front, self.size[::-1])
+        front = shrink(self.at.scene.layers.front, sunk.shape[::-1])
         size = round(len(plate) * min(1, 1.6 * self.stance.height))
         plate, wet = add_foam(plate, 1 - front * (1 - sunk), front, size, rough)
         return plate, wet * sunk

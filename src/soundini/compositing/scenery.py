@@ -66,7 +66,8 @@ class Scenery:
             (left + width * columns / size[1]) / side,
         )
         drawing = EmptySet(below.astype(np.float32), aside.astype(np.float32), seed)
-        return cls(kind, *drawing.draw(kind, look), extent)
+        picture, land, banks, mirrored = drawing.draw(kind, look)
+        return cls(kind, picture, land, banks, mirrored, extent)
 
     def with_sample(self, picture: np.ndarray) -> Self:
         picture = cv2.resize(picture, self.land.shape[::-1], interpolation=cv2.INTER_AREA)

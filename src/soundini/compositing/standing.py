@@ -42,7 +42,7 @@ class Stander:
     @classmethod
     def of(cls, figure: Figure, size: tuple[int, int]) -> Self | None:
         """Return None if nothing of it is solid at that size."""
-        alpha = shrink(figure.alpha, size[::-1])
+        alpha = shrink(figure.alpha, (size[1], size[0]))
         solid, (rows, columns) = alpha > 0.5, size
         if not solid.any():
             return None

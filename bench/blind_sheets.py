@@ -20,7 +20,18 @@ from PIL import Image, ImageDraw, ImageOps
 from soundini.media.video import Video
 
 _WIDTH, _ROWS, _GAP = 1800, 2, 30
-_SOUNDS = ["birdsong", "crickets", "explosion", "fire", "rain", "river", "thunder", "underwater", "waves", "wind"]
+_SOUNDS = [
+    "birdsong",
+    "crickets",
+    "explosion",
+    "fire",
+    "rain",
+    "river",
+    "thunder",
+    "underwater",
+    "waves",
+    "wind",
+]
 
 
 def pairs(

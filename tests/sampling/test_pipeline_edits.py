@@ -894,8 +894,8 @@ WHOLE = {"whole_frame": True}
     ["sea", "stream", "rain", "chirp", "guitar", "thunderstorm", "cricket", "fire", "explosion"],
 )
 def test_a_whole_frame_becomes_a_world_around_its_subject(on_lawn, prepare, said):
-    """The subject keeps its detail, and the rest is no more like its source than like another scene."""
-    one, other = (with_person(view(seed=seed, column=56), 56, 16, np.s_[12:52]) for seed in (0, 9))
+    """The subject keeps its detail, and the rest loses it. A tint would keep that of the scenery too."""
+    one = with_person(view(column=56), 56, 16, np.s_[12:52])
     with prepare([one] * 3, said, WHOLE, sound__times="0") as edit:
         assert [each.place for each in plan_of(edit.passes[0])] == ["world"]
         edited = frames_in(edit.run(sources(edit)))[-1]
@@ -906,7 +906,7 @@ def test_a_whole_frame_becomes_a_world_around_its_subject(on_lawn, prepare, said
 
     assert likeness(one, coat := np.s_[17:36, 61:67]) > likeness(view(column=56), coat) + 0.3
     for scenery in (np.s_[:20, :48], np.s_[32:, 80:]):
-        assert likeness(one, scenery) < likeness(other, scenery) + 0.15
+        assert abs(likeness(one, scenery)) < 0.2
 
 
 def test_a_shot_without_a_subject_becomes_the_world_alone(on_lawn, prepare):

@@ -70,7 +70,7 @@ def frames(sheets: Path, films: Path, passages: Path, /) -> None:
 
 
 def films(sheets: Path, folder: Path, passages: Path, /) -> None:
-    """Show six frames of each film. A vote is a sound, a comma, and whether to post it: yes, barely or no."""
+    """Show six frames of each film. A vote names the sound and says whether to post it, as in ``fire,barely``."""
     rows = np.random.default_rng(1).permutation(_read_rows(passages)).tolist()
     if votes := [vote.split(",") for vote in _read_votes(sheets)]:
         for (name, _, sound), (heard, posts) in sorted(zip(rows, votes, strict=True)):

@@ -42,7 +42,6 @@ class Scenery:
         extent: its left and top edge from the middle of the horizon, its width and its height, in picture heights.
     """
 
-    kind: Land
     picture: np.ndarray
     land: np.ndarray
     banks: np.ndarray
@@ -67,7 +66,7 @@ class Scenery:
         )
         drawing = EmptySet(below.astype(np.float32), aside.astype(np.float32), seed)
         picture, land, banks, mirrored = drawing.draw(kind, look)
-        return cls(kind, picture, land, banks, mirrored, extent)
+        return cls(picture, land, banks, mirrored, extent)
 
     def with_sample(self, picture: np.ndarray) -> Self:
         picture = cv2.resize(picture, self.land.shape[::-1], interpolation=cv2.INTER_AREA)
@@ -96,7 +95,7 @@ class Scenery:
 
 
 def extent_of(kind: Land, vantage: Vantage) -> tuple[float, float, float, float]:
-    """Return :attr:`Scenery.extent`."""
+    """Return the part of the panorama that a shot's camera sees, as in :class:`Scenery`."""
     side = min(vantage.aspect, 1)
     above = _SKYLINE * side if kind == "skyline" else float(vantage.horizons.max()) + 0.01
     left = -vantage.aspect / 2 - float(vantage.turns.max())

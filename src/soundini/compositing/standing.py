@@ -58,14 +58,14 @@ class Stander:
         return cls(alpha, (ground + lift + unseen).astype(np.float32), height)
 
     def below(self, depth: float | np.ndarray = 0) -> np.ndarray:
-        """Return how far each pixel lies below a line that is some share of its height above the ground."""
+        """Return each pixel's distance below the waterline, which lies ``depth`` figure heights above the ground."""
         rows = np.arange(len(self.alpha), dtype=np.float32)[:, None]
         return rows - self.ground + np.float32(self.height) * depth
 
     def thrown(
         self, field: np.ndarray, depth: float, length: float, aside: np.ndarray
     ) -> np.ndarray:
-        """Fold a field down over such a line, at some share of its length and moved aside. Above the line it is 0."""
+        """Mirror a field at that waterline, shortened to ``length`` and shifted by ``aside``. Above the line it is 0."""
         rows, columns = np.indices(self.alpha.shape, np.float32)
         below = self.below(depth)
         seen = np.where(below > 0, rows - below * (1 + 1 / length), np.float32(-9))

@@ -26,7 +26,7 @@ _HORIZONS = {"ground": (0.27, 0.6), "sky": (0.52, 0.78)}
 _LEAST_ABOVE = 0.14
 """Height of the horizon above the feet in every frame, at least, likewise."""
 _STEADY = 13
-"""Frames over which the subject's place is averaged. Its steps must not shake the world."""
+"""Number of frames over which the subject's position is averaged, so that its footsteps do not shake the horizon."""
 _NOBODY = (0.4, 0.85)
 """The rows of the head and the feet that a shot without a subject is staged for."""
 

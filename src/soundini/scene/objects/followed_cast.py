@@ -24,9 +24,9 @@ from soundini.scene.objects.prompts import Prompt
 from soundini.scene.shot import ShotFootage, spread_evenly
 
 _VIEWS = 3
-"""Frames of a shot of which one is chosen to prompt the network."""
+"""Number of frames that are compared, to find the one that shows the lead best."""
 _SOON = 2
-"""Frames between the two in which the cast is told from its background by its motion."""
+"""Distance in frames over which motion is measured, to tell the cast from its background."""
 _DOUBTED = -2.0
 """Mean logit above which a hole in an object is taken for a part of it."""
 _SWOLLEN, _LEFT_BEHIND = 3.0, 0.7

@@ -52,6 +52,10 @@ def test_everything_can_be_done_with_the_keyboard(visit, media, axe):
     assert visitor.trouble == []
 
 
+ZOOM = "c => c.getBoundingClientRect().width / parseFloat(getComputedStyle(c).width)"
+"""The hint below the picture changes its number of lines, and with it the picture's own size."""
+
+
 def the_line_is_bent_and_the_picture_enlarged(visitor):
     page = visitor.page
     knob = page.get_by_label("Pull the line")
@@ -67,14 +71,13 @@ def the_line_is_bent_and_the_picture_enlarged(visitor):
     assert int(knob.get_attribute("aria-valuenow")) == before
     visitor.choose_where()
     canvas = page.locator(".stage .above")
-    width = canvas.bounding_box()["width"]
     visitor.click("Look closer")
-    assert canvas.bounding_box()["width"] == pytest.approx(2 * width)
+    assert canvas.evaluate(ZOOM) == pytest.approx(2, abs=1e-4)
     visitor.paint((0.45, 0.5), (0.55, 0.5))
     visitor.until_painted((0.5, 0.5))
     assert visitor.painted((0.2, 0.5)) == [0]
     canvas.press("0")
-    assert canvas.bounding_box()["width"] == pytest.approx(width)
+    assert canvas.evaluate(ZOOM) == pytest.approx(1, abs=1e-4)
 
 
 def test_the_bar_is_trimmed_with_the_mouse_and_played(visit, media):

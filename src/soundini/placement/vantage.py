@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Self
 
-import cv2
 import numpy as np
 
 from soundini.kit.ground import vanishing_shift
@@ -50,7 +49,7 @@ class Stance:
             ends = rows[[0, -1]] / len(framing.subject) if len(rows) else _NOBODY
             known = {0: (*ends, shot.aspect / 2)}
         curves = (np.interp(range(len(shot)), [*known], x) for x in np.array([*known.values()]).T)
-        return cls(*(cv2.blur(x[:, None], (1, _STEADY))[:, 0] for x in curves))
+        return cls(*map(_steadied, curves))
 
     @property
     def is_cut(self) -> bool:
@@ -124,3 +123,9 @@ class Vantage:
     def _under(self, frame: int, point: np.ndarray) -> np.ndarray:
         *place, depth = self.plane(frame) @ [*point, 1]
         return np.array(place) / max(depth, FAR / 2)
+
+
+def _steadied(curve: np.ndarray) -> np.ndarray:
+    """Average a curve. Its ends stay, or the horizon would lag behind a car that drives off."""
+    longer = np.pad(curve, _STEADY // 2, "reflect", reflect_type="odd")
+    return np.convolve(longer, np.full(_STEADY, 1 / _STEADY), "valid")

@@ -13,9 +13,10 @@ from torch import Tensor
 
 from soundini.base.boxes import Box, area_size
 from soundini.base.seeds import stable_seed
-from soundini.compositing.billboards import Billboards
+from soundini.compositing.floor import Floor
 from soundini.compositing.layers import CuedFrame
 from soundini.compositing.place import Place
+from soundini.compositing.plates import is_flooded
 from soundini.compositing.scenery import PHRASES, Scenery, extent_of
 from soundini.compositing.sets import Land, land_of
 from soundini.compositing.stream import Frame
@@ -88,14 +89,15 @@ class Setting:
         )
 
     def place(self, at: CuedFrame, drafts: Drafts) -> Place:
-        floor = _land_of("glowing embers" if blazes(self.look) else "moss")
+        is_bare = blazes(self.look) or is_flooded(self.look, self.staging)
+        floor = _floor_of("cracked stone" if is_bare else "moss")
         return Place(at, self.staging, drafts.scenery or self.drawing, floor)
 
 
 @cache
-def _land_of(material: str) -> Billboards:
-    """Return pieces of a ready material. Dark land shows too little to be worth a sample of its own."""
-    return Billboards(load_material(material).texture.colours().transpose(1, 2, 0).copy())
+def _floor_of(material: str) -> Floor:
+    """Take a ready material. Dark land shows too little to be worth a sample of its own."""
+    return Floor(load_material(material).texture.colours().transpose(1, 2, 0).copy())
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ from torch import Tensor
 from soundini.base.boxes import Box
 from soundini.compositing.fronts import COVERED, FULL_FROM, cover_of
 from soundini.compositing.layers import BOLT_DECAY, CuedFrame
-from soundini.compositing.place import free_column
+from soundini.compositing.plates import free_column, show_surface
 from soundini.compositing.stream import Frame, figures_of
 from soundini.compositing.surface import CALM, Tiling, begin_surface
 from soundini.compositing.tiles import Projection
@@ -130,7 +130,7 @@ class _Surface(TakeLayer):
             cover = min(at.held / FULL_FROM, 1)
         tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
         if self.setting:
-            return partial(self.setting.place(at, self.drafts).show_surface, tiling)
+            return partial(show_surface, self.setting.place(at, self.drafts), tiling)
         return begin_surface(at, tiling)
 
 

@@ -4,7 +4,7 @@ The network is asked with boxes. At a point it would find a shirt or a wheel, an
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
@@ -53,6 +53,8 @@ _GROUP = 3
 """Most people who are no crowd by their number alone. More hide each other, and lose their heads."""
 _REACH = 0.04
 """Distance within which something touches a figure, as a share of that figure's longer side."""
+_LIMB, _THIN, _ATTACHED = 0.25, 0.55, 0.35
+"""Largest area and thickness of a limb relative to its figure's, and the largest share of its outline that touches that."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -76,6 +78,11 @@ class _Piece:
     @cached_property
     def around(self) -> np.ndarray:
         return _widened(self.mask, round(_REACH * max(self.box.width, self.box.height)))
+
+    @cached_property
+    def with_rim(self) -> np.ndarray:
+        """The mask as wide as the parser may draw it."""
+        return _widened(self.mask, round(_REACH / 3 * max(self.box.width, self.box.height)))
 
     def touches(self, other: _Piece) -> bool:
         return bool(self.around[other.mask].any())
@@ -204,6 +211,22 @@ class View:
             if any(each.touches(piece) for each in member)
         ]
 
+    def with_limbs(self, around: Prompt) -> list[Prompt]:
+        """Name the figure in a box together with the thin parts that the network drops: an arm, a racket, a board.
+
+        The parser sees those in a near view. It sees scenery too, so each has to move, and to be one object to the network.
+
+        Returns:
+            Nothing if it has no such part.
+        """
+        body = self._in_box(around.box(self._shape))
+        limbs = [*filter(None, (self._limb_at(x, body) for x in self._protrusions(body)))]
+        if not limbs:
+            return []
+        figure = replace(body, mask=_united([body, *limbs], body.mask))
+        points = (each.prompts(self.frame)[1] for each in (body, *limbs))
+        return [figure.prompts(self.frame)[0], *points]
+
     def table_before(self, figure: _Piece, *, is_tabletop: bool) -> _Piece | None:
         """Find the furniture behind which a person ends. Its far edge is near that end, which a floor's is not."""
         box, (height, width) = figure.box, self._shape
@@ -227,6 +250,27 @@ class View:
 
         found = filter(is_table, map(self._in_box, boxes))
         return max(found, key=lambda each: each.mask.sum(), default=None)
+
+    def _protrusions(self, body: _Piece) -> Iterator[np.ndarray]:
+        """Yield what the parser sees sticking out of a figure, if it is thin and moves."""
+        outside = (self.share(*FOREGROUND) > 0.5) & ~body.with_rim
+        for seen in pieces(outside, pixels=round(_SMALLEST * outside.size))[:MOST]:
+            attached = _widened(body.with_rim, 1)[seen & _widened(~seen, 1)].mean()
+            sticks_out = attached < _ATTACHED and body.around[seen].any()
+            is_thin = depths_in(seen).max() < _THIN * depths_in(body.mask).max()
+            is_small = seen.sum() < _LIMB * body.mask.sum()
+            if sticks_out and is_thin and is_small and self._speeds[seen].mean() > _MOVING:
+                yield seen
+
+    def _limb_at(self, seen: np.ndarray, body: _Piece) -> _Piece | None:
+        """Ask the network for a protrusion: as an object of its own, or else as a part of its figure."""
+        is_scenery = ~body.with_rim & (self.share(*FOREGROUND) < 0.5)
+        for box in (_box_of(seen), _box_of(seen).union(body.box)):
+            found = self._in_box(roi_box(box, self._shape, pad=0.05, min_size=1))
+            limb, stray = found.mask & _widened(seen, 2), found.mask & is_scenery
+            if found.quality > _SURE and limb.sum() > max(seen.sum() / 2, 2 * stray.sum()):
+                return replace(found, mask=limb)
+        return None
 
     def _moves_alone(self, piece: _Piece) -> bool:
         """Return whether it moves, and what is around it does not. In a travelling shot, a far house moves with its street."""

@@ -117,12 +117,7 @@ def _glimpses(shot: ShotFootage) -> dict[int, np.ndarray]:
 
 def in_frames(shot: ShotFootage, prompts: Sequence[Prompt]) -> list[Prompt]:
     """Move prompts from the picture between the bars to the whole frame."""
-    left, top, right, bottom = shot.edges
-    wide, high = right - left, bottom - top
-    return [
-        Prompt(p.frame, left + wide * p.x, top + high * p.y, wide * p.width, high * p.height)
-        for p in prompts
-    ]
+    return [each.out_of(shot.edges) for each in prompts]
 
 
 def following(

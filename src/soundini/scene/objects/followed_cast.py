@@ -2,15 +2,15 @@
 
 from collections.abc import Generator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property, reduce
+from functools import cache, cached_property, reduce
 from itertools import compress
 
 import cv2
 import numpy as np
 
-from soundini.base.boxes import bounds
+from soundini.base.boxes import Box, bounds, roi_box
 from soundini.base.pixels import blur
-from soundini.base.resize import fit_within
+from soundini.base.resize import fit_within, shrink
 from soundini.events import MaskMade
 from soundini.scene.figures import Figure, lowest_row, pieces
 from soundini.scene.footage import Footage, FootageReader, Seen
@@ -18,7 +18,7 @@ from soundini.scene.objects.cast import View, choose_cast
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.followed import Lifts, follow_later, in_frames, rows_of
 from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
-from soundini.scene.objects.logits import SURE
+from soundini.scene.objects.logits import SURE, cut
 from soundini.scene.objects.pending import PendingObject
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.shot import ShotFootage, spread_evenly
@@ -27,12 +27,16 @@ _VIEWS = 3
 """Number of frames that are compared, to find the one that shows the lead best."""
 _SOON = 2
 """Distance in frames over which motion is measured, to tell the cast from its background."""
+_NEAR_VIEW, _NEAR_SIDE = 1.7, 448
+"""Side of the window in which limbs are looked for, in longer sides of their figure, and in pixels."""
 _DOUBTED = -2.0
 """Mean logit above which a hole in an object is taken for a part of it."""
 _SWOLLEN, _LEFT_BEHIND = 3.0, 0.7
 """Factor by which a held thing may grow more than its figure, and how far it may go, in roots of that figure's area."""
 _SEAM = 0.02
 """Width of a crack between two figures, at most, in longer sides of the picture."""
+_CRACK, _HALF = 0.05, 0.04
+"""Half the width of a crack through a figure in roots of its area, and the least share of it that lies beyond."""
 _SCRAP = 0.02
 """Share of an object below which a loose piece of its matte is dropped."""
 
@@ -73,7 +77,7 @@ class _Member:
         found = [_without_scraps(each.logits(frame)) for each in self.objects]
         found += [_convex(self.table.logits(frame))] if self.table else []
         largest = max(each.size for each in found)  # one that was never found has no size
-        return _filled(reduce(cv2.max, (each for each in found if each.size == largest)))
+        return _filled(_joined(reduce(cv2.max, (each for each in found if each.size == largest))))
 
     @cached_property
     def lifts(self) -> Lifts:
@@ -142,13 +146,27 @@ def _members_of(
     """Choose the cast of a shot, and prepare to follow it. Only the lead is worth the network's full size."""
     rows, mattes = rows_of(shot, footage), footage.mattes
 
-    def view(copy: int) -> View:
-        frame = min(copy, len(rows) - 1)
+    @cache
+    def pictures_at(frame: int) -> list[np.ndarray]:
         other = frame + _SOON if frame + _SOON < len(rows) else max(0, frame - _SOON)
         first, last = sorted((frame, other))
         scenes = [*reader.scenes(READ_SIDE, rows[first : last + 1])]
-        pictures = [shot.stage(n).inside(scenes[n - first]) for n in (frame, other)]
-        return View(network.sam, frame, pictures, mattes.parts(shot.picture(copy)))
+        return [shot.stage(n).inside(scenes[n - first]) for n in (frame, other)]
+
+    def view(copy: int) -> View:
+        frame = min(copy, len(rows) - 1)
+        return View(network.sam, frame, pictures_at(frame), mattes.parts(shot.picture(copy)))
+
+    def with_limbs(prompts: list[Prompt]) -> list[Prompt]:
+        pictures = pictures_at(frame := prompts[0].frame)
+        height, width = shape = pictures[0].shape[:2]
+        box = prompts[0].box(shape)
+        side = round(_NEAR_VIEW * max(box.width, box.height))
+        window = roi_box(box, shape, pad=0.2, min_size=min(side, height, width))
+        near = [shrink(cut(x, window), _near_size(window)) for x in pictures]
+        edges = window.x / width, window.y / height, window.right / width, window.bottom / height
+        view = View(network.sam, frame, near, mattes.parts(near[0]))
+        return [x.out_of(edges) for x in view.with_limbs(prompts[0].into(edges))] or prompts
 
     def follow(prompts: list[Prompt], *, is_quick: bool) -> PendingObject:
         return follow_later(reader, shot, in_frames(shot, prompts), network, is_quick=is_quick)
@@ -156,10 +174,17 @@ def _members_of(
     views = map(view, spread_evenly(shot.views, min(_VIEWS, len(rows))))
     framing, members = mattes.framing(reader.read(READ_SIDE).shot_of(shot.first)), []
     for role in choose_cast(views, is_tabletop=framing.kind == "tabletop"):
-        objects = [follow(x, is_quick=bool(members or n)) for n, x in enumerate(role.objects)]
+        figure, *things = role.objects
+        figure = figure if members else with_limbs(figure)
+        objects = [follow(x, is_quick=bool(members or n)) for n, x in enumerate([figure, *things])]
         table = follow(role.table, is_quick=True) if role.table else None
         members.append(_Member(footage, shot, objects, role.objects[0][0].frame, table))
     return members
+
+
+def _near_size(window: Box) -> tuple[int, int]:
+    factor = _NEAR_SIDE / max(window.width, window.height)
+    return max(32, round(factor * window.width)), max(32, round(factor * window.height))
 
 
 def _with_seam(alpha: np.ndarray, other: np.ndarray) -> np.ndarray:
@@ -175,6 +200,21 @@ def _convex(logits: np.ndarray) -> np.ndarray:
     if solid.any():
         cv2.fillConvexPoly(solid, cv2.convexHull(cv2.findNonZero(solid)), 1)
     return SURE * (2 * blur(solid.astype(np.float32), 1) - 1)
+
+
+def _joined(logits: np.ndarray) -> np.ndarray:
+    """Close a crack that cuts a figure in two. It is a collar, a belt, or a post in front of it."""
+    solid = (logits > 0).view(np.uint8)
+    reach = max(1, round(_CRACK * solid.sum() ** 0.5))
+    disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * reach + 1,) * 2)
+    halves = pieces(cv2.morphologyEx(solid, cv2.MORPH_OPEN, disc), _HALF)
+    if len(halves) < 2:
+        return logits
+    both = (
+        cv2.dilate(x.view(np.uint8), disc, iterations=2) for x in (halves[0], np.any(halves[1:], 0))
+    )
+    crack = reduce(cv2.min, both, cv2.morphologyEx(solid, cv2.MORPH_CLOSE, disc))
+    return np.maximum(logits, SURE * (2 * blur(crack.astype(np.float32), 1) - 1))
 
 
 def _filled(logits: np.ndarray) -> np.ndarray:

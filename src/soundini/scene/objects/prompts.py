@@ -1,7 +1,7 @@
 """Points and boxes that name an object, and the choice of a shot's subjects."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 import cv2
@@ -13,6 +13,7 @@ from soundini.scene.figures import depths_in, pieces
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.logits import cut
 from soundini.scene.parts import FOREGROUND, total_share
+from soundini.scene.picture import Edges
 
 Parse = Callable[[np.ndarray], np.ndarray]
 """Returns the shares of the parts of a ``uint8`` picture, ``[10, h, w]``."""
@@ -59,6 +60,19 @@ class Prompt:
     @property
     def is_box(self) -> bool:
         return self.width > 0 or self.height > 0
+
+    def out_of(self, edges: Edges) -> Prompt:
+        """Move it from a part of a picture to the whole, given the left, top, right and bottom of that part."""
+        left, top, right, bottom = edges
+        wide, high = right - left, bottom - top
+        x, y = left + wide * self.x, top + high * self.y
+        return replace(self, x=x, y=y, width=wide * self.width, height=high * self.height)
+
+    def into(self, edges: Edges) -> Prompt:
+        """Undo :meth:`out_of`."""
+        left, top, right, bottom = edges
+        wide, high = right - left, bottom - top
+        return self.out_of((-left / wide, -top / high, (1 - left) / wide, (1 - top) / high))
 
     def box(self, shape: tuple[int, ...]) -> Box:
         """Return the pixels that it covers in a frame, at least one."""

@@ -18,6 +18,7 @@ from soundini.scene.figures import depths_in, pieces
 from soundini.scene.flow import estimate_flow
 from soundini.scene.objects.logits import pasted, whole
 from soundini.scene.objects.prompts import Prompt, share_of
+from soundini.scene.objects.seeking import surest_of
 from soundini.scene.parts import FOREGROUND
 
 if TYPE_CHECKING:
@@ -269,8 +270,16 @@ class View:
             found = self._in_box(roi_box(box, self._shape, pad=0.05, min_size=1))
             limb, stray = found.mask & _widened(seen, 2), found.mask & is_scenery
             if found.quality > _SURE and limb.sum() > max(seen.sum() / 2, 2 * stray.sum()):
-                return replace(found, mask=limb)
+                piece = replace(found, mask=limb)
+                # A letter of a sign passes so far, and the whole sign would be followed.
+                return piece if self._object_at(piece)[is_scenery].sum() < limb.sum() else None
         return None
+
+    def _object_at(self, piece: _Piece) -> np.ndarray:
+        """Return the object that the network is surest of in the middle of a piece."""
+        _, middle = piece.prompts(self.frame)
+        found = surest_of(self._sam.propose(self._encoded, [(middle.x, middle.y, 1)]))
+        return pasted(found.logits, whole(self._shape), self._shape) > 0
 
     def _moves_alone(self, piece: _Piece) -> bool:
         """Return whether it moves, and what is around it does not. In a travelling shot, a far house moves with its street."""

@@ -61,3 +61,9 @@ def test_the_horizon_stays_above_somebody_who_walks_away():
 )
 def test_the_horizon_comes_from_the_shot_or_from_the_subject(part, filmed, wanted):
     assert stance().horizon(part, filmed) == pytest.approx(wanted)
+
+
+def test_the_feet_of_a_car_that_drives_off_do_not_lag_at_the_end_of_the_shot():
+    feet = np.linspace(0.9, 0.3, COUNT)
+    steadied = Stance.of([(row - 0.2, row, 0.5) for row in feet], Shot(), None)
+    np.testing.assert_allclose(steadied.feet, feet)

@@ -1,5 +1,6 @@
 """What a shot is about. In place of the network, each colour is an object."""
 
+from dataclasses import astuple
 from types import SimpleNamespace
 
 import cv2
@@ -7,9 +8,11 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.base.boxes import Box
 from soundini.scene.objects.cast import View, choose_cast
 from soundini.scene.objects.followed_cast import _Member
 from soundini.scene.objects.logits import SURE
+from soundini.scene.objects.prompts import Prompt
 from soundini.scene.parts import PARTS
 
 SIZE = 180, 320
@@ -128,3 +131,45 @@ def test_a_doubtful_hole_closes_and_a_speck_goes(logit, is_closed):
     logits = _Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
     assert (logits[90, 160] > 0) == is_closed
     assert logits[:40].max() < 0
+
+
+ARM = np.s_[70:78, 180:225]
+
+
+def named_with(*things, moving):
+    """Return the box and the points by which the dancer is named."""
+    view, _ = view_of(DANCER, *things, moving=moving)
+    return view.with_limbs(Prompt(0, 140 / 320, 50 / 180, 40 / 320, 115 / 180))
+
+
+def test_an_arm_that_only_the_parser_sees_is_named_with_its_figure():
+    around, _, on_arm = named_with(("person", ARM), moving=(0, 1))
+    assert around.box(SIZE).right >= 224
+    assert Box(180, 70, 45, 8).union(on_arm.box(SIZE)) == Box(180, 70, 45, 8)
+
+
+@pytest.mark.parametrize(
+    ("thing", "moving"),
+    [
+        pytest.param(("person", ARM), (), id="a rail that stands still"),
+        pytest.param(("person", np.s_[40:150, 180:215]), (0, 1), id="somebody else"),
+        pytest.param(("person", np.s_[70:78, 240:285]), (0, 1), id="out of reach"),
+    ],
+)
+def test_what_is_no_limb_is_not_named(thing, moving):
+    assert named_with(thing, moving=moving) == []
+
+
+def test_a_prompt_comes_back_out_of_a_window():
+    prompt, edges = Prompt(3, 0.5, 0.4, 0.1, 0.2), (0.25, 0.2, 0.75, 1.0)
+    assert astuple(prompt.into(edges))[1:5] == pytest.approx((0.5, 0.25, 0.2, 0.25))
+    assert astuple(prompt.into(edges).out_of(edges)) == pytest.approx(astuple(prompt))
+
+
+def test_a_collar_does_not_cut_off_the_head_and_legs_stay_apart():
+    field = followed(np.s_[40:110, 60:260]).logits(0)
+    field[110:170, 70:82] = field[110:170, 90:102] = SURE
+    field[44:110, 215:223] = -SURE
+    logits = _Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
+    assert logits[50:100, 219].min() > 0
+    assert logits[125:170, 86].max() < 0

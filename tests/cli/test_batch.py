@@ -45,6 +45,20 @@ def manifest_lines(folder):
     return [json.loads(line) for line in (folder / "jobs.manifest.jsonl").read_text().splitlines()]
 
 
+def test_a_dry_run_shows_the_plan_and_the_warnings_of_each_row(batch, installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+    rows = (
+        "video: two.mp4\nsound: noise.wav\nheard_as: sea\nmodels: paper-small\npreset: pipeline\n"
+    )
+    rows += "rows: [{name: one}, {name: late, envelope: '9s:0,10s:1'}]\n"
+    code, out, _ = batch(rows, "--dry-run")
+    _, first, second = re.split(r"^row \d/2  to do", out, flags=re.MULTILINE)
+    assert code == 0
+    assert re.search(r"0\.0 to 0\.\d s  \w", first)
+    assert "no frame is edited" not in first
+    assert "warning  no frame is edited: " in second
+
+
 def test_rows_are_done_skipped_and_fail(batch, folder, monkeypatch):
     rows = 'video: ["*.mp4", "!other*"]\n'
     code, out, err = batch(SHARED + QUICK + rows)

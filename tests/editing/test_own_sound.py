@@ -114,6 +114,9 @@ def test_an_edit_that_edits_nothing_says_why(ask, tmp_path):
         assert str(told).startswith(
             "no frame is edited: the sound is too quiet along the part; raise sound.gain"
         )
+    with closing(prepare_edit(ask("sound.envelope=5s:0,6s:1", sound=str(loud), end="24"))) as edit:
+        (told,) = edit.warnings
+        assert str(told).startswith("no frame is edited: sound.envelope is 0 from 0.0 to ")
     for remedy in ("sound.gain=1", "sound.envelope_range=90", "sound.envelope=off"):
         with closing(
             prepare_edit(ask("sound.gain=0.001", remedy, sound=str(loud), end="24"))

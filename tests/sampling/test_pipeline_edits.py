@@ -1447,3 +1447,40 @@ def test_settings_that_do_not_suit_get_a_warning(models, recipe, words):
         video="a.mp4", sound="a.wav", output="b.mp4", models=models, recipe=recipe
     )
     assert all(w in str(x) for w, x in zip(words, overruled(request, 0), strict=True))
+
+
+FIGURE = {"region": "person"}
+
+
+@pytest.mark.parametrize(
+    ("said", "mask"),
+    [
+        *((said, {}) for said in ("sea", "rain", "chirp", "thunderstorm", "cricket", "fire")),
+        *((said, {}) for said in ("explosion", "underwater", "wind")),
+        *((said, WHOLE) for said in ("sea", "thunderstorm", "fire")),
+        *((said, FIGURE) for said in ("fire", "sea")),
+    ],
+    ids=str,
+)
+def test_less_is_less(on_lawn, said, mask):
+    quarter, half, full = (
+        np.abs(on_lawn(said, mask, effect__amount=x, sound__times="0")).mean()
+        for x in (0.25, 0.5, 1)
+    )
+    assert 0 < quarter < half < 0.85 * full
+    assert quarter <= full / 2
+
+
+@pytest.mark.parametrize(("said", "mask"), [("sea", {}), ("sea", WHOLE), ("cricket", {})], ids=str)
+def test_an_edit_arrives_and_leaves_in_half_a_second(on_lawn, prepare, said, mask):
+    change = change_of(prepare([view()] * 40, said, mask, 16, sound__during="0.25s-2.25s"))
+    shares = np.abs(change).mean((1, 2, 3))
+    shares /= np.median(shares[18:24])
+    assert np.abs(np.diff(shares)).max() < 0.3
+    assert shares[:4].max() == shares[36:].max() == 0
+
+
+def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare):
+    change = change_of(prepare([view()] * 16, "sea", {}, sound__envelope="0s:0,1.5s:1"))
+    shares = np.abs(change).mean((1, 2, 3))
+    np.testing.assert_allclose(shares[:12] / shares[-1], np.arange(12) / 12, atol=0.2)

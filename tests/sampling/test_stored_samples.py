@@ -120,8 +120,10 @@ def test_a_protected_thing_stays_whole_in_water_and_nothing_else_changes(
     assert np.array_equal(repaired[rows][beside], first[rows][beside])
 
 
-@pytest.mark.parametrize("heard_as", ["sea", "birdsong"])
-def test_the_strength_of_a_surface_and_the_output_take_no_sample(edit, heard_as):
+@pytest.mark.parametrize(
+    "heard_as", ["sea", "birdsong", "fire", "explosion", "thunderstorm", "smoke"]
+)
+def test_a_lower_amount_and_the_output_take_no_sample(edit, heard_as):
     first, _ = edit(heard_as)
     weaker, steps = edit(heard_as, effect__amount=0.4, output__audio="none", output__crf=30)
     assert steps == 0

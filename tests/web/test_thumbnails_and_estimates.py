@@ -90,14 +90,14 @@ def test_a_take_is_promised_more_after_a_slow_one_and_less_for_what_is_in_the_st
 
     def promise(**changes):
         asked = form.model_copy(update=changes)
-        sampling = 0.0 if pace.has_samples(asked, lambda: True) else 40.0
+        sampling = 0.0 if pace.has_samples(asked) else 40.0
         return pace.take(pace.seconds(recipe, 24, 640 * 360, asked) + sampling)
 
     first = promise() - 3 * LOADING_SECONDS
     pace.learn_take(promise(), 4 * promise())
     pace.note_samples(form)
     assert promise(strength=0.5) == promise()
-    assert not pace.has_samples(form.model_copy(update={"strength": 0.5}), lambda: False)
+    assert not pace.has_samples(form.model_copy(update={"strength": 2}))
     assert promise(video="b" * 32) == pytest.approx(2 * first)
     assert promise(keep=("animal",)) < 0.4 * promise(seed=1) < 0.4 * 1.66 * first
 

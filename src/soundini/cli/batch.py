@@ -66,7 +66,7 @@ class Batch:
 
         from soundini.batch.file import read_batch
         from soundini.batch.place import Place, RemotePlace, is_url
-        from soundini.cli.job import print_mattes
+        from soundini.cli.job import print_mattes, print_passages
         from soundini.cli.progress import BatchProgress
 
         root = self.root
@@ -86,6 +86,9 @@ class Batch:
                     print_mattes(
                         row.edit.with_recipes([r.replace(mattes=mattes) for r in row.edit.recipes])
                     )
+                for row in (x for x in rows if x.plan):
+                    print(f"row {row.number}/{len(rows)}  {row.name}")
+                    print_passages(row.plan)
                 ended = self._run_rows(runner, rows, progress)
         for line in _problem_lines(bad):
             print(f"soundini: error: {line}", file=sys.stderr)
@@ -95,6 +98,9 @@ class Batch:
             for row in rows:
                 state = "done " if row.finished is not None else "to do"
                 print(f"row {row.number}/{len(rows)}  {state}  {row.name} -> {row.edit.output}")
+                print_passages(row.plan)
+                for doubt in row.doubts:
+                    print(f"  warning  {shown(doubt)}")
             return 0
         return _print_summary(batch, ended)
 

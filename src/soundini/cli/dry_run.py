@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from rich.console import Console
 
-from soundini.cli.job import SOONER, describe_sound, follows_plan, prepare, print_passages
+from soundini.cli.job import SOONER, describe_sound, prepare, print_passages
 from soundini.cli.options import print_warning, shown
 from soundini.cli.progress import format_span
 from soundini.config.presets import setting
@@ -58,8 +58,8 @@ def _print_whole(request: EditRequest, console: Console, *, is_rough: bool) -> N
             sound = one.track.sound
             heard = "" if sound is None else f"{alone.sound_path}: {sound.duration:.2f} s; "
             print(f"sound        {heard}{describe_sound(one)}")
-            if follows_plan(one):
-                print_passages(edit, number)
+            if one.follows_plan:
+                print_passages(edit.plan(number))
             for stem in one.stems:
                 if one.others:
                     print(f"picture      {stem.label}")
@@ -94,8 +94,8 @@ def _print_from_excerpts(
         audible = f"heard in {np.count_nonzero(whole.cues.strength)} frames"
         heard = f"in {frames[0]} to {frames[-1]}, {describe_sound(one, with_end=False)}"
         print(f"sound        {edit.request.sound_path}: {audible}; {heard}")
-        if follows_plan(one):
-            print_passages(edit, 0)
+        if one.follows_plan:
+            print_passages(edit.plan(0))
         _print_pass(whole, boxes=False)
         seconds += cost.seconds * whole.edited_frames / max(1, one.edited_frames)
         seconds += edit.reading_seconds + whole.edited_frames * cost.matte_seconds

@@ -39,6 +39,7 @@ from soundini.request.paths import sidecar_path
 if TYPE_CHECKING:
     from soundini.editing.edit import FileEdit
     from soundini.editing.passes import Pass
+    from soundini.editing.plan import PlannedPassage
     from soundini.jobs.job import Job
     from soundini.models.pack import Pack
 
@@ -152,8 +153,8 @@ def _foretell(request: EditRequest, console: Console) -> Pack | None:
 
     if any(map(_waits_for_masks, request.each)) and load_network():
         with suppress(MaskError), closing(prepare(request, console, is_rough=True)) as edit:
-            for number in (n for n, one in enumerate(edit.passes) if follows_plan(one)):
-                print_passages(edit, number)
+            for number in (n for n, one in enumerate(edit.passes) if one.follows_plan):
+                print_passages(edit.plan(number))
             seconds = rough_seconds(edit, is_rough=True)
             print(f"its masks are made first; all takes about {format_span(seconds)}", flush=True)
             return edit.pack
@@ -294,8 +295,8 @@ def print_sounds(edit: FileEdit, told: Sequence[Message] = ()) -> None:
         is_named = len(edit.passes) > 1 and request.sound
         name = f"{request.sound_path}: " if is_named else ""
         print(f"{name}{describe_sound(one)}", flush=True)
-        if follows_plan(one):
-            print_passages(edit, number)
+        if one.follows_plan:
+            print_passages(edit.plan(number))
         elif request.recipe.sound.passages == "all":
             rest = (
                 p
@@ -311,15 +312,7 @@ def print_sounds(edit: FileEdit, told: Sequence[Message] = ()) -> None:
             print_warning(note)
 
 
-def follows_plan(one: Pass) -> bool:
-    """Return whether the table or words choose the pictures of the paper's method, so that they can be told beforehand."""
-    recipe = one.recipe
-    is_named = one.track.table or (recipe.guidance.words and one.scene_sampler)
-    return bool(recipe.samples_frames and is_named and not recipe.effect.name)
-
-
-def print_passages(edit: FileEdit, number: int) -> None:
-    plan = edit.plan(number)
+def print_passages(plan: Sequence[PlannedPassage]) -> None:
     for each in plan[:_LISTED_PASSAGES]:
         print(f"  {f'{each.begin:.1f} to {each.end:.1f} s':>16}  {each}", flush=True)
     _print_unlisted(len(plan))
@@ -393,7 +386,7 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
         ends += f"; it is edited as {label}, as you say"
     if track.described:
         ends += f"; the text describes {track.described}, so that is drawn"
-    if not follows_plan(one):
+    if not one.follows_plan:
         ends += _describe_picture(one)
     if track.sound is None and not one.is_driven:
         return f"there is no sound{ends}"

@@ -8,12 +8,13 @@ import numpy as np
 from soundini.base.pixels import add_scaled, blend, blur, lerp, scale, screen, smoothstep, tint
 from soundini.base.seeds import stable_seed
 from soundini.compositing.elements import add_flash, add_sparks, flame_size, reshaping
-from soundini.compositing.fronts import FULL_FROM
+from soundini.compositing.fronts import risen
 from soundini.compositing.layers import lay_over
 from soundini.compositing.place import Place
 from soundini.compositing.standing import mirror_images
 from soundini.compositing.stream import Frame
 from soundini.kit.layout import Spot
+from soundini.soundtrack.dynamics import FULL_FROM
 
 _BEHIND = ((0.0, 0.42, 0.65), (0.2, 0.6, 0.9), (0.4, 0.75, 1.0))
 """Rows behind the subject: how far each stands from the horizon to its feet, its height in picture heights, its brightness."""
@@ -63,7 +64,8 @@ def show_blaze(place: Place, flames: np.ndarray, *, is_wall: bool) -> Frame:
     screen(plate, tint(0.45 * glow * place.far.banks, _FIRELIGHT).clip(0, 1))
     plate = add_scaled(behind[..., :3].copy(), plate, 1 - behind[..., 3].clip(0, 1)).clip(0, 1)
     screen(plate, _BLOOM * blur(behind[..., :3].clip(0, 1), 0.02 * height))
-    return place.show(plate, min(1, at.held / FULL_FROM), before=before)
+    burning = place.show(plate, min(1, at.held / FULL_FROM), before=before)
+    return risen(burning, at.shown if is_wall else at.amount)
 
 
 def _scorched(place: Place, flames: np.ndarray, row: float, glow: np.ndarray) -> np.ndarray:
@@ -84,7 +86,7 @@ def _lay_row(
 ) -> None:
     """Lay copies of the flames side by side. They move with the ground on their row, and each has an outline of its own."""
     at, aspect = place.at, layer.shape[1] / len(layer)
-    size *= flame_size(at) * min(1, aspect) ** 0.3
+    size *= flame_size(at) * at.amount**0.5 * min(1, aspect) ** 0.3
     step, shift = _SPACING * _WIDTH * size, place.travel_at(row)
     sides = smoothstep(np.abs(np.linspace(-1, 1, flames.shape[1], dtype=np.float32)), 1, 0.75)
     roots = smoothstep(np.linspace(0, 1, len(flames), dtype=np.float32), 1, 0.9)

@@ -35,6 +35,8 @@ _ABOVE = 0.55
 """How far its crop may reach above the frame, in frame heights. The fireball fills only the lower part of the crop."""
 _FORESIGHT, _IN_VIEW = 1.5, (0.2, 0.8)
 """Seconds for which an explosion looks ahead along a pan, and the shares of the frame's width between which it stays."""
+_LOWER = 0.6
+"""Exponent of the amount in the height of a fire or a cloud. The rest of it narrows them."""
 _TURBULENCE = 0.05
 """How far noise warps the rim of a cloud, as a share of its height."""
 _RESHAPING = 0.35
@@ -93,8 +95,9 @@ class Flames:
 
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
-        layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size)
-        extent, explodes = self.extent(at, sprite), self._explodes(at)
+        layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size * at.amount)
+        extent = _lessened(self.extent(at, sprite), sprite, at, is_wall=self.is_wall)
+        explodes = self._explodes(at)
         picture = picture[:, :: -1 if sprite.number % 2 else 1].copy()
         bend = _turbulence(at, at.age, explodes) if explodes else reshaping(at, sprite.number)
         lay_over(layer, picture, extent, bend)
@@ -132,9 +135,18 @@ class Cloud:
 
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
-        lay_over(layer, picture, extent := self.extent(at, sprite), _turbulence(at, sprite.age))
+        extent = _lessened(self.extent(at, sprite), sprite, at)
+        lay_over(layer, picture, extent, _turbulence(at, sprite.age))
         add_flash(layer, at, extent, sprite.age)
         return sprite.opacity * _defocused(layer, at)
+
+
+def _lessened(extent: Spot, sprite: Sprite, at: CuedFrame, *, is_wall: bool = False) -> Spot:
+    """Shrink the extent of a sprite to the share of its area that the amount leaves. It stays on its foot."""
+    lower = at.amount ** (1 if is_wall else _LOWER)
+    foot = 1 if is_wall else min(extent.row, sprite.spot_at(at).row)
+    row = extent.row - (1 - lower) * (extent.row - foot)
+    return Spot(row, extent.column, lower * extent.height, at.amount / lower * extent.width)
 
 
 def _burst_in_all_pieces(at: CuedFrame, sprites: Sprites, *, is_new: bool) -> None:
@@ -226,7 +238,7 @@ def add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> Non
     away = (
         np.hypot(rows - extent.row + 0.22 * extent.height, columns - extent.column) / extent.height
     )
-    glare = at.peak * math.exp(-age / _FLASH) / (1 + (away / 0.2) ** 2)
+    glare = at.amount * at.peak * math.exp(-age / _FLASH) / (1 + (away / 0.2) ** 2)
     layer[..., :3] += tint(cv2.resize(glare.astype(np.float32), layer.shape[1::-1]), _GLARE)
 
 

@@ -12,9 +12,8 @@ from soundini.compositing.stream import Frame
 from soundini.hearing.looks import is_sky, is_water
 from soundini.hearing.table import Look
 from soundini.scene.parts import total_share
+from soundini.soundtrack.dynamics import FULL_FROM
 
-FULL_FROM = 0.1
-"""Level below which an edit fades out."""
 COVERED = 0.7
 """Strength at which a material covers all of a thing."""
 _SIDE = 320
@@ -51,6 +50,18 @@ def behind_front(frame: Frame, spread: float, displaced: float, *, descends: boo
     alpha = lerp(spread - displaced, alpha, covered).clip(0, 1).astype(np.float32)
     alpha = cv2.resize(alpha, frame.mask.shape[::-1])
     return replace(frame, edited=cv2.blendLinear(frame.edited, frame.source, alpha, 1 - alpha))
+
+
+def faded(frame: Frame, share: float) -> Frame:
+    """Show less of an edit that only changes the light, or lies far away."""
+    if share >= 1:
+        return frame
+    return replace(frame, edited=cv2.addWeighted(frame.edited, share, frame.source, 1 - share, 0))
+
+
+def risen(frame: Frame, share: float) -> Frame:
+    """Show only the lowest part of an edit that lies on the ground."""
+    return behind_front(frame, share, 0, descends=False)
 
 
 def _order(picture: np.ndarray, *, descends: bool) -> np.ndarray:

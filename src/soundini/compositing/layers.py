@@ -41,6 +41,7 @@ class CuedFrame(Backdrop):
     Args:
         seconds: for which what is shown has been moving.
         level, held, peak, age, push: see :class:`~soundini.soundtrack.dynamics.Dynamics`.
+        amount, arrived: see :class:`~soundini.sampling.windows.scene_sampler.SceneSampler`. They must not change a sample.
     """
 
     seconds: float
@@ -48,7 +49,14 @@ class CuedFrame(Backdrop):
     held: float
     peak: float
     age: float
-    push: Push | None = None
+    push: Push | None
+    amount: float
+    arrived: float
+
+    @property
+    def shown(self) -> float:
+        """The share of a picture that does not flare up by itself."""
+        return self.amount * self.arrived
 
 
 def lay_over(

@@ -98,6 +98,7 @@ class Tiling:
         glow: how far the texture shines by itself, whatever the light of the scene.
         foams: whether water is deep enough to hide feet at any distance, and breaks on what stands in it.
         flash: how far lightning lights a scene without a sky, 0 to 1.
+        density: the share of its things that a still picture keeps.
     """
 
     tile: Tile | Projection
@@ -108,6 +109,7 @@ class Tiling:
     glow: float = 0.0
     foams: bool = False
     flash: float = 0.0
+    density: float = 1.0
 
     @property
     def is_lasting(self) -> bool:
@@ -206,7 +208,7 @@ def _render_things(
         reach = np.minimum(
             smoothstep(reach + 0.6 * (order - 0.5), 0.3, 0.7), np.maximum(reach, 1 - front)
         )
-    alpha = smoothstep(rank + tiling.cover / CLOSED, 0.95, 1.05) * reach
+    alpha = smoothstep(rank + min(tiling.cover / CLOSED, 1) * tiling.density, 0.95, 1.05) * reach
     if lies:
         standing = np.maximum(front, 0.5 * (1 - scene.matte))
         things = scale(things, 1 - CONTACT * _contact_shadow(scene, standing))

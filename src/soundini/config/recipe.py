@@ -149,8 +149,8 @@ class EffectConfig(Section):
     frame, and stays with the scene through that shot; separate the points of several shots with semicolons. By default the effect
     chooses."""
     amount: float = Field(default=1.0, ge=0, le=4)
-    """Amount of the effect: 0.5 is half the flames, and 2 twice as many for a quiet sound. A loud sound has the full effect at
-    1 already."""
+    """Amount of the effect: 0.5 is half the flames or half the sea, and keeps what was sampled. 2 is twice as much for a quiet
+    sound; a loud one has the full effect at 1 already."""
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
     figures: Literal["parsed", "followed"] = "parsed"

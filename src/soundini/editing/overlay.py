@@ -120,11 +120,15 @@ def cue_overlay(
     return replace(cues, shares=drawn.shares, strength=cues.strength * is_shown)
 
 
-def cue_flying(cues: Cues, names: Sequence[str], dynamics: Dynamics) -> Cues:
-    """Let what flies last as long as its picture. More leaves fly, and faster, the harder the wind pushes."""
+def cue_flying(cues: Cues, names: Sequence[str], dynamics: Dynamics, shown: np.ndarray) -> Cues:
+    """Let what flies last as long as its picture. More leaves fly, and faster, the harder the wind pushes.
+
+    Args:
+        shown: a factor for each frame, so that no birds come before their meadow.
+    """
     strength, positions = cues.strength.copy(), cues.positions.copy()
     for column in map(cues.names.index, names):
-        amount = dynamics.held
+        amount = shown * dynamics.held
         if cues.names[column] == gust.name:
             amount = amount * np.interp(dynamics.force, (-1, 1), (_LULL, 1))
             positions[:, column] = _GUST_PACE * np.outer(dynamics.clock, cues.velocities[column])

@@ -32,7 +32,7 @@ from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack, choose_classes
-from soundini.soundtrack.strikes import least_strength, scaled_strength
+from soundini.soundtrack.strikes import as_sampled, least_strength, scaled_strength
 
 LEAD = 3.0
 """Seconds that are read before a frame, for what moves on or dies away."""
@@ -228,7 +228,9 @@ class Overview:
         """
         areas = [box.width * box.height if box else 0 for box in excerpt.region.bounds]
         held = replace(excerpt, others=()).select([int(np.argmax(areas))] * len(self.frames))
-        strength = scaled_strength(strength, excerpt.recipe)
+        strength = scaled_strength(
+            strength, as_sampled(excerpt.recipe) if excerpt.scene_sampler else excerpt.recipe
+        )
         if held.sampler is not None:
             held = replace(held, sampler=held.sampler.at_strength(strength)).planned(held.recipe)
         # The sampler keeps the numbers of the frame that is held, since it knows the scene of no others.

@@ -54,6 +54,7 @@ from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, lis
 from soundini.soundtrack.names import described_kind
 from soundini.soundtrack.passages import times_of
 from soundini.soundtrack.showing import beside_speech, without_lingering
+from soundini.soundtrack.strikes import as_sampled
 from soundini.soundtrack.timeline import presence
 
 if TYPE_CHECKING:
@@ -226,6 +227,12 @@ class Pass:
         return self.follows_times or (
             self.scene_sampler is not None and self.scene_sampler.shows_hits
         )
+
+    @property
+    def follows_plan(self) -> bool:
+        """Whether the table or words choose the pictures of the paper's method, so that they can be told beforehand."""
+        is_named = self.track.table or (self.recipe.guidance.words and self.scene_sampler)
+        return bool(self.recipe.samples_frames and is_named and not self.recipe.effect.name)
 
     @property
     def heard_until(self) -> float | None:
@@ -421,7 +428,8 @@ def plan_pass(
             driving = without_lingering(driving, track)
 
     def write(striking: Sequence[Trigger] = ()) -> Cues:
-        cues = write_cues(placements, classes, driving, recipe, striking)
+        cued = as_sampled(recipe) if method == "sampled" and not pack.samples_materials else recipe
+        cues = write_cues(placements, classes, driving, cued, striking)
         return replace(cues, strength=cues.strength * is_heard)
 
     sampler = drawing = painting = None
@@ -477,7 +485,8 @@ def _with_overlay(one: Pass) -> Pass:
         return one
     overlay = cue_overlay(drawn, one.placements, one.driver, one.cues.strength)
     if sampler:
-        overlay = cue_flying(overlay, drawn.names[len(whole.names) :], sampler.dynamics)
+        flying = drawn.names[len(whole.names) :]
+        overlay = cue_flying(overlay, flying, sampler.dynamics, sampler.amount * sampler.arrived**2)
     return replace(one, overlay=overlay, unsampled=whole.names)
 
 

@@ -11,7 +11,7 @@ from soundini.cues.wind import with_wind
 from soundini.editing.overlay import as_only_drawn
 from soundini.editing.passes import Pass
 from soundini.editing.regions import regions_for
-from soundini.hearing.looks import ShownLooks, blazes, is_sky, lies
+from soundini.hearing.looks import ShownLooks, blazes, lies
 from soundini.hearing.pictures import phrase_of
 from soundini.hearing.table import Look
 from soundini.placement.staging import WORLD, Staging, can_be_world, makes_worlds, stage
@@ -62,7 +62,6 @@ class PlannedPassage:
         region: the parts of the scene that were chosen, with commas between them; empty if none were.
         place: a key of :data:`PLACES`; empty if nothing changes.
         sketch: a drawn effect with the same subject; empty if there is none.
-        is_surface: whether it covers the ground or the sky. Another amount then needs no new sample.
     """
 
     begin: float
@@ -73,7 +72,6 @@ class PlannedPassage:
     region: str
     place: str
     sketch: str
-    is_surface: bool
 
     def __str__(self) -> str:
         name, picture = self.shown.name + "?" * (not self.is_sure), self.shown.picture
@@ -163,7 +161,7 @@ def _planned(
             where = _placed(described, stagings_of(track, described))
         said, began = Guess("", words, words, 1), driver.began
         return [
-            PlannedPassage(began + begin, began + end, said, (), True, *where, "", False)
+            PlannedPassage(began + begin, began + end, said, (), True, *where, "")
             for begin, end in times_shown(driver)
         ]
     plan = []
@@ -183,7 +181,6 @@ def _planned(
                 region=region,
                 place=place,
                 sketch=row.effect if is_alike else "",
-                is_surface=(lies(row) or is_sky(row)) and place not in ("given", "spot", "wall"),
             )
         )
     return plan

@@ -375,6 +375,16 @@ def silences(one: Pass) -> Iterator[Message]:
                 "end": one.driver.began + one.driver.duration,
             },
         )
+    elif not one.driver.shaped(np.ones_like(one.driver.times)).any():
+        yield Message(
+            "no frame is edited: {option} is 0 from {begin:.1f} to {end:.1f} s of the sound, which lie under the clip; "
+            "move its points, which count the seconds of the sound",
+            {
+                "option": Option("sound.envelope"),
+                "begin": float(one.driver.moments.min()),
+                "end": float(one.driver.moments.max()),
+            },
+        )
     elif not audible and not _is_only_speech(one):
         yield Message(
             "no frame is edited: the sound is too quiet along the part; "

@@ -40,6 +40,10 @@ STEADIED = 1.5
 """Seconds over which the sound is averaged for a picture."""
 SPREADING = 0.8
 """Seconds that a picture takes at least to cover its region."""
+ARRIVING = 0.5
+"""Seconds in which a picture comes where its sound begins, and goes where that ends."""
+FULL_FROM = 0.1
+"""Level below which an edit fades out."""
 FORESIGHT = 1.5
 """Seconds by which the classifier hears a bang before it happens."""
 LASTING = ("still", "soft")
@@ -202,9 +206,24 @@ def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound)
     return np.minimum(held, presence(driver.during, driver.times))
 
 
-def limit_rise(values: np.ndarray, times: np.ndarray) -> np.ndarray:
-    """Let values take at least :data:`SPREADING` seconds to rise by 1."""
-    spread = (times - times[0]) / SPREADING
+def arrival(dynamics: Dynamics, envelope: str) -> np.ndarray:
+    """Return how far a picture has arrived in each frame, from 0 to 1. It takes as long as a curve of the user's says.
+
+    A storm that begins with a clap is there at once, or its first bolt would be faint.
+    """
+    followed, curve = parse_envelope(envelope)
+    if curve and followed == "off":
+        return dynamics.held
+    there, times = np.minimum(dynamics.held / FULL_FROM, 1), dynamics.times
+    strikes = np.isin(treatments_of(dynamics.look), STRIKING)
+    has_struck = strikes & (dynamics.age < ARRIVING) & (dynamics.is_hit.cumsum() > 0)
+    come = np.where(has_struck, there, limit_rise(there, times, ARRIVING))
+    return limit_rise(come[::-1], -times[::-1], ARRIVING)[::-1].clip(0, 1)
+
+
+def limit_rise(values: np.ndarray, times: np.ndarray, seconds: float = SPREADING) -> np.ndarray:
+    """Let values take at least so long to rise by 1."""
+    spread = (times - times[0]) / seconds
     return np.minimum(values, np.minimum.accumulate(values - spread) + spread + 1e-9)
 
 

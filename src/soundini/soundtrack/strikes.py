@@ -178,6 +178,11 @@ def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
     return strength * (strength >= UNSEEN)
 
 
+def as_sampled(recipe: Recipe) -> Recipe:
+    """Raise a lower amount to 1, for sampled frames. Their compositor shows less of the same samples."""
+    return recipe.replace(effect__amount=1) if 0 < recipe.effect.amount < 1 else recipe
+
+
 def without_flicker(strength: np.ndarray, times: np.ndarray, pause: float = 0.0) -> np.ndarray:
     """Keep the falls of a strength a gap apart, and its rises too.
 

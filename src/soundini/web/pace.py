@@ -1,7 +1,7 @@
 """Estimate how long an edit takes, before it begins."""
 
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
@@ -181,16 +181,13 @@ class Pace:
         """Remember a take, with its :attr:`~soundini.events.EditDone.sample_files`."""
         self._takes.append((_sampled_of(form), files))
 
-    def has_samples(self, form: EditForm, shows_surfaces: Callable[[], bool]) -> bool:
-        """Return whether the store still has all samples of a like take. Those of a surface do not depend on its strength."""
+    def has_samples(self, form: EditForm) -> bool:
+        """Return whether the store still has all samples of a like take."""
         wanted = _sampled_of(form)
-        alike = [
-            take
+        return any(
+            take == wanted and all(file and file.is_file() for file in files)
             for take, files in [*self._takes]
-            if _at_full_strength(take) == _at_full_strength(wanted)
-            and all(file and file.is_file() for file in files)
-        ]
-        return wanted in alike or (bool(alike) and shows_surfaces())
+        )
 
     def learn_take(self, promised: float, seconds: float) -> None:
         """Correct that estimate by half of its error. The rest may be due to the clip, or to previews that ran beside it."""
@@ -203,14 +200,12 @@ def _part_of(form: EditForm) -> object:
 
 def _sampled_of(form: EditForm) -> EditForm:
     """Leave out of a form what only changes its compositing."""
-    also = tuple(one.model_copy(update={"keep": ()}) for one in form.also)
+    also = tuple(
+        one.model_copy(update={"keep": (), "strength": max(one.strength, 1)}) for one in form.also
+    )
     settings = tuple(line for line in form.settings if not line.startswith("output."))
-    return form.model_copy(update={"keep": (), "also": also, "settings": settings, "at": 0})
-
-
-def _at_full_strength(form: EditForm) -> EditForm:
-    also = tuple(one.model_copy(update={"strength": 1.0}) for one in form.also)
-    return form.model_copy(update={"strength": 1.0, "also": also})
+    same = {"keep": (), "strength": max(form.strength, 1), "at": 0}
+    return form.model_copy(update={"also": also, "settings": settings, **same})
 
 
 def _product_seconds() -> tuple[float, float]:

@@ -169,7 +169,7 @@ class EditService(JobResults):
         pixels = facts.width * facts.height
         seconds = self._pace.seconds(recipe, edited, pixels, form, unfollowed)
         seconds = seconds and seconds + self._copying_seconds(owner, form)
-        is_stored = self._pace.has_samples(form, partial(self._shows_surfaces, owner, form))
+        is_stored = self._pace.has_samples(form)
         if form.is_generated:
             sampled = () if is_stored else (alone for alone in form.each if alone.generate)
             recipes = [self._read(owner, alone)[2] for alone in sampled]
@@ -195,10 +195,6 @@ class EditService(JobResults):
         facts, (begin, end), _ = self._read(owner, self._with_end(owner, form))
         frames = round((end - begin) * facts.frame_rate) - self._edited_frames(owner, form)
         return self._pace.copying(max(0, frames) * facts.width * facts.height)
-
-    def _shows_surfaces(self, owner: str, form: EditForm) -> bool:
-        plans = [self.plan(owner, alone, draft=True) for alone in form.each if alone.generate]
-        return all(each.is_surface for plan in plans for each in plan if each.shown.picture)
 
     @cached_property
     def _listener(self) -> Listener | None:

@@ -192,8 +192,6 @@ class PassageView(JsonRecord):
     """A part of the scene, ``background``, ``frame``, ``spot``, ``given`` or ``drawn``; empty if nothing changes."""
     sketch: str
     """A drawn effect with the same subject; empty if there is none."""
-    is_surface: bool
-    """Whether it covers the ground or the sky. Another ``strength`` then needs no new sample."""
 
 
 class PictureView(JsonRecord):

@@ -10,7 +10,6 @@ from torch import Tensor
 
 from soundini.base.pixels import blur, lerp, smoothstep
 from soundini.compositing.elements import add_sparks, flame_size
-from soundini.compositing.fronts import FULL_FROM
 from soundini.compositing.layers import CuedFrame, lay_over
 from soundini.compositing.sprites import Element, Sprite, Sprites
 from soundini.drawing.draw import velocities_of
@@ -22,6 +21,7 @@ from soundini.placement.sites import SMALLEST_PIECE, Site
 from soundini.sampling.pictures.fires import Crop, FireWindow
 from soundini.sampling.windows.rendering import cue_frame
 from soundini.scene.figures import lowest_row, pieces
+from soundini.soundtrack.dynamics import FULL_FROM
 
 LINGERING = 0.6
 """Seconds in which flames die down where the matte of their thing was last seen."""
@@ -103,6 +103,13 @@ class _Burning:
         lay_over(layer, _faded_out(picture), self.extent(at, sprite))
         add_sparks(layer, at, self.extent(at, sprite))
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
+        if at.amount < 1:  # the brightest tongues stay
+            least = (
+                np.quantile(light[light > _EMBERS[0]], 1 - at.amount**2)
+                if light.max() > _EMBERS[0]
+                else 0
+            )
+            layer *= smoothstep(light, least - _EMBERS[1] / 2, least)[..., None]
         if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
             return layer * (opacity * smoothstep(light, *_EMBERS))[..., None]
         matte = matte * (1 - _around_strays(matte, 0.02))  # they are too small to show through
@@ -113,7 +120,7 @@ class _Burning:
         is_face = min(1, (_LARGEST_FACE * matte.sum() / ((face * matte).sum() + 1)) ** 2)
         body = matte * (1 - _roots(at, sprite, light) * (1 - is_face * face))
         layer *= lerp(smoothstep(light, *_EMBERS), tongues, body)[..., None]
-        layer[..., 3] += _SINGED * matte * (1 - face) * (1 - layer[..., 3])
+        layer[..., 3] += _SINGED * at.amount * matte * (1 - face) * (1 - layer[..., 3])
         return layer * opacity
 
 

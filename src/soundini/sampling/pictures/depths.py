@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import blend, blur, lerp, read, tint
+from soundini.compositing.fronts import faded
 from soundini.compositing.layers import CuedFrame
 from soundini.compositing.stream import Frame
 from soundini.kit.scene import Scene
@@ -45,7 +46,7 @@ class _Depths(TakeLayer):
             )
             haze *= at.held**0.5 * (1 if spills else scene.matte)
             lit = scene.picture * (1 + at.held * light)
-            return at.with_scene(blend(lit, at.stage.inside(water), haze), haze)
+            return faded(at.with_scene(blend(lit, at.stage.inside(water), haze), haze), at.shown)
 
         return composite
 

@@ -10,14 +10,14 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box
-from soundini.compositing.fronts import COVERED, FULL_FROM, cover_of
+from soundini.compositing.fronts import COVERED, cover_of, faded, risen
 from soundini.compositing.layers import BOLT_DECAY, CuedFrame
 from soundini.compositing.plates import free_column, show_surface
 from soundini.compositing.stream import Frame, figures_of
 from soundini.compositing.surface import CALM, Tiling, begin_surface
 from soundini.compositing.tiles import Projection
 from soundini.effects.thunderstorm import thunderstorm
-from soundini.hearing.looks import Flowing
+from soundini.hearing.looks import Flowing, is_sky
 from soundini.hearing.table import Look
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
@@ -31,7 +31,7 @@ from soundini.placement.staging import Staging
 from soundini.sampling.pictures.places import Setting, flows_of_planes, plane_in_crop
 from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
 from soundini.sampling.windows.rendering import cue_frame, to_array
-from soundini.soundtrack.dynamics import LASTING
+from soundini.soundtrack.dynamics import FULL_FROM, LASTING
 
 _MARGIN = 0.03
 """About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
@@ -61,9 +61,12 @@ class _Region(TakeLayer):
         size = gain.shape[1], gain.shape[2]
         source = to_model([frame.source], self.box, size, device=gain.device)[0]
         edited = colours + gain * source
-        return lambda: replace(
-            frame, edited=paste_change(frame.source, edited, source, frame.mask, self.box, gain)
-        )
+
+        def composite() -> Frame:
+            pasted = paste_change(frame.source, edited, source, frame.mask, self.box, gain)
+            return faded(replace(frame, edited=pasted), at.shown)
+
+        return composite
 
 
 class RegionWindow(PipelineWindow):
@@ -129,9 +132,19 @@ class _Surface(TakeLayer):
         if self.staging.is_world:  # half of one would be a haze of the old scene
             cover = min(at.held / FULL_FROM, 1)
         tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
+        if self.look.treatment == "still" and not (self.setting or is_sky(self.look)):
+            return begin_surface(at, replace(tiling, density=at.shown))
+        place = self.setting and self.setting.place(at, self.drafts)
+        render = partial(show_surface, place, tiling) if place else begin_surface(at, tiling)
+        lessen = risen if self._rises else faded
+        return lambda: lessen(render(), at.shown)
+
+    @property
+    def _rises(self) -> bool:
+        """Whether less of it stands lower. Half of a sky, or of a place that is out of focus, is only lighter."""
         if self.setting:
-            return partial(show_surface, self.setting.place(at, self.drafts), tiling)
-        return begin_surface(at, tiling)
+            return self.staging.is_world and self.staging.part == "ground"
+        return self.look.treatment == "water"
 
 
 class SurfaceWindow(RegionWindow):

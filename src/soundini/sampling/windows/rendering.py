@@ -66,7 +66,8 @@ def cue_frame(sampler: SceneSampler, frame: Frame, row: int) -> CuedFrame:
     seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
     level, held, peak, age = (float(x[0]) for x in (now.level, now.held, now.peak, now.age))
     placement = sampler.placement_of(row)
-    return CuedFrame(frame, cue, placement, seconds, level, held, peak, age, now.push)
+    shares = sampler.amount, float(sampler.arrived[row])
+    return CuedFrame(frame, cue, placement, seconds, level, held, peak, age, now.push, *shares)
 
 
 def to_array(picture: Tensor) -> np.ndarray:

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Self
 
 import numpy as np
@@ -17,7 +18,7 @@ from soundini.placement.staging import Staging
 from soundini.sampling.windows.plan import Kind, PlanEntry
 from soundini.sampling.windows.sampler import Sampler
 from soundini.scene.parts import FOREGROUND, total_share
-from soundini.soundtrack.dynamics import Dynamics
+from soundini.soundtrack.dynamics import Dynamics, arrival
 from soundini.soundtrack.stems import Stem
 
 
@@ -43,6 +44,18 @@ class SceneSampler(Sampler):
     def is_outlined(self) -> bool:
         """Whether the region ends where something in the scene does. Otherwise guidance fades towards its rim."""
         return self.placements.shots[0].spills or not self.recipe.region.feather
+
+    @property
+    def amount(self) -> float:
+        """The share of its pictures that is shown. A larger amount has already raised its levels."""
+        return min(self.recipe.effect.amount, 1)
+
+    @cached_property
+    def arrived(self) -> np.ndarray:
+        """How far the picture has arrived in each frame. A stem comes and goes with its passages instead."""
+        if self.stem:
+            return np.ones(len(self.cues))
+        return arrival(self.dynamics, self.recipe.sound.envelope)
 
     def placement_of(self, row: int) -> Placement:
         return self.placements.of_frame(int(self.cues.frames[row]))

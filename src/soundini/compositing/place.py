@@ -109,7 +109,7 @@ class Place:
         rows, columns = np.indices(self.size, np.float32)
         below = np.abs(rows - np.float32(row * len(rows)))
         seen = np.float32(row * len(rows)) - below * (1 + _ROUGHNESS * waves)
-        return cv2.remap(picture, columns, seen, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+        return cv2.remap(picture, columns, seen, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
 
     def with_shadows(self, plate: np.ndarray, depth: float, amount: float = 1) -> np.ndarray:
         shade = shade_of(self.standers, depth, self.size) * (1 - self.far.banks)

@@ -48,8 +48,8 @@ def show_blaze(place: Place, flames: np.ndarray, *, is_wall: bool) -> Frame:
                 row,
                 size,
             )
+        add_sparks(behind, at, Spot(place.horizon, width / height / 2, 1, width / height))
         _lay_row(place, before, flames, len(_BEHIND), 1.1, _BEFORE)
-        add_sparks(before, at, Spot(1, width / height / 2, 1, width / height))
     else:
         cloud = Spot(place.horizon + 0.12, width / height / 2 + place.turn, 1.0, 1.1)
         lay_over(behind, flames, cloud)

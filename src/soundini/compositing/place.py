@@ -38,6 +38,8 @@ _TAKEN = 0.3
 """Exponent of the change of light that the subject takes."""
 _DAYLIGHT = 0.45
 """Mean brightness of a world by day."""
+_HIGHLIGHTS, _FADING = 1.5, 1.2
+"""Exponents of the subject's loss of light in the further loss of its highlights, and in that of its colour."""
 _TABLE_LIGHT = 2.5
 """Exponent of the subject's loss of light in that of its table, which has no face to keep."""
 _LEDGE_REACH = 0.18
@@ -142,8 +144,7 @@ class Place:
         old = old * min(1, _DAYLIGHT / (old.mean() + 1e-6)) if is_world else old
         light = _new_light(old, plate.mean((0, 1)), _BODY if is_world else _FACE)
         subject = (own_colours(scene.picture, alpha) * light).clip(0, 1)
-        if is_world:  # colours fade in dim light
-            subject = lerp(grey(subject)[..., None], subject, min(1, 0.25 + float(light.max())))
+        subject = _out_of_the_sun(subject, light) if is_world else subject
         if before is not None:
             subject = _firelit(subject, alpha, plate + before[..., :3], self.stance.height)
         reach = 0.006 * max(size) * min(1, self.stance.height if is_world else 1)
@@ -246,6 +247,13 @@ def _new_light(old: np.ndarray, new: np.ndarray, limits: tuple[float, float, flo
     least, most, hue = limits
     cast = hue * np.tanh(0.5 * (change - change.mean()) / hue)
     return (np.exp(change.mean()).clip(least, most) * np.exp(cast)).astype(np.float32)
+
+
+def _out_of_the_sun(subject: np.ndarray, light: np.ndarray) -> np.ndarray:
+    """Take the highlights and some colour from a subject that has lost light. Its shadows stay, or it would drown."""
+    dim, bright = np.minimum(light, 1), grey(subject)
+    subject = blend(subject, subject * dim**_HIGHLIGHTS, bright)
+    return lerp(grey(subject)[..., None], subject, float(dim.max()) ** _FADING)
 
 
 def _firelit(

@@ -182,7 +182,7 @@ class EditBySound:
                         i, done = event.index, event.index + 1
                         change = event.rgb.astype(np.float32) - source[i]
                         edited[i] += torch.from_numpy(change / 255)
-                        rgba = torch.from_numpy(layer(source[i], event.rgb)) / 255
+                        rgba = torch.from_numpy(layer(source[i], event.rgb, event.hidden)) / 255
                         colours[i], alpha[i] = rgba[..., :3], rgba[..., 3]
                     bar.update_absolute(step + done, steps + len(source), picture)
             return edited.clamp_(0, 1), alpha, colours

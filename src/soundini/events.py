@@ -98,10 +98,12 @@ class FrameDone:
     Args:
         index: index of the frame in the edited part.
         rgb: ``uint8 [H, W, 3]`` at the size of the video.
+        hidden: how much of the footage the edit hides, ``float32 [H, W]`` in [0, 1], or None if it only changes its light.
     """
 
     index: int
     rgb: np.ndarray
+    hidden: np.ndarray | None = None
 
 
 @dataclass(frozen=True)

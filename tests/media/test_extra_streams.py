@@ -14,7 +14,7 @@ import strange_media as strange
 from soundini.errors import MediaError
 from soundini.masks.masks import Masks
 from soundini.media.color import ColorTags
-from soundini.media.layer import layer_notes, writing_layer
+from soundini.media.layer import layer, layer_notes, writing_pictures
 from soundini.media.notes import input_notes, left_out
 from soundini.media.sound import Sound, load_sound
 from soundini.media.video import Video
@@ -211,9 +211,13 @@ def test_pictures_of_uneven_frames_keep_step(tmp_path, screen):
     with Video(screen) as reader:
         frames = list(reader.frames())
         assert reader.even_rate == 25
-        with writing_layer(tmp_path / "l", reader.info) as write:
+        with writing_pictures(tmp_path / "l", reader.info) as write:
             for number, frame in enumerate(frames):
-                write(frame.rgb, np.full_like(frame.rgb, 20 * number), frame.time, frame.duration)
+                write(
+                    layer(frame.rgb, np.full_like(frame.rgb, 20 * number)),
+                    frame.time,
+                    frame.duration,
+                )
         (note,) = layer_notes(tmp_path / "l", reader.info)
         assert layer_notes(tmp_path / "l.mov", reader.info) == ()
     assert "import the folder at 25 frames a second" in str(note)
@@ -240,9 +244,9 @@ def test_a_last_picture_that_stays_is_repeated(tmp_path, steps, rate, count):
     first, *others = map(Image.fromarray, make.moving_frames(6))
     first.save(tmp_path / "a.gif", save_all=True, append_images=others, duration=[*steps, 1600])
     with Video(tmp_path / "a.gif") as reader:
-        with writing_layer(tmp_path / "l", reader.info) as write:
+        with writing_pictures(tmp_path / "l", reader.info) as write:
             for frame in reader.frames():
-                write(frame.rgb, 255 - frame.rgb, frame.time, frame.duration)
+                write(layer(frame.rgb, 255 - frame.rgb), frame.time, frame.duration)
         (note,) = layer_notes(tmp_path / "l", reader.info)
         files = sorted((tmp_path / "l").iterdir())
         assert Masks(tmp_path / "l", (64, 96), reader).files == dict(enumerate(files[:6]))
@@ -282,9 +286,9 @@ def test_a_layer_of_an_hdr_video_is_reported(tmp_path, name):
 @pytest.mark.parametrize("color", [ColorTags(), ColorTags(2, 0, 2, 13), ColorTags(1, 6, 6, 6)])
 def test_a_layer_always_names_its_colours(tmp_path, name, color):
     like = PictureFormat(96, 64, Fraction(24), Fraction(1, 600), color)
-    with writing_layer(tmp_path / name, like) as write:
+    with writing_pictures(tmp_path / name, like) as write:
         before, after = make.moving_frames(2)
-        write(before, after, Fraction(0), Fraction(1, 24))
+        write(layer(before, after), Fraction(0), Fraction(1, 24))
     with av.open(str(tmp_path / name)) as made:
         context = made.streams.video[0].codec_context
         assert (context.colorspace, context.color_primaries, context.color_trc) == (1, 1, 1)

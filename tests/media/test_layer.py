@@ -10,7 +10,7 @@ import pytest
 
 import media_factory as make
 from soundini import MediaError, layer
-from soundini.media.layer import check_layer, writing_layer
+from soundini.media.layer import check_layer, writing_pictures
 from soundini.media.video_info import PictureFormat
 
 TIMES = [Fraction(t, 600) for t in (0, 25, 75, 100, 150)]
@@ -72,9 +72,9 @@ def test_it_is_as_transparent_as_it_can_be():
 def test_every_kind_holds_it(tmp_path, clip, name, far):
     source, edit = clip
     like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600), about=CLOCK)
-    with writing_layer(tmp_path / name, like, first=48, start=Fraction(2)) as write:
+    with writing_pictures(tmp_path / name, like, first=48, start=Fraction(2)) as write:
         for before, after, time in zip(source, edit, TIMES, strict=True):
-            write(before, after, time, Fraction(1, 24))
+            write(layer(before, after), time, Fraction(1, 24))
     pictures, times = opened(tmp_path / name)
     assert [float(t) for t in times] == pytest.approx([float(t) for t in TIMES], abs=6e-4)
     pictures = np.stack(pictures)
@@ -90,8 +90,8 @@ def test_a_stopped_layer_keeps_the_earlier_one(tmp_path, clip):
     like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
 
     def write_one(first, stop=False):
-        with writing_layer(tmp_path / "l", like, first=first) as write:
-            write(clip[0][0], clip[1][0], TIMES[0], TIMES[1])
+        with writing_pictures(tmp_path / "l", like, first=first) as write:
+            write(layer(clip[0][0], clip[1][0]), TIMES[0], TIMES[1])
             if stop:
                 raise KeyboardInterrupt
 
@@ -128,8 +128,8 @@ def test_a_rename_that_windows_refuses_loses_no_layer(tmp_path, clip, monkeypatc
     like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
 
     def write_one(first):
-        with writing_layer(tmp_path / "l", like, first=first) as write:
-            write(clip[0][0], clip[1][0], TIMES[0], TIMES[1])
+        with writing_pictures(tmp_path / "l", like, first=first) as write:
+            write(layer(clip[0][0], clip[1][0]), TIMES[0], TIMES[1])
 
     def replace(self, target, plain=Path.replace):
         nonlocal refusals
@@ -156,8 +156,8 @@ def test_pictures_that_cannot_be_deleted_do_not_hide_the_error(tmp_path, clip, m
 
     def write_and_fail():
         like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
-        with writing_layer(tmp_path / "l", like) as write:
-            write(clip[0][0], clip[1][0], TIMES[0], TIMES[1])
+        with writing_pictures(tmp_path / "l", like) as write:
+            write(layer(clip[0][0], clip[1][0]), TIMES[0], TIMES[1])
             raise MediaError("the first reason")
 
     monkeypatch.setattr("pathlib.Path.unlink", unlink)

@@ -431,13 +431,27 @@ def test_a_quiet_opening_is_told_before_the_models_load_and_follows_no_figure(
 ):
     noise = np.random.default_rng(0).normal(0, 0.1, (1, 48_000)).astype(np.float32)
     noise[:, :32_000] /= 100
+    placed = {"sound__envelope": "loudness", "sound__begin": "0s"}
     make.write_sound(sound, noise, 16_000)
     monkeypatch.setattr("soundini.editing.inputs.follow_figures", Mock(side_effect=AssertionError))
-    with prepare([STILL] * 8, sound__envelope="loudness") as edit:
+    with prepare([STILL] * 8, **placed) as edit:
         assert (edit.steps, sum("begins at 1.9 s" in str(x) for x in edit.warnings)) == (0, 1)
     monkeypatch.setattr(files, "load_models", Mock(side_effect=SoundiniError("too late")))
     video, output = (str(tmp_path / name) for name in ("in.mp4", "out.mp4"))
-    main(["edit", video, "--sound", str(sound), "--preset", "pipeline", "-o", output])
+    main(
+        [
+            "edit",
+            video,
+            "--sound",
+            str(sound),
+            "--sound-at",
+            "0s",
+            "--preset",
+            "pipeline",
+            "-o",
+            output,
+        ]
+    )
     assert "--sound-from 1.9s" in "".join(capsys.readouterr())
 
 

@@ -33,7 +33,7 @@ _GROUPS = {
     ),
     "time": (
         "--start 48|2.0s; --end 96|4.0s; --during SPANS; --times SECONDS; --sound-at TIME; --loudest-at TIME",
-        "--sound-from TIME; --sound-to TIME; --offset SECONDS",
+        "--transition SECONDS; --sound-from TIME; --sound-to TIME; --offset SECONDS",
     ),
     "output": (
         "-o, --output FILE; --frames 1|8; --audio WHICH; --layer FILE|FOLDER; --dry-run; --force",

@@ -76,7 +76,9 @@ class Backdrop:
         row = self.spot_of(replace(site, y=site.depth)).row
         return self.scene.layers.hiding(row * self.scene.size[0], site.occluders)
 
-    def with_opaque(self, edited: np.ndarray, occluders: tuple[str, ...]) -> Frame:
+    def with_opaque(
+        self, edited: np.ndarray, occluders: tuple[str, ...], hidden: np.ndarray | None
+    ) -> Frame:
         """Return the frame with an edit that covers all of its mask. The compositor puts back what stands in front."""
         frame = self.frame
         alphas = [] if frame.front is None else [frame.front]
@@ -85,16 +87,25 @@ class Backdrop:
             alphas.append(seen.in_frame(seen.layers().hiding(0, occluders)))
         if self.placement.recipe.region.invert:
             alphas.append(1 - frame.mask)
-        return replace(frame, edited=edited, front=reduce(cv2.max, alphas) if alphas else None)
+        front = reduce(cv2.max, alphas) if alphas else None
+        return replace(frame, edited=edited, front=front, hidden=hidden)
 
-    def with_scene(self, picture: np.ndarray, allowed: np.ndarray | None) -> Frame:
+    def with_scene(
+        self, picture: np.ndarray, allowed: np.ndarray | None, alpha: np.ndarray | None = None
+    ) -> Frame:
         """Return the frame with an edit of :attr:`scene`, or of its lowest rows.
 
         Args:
             allowed: above 0 where anything may change; None for everywhere.
+            alpha: of what hides the scene there, and is more than light on it.
         """
         source = self.stage.inside(self.frame.source)
         edited, levels = source.copy(), cv2.convertScaleAbs(cv2.max(picture, 0), alpha=255)
         mask = None if allowed is None else (allowed > 0).view(np.uint8)
         cv2.copyTo(levels, mask, edited[-len(levels) :])  # pyright: ignore[reportCallIssue, reportArgumentType]
-        return replace(self.frame, edited=self.stage.framed(edited, self.frame.source))
+        hidden = None
+        if alpha is not None:
+            hidden = np.zeros(self.frame.source.shape[:2], np.float32)
+            self.stage.inside(hidden)[-len(alpha) :] = alpha if mask is None else alpha * mask
+        edited = self.stage.framed(edited, self.frame.source)
+        return replace(self.frame, edited=edited, hidden=hidden)

@@ -143,7 +143,7 @@ def composited(
         for item in stream:
             if isinstance(item, Frame):
                 waiting.append(replace(item, mask=np.empty(0)))  # which is large, and comes back
-                item = _unfaded(item)
+                item = _unfaded(replace(item, hidden=None))
             yield item
 
     rows = count()
@@ -163,7 +163,7 @@ def composited(
         edited = Compositor(stage, cues[[row]], recipe, filmed, front).composite(layer)
         if frame.overlay is not None:
             edited = frame.overlay.lay_over(edited, frame.source)
-        yield replace(frame, edited=edited)
+        yield replace(frame, edited=edited).hiding_more(item.hidden, front)
 
 
 def _upright(stage: Stage) -> Stage:

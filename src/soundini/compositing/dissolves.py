@@ -27,7 +27,9 @@ def through_dissolves(
         edited = frame.seen.picture + own * _change(frame)
         if other is not None and is_shown[row]:
             edited += (1 - own) * other
-        return replace(frame, edited=edited.round().clip(0, 255).astype(np.uint8))
+        return replace(frame, edited=edited.round().clip(0, 255).astype(np.uint8)).hiding_less(
+            float(own)
+        )
 
     def released(other: np.ndarray | None) -> Iterator[Frame]:
         while held:

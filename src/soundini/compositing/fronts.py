@@ -49,14 +49,16 @@ def behind_front(frame: Frame, spread: float, displaced: float, *, descends: boo
     alpha = behind(spread) - behind(max(0, displaced - _OVERLAP * min(1, 2 - 2 * displaced)))
     alpha = lerp(spread - displaced, alpha, covered).clip(0, 1).astype(np.float32)
     alpha = cv2.resize(alpha, frame.mask.shape[::-1])
-    return replace(frame, edited=cv2.blendLinear(frame.edited, frame.source, alpha, 1 - alpha))
+    edited = cv2.blendLinear(frame.edited, frame.source, alpha, 1 - alpha)
+    return replace(frame, edited=edited).hiding_less(alpha)
 
 
 def faded(frame: Frame, share: float) -> Frame:
     """Show less of an edit that only changes the light, or lies far away."""
     if share >= 1:
         return frame
-    return replace(frame, edited=cv2.addWeighted(frame.edited, share, frame.source, 1 - share, 0))
+    edited = cv2.addWeighted(frame.edited, share, frame.source, 1 - share, 0)
+    return replace(frame, edited=edited).hiding_less(share)
 
 
 def risen(frame: Frame, share: float) -> Frame:

@@ -152,15 +152,14 @@ class Place:
         screen(subject, _enlarged(scale(blur(plate, 0.02 * max(size)), rim), scene))
         lit = scene.picture * np.minimum(light, light**_TABLE_LIGHT)
         picture = blend(_enlarged(plate, scene), lit, table)
-        picture = blend(
-            picture,
-            subject,
-            alpha if sunk is None else alpha * (1 - shrink(sunk, alpha.shape[::-1])),
-        )
+        alpha = alpha if sunk is None else alpha * (1 - shrink(sunk, alpha.shape[::-1]))
+        picture, clear = blend(picture, subject, alpha), 1 - (1 - alpha) * (1 - table)
         if before is not None:
             colours, opacity = np.dsplit(cover * _enlarged(before, scene).clip(0, 1), [3])
             picture = add_scaled(colours.copy(), picture, 1 - opacity[..., 0])
-        return self.at.with_scene(lerp(scene.picture, picture, min(1, 4 * cover)), None)
+            clear *= 1 - opacity[..., 0]
+        shown = min(1, 4 * cover)
+        return self.at.with_scene(lerp(scene.picture, picture, shown), None, shown * (1 - clear))
 
     @property
     def vantage(self) -> Vantage:

@@ -140,7 +140,7 @@ class SpriteCompositor:
         spills, kind = at.placement.spills, at.placement.framing.kind
 
         def composite() -> Frame:
-            picture = scene.picture
+            picture, clear = scene.picture, np.ones_like(scene.matte)
             for layer, site in layers:
                 hidden = _in_front(at, site, self._leeway)
                 if kind != "wide":
@@ -148,10 +148,11 @@ class SpriteCompositor:
                 if kind == "tabletop" and site.occluders:
                     hidden = np.maximum(hidden, things_alpha(scene.layers))
                 picture = add_layer(scene, picture, layer, hidden)
+                clear *= 1 - layer[..., 3].clip(0, 1) * (1 - hidden)
             if spills:
-                return at.with_scene(picture, None)
+                return at.with_scene(picture, None, 1 - clear)
             picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)
-            return at.with_scene(picture, scene.matte)
+            return at.with_scene(picture, scene.matte, (1 - clear) * scene.matte)
 
         return composite
 

@@ -49,9 +49,10 @@ class Frame:
         waders: the alpha of each kept thing that stands in water, between the bars. ``front`` lacks their feet.
         overlay: what is kept and is no part of the scene, if anything is. ``front`` includes its solid part.
         added: the matte of what the user has added to the region, between the bars.
+        hidden: how much of the footage the passes so far hide, if they hide any. A layer is at least so opaque.
 
     Shape:
-        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``: ``float32 [H, W]`` in [0, 1].
+        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``, ``hidden``: ``float32 [H, W]`` in [0, 1].
     """
 
     source: np.ndarray
@@ -63,11 +64,23 @@ class Frame:
     overlay: Overlay | None = field(default=None, kw_only=True)
     added: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
+    hidden: np.ndarray | None = field(default=None, kw_only=True)
 
     def passed_on(self, mask: np.ndarray) -> Frame:
         """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
         history = self.history if self.history and self.history.result is self.edited else None
-        return Frame(self.edited, mask, self.edited, self.seen, history=history)
+        return Frame(self.edited, mask, self.edited, self.seen, history=history, hidden=self.hidden)
+
+    def hiding_more(self, alpha: np.ndarray | None, front: np.ndarray | None) -> Frame:
+        """Add the alpha of one more pass to ``hidden``, apart from what stands in front of that pass."""
+        if alpha is None:
+            return self
+        alpha = alpha if front is None else alpha * (1 - front)
+        before = self.hidden
+        return replace(self, hidden=alpha if before is None else alpha + before * (1 - alpha))
+
+    def hiding_less(self, share: np.ndarray | float) -> Frame:
+        return self if self.hidden is None else replace(self, hidden=self.hidden * share)
 
     def without_overlay(self) -> Frame:
         """Return the frame as it would be without its overlay, which nothing may then mirror or wash around."""

@@ -173,13 +173,14 @@ def _render_solid(
         painted = cv2.multiply(source, gain, dtype=cv2.CV_8U)
     else:
         painted = source.copy()
+    hidden = np.zeros_like(mask)
     for box, *texels in lay_tiles(tiling.tile, plane, tiling.flowing, mask):
         colours, order = _blurred(at, *texels) if facing is FLOOR else texels
-        alpha = facing.cover * reveal(order, tiling.cover * mask[box])
+        alpha = hidden[box] = facing.cover * reveal(order, tiling.cover * mask[box])
         shade = shades.take(_sum_channels(source[box]))
         mixed = blend(painted[box].astype(np.float32), scale(colours, shade), alpha)
         cv2.convertScaleAbs(mixed, painted[box])
-    return at.with_opaque(painted, () if placement.is_outlined else occluders)
+    return at.with_opaque(painted, () if placement.is_outlined else occluders, hidden)
 
 
 def _render_things(
@@ -227,7 +228,7 @@ def _render_things(
     )
     picture = scene.picture.copy()
     decontaminate(picture, front, alpha)
-    return at.with_scene(blend(picture, things, alpha), feet.reach)
+    return at.with_scene(blend(picture, things, alpha), feet.reach, alpha)
 
 
 def _contact_shadow(scene: Scene, figures: np.ndarray) -> np.ndarray:
@@ -279,7 +280,7 @@ def _render_sky(
         sky, alpha = through_mist(scene, land, sky, alpha)
     alpha *= scene.layers.background if has_horizon else 1 - scene.layers.hiding(0, occluders)
     decontaminate(picture, scene.layers.front if is_missing else 1 - scene.matte, alpha)
-    return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte)
+    return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte, alpha)
 
 
 def _render_puddles(
@@ -331,7 +332,7 @@ def _render_water(
     if in_front:  # the walls are wet above it
         picture = scale(picture, 1 - _SPLASHED * smoothstep(scene.matte[first:], 0, 0.5))
     pour(scene, picture, water, alpha)
-    return at.with_scene(picture, reach)
+    return at.with_scene(picture, reach, alpha)
 
 
 def _lay(

@@ -17,6 +17,7 @@ OF_EDIT = {
     "place": "effect.place",
     "size": "effect.settings.size",
     "during": "sound.during",
+    "transition": "sound.transition",
     "times": "sound.times",
     "strength": "sampling.start",
     "text": "guidance.text",

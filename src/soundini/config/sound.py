@@ -68,6 +68,8 @@ class SoundConfig(Section):
     during: str = Field(default="", max_length=20_000, coerce_numbers_to_str=True)
     """When the effect and its sound play, in seconds of the video: ``0s-3s``, or ``5s-`` to the end. Commas join several
     spans. The sound restarts with each span, unless you set its start or it is the video's own."""
+    transition: float = Field(default=0.5, ge=0, le=10)
+    """Seconds in which the edit arrives where it begins within a clip, and leaves where it ends; 0 is a cut."""
     offset: float = Field(default=0.0, ge=-86400, le=86400)
     """Seconds by which the sound starts later. A negative number skips its beginning."""
     gain: float = Field(default=1.0, ge=0, le=100)
@@ -109,7 +111,7 @@ class SoundConfig(Section):
     """A curve that is added to the level, over the seconds of the sound: ``0.5s:0,1s:0.6,1.5s:0`` adds up to 0.6 around the first
     second. Values between the points are interpolated; nothing is added before the first and after the last."""
 
-    @field_validator("offset", "window", "attack", "release", mode="before")
+    @field_validator("offset", "transition", "window", "attack", "release", mode="before")
     @classmethod
     def _read_seconds(cls, value: object) -> object:
         """Read seconds with or without a unit."""

@@ -10,7 +10,6 @@ from soundini.cues.music import music_hits
 from soundini.kit.effect import Effect
 from soundini.soundtrack.align import UNSEEN, AlignedSound
 from soundini.soundtrack.strikes import FULL_AFTER, PAUSE, strike_times, without_flicker
-from soundini.soundtrack.timeline import FADE
 
 
 def hits_along(
@@ -52,7 +51,7 @@ def fades_along(
     ends = np.append(times[1:] - times[0], driver.duration)
     shown = np.zeros(len(times))
     for begin, end in driver.during:
-        fade = min(FADE, (end - begin) / 3)
+        fade = min(max(driver.config.transition, SAME_TIME), (end - begin) / 3)
         is_hit = ends > hits[hits >= begin - FULL_AFTER].min(initial=np.inf) + SAME_TIME
         come = np.maximum((driver.times - begin) / fade, is_hit)
         shown = np.maximum(shown, np.minimum(come, (end - driver.times) / fade).clip(0, 1))

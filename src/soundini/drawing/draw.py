@@ -182,7 +182,9 @@ class Drawing:
         else:
             edited = in_order([*(each() for each in before.passes), own], before.base, HIGHEST)
         drawn = Drawn(before.base, (*before.passes, begin), max(before.top, own.top), edited)
-        return replace(frame, edited=edited, history=drawn)
+        return replace(frame, edited=edited, history=drawn).hiding_more(
+            own.hidden_in(frame), frame.front
+        )
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
         """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""
@@ -278,6 +280,13 @@ class _Pass:
     @property
     def top(self) -> int:
         return self._effects.top
+
+    def hidden_in(self, frame: Frame) -> np.ndarray | None:
+        """Return how much of a frame's footage its effects have hidden, if any."""
+        if (alpha := self._effects.hidden) is None:
+            return None
+        alpha = shrink(self._compositor.stage.unlevelled(alpha), self._opacity.shape[::-1])
+        return frame.seen.in_frame(alpha * self._opacity)
 
     def draw(self, frame: np.ndarray, until: int) -> np.ndarray:
         if self._overlay is None:

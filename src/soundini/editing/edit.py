@@ -82,7 +82,7 @@ def run_passes(
     for item in stream:
         if isinstance(item, Frame):
             is_unchanged = is_unchanged and looks_same(item.seen.picture, item.edited)
-            yield FrameDone(index, item.edited)
+            yield FrameDone(index, item.edited, item.hidden)
             index += 1
         else:
             yield item

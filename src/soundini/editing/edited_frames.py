@@ -30,5 +30,5 @@ def find_edited(
     lingers = max([LINGERS, *(x.lingers for x in map(all_effects().get, names) if x)])
     heard = times[is_heard]
     since = heard.searchsorted(times - lingers - LINGERING_FADE)
-    is_near = heard.searchsorted(times + FADE, "right") > since
+    is_near = heard.searchsorted(times + max(FADE, recipe.sound.transition), "right") > since
     return is_near & (presence(driver.during, times, 0) > 0)

@@ -19,7 +19,7 @@ from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import WrittenSound, written_sound
 from soundini.errors import Message, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
-from soundini.media.layer import check_layer, layer_notes, writing_layer
+from soundini.media.layer import check_layer, layer, layer_notes, writing_pictures
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter
@@ -129,8 +129,10 @@ def run_edit(
         if request.layer is not None:
             first = edit.frames[0]
             start = edit.began
-            layer = writing_layer(request.layer, edit.info, first=first, start=start, token=token)
-            write_layer = stack.enter_context(layer)
+            pictures = writing_pictures(
+                request.layer, edit.info, first=first, start=start, token=token
+            )
+            write_layer = stack.enter_context(pictures)
 
         def frames() -> Iterator[np.ndarray]:
             for frame in sources:
@@ -144,7 +146,7 @@ def run_edit(
                 if writer is not None:
                     writer.write(event.rgb, here, there - here, source)
                 if write_layer is not None:
-                    write_layer(source.rgb, event.rgb, here, there - here)
+                    write_layer(layer(source.rgb, event.rgb, event.hidden), here, there - here)
             elif isinstance(event, EditDone):
                 end = event
             yield event

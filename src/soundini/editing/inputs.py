@@ -129,7 +129,7 @@ def reading_edit(
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
         sounds = [load_sounds(alone, reader, whole[0], span) for alone in request.each]
-        notes += (note for alone in request.each for note in sound_notes(alone))
+        notes += (note for alone in request.each for note in sound_notes(alone, reader.info))
         check_names(request, clip)
         footage = reading.known[key[0], clip.first, clip.stop] = yield from clip.reading()
         request, passes = yield from planning(

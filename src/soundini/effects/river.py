@@ -166,6 +166,7 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     look = shaded(scene, basin, surface, cover, light, ROUGHNESS)
     wet_bank(canvas.picture[first:], damp)
     water.pour(scene, canvas.picture[first:], look, opacity * cover)
+    canvas.hide(opacity * cover)
 
 
 def _shore(

@@ -114,6 +114,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
         damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
         wet_bank(picture, damp * scene.ground[basin.first :, :: scene.layers.step])
     water.pour(scene, picture, look, cover)
+    canvas.hide(cover)
 
 
 def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarray]:

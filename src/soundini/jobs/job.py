@@ -23,6 +23,7 @@ from soundini.base.files import (
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.models import weight_hashes
+from soundini.editing.sounds import keeping_silence
 from soundini.errors import ConfigError, MediaError, Message, NewerFormatError, on_failure
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.jobs.cues import SITES, keep_only_sites, stored_cues
@@ -33,6 +34,7 @@ from soundini.jobs.plans import with_stored_plan
 from soundini.jobs.record import RECORD, JobRecord, differences, facts_of, read_record
 from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.media.layer import drop_unfinished
+from soundini.migration.edits import played_silence
 from soundini.migration.records import ORIGINALS, dropped_notes, is_outdated
 from soundini.models.pack import Pack
 from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
@@ -224,7 +226,8 @@ class Job:
         self._refuse(differences(inputs, hash_inputs(request)))
         numbers = range(len(request.each))
         decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
-        edit = yield from preparing_edit(request, pack, decided=decided)
+        begun = keeping_silence(request) if played_silence(record.versions) else request
+        edit = yield from preparing_edit(begun, pack, decided=decided)
         notes = [*moves.notes, *edit.notes, *dropped_notes(record.dropped)]
         with on_failure(edit.close):
             if record.versions:

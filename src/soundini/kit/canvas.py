@@ -41,6 +41,7 @@ class Canvas:
         self._lights: list[tuple[np.ndarray, np.ndarray]] = []
         self._air: volumes.Air | None = None
         self._move = camera.Move()
+        self._hidden: np.ndarray | None = None
 
     @property
     def picture(self) -> np.ndarray:
@@ -85,6 +86,17 @@ class Canvas:
             self.air(color).cover(alpha, 1.0)
         else:
             self._picture = blend(self._flattened(), self._scene.enlarged(color), alpha)
+
+    def hide(self, alpha: np.ndarray) -> None:
+        """Say that what you have drawn hides the footage, so that a layer is opaque there. This draws nothing.
+
+        Args:
+            alpha: in [0, 1], as wide as the picture. If it has fewer rows, they are the lowest.
+        """
+        if self._hidden is None:
+            self._hidden = np.zeros(self._scene.size, np.float32)
+        lowest = self._hidden[-len(alpha) :]
+        np.maximum(lowest, alpha, out=lowest)
 
     def light(
         self,
@@ -159,6 +171,7 @@ class Canvas:
             thick, _ = volumes.clouds(self._scene, self.sky, roughness, spacing=5)
             light = brightness * (1 - shade * np.clip(thick, 0, 1))
             self.air(color).cover(self.amount * self.sky, light)
+            self.hide(self.amount * self.sky)
 
     def particles(
         self,
@@ -198,9 +211,10 @@ class Canvas:
 
     def settle(self, color: RGB, shadow: RGB) -> None:
         """Let snow, ash or sand settle on the ground and on ledges, with one colour in the light and one in the shade."""
-        self._picture = surfaces.settled(
+        self._picture, cover = surfaces.settled(
             self._flattened(), self._scene, self.sky, self.amount, rgb(color), rgb(shadow)
         )
+        self.hide(cover)
 
     def bend_plants(self, distance: float) -> None:
         """Let gusts push trees and bushes to the right, their tops by up to a distance. Below 0 they bend to the left."""
@@ -276,6 +290,13 @@ class Canvas:
         if self.opacity < 1:
             return cv2.addWeighted(picture, self.opacity, self._given, 1 - self.opacity, 0)
         return picture.copy() if picture is self._given else picture
+
+    def _shown_hidden(self, edge: Edge) -> np.ndarray | None:
+        if self._hidden is None:
+            return None
+        return (
+            self._hidden * self.opacity * (EDGES[edge](self._scene) if self._scene.is_masked else 1)
+        )
 
     def _with_air(self) -> np.ndarray:
         if self._air is not None:

@@ -127,6 +127,16 @@ class Composition:
         """The scene in which the first effect is drawn."""
         return self._works[0].exposures[0].scene
 
+    @property
+    def hidden(self) -> np.ndarray | None:
+        """How much of the footage the effects have hidden so far, if any."""
+        alphas = [
+            alpha if work.bounds is None else alpha * work.bounds
+            for work in self._works
+            if (alpha := work.exposures[0].hidden) is not None
+        ]
+        return np.max(alphas, 0) if alphas else None
+
     def draw(self, picture: np.ndarray, until: int = HIGHEST) -> np.ndarray:
         drawn = self._filmed if picture is self._seen else np.multiply(picture, np.float32(1 / 255))
         return cv2.convertScaleAbs(in_order(self._works, drawn, until), alpha=255)

@@ -107,12 +107,16 @@ class Exposure:
     """An effect that is being drawn at one moment: a :class:`~soundini.kit.order.Work`.
 
     Its scene shows the picture in which it begins.
+
+    Attributes:
+        hidden: how much of the footage it has said that it hides.
     """
 
     def __init__(self, effect: Effect, scene: Scene) -> None:
         self.layer = self.top = LAYERS.index(effect.layer)
         self.effect = effect
         self.scene = scene
+        self.hidden: np.ndarray | None = None
         self._begun: tuple[Canvas, Iterator[int]] | None = None
 
     def draw(self, picture: np.ndarray, until: int) -> np.ndarray:
@@ -124,7 +128,7 @@ class Exposure:
             while self.layer <= until:
                 self.top = self.layer
                 self.layer = max(self.layer, next(layers, HIGHEST + 1))
-            picture = canvas._shown(effect.edge)
+            picture, self.hidden = canvas._shown(effect.edge), canvas._shown_hidden(effect.edge)
             if effect.package and not np.isfinite(picture).all():
                 raise ValueError("it drew values that are not finite")
         self._begun = (canvas, layers) if self.layer <= HIGHEST else None

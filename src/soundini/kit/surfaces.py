@@ -121,8 +121,8 @@ def settled(
     amount: float,
     color: np.ndarray,
     shadow: np.ndarray,
-) -> np.ndarray:
-    """Cover a picture with snow. What is rough comes through, and the scene's light and shadows stay in it."""
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return a picture under snow, and its alpha. What is rough comes through, and the scene's light and shadows stay in it."""
     layers = scene.layers
     unit = scene.unit
     base = scene.base_light
@@ -162,4 +162,4 @@ def settled(
     snow = scale(picture, 1 - cover)
     snow += tint(shine, color)
     snow += tint(cover - shine, shadow)
-    return snow
+    return snow, cover

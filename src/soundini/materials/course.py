@@ -11,7 +11,6 @@ from soundini.cues.sheet import Cues
 from soundini.hearing.looks import ShownLooks
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.dynamics import (
-    SPREADING,
     held_strength,
     last_heard,
     limit_rise,
@@ -19,6 +18,9 @@ from soundini.soundtrack.dynamics import (
 )
 from soundini.soundtrack.push import Push
 from soundini.soundtrack.strikes import hit_ages
+
+_TURNING = 0.8
+"""Seconds in which one material turns into the next."""
 
 
 class Turn(NamedTuple):
@@ -63,7 +65,7 @@ class MaterialCourse:
         strength = held_strength(cues.strength, cues.times, driver)
         cover = np.minimum(strength / COVERED, 1)
         if may_linger(driver):
-            cover = limit_rise(cover, cues.times)
+            cover = limit_rise(cover, cues.times, driver.config.transition)
         turns = turns_of([names[int(row)] for row in before], cover, cues.times)
         push = Push.of(driver, cues.times)
         jolts = push.jolts * [[min(speed, 1) * x.motion.jolt] for x in shown[before].by_frame]
@@ -101,7 +103,7 @@ def turns_of(names: Sequence[str], cover: np.ndarray, times: np.ndarray) -> list
     for row, time in enumerate(times.tolist()):
         if not cover[max(0, row - 1)]:
             new, began = names[row], -np.inf
-        elif time - began >= SPREADING and names[row] != new:
+        elif time - began >= _TURNING and names[row] != new:
             old, new, began = new, names[row], time
-        turns.append(Turn(old, new, min(1.0, (time - began) / SPREADING)))
+        turns.append(Turn(old, new, min(1.0, (time - began) / _TURNING)))
     return turns

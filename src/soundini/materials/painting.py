@@ -150,7 +150,7 @@ class Painting:
             edited = (
                 shining if spills else cv2.blendLinear(shining, edited, frame.mask, 1 - frame.mask)
             )
-        return at.with_opaque(edited, occluders)
+        return at.with_opaque(edited, occluders, frame.mask if cover >= 1 else None)
 
     def _is_followed(self) -> np.ndarray:
         is_shown = (self.course.strength > 0).view(np.uint8)[None]

@@ -80,16 +80,18 @@ _INVERSE = (255 / np.arange(256).clip(1)).astype(np.float32)
 """``255 / alpha`` for each alpha."""
 
 
-def layer(source: np.ndarray, edit: np.ndarray) -> np.ndarray:
+def layer(source: np.ndarray, edit: np.ndarray, hidden: np.ndarray | None = None) -> np.ndarray:
     """Return the effect of an edit on a transparent ground. Placed over the source, it gives the edit to within a level.
 
-    With ``s`` and ``e`` in [0, 1], alpha is the least that can do it: the largest of ``(s - e) / s`` where a channel gets
-    darker and ``(e - s) / (1 - s)`` where it gets lighter. The colour is ``(e - (1 - alpha) s) / alpha``, and alpha is straight
-    (not premultiplied). Pixels that did not change are transparent black.
+    With ``s`` and ``e`` in [0, 1], alpha is ``hidden``, and at least what can do it: the largest of ``(s - e) / s`` where a
+    channel gets darker and ``(e - s) / (1 - s)`` where it gets lighter.
+    The colour is ``(e - (1 - alpha) s) / alpha``, and alpha is straight
+    (not premultiplied). Other pixels that did not change are transparent black.
 
     Args:
         source: frames before the edit, ``uint8``.
         edit: the same frames after it.
+        hidden: :attr:`soundini.events.FrameDone.hidden`. Without it, even a sea is translucent, and holds some of the footage.
 
     Returns:
         Red, green, blue and alpha, ``uint8``.
@@ -108,6 +110,8 @@ def layer(source: np.ndarray, edit: np.ndarray) -> np.ndarray:
         )
     needed = _ALPHAS[source.astype(np.uint16) << 8 | edit]
     alpha = np.maximum(np.maximum(needed[..., 0], needed[..., 1]), needed[..., 2])[..., None]
+    if hidden is not None:
+        alpha = np.maximum(alpha, np.rint(255 * hidden.clip(0, 1)).astype(np.uint8)[..., None])
     colour = source + (edit.astype(np.float32) - source) * _INVERSE[alpha]
     colour[~alpha[..., 0].astype(bool)] = 0
     return np.concatenate([np.rint(colour).astype(np.uint8), alpha], -1)
@@ -151,31 +155,7 @@ def drop_unfinished(path: Path, token: str) -> None:
 
 
 _WriteRgba = Callable[[np.ndarray, Fraction, Fraction], None]
-Write = Callable[[np.ndarray, np.ndarray, Fraction, Fraction], None]
-"""Writes the next frame of a layer: source frame, edited frame, its time, and its duration, in seconds."""
-
-
-@contextmanager
-def writing_layer(
-    path: Path,
-    like: PictureFormat,
-    *,
-    first: int = 0,
-    start: Fraction = Fraction(0),
-    token: str = "",
-) -> Iterator[Write]:
-    """Write the layer of an edit: ProRes 4444 (``.mov``), VP9 (``.webm``) or a folder of PNGs, see :func:`check_layer`.
-
-    The layer appears whole when the ``with`` block ends without an error, and not otherwise. Where nothing changed, alpha is
-    exactly 0. PNGs have no times, so those of unevenly spaced frames are repeated, see :func:`layer_notes`.
-
-    Args:
-        first: number of the first frame in the source; the first PNG has this number.
-        start: time of the first frame in the source, in seconds; the timecode is counted from it.
-        token: names the layer while it grows, and replaces what a killed process left under that name. Default: a random one.
-    """
-    with writing_pictures(path, like, first=first, start=start, token=token) as write:
-        yield lambda source, edit, time, duration: write(layer(source, edit), time, duration)
+"""Writes the next picture of a layer, given its time and its duration in seconds."""
 
 
 def is_film(path: Path) -> bool:
@@ -187,12 +167,21 @@ def writing_pictures(
     path: Path,
     like: PictureFormat,
     *,
-    first: int,
-    start: Fraction,
+    first: int = 0,
+    start: Fraction = Fraction(0),
     token: str = "",
     comment: str = "",
 ) -> Iterator[_WriteRgba]:
-    """Write pictures with alpha as :func:`writing_layer` does. A folder takes grey ones too, and a film a comment."""
+    """Write pictures with alpha: ProRes 4444 (``.mov``), VP9 (``.webm``) or a folder of PNGs, see :func:`check_layer`.
+
+    They appear whole when the ``with`` block ends without an error, and not otherwise. PNGs have no times, so those of unevenly
+    spaced frames are repeated, see :func:`layer_notes`. A folder takes grey pictures too, and a film a comment.
+
+    Args:
+        first: number of the first frame in the source; the first PNG has this number.
+        start: time of the first frame in the source, in seconds; the timecode is counted from it.
+        token: names the layer while it grows, and replaces what a killed process left under that name. Default: a random one.
+    """
     token = token or secrets.token_hex(4)
     film = is_film(path)
     kind = (
@@ -314,7 +303,7 @@ def _video_file(
         ) as container,
     ):
         container.metadata.update(
-            timecode_of(like, start) | ({"comment": comment} if comment else {})
+            timecode_of(like, start, "00:00:00:00") | ({"comment": comment} if comment else {})
         )
         stream = cast("VideoStream", container.add_stream(codec, rate=rate, options=options))
         prepare(stream.codec_context, like, pixels, SDR)

@@ -33,6 +33,7 @@ class Level:
         punch: how percussive it is: the sum of the sudden rises of its level in a second, as a multiple of its mean level.
         depth: fraction of its power that is deep bass, below about 50 Hz.
         begins: second at which it first reaches half of its full level.
+        silence: seconds before it first comes within 30 dB of that level.
     """
 
     peak: float
@@ -41,6 +42,7 @@ class Level:
     punch: float = 0.0
     depth: float = 0.0
     begins: float = 0.0
+    silence: float = 0.0
 
 
 class LevelMeter:
@@ -77,8 +79,11 @@ class LevelMeter:
         loudest = max(0.0, middle * HOP / self.sample_rate - MOMENT / 2)
         usual = float(np.percentile(levels, _REFERENCE_PERCENTILE))
         reference = max(usual, float(levels.max()) / _LOUDEST_ABOVE)
-        begins = int((levels >= reference / 2).argmax()) * HOP / self.sample_rate
-        return Level(hops.peak, reference, loudest, hops.punch, hops.depth, begins)
+        begins, silence = (
+            int((levels >= share * reference).argmax()) * HOP / self.sample_rate
+            for share in (0.5, 0.032)
+        )
+        return Level(hops.peak, reference, loudest, hops.punch, hops.depth, begins, silence)
 
 
 class HopStatistics:

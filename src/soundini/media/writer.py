@@ -302,10 +302,10 @@ def prepare(
     context.color_trc = tags.transfer
 
 
-def timecode_of(like: PictureFormat, start: Fraction) -> dict[str, str]:
-    """Return the timecode some seconds after the source's, as metadata. It is empty if the source has none."""
+def timecode_of(like: PictureFormat, start: Fraction, default: str = "") -> dict[str, str]:
+    """Return the timecode some seconds after the source's, as metadata. It is empty if there is neither one nor a default."""
     rate = like.nominal_rate
-    after = timecode_after(dict(like.about).get("timecode", ""), round(start * rate), rate)
+    after = timecode_after(dict(like.about).get("timecode", default), round(start * rate), rate)
     return {"timecode": after} if after else {}
 
 

@@ -9,6 +9,8 @@ from soundini.config.recipe import Recipe
 from soundini.migration.former import FORMAT_3, FORMAT_4, Raw, Release
 from soundini.migration.recipes import EMBEDDED, SMALL_PACK, StoredRecipe
 
+_SKIPS_SILENCE = (0, 38)
+"""The first release that skips the opening silence of a recording."""
 _KEEPS_WINDOWS = (0, 33)
 """The release from which a job of the pipeline stores all that its finished windows depend on."""
 _DELETED_WEIGHTS = ("unet/", "joint/", "condition.safetensors")
@@ -52,6 +54,11 @@ def as_meant_then(recipe: Recipe, begun: Recipe, versions: dict[str, str]) -> Re
     if recipe.window.rate or _release_in(versions, FORMAT_4) > FORMAT_4:
         return recipe
     return recipe.replace(window__rate=begun.window.rate)
+
+
+def played_silence(versions: dict[str, str]) -> bool:
+    """Return whether the release that began a job played the silence with which a recording opens."""
+    return _release_in(versions, _SKIPS_SILENCE) < _SKIPS_SILENCE
 
 
 def _keeps_windows(job: Raw) -> bool:

@@ -74,6 +74,9 @@ class Stage:
             return fitted
         return self._warped(fitted, cv2.WARP_INVERSE_MAP)
 
+    def unlevelled(self, field: np.ndarray) -> np.ndarray:
+        return field if self.room == 1 else self._warped(field)
+
     def unfaded(self, picture: np.ndarray) -> np.ndarray:
         if not FAINTEST <= self.shown < 1:
             return picture

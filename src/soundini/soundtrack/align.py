@@ -181,6 +181,11 @@ class AlignedSound:
         spans = parse_during(self.config.during) or [(0.0, math.inf)]
         return [((begin or -math.inf) - self.began, end - self.began) for begin, end in spans]
 
+    @property
+    def presence(self) -> np.ndarray:
+        """How far each frame is within :attr:`during`, by ``sound.transition``."""
+        return presence(self.during, self.times, self.config.transition, self.config.transition)
+
     def strength(self) -> tuple[Sound | None, np.ndarray]:
         """Return the sound as it is heard along the frames, and its strength at each time, in [0, 1].
 
@@ -317,7 +322,7 @@ class AlignedSound:
         if points := parse_points(self.config.envelope_points):
             added = np.interp(self.moments, *zip(*points, strict=True), left=0, right=0)
             strength = np.clip(strength + added, 0, 1).astype(np.float32)
-        return strength * presence(self.during, self.times, 0)
+        return strength * presence(self.during, self.times, 0, self.config.transition)
 
     def _along_frames(self, sound: Sound) -> Sound:
         config, offset = self.config, self._offset(sound)

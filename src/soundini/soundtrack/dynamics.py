@@ -7,6 +7,8 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 from soundini.base.runs import runs
+from soundini.config.pointing import parse_during
+from soundini.config.sound import SoundConfig
 from soundini.config.written import parse_envelope
 from soundini.hearing.looks import ShownLooks, normalised, treatments_of
 from soundini.hearing.triggers import Trigger, builtin_triggers
@@ -21,7 +23,6 @@ from soundini.soundtrack.strikes import (
     lingering,
     without_attack,
 )
-from soundini.soundtrack.timeline import presence
 
 LEAST_RISE = 0.2
 RISE_TIME = 0.3
@@ -38,10 +39,6 @@ QUIET = 0.15
 """Fraction of the highest strength below which a frame keeps the picture of the sound before."""
 STEADIED = 1.5
 """Seconds over which the sound is averaged for a picture."""
-SPREADING = 0.8
-"""Seconds that a picture takes at least to cover its region."""
-ARRIVING = 0.5
-"""Seconds in which a picture comes where its sound begins, and goes where that ends."""
 FULL_FROM = 0.1
 """Level below which an edit fades out."""
 FORESIGHT = 1.5
@@ -120,6 +117,7 @@ class Dynamics:
         )
         level *= (ages < NOT_YET) | (treatments != "explosion")
         held = held_strength(level, times, driver)
+        held = _gathering(held, is_hit & (treatments == "thunderstorm"), driver)
         begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)
         spans = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
         age, peak, smoke = np.concatenate([_since_hit(*span) for span in spans], 1)
@@ -144,7 +142,7 @@ class Dynamics:
     def ease_lasting(self, driver: AlignedSound) -> Dynamics:
         """Let still and soft pictures last through pauses, and grow slowly. A curve that the user drew stays as it is."""
         lasts = np.isin(treatments_of(self.look), LASTING) & may_linger(driver)
-        eased = limit_rise(self.held, self.times).astype(self.held.dtype)
+        eased = limit_rise(self.held, self.times, driver.config.transition).astype(self.held.dtype)
         level, held = (np.where(lasts, eased, each) for each in (self.level, self.held))
         return replace(self, level=level, held=held)
 
@@ -203,28 +201,53 @@ def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound)
         rows = slice(*driver.times.searchsorted((begin, end)))
         # Cubed, because water recedes only over the lowest tenth of the strength.
         held[rows] *= (1 - (driver.times[rows] - begin) / LEAVING).clip(0) ** 3
-    return np.minimum(held, presence(driver.during, driver.times))
+    return np.minimum(held, driver.presence)
 
 
-def arrival(dynamics: Dynamics, envelope: str) -> np.ndarray:
+def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.ndarray:
     """Return how far a picture has arrived in each frame, from 0 to 1. It takes as long as a curve of the user's says.
 
-    A storm that begins with a clap is there at once, or its first bolt would be faint.
+    Args:
+        is_stem: whether it comes and goes with its passages, so that only ``sound.during`` counts here.
     """
-    followed, curve = parse_envelope(envelope)
-    if curve and followed == "off":
+    followed, curve = parse_envelope(config.envelope)
+    if curve and followed == "off" and not is_stem:
         return dynamics.held
-    there, times = np.minimum(dynamics.held / FULL_FROM, 1), dynamics.times
-    strikes = np.isin(treatments_of(dynamics.look), STRIKING)
-    has_struck = strikes & (dynamics.age < ARRIVING) & (dynamics.is_hit.cumsum() > 0)
-    come = np.where(has_struck, there, limit_rise(there, times, ARRIVING))
-    return limit_rise(come[::-1], -times[::-1], ARRIVING)[::-1].clip(0, 1)
+    times, there = dynamics.times, np.minimum(dynamics.held / FULL_FROM, 1)
+    if is_stem:
+        spans = parse_during(config.during) or [(0.0, np.inf)]
+        there = np.any([(begin <= times) & (times < end) for begin, end in spans], 0) * 1.0
+    has_struck = np.isin(treatments_of(dynamics.look), STRIKING) & dynamics.is_hit
+    arrived = np.zeros(len(times))
+    for first, stop in runs(there > 0):
+        rows = slice(max(0, first - 1), stop + 1)
+        seconds = config.transition
+        if first and stop < len(times):  # a short one is still shown in full
+            seconds = min(seconds, (times[stop] - times[first]) / 3)
+        come = limit_rise(there[rows], times[rows], seconds)
+        come = np.where(has_struck[rows].cumsum(), there[rows], come)  # or a bolt would be faint
+        arrived[rows] = _limit_fall(come, times[rows], seconds)
+    return arrived.clip(0, 1)
 
 
-def limit_rise(values: np.ndarray, times: np.ndarray, seconds: float = SPREADING) -> np.ndarray:
+def limit_rise(values: np.ndarray, times: np.ndarray, seconds: float) -> np.ndarray:
     """Let values take at least so long to rise by 1."""
-    spread = (times - times[0]) / seconds
+    spread = (times - times[0]) / max(seconds, 1e-6)
     return np.minimum(values, np.minimum.accumulate(values - spread) + spread + 1e-9)
+
+
+def _limit_fall(values: np.ndarray, times: np.ndarray, seconds: float) -> np.ndarray:
+    return limit_rise(values[::-1], -times[::-1], seconds)[::-1]
+
+
+def _gathering(held: np.ndarray, is_bolt: np.ndarray, driver: AlignedSound) -> np.ndarray:
+    """Let a storm gather before a bolt, so that its sky does not jump."""
+    held, times, seconds = held.copy(), driver.times, driver.config.transition
+    for bolt in np.flatnonzero(is_bolt & may_linger(driver)).tolist():
+        before = slice(times.searchsorted(times[bolt] - seconds, "right"), bolt)
+        ramp = held[bolt] * (1 - (times[bolt] - times[before]) / max(seconds, 1e-6))
+        held[before] = np.maximum(held[before], np.minimum(ramp, driver.presence[before]))
+    return held
 
 
 def may_linger(driver: AlignedSound) -> bool:

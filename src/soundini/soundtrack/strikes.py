@@ -58,7 +58,7 @@ def strikes_along(
         loudness = lingering(np.maximum(loudness, least), times, lingers)
     envelope = np.maximum(driver.shaped(loudness), least)
     if not pulses:  # a hit at the beginning of its time is not faded
-        envelope = np.minimum(envelope, presence(driver.during, driver.times))
+        envelope = np.minimum(envelope, driver.presence)
     strength = scaled_strength(envelope, recipe)
     if recipe.effect.limit_flashes:
         strength = without_flicker(strength, starts, PAUSE * pulses)
@@ -124,7 +124,9 @@ def least_strength(driver: AlignedSound) -> np.ndarray:
     hits = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
     ages = driver.times - hits[np.searchsorted(hits, driver.times, "right") - 1]
     left = np.exp(-np.maximum(ages - GIVEN_HOLD, 0) / GIVEN_FADE)
-    return (GIVEN_STRENGTH * left).astype(np.float32) * presence(driver.during, driver.times, 0)
+    return (GIVEN_STRENGTH * left).astype(np.float32) * presence(
+        driver.during, driver.times, 0, driver.config.transition
+    )
 
 
 def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> np.ndarray:

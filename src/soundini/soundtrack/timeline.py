@@ -13,7 +13,7 @@ from soundini.config.written import parse_moment
 from soundini.media.sound import Sound, fit_sound
 
 FADE = 0.3
-"""Seconds in which an effect comes at the beginning of its time, and goes before its end."""
+"""Seconds in which one passage yields to the next, and in which a sound ends with its time."""
 CUT = 0.01
 """Seconds in which a sound comes, so that it does not click."""
 
@@ -28,6 +28,7 @@ def plays_of(
     loudest: Callable[[], float],
     *,
     own: bool = False,
+    skipped: float = 0.0,
 ) -> list[Span]:
     """Return the seconds of the video at which a sound starts, each with the one at which it is cut off.
 
@@ -38,6 +39,7 @@ def plays_of(
         time_of: returns the second of a frame of the video.
         loudest: returns the second of the sound at which its loudest moment begins.
         own: whether the sound is the video's own, which stays with its pictures unless it is moved.
+        skipped: see :func:`~soundini.soundtrack.opening.skipped_silence`.
     """
     if place := config.at or config.loudest_at:
         if place == AT_TIMES:
@@ -47,9 +49,10 @@ def plays_of(
             starts = [float(time_of(moment) if isinstance(moment, int) else moment)]
         lead = loudest() if config.loudest_at else 0.0
         return [(config.offset + start - lead, math.inf) for start in starts]
+    offset = config.offset - skipped
     if own or not config.during:
-        return [(config.offset + (float(config.part[0]) if own else part_start), math.inf)]
-    return [(config.offset + begin, end) for begin, end in parse_during(config.during)]
+        return [(offset + (float(config.part[0]) if own else part_start), math.inf)]
+    return [(offset + begin, end) for begin, end in parse_during(config.during)]
 
 
 def repeated(sound: Sound, plays: Sequence[Span], until: float, *, loop: bool) -> Sound:
@@ -65,14 +68,16 @@ def repeated(sound: Sound, plays: Sequence[Span], until: float, *, loop: bool) -
     return replace(sound, samples=samples, stretch=None)
 
 
-def presence(spans: Iterable[Span], times: np.ndarray, fade_in: float = FADE) -> np.ndarray:
+def presence(
+    spans: Iterable[Span], times: np.ndarray, fade_in: float = FADE, fade_out: float = FADE
+) -> np.ndarray:
     """Return 1 at the times within some spans and 0 at the others, with fades inside their ends."""
     there = np.zeros(len(times), np.float32)
     for begin, end in spans:
         inside = slice(*np.searchsorted(times, (begin, end)))
         longest = (end - begin) / 3
         come = (times[inside] - begin) / min(max(fade_in, 1e-6), longest)
-        gone = (end - times[inside]) / min(FADE, longest)
+        gone = (end - times[inside]) / min(max(fade_out, 1e-6), longest)
         share = np.minimum(np.minimum(come, gone), 1)
         there[inside] = share * share * (3 - 2 * share)
     return there

@@ -11,6 +11,7 @@ from soundini.base.resize import shrink
 from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_moment
+from soundini.editing.sounds import keeping_silence
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, MaskError
@@ -62,7 +63,8 @@ def edit_request(
         also=tuple(others),
         **dict(first),
     )
-    request = choose_ways(request, any_models=False)
+    # The page shows each sound on its timeline, and plays it there.
+    request = choose_ways(keeping_silence(request), any_models=False)
     if request.models not in (form.pack(models), SMALL_PACK):
         with about("preset"):
             raise ConfigError(

@@ -60,7 +60,7 @@ def _cover(at: CuedFrame, pose: Pose, picture: np.ndarray) -> Frame:
     shade *= exposure_of(at.stage.inside(at.frame.source), scene.matte)
     order = (0.8 - 0.8 * form[..., 3] + 0.4 * grey(coat)).clip(0, 1)
     alpha = scene.matte * reveal(order, min(at.held / COVERED, 1) * at.shown) * (1 - face / 3)
-    return at.with_scene(blend(scene.picture, scale(coat, shade), alpha), scene.matte)
+    return at.with_scene(blend(scene.picture, scale(coat, shade), alpha), scene.matte, alpha)
 
 
 class CoatWindow(PipelineWindow):

@@ -57,7 +57,12 @@ def composite_layer(
 
 
 def _mixed(old: Frame, new: Frame, share: float) -> Frame:
-    return replace(new, edited=cv2.addWeighted(new.edited, share, old.edited, 1 - share, 0))
+    edited = cv2.addWeighted(new.edited, share, old.edited, 1 - share, 0)
+    return (
+        replace(new, edited=edited)
+        .hiding_less(share)
+        .hiding_more(old.hiding_less(1 - share).hidden, None)
+    )
 
 
 def cue_frame(sampler: SceneSampler, frame: Frame, row: int) -> CuedFrame:

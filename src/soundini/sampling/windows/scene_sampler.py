@@ -52,10 +52,8 @@ class SceneSampler(Sampler):
 
     @cached_property
     def arrived(self) -> np.ndarray:
-        """How far the picture has arrived in each frame. A stem comes and goes with its passages instead."""
-        if self.stem:
-            return np.ones(len(self.cues))
-        return arrival(self.dynamics, self.recipe.sound.envelope)
+        """How far the picture has arrived in each frame."""
+        return arrival(self.dynamics, self.recipe.sound, is_stem=self.stem is not None)
 
     def placement_of(self, row: int) -> Placement:
         return self.placements.of_frame(int(self.cues.frames[row]))

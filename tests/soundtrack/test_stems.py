@@ -9,6 +9,7 @@ import torch
 
 from soundini.config.sound import SoundConfig
 from soundini.hearing.ear import embedded_ear
+from soundini.hearing.pictures import phrase_of
 from soundini.hearing.table import read_table
 from soundini.hearing.windows import class_shares
 from soundini.media.loudness import levelled
@@ -17,7 +18,8 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.sound import hear_audio, make_timeline
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.changes import QUICKEST, time_change
-from soundini.soundtrack.deciding import decided
+from soundini.soundtrack.deciding import decided, said_shares
+from soundini.soundtrack.guesses import Guess
 from soundini.soundtrack.hearing import Classes, listen
 from soundini.soundtrack.opening import quiet_opening
 from soundini.soundtrack.stems import with_drawn_knocks
@@ -103,3 +105,12 @@ def test_a_knock_is_drawn_only_over_an_ambience(beneath, picture):
 def test_only_a_quiet_part_before_the_sound_is_told(gain, seconds, settings, is_told):
     aligned = along(np.where(TIMES < 3.05, gain, 1) * HISS, seconds, speech="followed", **settings)
     assert ("begins at 2.9 s" in str(quiet_opening(aligned, is_own=False))) == is_told
+
+
+@pytest.mark.parametrize(
+    "row", [x for x in read_table().values() if x.effect != "none"], ids=lambda x: x.name
+)
+def test_the_word_in_a_plan_asks_for_the_same_picture(row):
+    table, guess = read_table(), Guess.of(row, 1.0)
+    shares = said_shares(guess.said, [0.0], table, (), ())
+    assert phrase_of([*table.values()][shares[0].argmax()]) == guess.picture

@@ -52,6 +52,15 @@ class Backdrop:
         return Scene(picture, layers, matte, 1.0, self.seed, moment)
 
     @cached_property
+    def dimmed(self) -> np.ndarray:
+        """The share of each channel's light that earlier passes have left, as a night does."""
+        source, filmed = (
+            np.array(cv2.mean(x[::4, ::4])[:3], np.float32) + 1
+            for x in (self.frame.source, self.frame.seen.picture)
+        )
+        return np.minimum(source / filmed, 1)
+
+    @cached_property
     def motion_blur(self) -> np.ndarray | None:
         """The kernel by which the camera's motion has blurred the scene, or None if that is sharp."""
         seen = self.frame.seen

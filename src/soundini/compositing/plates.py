@@ -18,7 +18,7 @@ from soundini.compositing.layers import CuedFrame
 from soundini.compositing.place import Place
 from soundini.compositing.standing import dry_alpha, mirror_images
 from soundini.compositing.stream import Frame
-from soundini.compositing.surface import CALM, GLOOM, Tiling
+from soundini.compositing.surface import CALM, GLOOM, Tiling, by_night
 from soundini.compositing.tiles import Projection
 from soundini.hearing.looks import floods, is_water
 from soundini.hearing.table import Look
@@ -52,7 +52,7 @@ def show_surface(place: Place, tiling: Tiling) -> Frame:
     else:
         plate = _spread(place, picture)
     if place.staging.part == "sky":
-        plate = plate * np.float32(lerp(*GLOOM, tiling.level))
+        plate = by_night(plate * np.float32(lerp(*GLOOM, tiling.level)), place.at, tiling)
         plate, sunk = (
             _below_sky(place, plate, tiling.look) if place.staging.horizon < 1 else (plate, None)
         )

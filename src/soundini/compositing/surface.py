@@ -70,6 +70,8 @@ RIPPLE_SIDE = 25
 """Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
 SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
+_BOLT = (0.5, 0.8)
+"""Brightness between which a part of a storm's sky counts as a bolt."""
 CLOSED = 0.8
 """Cover from which a meadow has no bare patch. A single small patch would look like a hole in the matte."""
 BLADE = 0.06
@@ -252,6 +254,7 @@ def _render_sky(
     sky, order = _lay(at, tiling.tile, plane, tiling.flowing, scene.matte)
     exposure = min(DIMMEST + scene.brightness, 1)
     sky = sky * np.float32(exposure * lerp(*GLOOM, tiling.level))
+    sky = by_night(sky, at, tiling)
     sky = _paled(sky) if is_missing and not tiling.is_lasting else sky
     picture = scene.picture.copy()
     if spills:
@@ -281,6 +284,14 @@ def _render_sky(
     alpha *= scene.layers.background if has_horizon else 1 - scene.layers.hiding(0, occluders)
     decontaminate(picture, scene.layers.front if is_missing else 1 - scene.matte, alpha)
     return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte, alpha)
+
+
+def by_night(sky: np.ndarray, at: Backdrop, tiling: Tiling) -> np.ndarray:
+    """Give the clouds of a storm the darkness that an earlier pass has brought. A bolt stays white, and lights them."""
+    if tiling.look.treatment != "thunderstorm" or at.frame.source is at.frame.seen.picture:
+        return sky
+    lit = np.maximum(smoothstep(grey(sky), *_BOLT), np.float32(0.6 * tiling.flash))
+    return blend(sky * at.dimmed, sky, lit)
 
 
 def _render_puddles(

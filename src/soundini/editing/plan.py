@@ -74,7 +74,7 @@ class PlannedPassage:
     sketch: str
 
     def __str__(self) -> str:
-        name, picture = self.shown.name + "?" * (not self.is_sure), self.shown.picture
+        name, picture = self.shown.said + "?" * (not self.is_sure), self.shown.picture
         if not picture:
             return "speech or silence → no change"
         return f"{name or 'your words'} → {picture}, {PLACES[self.place]}"

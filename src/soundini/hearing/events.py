@@ -52,6 +52,8 @@ _TAPS = ("Tick-tock", "Clicking", "Drip", "Walk, footsteps")
 """Soft sounds for which a bang is taken when an ambience masks its tail."""
 _MASKED = (*_TAPS, "rain", "sea", "river", "gust", "fire", "underwater")
 """What it is taken for in a rushing ambience."""
+_FAINTEST_THUNDER = 0.1
+"""Share of an event that thunder needs to count as a bang."""
 _NAMED = 0.3
 """Share from which any other guess, such as a cough, shows that an event is not masked."""
 
@@ -75,17 +77,18 @@ def find_events(windows: Windows, kinds: Kinds) -> Iterator[Event]:
         swells = beneath in _SWELLING and not is_abrupt
         odds = _MASKED_ODDS if is_masked else _SWELL_ODDS if swells else _BANG_ODDS
         shares = sound.shares * _OWN / (_OWN + ambience.shares)
-        shares *= np.where(np.isin(kinds.of_class, BANGS), odds, 1)
+        bangs = STORM[1:] if beneath not in RUSHING and _thunders(sound, kinds) else BANGS
+        shares *= np.where(np.isin(kinds.of_class, bangs), odds, 1)
         shares *= np.where(
             np.isin(kinds.of_class, (beneath, *(_MASKED if is_masked else _TAPS))), _OWN, 1
         )
         shares /= shares.sum()
         kind = kinds.likeliest(shares)
-        is_bang = kind in BANGS
+        is_bang = kind in bangs
         is_thunder = (beneath, kind) in (STORM, (STORM[1], "explosion"))
         if beneath in (kind, NO_EFFECT, *BANGS) or kind == NO_EFFECT or is_thunder:
             continue
-        members = np.isin(kinds.of_class, BANGS if is_bang else kind)
+        members = np.isin(kinds.of_class, bangs if is_bang else kind)
         is_new = is_masked or (sound.shares - ambience.shares) @ members > _GAIN
         if shares @ members >= _SURE and (is_new or sound.features @ ambience.features < _ALIKE):
             yield Event(
@@ -106,6 +109,12 @@ def _is_abrupt(windows: Windows, first: int) -> bool:
     columns = windows.columns[first * STEP_COLUMNS :][: (_LEAD + _ATTACK) * STEP_COLUMNS]
     decibels = 20 * np.log10(cv2.blur(columns.astype(np.float32), (5, 1))[:, MIDDLE] + 1e-6)
     return bool(np.diff(decibels, axis=0).mean(1).max() > _ABRUPT)
+
+
+def _thunders(sound: Span, kinds: Kinds) -> bool:
+    """Return whether the ear prefers thunder to every bang, before those get their better odds."""
+    totals = dict(zip(kinds.names, kinds.totals(sound.shares), strict=True))
+    return totals.get(STORM[1], 0) > max(_FAINTEST_THUNDER, *(totals.get(x, 0) for x in BANGS))
 
 
 def _is_unnamed(sound: Span, kinds: Kinds) -> bool:

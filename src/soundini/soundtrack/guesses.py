@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.pictures import phrase_of
 from soundini.hearing.said import short_name
-from soundini.hearing.table import SoundClass
+from soundini.hearing.table import SoundClass, read_table
 from soundini.soundtrack.passages import Passage
 
 _GUESSES = 3
@@ -32,6 +32,12 @@ class Guess:
         is_kind = row.effect == NO_EFFECT or row.name == row.effect
         word = row.effect if is_kind else short_name(row.name)
         return cls(short_name(row.kind), word, phrase_of(row), share)
+
+    @property
+    def said(self) -> str:
+        """Its name if that asks for the same picture, and otherwise its word. Both crickets and an owl are a night."""
+        first = next((row for row in read_table().values() if row.effect == self.name), None)
+        return self.name if first is None or phrase_of(first) == self.picture else self.word
 
 
 def guesses_of(passage: Passage, chosen: SoundClass) -> tuple[Guess, ...]:

@@ -12,7 +12,7 @@ import numpy as np
 
 from soundini.hearing.events import BANGS
 from soundini.hearing.looks import is_sky, lies
-from soundini.hearing.table import Look
+from soundini.hearing.table import Look, SoundClass
 from soundini.soundtrack.changes import QUICKEST, time_change
 from soundini.soundtrack.deciding import runs_of
 from soundini.soundtrack.dynamics import STRIKING, Dynamics
@@ -112,8 +112,14 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
         groups, pairwise(seconds), pairwise(changes), strict=True
     ):
         look, name = looks[rows[0]], names[rows[0]]
-        if runs and end - begin < _LONGEST_EVENT and _is_over_ambience(track, looks, rows):
-            runs[-1] = replace(runs[-1], goes=(end + QUICKEST, end + 2 * QUICKEST))
+        is_event = (
+            end - begin < _LONGEST_EVENT and _is_over_ambience(track, looks, rows)
+            if runs
+            else False
+        )
+        if is_event or (runs and _is_storm_by_night(looks[rows[0] - 1], look)):
+            lasts = end + QUICKEST, end + 2 * QUICKEST
+            runs[-1] = replace(runs[-1], goes=lasts, is_displaced=False)
         elif runs and (runs[-1].name, name) == ("fire", "explosion"):  # the fire explodes
             name = "fire"
         if look.treatment == "explosion":
@@ -131,11 +137,16 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
 
 def _is_over_ambience(track: SoundTrack, looks: np.ndarray, rows: Sequence[int]) -> bool:
     """Return whether some frames are a bang after which the sound before goes on, also beyond the last frame."""
-    if looks[rows[0]].effect not in BANGS:
+    if looks[rows[0]].effect not in (*BANGS, "thunderstorm"):
         return False
     if rows[-1] + 1 < len(looks):
         return _name_of(looks[rows[0] - 1]) == _name_of(looks[rows[-1] + 1])
     return track.also_heard is not None and bool(track.also_heard.shares[rows].any())
+
+
+def _is_storm_by_night(before: SoundClass, now: SoundClass) -> bool:
+    """Return whether thunder follows a night. It has no daylight of its own, so the night goes on beneath it."""
+    return (before.effect, now.effect) == ("night", "thunderstorm")
 
 
 def _shares_place(looks: np.ndarray) -> bool:

@@ -60,6 +60,8 @@ _METHOD = 10
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
 """Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
+_FAR, _STRIDE = 60, 12
+"""Frames between a prompt and those that are needed from which the way is hurried over, and from one look to the next."""
 _AGREEMENT = 0.85
 """Overlap of the masks that the flow carries from two keyframes to their middle, from which that needs no seeker."""
 _RECENT = 2
@@ -198,7 +200,7 @@ def follow(
         begun: gets the mattes while they are still being stored.
         ground: the parser's share of it in the frame of the prompt, if the network is to follow all of the ground.
         is_quick: see :class:`NetworkSeeker`.
-        needed: the frames beyond which it may stop, if not all. Their mattes are the same either way.
+        needed: the frames beyond which it may stop, if not all. From a far prompt, the network hurries there in long strides.
     """
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
@@ -206,6 +208,8 @@ def follow(
     method = _METHOD, parse.fingerprint, network and network.fingerprint
     method += () if ground is None else (hashlib.sha256(ground.tobytes()).digest(),)
     method += ("quick",) * is_quick
+    hurries = bool(network and needed) and ground is None and _distance(start, needed) > _FAR
+    method += (needed,) * hurries
     digests = [
         hashlib.sha256(repr((method, list(some))).encode()) for some in (prompts, prompts[:-1])
     ]
@@ -231,10 +235,16 @@ def follow(
                 if ground is not None and network
                 else _Follower(reel, prompts, seeker_of(network, parse, is_quick=is_quick), folder)
             )
-            yield from follower.both_ways(pictures(), start, needed or range(count))
+            yield from follower.both_ways(
+                pictures(), start, needed or range(count), hurries=hurries
+            )
         store.trim(keep=folder)
     yield count
     return followed
+
+
+def _distance(frame: int, frames: range | None) -> int:
+    return max(0, frames[0] - frame, frame - frames[-1]) if frames else 0
 
 
 def _take_over(before: Path, folder: Path, start: int, corrected: int) -> None:
@@ -298,7 +308,7 @@ class _Follower:
         """The frames with prompts. In the reel's lossy copies, these might find something else than in a preview."""
 
     def both_ways(
-        self, pictures: Iterable[np.ndarray], start: int, needed: range
+        self, pictures: Iterable[np.ndarray], start: int, needed: range, *, hurries: bool
     ) -> Generator[int]:
         for frame, picture in enumerate(pictures):
             self._reel.append(picture)
@@ -330,11 +340,23 @@ class _Follower:
             )
             while (last - trail.frame) * (end - start) > 0:
                 yield done + abs(trail.frame - start)
-                self._leap(trail, end, int((first.logits > 0).sum()))
+                ahead = trail.frame + _STRIDE * (1 if end > start else -1)
+                is_free = not any(abs(n - ahead) < _STRIDE for n in self._prompts)
+                if hurries and is_free and _distance(trail.frame, needed) > 2 * _STRIDE:
+                    self._stride(trail, ahead)
+                else:
+                    self._leap(trail, end, int((first.logits > 0).sum()))
                 trail.save(self._folder / f"{way}-{abs(trail.frame - start) // _TRAIL_STEP:06}.npz")
             done += abs(end - start)
         if len(needed) == len(self._reel):
             write_whole(self._folder / "done", b"")
+
+    def _stride(self, trail: _Trail, frame: int) -> None:
+        """Move a trail over frames that nobody needs."""
+        found = self._seeker.find(self._picture(frame), trail.logits, trail.memories, ())
+        trail.frame, trail.logits = frame, found.logits
+        trail.memories = _with_memory(found, trail.memories)
+        _write_logits(self._folder, frame, found.logits)
 
     def _leap(self, trail: _Trail, end: int, area: int) -> None:
         """Move a trail to its next keyframe, and store the frames on the way. The object was first seen in ``area`` pixels."""

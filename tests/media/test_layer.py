@@ -86,6 +86,14 @@ def test_every_kind_holds_it(tmp_path, clip, name, far):
             assert container.streams.video[0].metadata["timecode"] == "01:00:02:00"
 
 
+def test_the_layer_of_a_part_says_where_it_belongs_without_a_timecode_of_the_source(tmp_path, clip):
+    like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
+    with writing_pictures(tmp_path / "l.mov", like, start=Fraction(5, 2)) as write:
+        write(layer(clip[0][0], clip[1][0]), TIMES[0], TIMES[1])
+    with av.open(str(tmp_path / "l.mov")) as container:
+        assert container.streams.video[0].metadata["timecode"] == "00:00:02:12"
+
+
 def test_a_stopped_layer_keeps_the_earlier_one(tmp_path, clip):
     like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
 

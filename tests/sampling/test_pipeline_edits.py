@@ -36,6 +36,7 @@ from soundini import (
     SoundiniPipeline,
     WeightedTerm,
     edit_file,
+    layer,
     load_preset,
 )
 from soundini.base.generators import finish
@@ -1498,3 +1499,93 @@ def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare):
     change = change_of(prepare([view()] * 16, "sea", {}, sound__envelope="0s:0,1.5s:1"))
     shares = np.abs(change).mean((1, 2, 3))
     np.testing.assert_allclose(shares[:12] / shares[-1], np.arange(12) / 12, atol=0.2)
+
+
+@pytest.mark.parametrize(("seconds", "steepest"), [(0, (0.7, 1.2)), (0.25, (0.2, 0.5))])
+def test_one_option_sets_the_time_of_the_arrival(on_lawn, prepare, seconds, steepest):
+    settings = {"sound__during": "0.5s-", "sound__transition": seconds}
+    shares = np.abs(change_of(prepare([view()] * 24, "sea", {}, 16, **settings))).mean((1, 2, 3))
+    assert steepest[0] < np.diff(shares / shares[-1]).max() < steepest[1]
+
+
+def test_a_storm_gathers_before_its_first_bolt(on_lawn, prepare, sound):
+    clap = np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32)
+    clap[:, :14_000] /= 1000
+    make.write_sound(sound, clap, 16_000)
+    with prepare([view()] * 24, "thunderstorm", {}, 16, sound__envelope="loudness") as edit:
+        bolt = int(edit.passes[0].sampler.dynamics.is_hit.argmax())
+        change = np.abs(frames_in(edit.run(sources(edit))) - sources(edit)).mean((1, 2, 3))
+    assert change[: bolt - 8].max() == 0 < change[bolt - 5] < change[bolt - 1]
+
+
+@pytest.mark.parametrize("mask", [{}, WHOLE], ids=["sky", "world"])
+def test_thunder_in_a_night_brings_no_day(on_lawn, prepare, mask):
+    def light(said):
+        with prepare([view()] * 24, said, mask, sound__times="1") as edit:
+            return frames_in(edit.run(sources(edit)))[-1].mean()
+
+    night, both, day = map(light, ("cricket", "0s:cricket,1s:thunderstorm", "thunderstorm"))
+    assert both < (night + day) / 2
+
+
+@pytest.mark.parametrize(
+    ("said", "mask", "place"),
+    [
+        ("sea", {}, np.s_[56:, 80:]),
+        ("cricket", {}, np.s_[:10, 80:]),
+        ("sea", WHOLE, np.s_[:, 80:]),
+    ],
+    ids=["sea", "sky", "world"],
+)
+def test_a_layer_is_opaque_where_the_edit_hides_the_footage(on_lawn, prepare, said, mask, place):
+    with prepare([view()] * 3, said, mask) as edit:
+        source = sources(edit)[-1]
+        *_, last = (x for x in edit.run(sources(edit)) if isinstance(x, FrameDone))
+    colours, alpha = np.dsplit(layer(source, last.rgb, last.hidden) / 255, [3])
+    assert np.median(alpha[place]) > 0.98 > np.median(layer(source, last.rgb)[..., 3][place]) / 255
+    assert alpha[PERSON][4:12, 4:-4].mean() < 0.5
+    np.testing.assert_allclose(255 * colours * alpha + source * (1 - alpha), last.rgb, atol=1.01)
+
+
+@pytest.mark.parametrize(
+    ("settings", "frames", "is_skipped"),
+    [
+        ({}, 8, True),
+        ({"sound__begin": "0s"}, 8, False),
+        ({"sound__at": "0s"}, 8, False),
+        ({}, 24, False),
+    ],
+    ids=["plain", "cut", "placed", "as long as the clip"],
+)
+def test_a_long_opening_silence_is_skipped_unless_it_is_meant(
+    prepare, sound, settings, frames, is_skipped
+):
+    noise = np.random.default_rng(0).normal(0, 0.1, (1, 48_000)).astype(np.float32)
+    noise[:, :32_000] /= 1000
+    make.write_sound(sound, noise, 16_000)
+    with prepare([STILL] * frames, sound__envelope="loudness", **settings) as edit:
+        assert (edit.passes[0].cues.strength[5] > 0.5) == is_skipped
+        assert any("are skipped" in str(each) for each in edit.warnings) == is_skipped
+
+
+def test_a_job_of_an_earlier_release_keeps_its_opening_silence(prepare, sound, tmp_path):
+    noise = np.random.default_rng(0).normal(0, 0.1, (1, 48_000)).astype(np.float32)
+    noise[:, :32_000] /= 1000
+    make.write_sound(sound, noise, 16_000)
+    with prepare([STILL] * 8) as edit, Job.create(edit, tmp_path / "job") as job:
+        job.update(versions=job.record.versions | {"soundini": "0.37.0"})
+        with closing(finish(job.preparing(pack=edit.pack))) as resumed:
+            assert resumed.request.recipe.sound.begin == "0s"
+
+
+def test_the_layer_of_a_drawn_sea_is_opaque_too(on_lawn, sound):
+    frames, editor = np.stack([view()] * 2), SoundEditor.from_pretrained("embedded")
+    recipe = load_preset("fast").replace(effect__name="sea", sound__envelope="off", mattes="quick")
+    *_, last = (
+        x
+        for x in editor.stream(frames, sound, recipe=recipe, frame_rate=8)
+        if isinstance(x, FrameDone)
+    )
+    alpha = layer(frames[-1], last.rgb, last.hidden)[..., 3]
+    assert np.median(alpha[62:, 80:]) > 250
+    assert not alpha[:10].any()

@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 from contextlib import closing
+from types import SimpleNamespace
 
 import cv2
 import numpy as np
@@ -297,3 +298,17 @@ def test_stored_mattes_do_not_outlive_their_parser(make_film, parse):
         for each in (parse, parse, Parser(np.roll(parse.shares, 1, 0)))
     )
     assert first == again != other
+
+
+def test_the_way_from_a_far_mark_to_the_needed_frames_is_hurried_over(
+    make_film, parse, monkeypatch
+):
+    film = make_film()
+    monkeypatch.setattr(
+        "soundini.scene.objects.following.seeker_of", lambda _, *x, **__: ColourSeeker(*x)
+    )
+    prompts, network = [Prompt(0, *film.centre(0))], SimpleNamespace(fingerprint="")
+    work = follow(lambda: [film.picture(0)] * 130, prompts, parse, network, needed=range(120, 130))
+    followed = finish(work)
+    assert len(followed.stored()) < 50
+    assert overlap(followed.logits(125), film.mask(0)) > 0.85

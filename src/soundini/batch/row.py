@@ -2,13 +2,10 @@
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from soundini.errors import Message
 from soundini.request.edit import EditRequest
-
-if TYPE_CHECKING:
-    from soundini.editing.plan import PlannedPassage
 
 
 @dataclass(frozen=True)
@@ -51,7 +48,7 @@ class Row:
         refusal: what is wrong with its strength, which ``request`` replaces. It is the problem, unless an earlier result is kept.
         again: whether an earlier result that would be kept with a warning is made again.
         seconds: the check's guess of the time of the paper's method, or 0.
-        plan: the passages of all its sounds that the paper's method will paint.
+        plan: a line for each passage that the paper's method will paint.
         doubts: the warnings that the check has found.
     """
 
@@ -71,7 +68,7 @@ class Row:
     refusal: Message | None = None
     again: bool = False
     seconds: float = 0.0
-    plan: tuple[PlannedPassage, ...] = ()
+    plan: tuple[str, ...] = ()
     doubts: tuple[Message, ...] = ()
 
     @property

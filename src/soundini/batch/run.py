@@ -21,7 +21,6 @@ from soundini.batch.row import Outcome, Row
 from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.overview import Overview
-from soundini.editing.plan import plan_of
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, Message, NewerFormatError, Option, SoundiniError
@@ -190,7 +189,8 @@ def check_row(row: Row, place: Place, models: ModelCache, jobs: Path) -> Row:
         checking = preparing_edit(request, models.open(request), new_folder=True)
         with closing(finish(checking)) as edit:
             frames, mattes = len(edit.frames), edit.request.recipe.mattes
-            plan = tuple(x for one in edit.passes if one.follows_plan for x in plan_of(one))
+            planned = (n for n, one in enumerate(edit.passes) if one.follows_plan)
+            plan = tuple(line for n in planned for line in edit.plan_lines(n))
             row = replace(row, plan=plan, doubts=edit.warnings)
         return replace(row, frames=frames, mattes=mattes, seconds=Overview.guess_seconds(request))
     except SoundiniError as error:

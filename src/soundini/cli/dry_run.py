@@ -59,7 +59,7 @@ def _print_whole(request: EditRequest, console: Console, *, is_rough: bool) -> N
             heard = "" if sound is None else f"{alone.sound_path}: {sound.duration:.2f} s; "
             print(f"sound        {heard}{describe_sound(one)}")
             if one.follows_plan:
-                print_passages(edit.plan(number))
+                print_passages(edit.plan_lines(number))
             for stem in one.stems:
                 if one.others:
                     print(f"picture      {stem.label}")
@@ -95,7 +95,7 @@ def _print_from_excerpts(
         heard = f"in {frames[0]} to {frames[-1]}, {describe_sound(one, with_end=False)}"
         print(f"sound        {edit.request.sound_path}: {audible}; {heard}")
         if one.follows_plan:
-            print_passages(edit.plan(0))
+            print_passages(edit.plan_lines(0))
         _print_pass(whole, boxes=False)
         seconds += cost.seconds * whole.edited_frames / max(1, one.edited_frames)
         seconds += edit.reading_seconds + whole.edited_frames * cost.matte_seconds

@@ -39,7 +39,6 @@ from soundini.request.paths import sidecar_path
 if TYPE_CHECKING:
     from soundini.editing.edit import FileEdit
     from soundini.editing.passes import Pass
-    from soundini.editing.plan import PlannedPassage
     from soundini.jobs.job import Job
     from soundini.models.pack import Pack
 
@@ -154,7 +153,7 @@ def _foretell(request: EditRequest, console: Console) -> Pack | None:
     if any(map(_waits_for_masks, request.each)) and load_network():
         with suppress(MaskError), closing(prepare(request, console, is_rough=True)) as edit:
             for number in (n for n, one in enumerate(edit.passes) if one.follows_plan):
-                print_passages(edit.plan(number))
+                print_passages(edit.plan_lines(number))
             seconds = rough_seconds(edit, is_rough=True)
             print(f"its masks are made first; all takes about {format_span(seconds)}", flush=True)
             return edit.pack
@@ -296,7 +295,7 @@ def print_sounds(edit: FileEdit, told: Sequence[Message] = ()) -> None:
         name = f"{request.sound_path}: " if is_named else ""
         print(f"{name}{describe_sound(one)}", flush=True)
         if one.follows_plan:
-            print_passages(edit.plan(number))
+            print_passages(edit.plan_lines(number))
         elif request.recipe.sound.passages == "all":
             rest = (
                 p
@@ -312,9 +311,9 @@ def print_sounds(edit: FileEdit, told: Sequence[Message] = ()) -> None:
             print_warning(note)
 
 
-def print_passages(plan: Sequence[PlannedPassage]) -> None:
+def print_passages(plan: Sequence[str]) -> None:
     for each in plan[:_LISTED_PASSAGES]:
-        print(f"  {f'{each.begin:.1f} to {each.end:.1f} s':>16}  {each}", flush=True)
+        print(f"  {each}", flush=True)
     _print_unlisted(len(plan))
 
 

@@ -221,6 +221,9 @@ class FileEdit:
         """Say what the paper's method will paint for one sound."""
         return plan_of(self.passes[number])
 
+    def plan_lines(self, number: int) -> list[str]:
+        return [f"{f'{x.begin:.1f} to {x.end:.1f} s':>16}  {x}" for x in self.plan(number)]
+
     def warnings_of(self, number: int) -> list[Message]:
         """Return the warnings of one sound."""
         return [*self._surprises(number), *silences(self.passes[number])]

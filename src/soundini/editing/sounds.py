@@ -1,30 +1,24 @@
 """Load the sounds of an edit, and place them on the clock of its video."""
 
-import math
 from collections.abc import Iterator
-from contextlib import suppress
 from fractions import Fraction
 from functools import partial
 from itertools import islice
 from pathlib import Path
 
-from soundini.config.recipe import Recipe
 from soundini.config.sound import SoundConfig
 from soundini.errors import MediaError, Message, Option
 from soundini.hearing.tagger import CONTEXT_SECONDS
 from soundini.media.decoding import choose_track, describe_tracks
-from soundini.media.file_cache import once_per_file
 from soundini.media.limits import SOUND_SECONDS
-from soundini.media.loudness import full_level
-from soundini.media.meter import Level
 from soundini.media.notes import input_notes
 from soundini.media.opening import contents_of
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
+from soundini.request.silence import level_of, skipped_silence
 from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.opening import skipped_silence
 from soundini.soundtrack.timeline import Span, plays_of
 
 LONGEST_WINDOW = 10
@@ -46,9 +40,7 @@ def load_sounds(
         span: seconds at which the frames that are read begin and end.
     """
     config = request.recipe.sound
-    plays = _plays(
-        request.sound, config, reader, part_start, _skipped(request, _seconds_of(reader.info))
-    )
+    plays = _plays(request.sound, config, reader, part_start, _skipped(request, reader.info))
     window = LONGEST_WINDOW if request.recipe.effect.name else CONTEXT_SECONDS
     sound = _load(request.sound, config, reader, plays, span, window)
     if request.driven_by is None:
@@ -68,36 +60,9 @@ def driver_config(request: EditRequest) -> SoundConfig:
     return request.recipe.sound.model_copy(update=changes)
 
 
-def keeping_silence(request: EditRequest) -> EditRequest:
-    """Say in a request that its sounds keep their opening silence, because somebody has already seen where they lie."""
-
-    def kept(alone: EditRequest) -> Recipe:
-        with suppress(MediaError):  # whoever edits says what is wrong
-            if _skipped(alone, math.inf):
-                return alone.recipe.replace(sound__begin="0s")
-        return alone.recipe
-
-    return request.with_recipes([*map(kept, request.each)])
-
-
-def _skipped(request: EditRequest, video_seconds: float | None) -> float:
-    """Return the opening silence that is left out. The video's own sound keeps it, and so does one that another drives."""
-    if request.sound in (SELF, NO_SOUND) or request.driven_by or video_seconds is None:
-        return 0.0
-    config, path = request.recipe.sound, request.sound_path
-    seconds = contents_of(path).seconds or 0.0
-    level = partial(_level_of, path, config.track, config.part)
-    return skipped_silence(config, level, seconds, video_seconds)
-
-
-def _seconds_of(video: VideoInfo) -> float | None:
-    """Return None for a photograph, which lasts as long as its sound."""
-    return None if video.is_photograph else float(video.duration or 0)
-
-
-@once_per_file()
-def _level_of(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> Level:
-    return full_level(load_sound(path, end=0.0, track=track, part=part))
+def _skipped(request: EditRequest, video: VideoInfo) -> float:
+    """Skip nothing for a photograph, which lasts as long as its sound."""
+    return 0.0 if video.is_photograph else skipped_silence(request, float(video.duration or 0))
 
 
 def _plays(
@@ -107,7 +72,7 @@ def _plays(
         if name == NO_SOUND:
             return 0.0
         path = reader.info.path if name == SELF else Path(name)
-        return _level_of(path, config.track, config.part).loudest
+        return level_of(path, config.track, config.part).loudest
 
     return plays_of(
         config,
@@ -161,7 +126,7 @@ def sound_notes(request: EditRequest, video: VideoInfo) -> Iterator[Message]:
         return
     if request.sound != SELF:
         yield from input_notes(request.sound_path, pictures=False)
-    if skipped := _skipped(request, _seconds_of(video)):
+    if skipped := _skipped(request, video):
         yield Message(
             "{file}: its first {seconds:.1f} s are silent, and are skipped; {option} keeps them",
             {"file": request.sound_path, "seconds": skipped, "option": Option("sound.begin", "0s")},

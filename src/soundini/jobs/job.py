@@ -23,7 +23,6 @@ from soundini.base.files import (
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.models import weight_hashes
-from soundini.editing.sounds import keeping_silence
 from soundini.errors import ConfigError, MediaError, Message, NewerFormatError, on_failure
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.jobs.cues import SITES, keep_only_sites, stored_cues
@@ -41,6 +40,7 @@ from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
 from soundini.request.edit import EditRequest
 from soundini.request.plugins import require_plugins
 from soundini.request.record import hash_inputs
+from soundini.request.silence import keeping_silence
 
 JOB_PATIENCE = 0.5
 """Seconds to wait for a lock. Processes that check whether a job is running hold it briefly."""

@@ -39,7 +39,7 @@ def plays_of(
         time_of: returns the second of a frame of the video.
         loudest: returns the second of the sound at which its loudest moment begins.
         own: whether the sound is the video's own, which stays with its pictures unless it is moved.
-        skipped: see :func:`~soundini.soundtrack.opening.skipped_silence`.
+        skipped: see :func:`~soundini.request.silence.skipped_silence`.
     """
     if place := config.at or config.loudest_at:
         if place == AT_TIMES:

@@ -134,6 +134,9 @@ class _Surface(TakeLayer):
         tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
         if self.look.treatment == "still" and not (self.setting or is_sky(self.look)):
             return begin_surface(at, replace(tiling, density=at.shown))
+        if self.setting and not self._rises:  # the old scene loses its focus, and leaves no ghost
+            tiling = replace(tiling, cover=cover * at.shown)
+            return partial(show_surface, self.setting.place(at, self.drafts), tiling)
         place = self.setting and self.setting.place(at, self.drafts)
         render = partial(show_surface, place, tiling) if place else begin_surface(at, tiling)
         lessen = risen if self._rises else faded
@@ -141,7 +144,7 @@ class _Surface(TakeLayer):
 
     @property
     def _rises(self) -> bool:
-        """Whether less of it stands lower. Half of a sky, or of a place that is out of focus, is only lighter."""
+        """Whether less of it stands lower. Half of a sky is only lighter."""
         if self.setting:
             return self.staging.is_world and self.staging.part == "ground"
         return self.look.treatment == "water"

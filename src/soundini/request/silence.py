@@ -1,0 +1,55 @@
+"""Decide how much of the silence with which a recording opens is skipped."""
+
+import math
+from contextlib import suppress
+from fractions import Fraction
+from pathlib import Path
+
+from soundini.config.recipe import Recipe
+from soundini.config.written import parse_envelope
+from soundini.errors import MediaError
+from soundini.media.file_cache import once_per_file
+from soundini.media.loudness import full_level
+from soundini.media.meter import Level
+from soundini.media.opening import contents_of
+from soundini.media.sound import load_sound
+from soundini.request.edit import NO_SOUND, SELF, EditRequest
+
+_LONG_SILENCE, _LEAD_IN = 1.0, 0.2
+"""Seconds of silence from which an opening is skipped, and how many of them stay. A bang needs a moment before it."""
+_SAME_LENGTH = 0.25
+"""Seconds by which the length of a recording may differ from that of a video for which it was cut."""
+
+
+def skipped_silence(request: EditRequest, video_seconds: float) -> float:
+    """Return the seconds by which the sound of a request starts before its edit.
+
+    That is 0 for the video's own sound, for one as long as the video, and for one that the user has placed or given a curve.
+    """
+    if request.sound in (SELF, NO_SOUND) or request.driven_by:
+        return 0.0
+    config, path = request.recipe.sound, request.sound_path
+    is_placed = config.at or config.loudest_at or config.offset or config.begin
+    if is_placed or config.envelope_points or parse_envelope(config.envelope)[1]:
+        return 0.0
+    if abs((contents_of(path).seconds or 0) - video_seconds) < _SAME_LENGTH:
+        return 0.0
+    silence = level_of(path, config.track, config.part).silence
+    return round(silence - _LEAD_IN, 1) if silence > _LONG_SILENCE else 0.0
+
+
+def keeping_silence(request: EditRequest) -> EditRequest:
+    """Say in a request that its sounds keep their opening silence, because somebody has already seen where they lie."""
+
+    def kept(alone: EditRequest) -> Recipe:
+        with suppress(MediaError):  # whoever edits says what is wrong
+            if skipped_silence(alone, math.inf):
+                return alone.recipe.replace(sound__begin="0s")
+        return alone.recipe
+
+    return request.with_recipes([*map(kept, request.each)])
+
+
+@once_per_file()
+def level_of(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> Level:
+    return full_level(load_sound(path, end=0.0, track=track, part=part))

@@ -32,6 +32,10 @@ class Box:
         """One past the last row."""
         return self.y + self.height
 
+    def edges_in(self, shape: tuple[int, ...]) -> tuple[float, float, float, float]:
+        """Return its left, top, right and bottom as shares of a picture of some shape."""
+        return self.x / shape[1], self.y / shape[0], self.right / shape[1], self.bottom / shape[0]
+
     def union(self, other: Box) -> Box:
         """Return the smallest box that contains both."""
         x = min(self.x, other.x)

@@ -24,6 +24,7 @@ from soundini.editing.warnings import misses
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
+from soundini.hearing.looks import lies
 from soundini.hearing.table import read_table
 from soundini.kit.effect import Effect
 from soundini.masks.clip import ClipToMask
@@ -209,7 +210,10 @@ def planning(
             alone.mask.whole_frame and has_world(pack, alone.recipe, partial(hear, i))
             for i, alone in enumerate(request.each)
         )
-        yield from _refining(request, clip, with_things=has_site, has_cast=are_worlds)
+        has_ground = covers_ground or any(_lies(hear(i)) for i in range(len(sounds)))
+        yield from _refining(
+            request, clip, with_things=has_site, with_boards=has_ground, has_cast=are_worlds
+        )
         if covers_ground:
             yield from clip.segment_ground(request.recipe)
     passes: list[Pass] = []
@@ -306,17 +310,32 @@ def _covers_ground(request: EditRequest, hear: Callable[[], SoundTrack]) -> bool
     return any("ground" in effect.needs for effect in _effects(request, hear()))
 
 
+def _lies(track: SoundTrack) -> bool:
+    """Return whether a sound has a picture that lies on the ground."""
+    return (
+        any(lies(track.table[name]) for name, share in track.chosen_classes.mean.items() if share)
+        if track.table
+        else False
+    )
+
+
 def _effects(request: EditRequest, track: SoundTrack) -> list[Effect]:
     names, _ = shown_classes(track.chosen_effects, request.recipe.sound.typical)
     return list(filter(None, map(all_effects().get, names)))
 
 
 def _refining(
-    request: EditRequest, clip: ClipToMask, *, with_things: bool = False, has_cast: bool = False
+    request: EditRequest,
+    clip: ClipToMask,
+    *,
+    with_things: bool = False,
+    with_boards: bool = False,
+    has_cast: bool = False,
 ) -> Generator[MaskMade]:
     """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte.
 
     Args:
+        with_things, with_boards: see :func:`follow_figures`.
         has_cast: whether the edit follows figures of its own choice, as a world does.
     """
     if clip.is_rough:
@@ -327,7 +346,12 @@ def _refining(
         clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
     if _follows_figures(request) and not has_cast:
         yield from clip.reading()
-        follow_figures(clip.reader, request.recipe.compute.device, with_things=with_things)
+        follow_figures(
+            clip.reader,
+            request.recipe.compute.device,
+            with_things=with_things,
+            with_boards=with_boards,
+        )
 
 
 def _follows_figures(request: EditRequest) -> bool:

@@ -125,12 +125,12 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
         if look.treatment == "explosion":
             goes = end, end + SMOKE
         is_beneath = any(x.name == name and x.goes[0] >= begin for x in runs[-2:])
-        if (
-            is_beneath
-            or look.treatment == "explosion"
-            or (look.treatment in STRIKING and comes[0] == begin)
-        ):
+        if is_beneath or look.treatment == "explosion":
             comes = begin - 1e-6, begin
+        elif (
+            look.treatment == "thunderstorm" and comes[0] == begin
+        ):  # its sky gathers before the bolt
+            comes = begin - track.aligned.config.transition - 1e-6, begin
         runs.append(_Run(name, rows, comes, goes, _shares_place(looks[rows[-1] :][:2])))
     return runs
 

@@ -17,7 +17,7 @@ from soundini.base.resize import fit_within
 from soundini.scene.figures import depths_in, pieces
 from soundini.scene.flow import estimate_flow
 from soundini.scene.objects.logits import pasted, whole
-from soundini.scene.objects.prompts import Prompt, share_of
+from soundini.scene.objects.prompts import Prompt, prompts_of, share_of
 from soundini.scene.objects.seeking import surest_of
 from soundini.scene.parts import FOREGROUND
 
@@ -100,10 +100,7 @@ class _Piece:
         )
 
     def prompts(self, frame: int) -> list[Prompt]:
-        (height, width), box = self.mask.shape, self.box
-        row, column = divmod(int(depths_in(self.mask).argmax()), width)
-        around = box.x / width, box.y / height, box.width / width, box.height / height
-        return [Prompt(frame, *around), Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)]
+        return prompts_of(self.mask, frame)
 
 
 class Role(NamedTuple):

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import astuple, dataclass, replace
 from functools import cache, partial
 from itertools import count
 
@@ -18,6 +18,7 @@ from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.framing import Framing
 from soundini.scene.ground import CERTAIN, GROUND, colour_evidence
 from soundini.scene.mattes import Mattes, MatteSource
+from soundini.scene.objects.boards import find_board
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import (
     READ_SIDE,
@@ -30,7 +31,8 @@ from soundini.scene.objects.pending import PendingObject, following_ahead
 from soundini.scene.objects.prompts import Prompt, standing_things, subjects
 from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
-from soundini.scene.shot import ShotFootage
+from soundini.scene.shot import ShotFootage, spread_evenly
+from soundini.scene.store import StoredClip
 
 SURVEY_SECONDS = 0.35
 """Usual processor time in which the main figures and the ground are followed through a frame."""
@@ -46,6 +48,8 @@ LEAST_GROUND = 0.03
 """Fraction of a frame that the ground has to cover to be followed."""
 LONGEST_JUMP = 0.9
 """Seconds for which a figure can be in the air."""
+_ON_BOARD = 0.05
+"""Picture heights by which a figure on a board counts as lifted. Otherwise water would cover all of that."""
 GAP = np.ones((25, 25), np.uint8)
 """What an exact figure encloses is a gap in it if this does not fit in."""
 RIM = np.ones((3, 3), np.uint8)
@@ -102,6 +106,25 @@ def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
     glimpses = [*_glimpses(shot).items()]
     frame, picture = glimpses[len(glimpses) // 2]
     return [in_frames(shot, x) for x in standing_things(frame, mattes.parts(picture), MAIN_THINGS)]
+
+
+def board_of(
+    reader: FootageReader, shot: ShotFootage, mattes: MatteSource, network: ObjectNetwork
+) -> list[Prompt]:
+    """Return prompts for the board on which somebody stands in a shot, if there is one."""
+    footage = reader.read(READ_SIDE)
+    rows = rows_of(shot, footage)
+    key = "board", footage.frames[rows.start], len(rows), type(mattes).__name__
+    stored = footage.video and StoredClip(footage.video, network.fingerprint)
+    if stored and (found := stored.load(key)):
+        return [Prompt(*each) for each in found[1]]
+    wanted = spread_evenly(range(len(rows)), GLIMPSES)
+    scenes = enumerate(reader.scenes(READ_SIDE, rows))
+    pictures = {n: shot.stage(n).inside(picture) for n, picture in scenes if n in wanted}
+    prompts = in_frames(shot, find_board(pictures, mattes.parts, network))
+    if stored:
+        stored.save(key, {}, [*map(astuple, prompts)])
+    return prompts
 
 
 def frame_of_ground(shot: ShotFootage, mattes: MatteSource) -> int | None:
@@ -171,11 +194,14 @@ def follow_later(
     return PendingObject(work, network, len(rows))
 
 
-def follow_figures(reader: FootageReader, device: str, *, with_things: bool = False) -> None:
+def follow_figures(
+    reader: FootageReader, device: str, *, with_things: bool = False, with_boards: bool = False
+) -> None:
     """Give the footage of a reader exact mattes of its main figures, if the network is installed. They are found when needed.
 
     Args:
         with_things: whether the largest things that stand on the ground get them too, so that they can hide a fire.
+        with_boards: whether a figure gets the board on which it stands, so that a new ground does not swallow that.
     """
     if (network := load_network(device)) is None:
         return
@@ -189,7 +215,11 @@ def follow_figures(reader: FootageReader, device: str, *, with_things: bool = Fa
         is_portrait = mattes.framing(footage.shot_of(shot.first)).is_portrait
         things = things_of(shot, mattes) if with_things and not is_portrait else []
         figures = [[prompt] for prompt in figures_of(shot, mattes)]
-        found = ([follow_later(reader, shot, x, network) for x in own] for own in (figures, things))
+        board = (
+            with_boards and figures and not is_portrait and board_of(reader, shot, mattes, network)
+        )
+        named = figures, things, [board] if board else []
+        found = ([follow_later(reader, shot, x, network) for x in own] for own in named)
         return _Cast(*found, is_portrait=is_portrait)
 
     reader.footage = replace(footage, mattes=FollowedMattes(mattes, pieces, cast_of))
@@ -201,7 +231,12 @@ class _Cast:
 
     figures: Sequence[PendingObject] = ()
     things: Sequence[PendingObject] = ()
+    boards: Sequence[PendingObject] = ()
     is_portrait: bool = False
+
+    @property
+    def objects(self) -> list[PendingObject]:
+        return [*self.figures, *self.things, *self.boards]
 
 
 @dataclass(frozen=True, eq=False)
@@ -241,12 +276,15 @@ class FollowedMattes:
             stage, cast = shot.stage(row - shot.first), self.cast_of(shot)
             frame = 0 if footage.is_still else row - shot.first
             picture = fit_within(picture, READ_SIDE)
-            alphas, things = (
+            alphas, things, boards = (
                 [stage.inside(fitted_matte(x.logits(frame), stage.with_bars(picture))) for x in own]
-                for own in (cast.figures, cast.things)
+                for own in (cast.figures, cast.things, cast.boards)
             )
+            riders = {_rider_of(board, alphas): board for board in boards}
+            alphas = [cv2.max(x, riders[n]) if n in riders else x for n, x in enumerate(alphas)]
             gaps = _find_gaps(parsed.parts, alphas, picture)
             in_air = {n: lifts(shot, x.logits).at(frame) for n, x in enumerate(cast.figures, 1)}
+            in_air |= {n + 1: in_air[n + 1] + _ON_BOARD for n in riders if n is not None}
 
             def finish() -> Mattes:
                 mattes = _with_exact(parsed.parts, alphas, tracker, cast.is_portrait, gaps)
@@ -259,8 +297,7 @@ class FollowedMattes:
             return finish
 
         cast = self.cast_of(shot := footage.shot_of(start))
-        followed = [*cast.figures, *cast.things]
-        with following_ahead(followed, start - shot.first), ThreadPoolExecutor(1) as pool:
+        with following_ahead(cast.objects, start - shot.first), ThreadPoolExecutor(1) as pool:
             for finish in pool.map(lambda each: fit(*each), found, buffersize=1):
                 yield finish()
 
@@ -296,6 +333,13 @@ class Lifts:
             moved = float(self._shot.moved[frame, 1])
             self._feet[frame] = lowest_row(mask) / (bottom - top) - moved if mask.any() else None
         return self._feet[frame]
+
+
+def _rider_of(board: np.ndarray, figures: Sequence[np.ndarray]) -> int | None:
+    """Return the number of the figure that stands on a board, if any does."""
+    above = cv2.dilate(board, np.ones((len(board) // 40 | 1, 3)))
+    touching = [float((each * above).sum() / (each.sum() + 1)) for each in figures]
+    return int(np.argmax(touching)) if any(touching) else None
 
 
 def _as_things(alphas: Sequence[np.ndarray], parts: np.ndarray, first_id: int) -> Iterator[Figure]:

@@ -16,7 +16,7 @@ from soundini.scene.figures import Figure, lowest_row, pieces
 from soundini.scene.footage import Footage, FootageReader, Seen
 from soundini.scene.objects.cast import View, choose_cast
 from soundini.scene.objects.edges import fitted_matte
-from soundini.scene.objects.followed import Lifts, follow_later, in_frames, rows_of
+from soundini.scene.objects.followed import Lifts, board_of, follow_later, in_frames, rows_of
 from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
 from soundini.scene.objects.logits import SURE, cut
 from soundini.scene.objects.pending import PendingObject
@@ -164,7 +164,7 @@ def _members_of(
         side = round(_NEAR_VIEW * max(box.width, box.height))
         window = roi_box(box, shape, pad=0.2, min_size=min(side, height, width))
         near = [shrink(cut(x, window), _near_size(window)) for x in pictures]
-        edges = window.x / width, window.y / height, window.right / width, window.bottom / height
+        edges = window.edges_in(shape)
         view = View(network.sam, frame, near, mattes.parts(near[0]))
         return [x.out_of(edges) for x in view.with_limbs(prompts[0].into(edges))] or prompts
 
@@ -176,6 +176,8 @@ def _members_of(
     for role in choose_cast(views, is_tabletop=framing.kind == "tabletop"):
         figure, *things = role.objects
         figure = figure if members else with_limbs(figure)
+        if not members and (board := board_of(reader, shot, mattes, network)):
+            things.append(board)
         objects = [follow(x, is_quick=bool(members or n)) for n, x in enumerate([figure, *things])]
         table = follow(role.table, is_quick=True) if role.table else None
         members.append(_Member(footage, shot, objects, role.objects[0][0].frame, table))

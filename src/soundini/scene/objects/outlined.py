@@ -87,5 +87,5 @@ def pending_objects(mattes: MatteSource) -> list[PendingObject]:
         return [*pending_objects(mattes.others), *grounds]
     if isinstance(mattes, FollowedMattes):
         casts = map(mattes.cast_of, mattes.footage.camera.shots)
-        return [each for cast in casts for each in (*cast.figures, *cast.things)]
+        return [each for cast in casts for each in cast.objects]
     return []

@@ -11,7 +11,7 @@ from soundini.base.boxes import Box, bounds
 from soundini.base.resize import fit_within
 from soundini.scene.figures import depths_in, pieces
 from soundini.scene.ground import GROUND
-from soundini.scene.objects.logits import cut
+from soundini.scene.objects.logits import SPECK, cut, whole
 from soundini.scene.parts import FOREGROUND, total_share
 from soundini.scene.picture import Edges
 
@@ -89,6 +89,15 @@ class _Candidate(NamedTuple):
     prompt: Prompt
     is_whole: bool = False
     """Whether it is a figure that the frame does not cut off."""
+
+
+def prompts_of(mask: np.ndarray, frame: int) -> list[Prompt]:
+    """Name the object of a mask by the box around it, without its specks, and by its innermost point."""
+    height, width = mask.shape
+    box = bounds(np.any(pieces(mask, SPECK) or [mask], 0)) or whole(mask.shape)
+    row, column = divmod(int(depths_in(mask).argmax()), width)
+    around = box.x / width, box.y / height, box.width / width, box.height / height
+    return [Prompt(frame, *around), Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)]
 
 
 def share_of(names: tuple[str, ...], shares: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:

@@ -100,7 +100,7 @@ class Tiling:
         glow: how far the texture shines by itself, whatever the light of the scene.
         foams: whether water is deep enough to hide feet at any distance, and breaks on what stands in it.
         flash: how far lightning lights a scene without a sky, 0 to 1.
-        density: the share of its things that a still picture keeps.
+        share: of its things that a still picture keeps, and of its height that rising water keeps.
     """
 
     tile: Tile | Projection
@@ -111,7 +111,7 @@ class Tiling:
     glow: float = 0.0
     foams: bool = False
     flash: float = 0.0
-    density: float = 1.0
+    share: float = 1.0
 
     @property
     def is_lasting(self) -> bool:
@@ -147,7 +147,8 @@ def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
         elif on_table:
             matte = table_alpha(scene.layers)
         else:
-            matte = stand_in_matte(staging, scene, tiling.cover, swells=is_water(look))
+            grown = tiling.cover * (tiling.share if is_water(look) else 1)
+            matte = stand_in_matte(staging, scene, grown, swells=is_water(look))
         mask = at.frame.seen.in_frame(matte if added is None else np.maximum(matte, added))
         if not mask.any():
             return at.frame
@@ -211,7 +212,7 @@ def _render_things(
         reach = np.minimum(
             smoothstep(reach + 0.6 * (order - 0.5), 0.3, 0.7), np.maximum(reach, 1 - front)
         )
-    alpha = smoothstep(rank + min(tiling.cover / CLOSED, 1) * tiling.density, 0.95, 1.05) * reach
+    alpha = smoothstep(rank + min(tiling.cover / CLOSED, 1) * tiling.share, 0.95, 1.05) * reach
     if lies:
         standing = np.maximum(front, 0.5 * (1 - scene.matte))
         things = scale(things, 1 - CONTACT * _contact_shadow(scene, standing))

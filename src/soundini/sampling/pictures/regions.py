@@ -132,14 +132,15 @@ class _Surface(TakeLayer):
         if self.staging.is_world:  # half of one would be a haze of the old scene
             cover = min(at.held / FULL_FROM, 1)
         tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
-        if self.look.treatment == "still" and not (self.setting or is_sky(self.look)):
-            return begin_surface(at, replace(tiling, density=at.shown))
+        has_things = self.look.treatment == "still" and not (self.setting or is_sky(self.look))
+        if has_things or (self.look.treatment == "water" and self.staging.mode == "rising"):
+            return begin_surface(at, replace(tiling, share=at.shown))
         if self.setting and not self._rises:  # the old scene loses its focus, and leaves no ghost
             tiling = replace(tiling, cover=cover * at.shown)
             return partial(show_surface, self.setting.place(at, self.drafts), tiling)
         place = self.setting and self.setting.place(at, self.drafts)
         render = partial(show_surface, place, tiling) if place else begin_surface(at, tiling)
-        lessen = risen if self._rises else faded
+        lessen = partial(risen, foams=self.foams) if self._rises else faded
         return lambda: lessen(render(), at.shown)
 
     @property

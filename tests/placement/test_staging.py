@@ -62,6 +62,19 @@ def test_only_a_near_figure_that_the_frame_cuts_is_a_portrait(places, kind):
     assert Framing.of([parts(**places)]).kind == kind
 
 
+@pytest.mark.parametrize(
+    ("said", "people", "mode"),
+    [
+        ("meadow", [np.s_[20:80, 70:85]], "place"),
+        ("sea", [np.s_[20:80, 70:85]], "rising"),
+        ("meadow", [], "rising"),
+    ],
+)
+def test_a_meadow_without_ground_becomes_a_world_if_there_is_a_subject(said, people, mode):
+    staging = staged(said, {"person": people})
+    assert (staging.mode, staging.is_world) == (mode, mode == "place")
+
+
 def test_somebody_who_steps_back_into_full_view_is_no_portrait():
     near, whole = parts(**SELFIE), parts(**FLOOR, person=[np.s_[5:80, 65:95]])
     assert Framing.of([near] * 7 + [whole]).is_portrait

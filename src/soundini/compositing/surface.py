@@ -70,6 +70,8 @@ RIPPLE_SIDE = 25
 """Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
 SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
+_BY_NIGHT = 0.4
+"""Exponent of the light that a night has left in that of water. Its exposure alone would leave it turquoise."""
 _BOLT = (0.5, 0.8)
 """Brightness between which a part of a storm's sky counts as a bolt."""
 CLOSED = 0.8
@@ -331,7 +333,9 @@ def _render_water(
     water = _mirror(
         scene,
         basin,
-        _relight(scene, water, near, sunlight(sky), SHADING * (not in_front)),
+        _relight(
+            scene, water * at.dimmed**_BY_NIGHT, near, sunlight(sky), SHADING * (not in_front)
+        ),
         alpha,
         sky,
         rough,

@@ -30,6 +30,7 @@ from soundini.placement.staging import (
     WORLD,
     can_be_world,
     makes_worlds,
+    parts_in,
     stage,
 )
 from soundini.request.edit import EditRequest, MaskRequest
@@ -94,7 +95,7 @@ class RegionSource:
             if self.maker.may_sketch:  # something small may show between the glimpses
                 exact = replace(self, maker=replace(self.maker, may_sketch=False))
                 return (yield from exact.reading(by_frame))
-            if not {*by_frame} - {"", BACKGROUND, SUBJECT}:
+            if not {*by_frame} - {"", BACKGROUND, SUBJECT, WORLD}:
                 raise
         # The parts were chosen by rough glimpses, and the frames themselves show none of them.
         return (yield from self._reading(tuple(name and BACKGROUND for name in by_frame)))
@@ -102,7 +103,7 @@ class RegionSource:
     def _reading(self, by_frame: tuple[str, ...]) -> Generator[MaskMade, None, Region]:
         maker, request, suited = self.maker, self.request, SuitedRegions(by_frame)
         clip, is_inverted = maker.clip, maker.recipe.region.invert
-        parts = () if request.whole_frame else by_frame
+        parts = () if request.whole_frame else tuple(map(parts_in, by_frame))
         if main := next(iter(SuitedRegions(parts).names), None):
             request = request.model_copy(update={"object" if main == SUBJECT else "region": main})
         made = yield from maker.making(request, parts, self.array, self.inherited)
@@ -127,13 +128,17 @@ class RegionSource:
             by_frame,
             each_kept=made.each_kept,
             is_sketch=is_sketch,
-            cast=(yield from self._following_cast()) if WORLD in by_frame else None,
+            cast=(yield from self._following_cast(by_frame)),
         )
 
-    def _following_cast(self) -> Generator[MaskMade, None, FollowedCast | None]:
-        clip = self.maker.clip
-        network = None if clip.is_rough else load_network(self.maker.recipe.compute.device)
-        return (yield from following_cast(clip.reader, network)) if network else None
+    def _following_cast(
+        self, by_frame: tuple[str, ...]
+    ) -> Generator[MaskMade, None, FollowedCast | None]:
+        clip, is_world = self.maker.clip, [name == WORLD for name in by_frame]
+        if clip.is_rough or not any(is_world):
+            return None
+        network = load_network(self.maker.recipe.compute.device)
+        return (yield from following_cast(clip.reader, network, is_world)) if network else None
 
 
 def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]:

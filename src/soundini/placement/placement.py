@@ -43,7 +43,7 @@ from soundini.placement.sites import (
     point_in_frame,
     point_on_stage,
 )
-from soundini.placement.staging import WORLD, Staging, stage
+from soundini.placement.staging import WORLD, Staging, parts_in, stage
 from soundini.placement.survey import Survey, Track, survey_shot
 from soundini.placement.vantage import Stance, Vantage
 from soundini.scene.footage import Footage, Seen
@@ -222,7 +222,7 @@ class Placement:
 
     def _stage(self, look: Look) -> Staging:
         """Stage a picture, unless the user has said where it goes."""
-        region = ",".join(self._suited)
+        region = self.region.suited[self.shot.first] if self.region.suited else ""
         is_put = self.point or self.region.added is not None
         if self.is_given or (is_put and region != WORLD if blazes(look) else not region):
             return Staging("site" if blazes(look) else "surface", region)
@@ -256,7 +256,7 @@ class Placement:
 
     @property
     def _suited(self) -> list[str]:
-        return names_in(self.region.suited[self.shot.first]) if self.region.suited else []
+        return names_in(parts_in(self.region.suited[self.shot.first])) if self.region.suited else []
 
     def choose_facing(self, look: Look) -> Facing:
         """Tell how the surface of a picture faces the camera."""

@@ -11,6 +11,7 @@ from soundini.base.resize import shrink
 from soundini.masks.parts import mask_of_parts
 from soundini.masks.requested import KeptMatte
 from soundini.masks.spool import MaskSpool
+from soundini.placement.staging import parts_in
 from soundini.scene.footage import Seen
 from soundini.scene.objects.followed_cast import FollowedCast
 
@@ -31,7 +32,7 @@ class Region:
         suited: those of ``chosen`` that each frame has.
         each_kept: see :class:`~soundini.masks.requested.ClipMasks`. These always have all frames of the footage.
         is_sketch: whether the masks are rough, and only serve to plan. A frame with mattes then gets its own.
-        cast: what stays in a world, if the network has followed it. It has all frames too.
+        cast: what stays of the shots that become a world, if the network has followed it. It has all frames too.
     """
 
     masks: Indexed[np.ndarray]
@@ -75,7 +76,7 @@ class Region:
         height, width = self.frame_size
         kept = None if self.kept is None else shrink(self.kept[row], (width, height))
         if self.is_sketch and seen and seen.mattes and self.bounds[row]:
-            own = mask_of_parts(self.suited[row] if self.suited else self.named, seen)
+            own = mask_of_parts(parts_in(self.suited[row]) if self.suited else self.named, seen)
         else:
             own = self.masks[row]
         return own, kept

@@ -9,7 +9,7 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
-from soundini.hearing.looks import blazes, is_rain, is_sky, stands, submerges
+from soundini.hearing.looks import blazes, is_rain, is_sky, is_water, stands, submerges
 from soundini.hearing.table import Look
 from soundini.kit.light import SMALL_SKY
 from soundini.kit.water import HAS_GROUND
@@ -22,7 +22,7 @@ Mode = Literal["surface", "rising", "overhead", "backdrop", "place", "site", "wa
 Part = Literal["ground", "sky", ""]
 
 WORLD = "world"
-"""Stands for the region of a whole frame in which all but the subject is replaced."""
+"""Stands for the region of a picture that replaces all but the subject, whatever the framing."""
 ROOM = 0.2
 """Share of the frame that a picture needs on the ground or a wall. A sky needs less, because it lights all the land."""
 SCRAP = 0.035
@@ -86,13 +86,15 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
         return Staging("place", region, part, _find_horizon(framing, part))
     # Flames find their own site, and would go out wherever the mask of a smaller region is empty.
     needs_all = (replaces and framing.is_portrait) or (is_free and blazes(look))
+    is_open = not region
     region = region or (BACKGROUND if needs_all else _choose_region(framing, look))
     plain = Staging(region=region, is_tabletop=framing.kind == "tabletop")
     if blazes(look):
         is_wall = look.treatment == "fire" and not framing.has_footing
         return replace(plain, mode="wall" if is_wall else "site")
     part = needed_part(look.parts)
-    if recipe.region.invert or {*names_in(region)} & {*look.parts, *FOREGROUND} - {BACKGROUND}:
+    named = {*names_in(parts_in(region))} - {BACKGROUND}
+    if recipe.region.invert or named & {*look.parts, *FOREGROUND}:
         return plain
     if replaces and framing.is_portrait:
         part = _part_of_place(look)
@@ -103,6 +105,10 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
         return replace(plain, part=part)
     if part == "ground" and is_rain(look):  # it wets whatever ground there is
         return replace(plain, part=part)
+    # Water may rise through a room, but a band of meadow would cut through its furniture.
+    is_solid = part == "ground" and replaces and not is_water(look)
+    if is_solid and is_open and makes_worlds(recipe) and framing.has_subject:
+        return stage(framing, look, recipe, WORLD)
     if part == "ground":
         return replace(plain, mode="rising", part=part)
     if part == "sky" and replaces and plain.is_tabletop:
@@ -122,6 +128,11 @@ def makes_worlds(recipe: Recipe) -> bool:
 
 def can_be_world(look: Look) -> bool:
     return blazes(look) or not _hangs_in_front(look)
+
+
+def parts_in(region: str) -> str:
+    """Return the parts of the scene by which a region gets its masks."""
+    return BACKGROUND if region == WORLD else region
 
 
 def needed_part(parts: Sequence[str]) -> Part:

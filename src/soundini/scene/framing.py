@@ -25,6 +25,8 @@ _RAGGED = 2.3
 """Length of the figures' outline, in the frame's width plus height, from which those along its top are a crowd behind."""
 _CLUTTERED = 0.42
 """Share of a tabletop from which its things and figures would hide a fire wherever it stood."""
+_SUBJECT, _WIDEST = 0.03, 0.7
+"""Share of the frame from which figures are a subject in any framing, and the share of its width up to which they are."""
 _FOOTING, _VEHICLE = 0.1, 0.008
 """Shares of the frame from which land or water, and from which a vehicle, can carry a fire."""
 
@@ -65,6 +67,11 @@ class Framing:
     @property
     def is_portrait(self) -> bool:
         return self.kind == "portrait"
+
+    @property
+    def has_subject(self) -> bool:
+        """Whether it shows people or animals that are large enough to be what it is about. A crowd fills its width."""
+        return self.share(*LIVING) > _SUBJECT and (self.subject.max(0) > 0.5).mean() < _WIDEST
 
     @property
     def has_footing(self) -> bool:

@@ -125,11 +125,11 @@ class FollowedCast:
 
 
 def following_cast(
-    reader: FootageReader, network: ObjectNetwork
+    reader: FootageReader, network: ObjectNetwork, is_wanted: Sequence[bool]
 ) -> Generator[MaskMade, None, FollowedCast]:
-    """Choose and follow the cast wherever frames are edited. Stop iterating to cancel."""
+    """Choose and follow the cast wherever some frames are edited. Stop iterating to cancel."""
     footage = reader.read(READ_SIDE).in_pieces()
-    shots = [x for x in footage.camera.shots if not x.idle]
+    shots = [x for x in footage.camera.shots if is_wanted[x.first] and not x.idle]
     members, done, total = {}, 0, sum(len(rows_of(shot, footage)) for shot in shots)
     for shot in shots:
         members[shot] = _members_of(reader, footage, shot, network)

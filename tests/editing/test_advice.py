@@ -76,6 +76,7 @@ CASES = [
     (f"{RAIN} --during 0-1,3-4", "from 3 s on is outside", "+ --end 4.0s"),
     (f"{RAIN} --during 3-4", "no frame is edited: --during is outside", "+ --end 4.0s"),
     ("-s long.wav --gain 0.001", "or use sound.envelope=off", "+ --envelope off"),
+    ("-s long.wav --envelope 20s:0,21s:1", "move its points", "+ --envelope 0s:0,1s:1"),
     ("-s short.wav --set sound.release=0 -m late", "see sound.offset and sound.loop", "+ --offset 1.4"),
     ("-s heap.wav --method drawn", "or choose an effect with --effect", "+ --effect night"),
     ("-s short.wav", "sound.loop=true repeats", "+ --set sound.loop=true"),

@@ -111,8 +111,8 @@ def test_black_and_white(ask, tmp_path):
 def test_a_sound_that_is_not_heard(ask, tmp_path):
     path = make.write_sound(tmp_path / "late.wav", make.clicks(3.0, (2.5,)))
     with pytest.raises(SoundiniError, match=r"see sound\.offset, sound\.gain and sound\.loop"):
-        prepare_edit(ask(sound=str(path)))
-    for remedy in (["sound.offset=-2.3"], ["sound.offset=-5.3", "sound.loop=true"]):
+        prepare_edit(ask("sound.at=0s", sound=str(path)))
+    for remedy in ([], ["sound.offset=-2.3"], ["sound.offset=-5.3", "sound.loop=true"]):
         with closing(prepare_edit(ask(*remedy, sound=str(path)))) as edit:
             assert edit.track.sound.peak > 0.1
 

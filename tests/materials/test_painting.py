@@ -161,7 +161,9 @@ def course_of(monkeypatch, sound, count, **settings):
 def test_a_material_spreads_lingers_in_a_pause_and_is_hit_again(monkeypatch):
     samples = np.zeros((1, 64_000), np.float32)
     samples[:, 16_000:24_000] = samples[:, 48_000:56_000] = NOISE.samples[:, :8000]
-    course, cues = course_of(monkeypatch, replace(NOISE, samples=samples), 32)
+    course, cues = course_of(
+        monkeypatch, replace(NOISE, samples=samples), 32, sound__transition=0.8
+    )
     assert not course.cover[:7].any()
     assert 0 < course.cover[9] < course.cover[11] < 1
     assert cues.strength[22] == 0

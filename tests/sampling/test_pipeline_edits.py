@@ -935,7 +935,7 @@ def test_what_is_kept_stays_in_a_world(on_lawn, prepare, tmp_path, monkeypatch, 
     frame, hut = with_thing(view(), np.s_[30:60, 90:110], 150), np.s_[34:46, 94:106]
     Image.fromarray(np.uint8(255 * (frame == 150).all(2))).save("hut.png")
     gone, stays = (
-        np.abs(change_of(prepare([frame], "cricket", WHOLE | {"keep": keep}))[0][hut]).mean()
+        np.abs(change_of(prepare([frame], "sea", WHOLE | {"keep": keep}))[0][hut]).mean()
         for keep in ([], [kept])
     )
     assert stays < 0.7 * gone

@@ -15,6 +15,7 @@ from soundini.hearing.pictures import table_pictures
 from soundini.hearing.table import read_table
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.soundtrack.deciding import said_shares
+from soundini.soundtrack.guesses import Guess
 from soundini.web import picture_sheet
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE
@@ -51,7 +52,10 @@ def plan(files, tmp_path):
 def test_the_command_prints_the_plan_of_the_page(
     plan, files, asked, installed, monkeypatch, capsys, tmp_path
 ):
-    passages = [PlannedPassage(**dict(each)) for each in plan(**asked)]  # without CLIP
+    passages = [  # without CLIP
+        PlannedPassage(**dict(each) | {"shown": Guess(**dict(each.shown))})
+        for each in plan(**asked)
+    ]
     foreseen = [f"{x.begin:.1f} to {x.end:.1f} s  {x}" for x in passages]
     monkeypatch.setenv("SOUNDINI_HOME", str(installed))
     options = [f"--{name.replace('_', '-')}={value}" for name, value in asked.items()]

@@ -38,10 +38,8 @@ def behind_front(
         return frame
     source, edited = (fit_within(x, _SIDE) for x in (frame.source, frame.edited))
     change = blur(cv2.absdiff(source, edited).max(2).astype(np.float32), 2)
-    covered, order = (
-        smoothstep(change, *_OPAQUE_CHANGE),
-        _order(edited, descends=descends, is_water=foams),
-    )
+    covered = smoothstep(change, *_OPAQUE_CHANGE)
+    order = _order(edited, descends=descends, is_water=foams)
     if frame.hidden is not None:  # foam on a white floor changes little
         covered = np.maximum(covered, fit_within(frame.hidden, _SIDE))
     if descends and (mattes := frame.seen.mattes):  # a sky only lights the land, however much
@@ -95,11 +93,8 @@ def _order(picture: np.ndarray, *, descends: bool, is_water: bool) -> np.ndarray
     knots = np.random.default_rng(0).standard_normal((9, 9), np.float32)
     tongues = cv2.resize(knots, (width, height), interpolation=cv2.INTER_CUBIC)
     rows = np.linspace(0, 1 if descends else -1, height, dtype=np.float32)[:, None]
-    return (
-        rows
-        + _TONGUES * tongues
-        - _RELIEF * (0.2 if is_water else 1) * relief / (relief.std() + 1e-3)
-    )
+    lead = _RELIEF * (0.2 if is_water else 1) / (relief.std() + 1e-3)
+    return rows + _TONGUES * tongues - lead * relief
 
 
 def cover_of(at: CuedFrame, look: Look) -> float:

@@ -216,7 +216,8 @@ class Place:
     def _in_motion(self, plate: np.ndarray) -> np.ndarray:
         if (kernel := self.at.motion_blur) is None:
             return plate
-        kernel = shrink(kernel, (round(len(kernel) * len(plate) / self.at.scene.size[0]) | 1,) * 2)
+        side = round(len(kernel) * len(plate) / self.at.scene.size[0]) | 1
+        kernel = shrink(kernel, (side, side))
         return cv2.filter2D(plate, -1, kernel / kernel.sum())
 
 
@@ -260,7 +261,7 @@ def _firelit(
 ) -> np.ndarray:
     """Light a subject of some height by the flames around it: all over, and most along the edges that face them."""
     size, unit = alpha.shape[::-1], min(1, height) * len(flames)
-    around = 1 - shrink(alpha, flames.shape[1::-1])
+    around = 1 - shrink(alpha, (flames.shape[1], len(flames)))
     glow = cv2.resize(blur(shrink(flames, (24, 16)), 2.5), size, interpolation=cv2.INTER_CUBIC)
     near = blur(scale(flames, around), 0.05 * unit)
     edge = cv2.resize(scale(near, 2 * blur(around, 0.012 * unit) + blur(around, 0.05 * unit)), size)

@@ -26,9 +26,10 @@ def find_edited(
     if ignores_talk and track.table and not recipe.guidance.words:
         has_effect = classes.shares[:, np.not_equal(classes.names, NO_EFFECT)].any(1)
         is_heard &= has_effect | (beside_speech(track) > 0)
-    names = (name for name, x in zip(classes.names, classes.shares.T, strict=True) if x.any())
+    names = [name for name, x in zip(classes.names, classes.shares.T, strict=True) if x.any()]
     lingers = max([LINGERS, *(x.lingers for x in map(all_effects().get, names) if x)])
     heard = times[is_heard]
     since = heard.searchsorted(times - lingers - LINGERING_FADE)
-    is_near = heard.searchsorted(times + max(FADE, recipe.sound.transition), "right") > since
+    ahead = max(FADE, recipe.sound.transition * ("thunderstorm" in names))  # a storm gathers
+    is_near = heard.searchsorted(times + ahead, "right") > since
     return is_near & (presence(driver.during, times, 0) > 0)

@@ -112,12 +112,11 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
         groups, pairwise(seconds), pairwise(changes), strict=True
     ):
         look, name = looks[rows[0]], names[rows[0]]
-        is_event = (
-            end - begin < _LONGEST_EVENT and _is_over_ambience(track, looks, rows)
-            if runs
-            else False
-        )
-        if is_event or (runs and _is_storm_by_night(looks[rows[0] - 1], look)):
+        is_short = end - begin < _LONGEST_EVENT
+        if runs and (
+            _is_storm_by_night(looks[rows[0] - 1], look)
+            or (is_short and _is_over_ambience(track, looks, rows))
+        ):
             lasts = end + QUICKEST, end + 2 * QUICKEST
             runs[-1] = replace(runs[-1], goes=lasts, is_displaced=False)
         elif runs and (runs[-1].name, name) == ("fire", "explosion"):  # the fire explodes
@@ -127,9 +126,8 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
         is_beneath = any(x.name == name and x.goes[0] >= begin for x in runs[-2:])
         if is_beneath or look.treatment == "explosion":
             comes = begin - 1e-6, begin
-        elif (
-            look.treatment == "thunderstorm" and comes[0] == begin
-        ):  # its sky gathers before the bolt
+        elif look.treatment == "thunderstorm" and comes[0] == begin:
+            # Its sky gathers before the bolt.
             comes = begin - track.aligned.config.transition - 1e-6, begin
         runs.append(_Run(name, rows, comes, goes, _shares_place(looks[rows[-1] :][:2])))
     return runs

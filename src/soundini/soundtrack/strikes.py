@@ -124,9 +124,8 @@ def least_strength(driver: AlignedSound) -> np.ndarray:
     hits = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
     ages = driver.times - hits[np.searchsorted(hits, driver.times, "right") - 1]
     left = np.exp(-np.maximum(ages - GIVEN_HOLD, 0) / GIVEN_FADE)
-    return (GIVEN_STRENGTH * left).astype(np.float32) * presence(
-        driver.during, driver.times, 0, driver.config.transition
-    )
+    there = presence(driver.during, driver.times, 0, driver.config.transition)
+    return (GIVEN_STRENGTH * left).astype(np.float32) * there
 
 
 def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> np.ndarray:

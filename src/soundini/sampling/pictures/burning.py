@@ -103,12 +103,8 @@ class _Burning:
         lay_over(layer, _faded_out(picture), self.extent(at, sprite))
         add_sparks(layer, at, self.extent(at, sprite))
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
-        if at.amount < 1:  # the brightest tongues stay
-            least = (
-                np.quantile(light[light > _EMBERS[0]], 1 - at.amount**2)
-                if light.max() > _EMBERS[0]
-                else 0
-            )
+        if at.amount < 1 and len(flames := light[light > _EMBERS[0]]):  # the brightest tongues stay
+            least = float(np.quantile(flames, 1 - at.amount**2))
             layer *= smoothstep(light, least - _EMBERS[1] / 2, least)[..., None]
         if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
             return layer * (opacity * smoothstep(light, *_EMBERS))[..., None]

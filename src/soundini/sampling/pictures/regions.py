@@ -12,6 +12,7 @@ from torch import Tensor
 from soundini.base.boxes import Box
 from soundini.compositing.fronts import COVERED, cover_of, faded, risen
 from soundini.compositing.layers import BOLT_DECAY, CuedFrame
+from soundini.compositing.place import Place
 from soundini.compositing.plates import free_column, show_surface
 from soundini.compositing.stream import Frame, figures_of
 from soundini.compositing.surface import CALM, Tiling, begin_surface
@@ -132,23 +133,21 @@ class _Surface(TakeLayer):
         if self.staging.is_world:  # half of one would be a haze of the old scene
             cover = min(at.held / FULL_FROM, 1)
         tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
-        has_things = self.look.treatment == "still" and not (self.setting or is_sky(self.look))
-        if has_things or (self.look.treatment == "water" and self.staging.mode == "rising"):
+        if self.setting:
+            return partial(self._show_place, self.setting.place(at, self.drafts), tiling)
+        is_water = self.look.treatment == "water"
+        has_things = self.look.treatment == "still" and not is_sky(self.look)
+        if has_things or (is_water and self.staging.mode == "rising"):
             return begin_surface(at, replace(tiling, share=at.shown))
-        if self.setting and not self._rises:  # the old scene loses its focus, and leaves no ghost
-            tiling = replace(tiling, cover=cover * at.shown)
-            return partial(show_surface, self.setting.place(at, self.drafts), tiling)
-        place = self.setting and self.setting.place(at, self.drafts)
-        render = partial(show_surface, place, tiling) if place else begin_surface(at, tiling)
-        lessen = partial(risen, foams=self.foams) if self._rises else faded
+        render = begin_surface(at, tiling)
+        lessen = partial(risen, foams=self.foams) if is_water else faded
         return lambda: lessen(render(), at.shown)
 
-    @property
-    def _rises(self) -> bool:
-        """Whether less of it stands lower. Half of a sky is only lighter."""
-        if self.setting:
-            return self.staging.is_world and self.staging.part == "ground"
-        return self.look.treatment == "water"
+    def _show_place(self, place: Place, tiling: Tiling) -> Frame:
+        """Let the ground of a world rise through the old scene. Before any other place, that scene loses its focus."""
+        if self.staging.is_world and self.staging.part == "ground":
+            return risen(show_surface(place, tiling), place.at.shown, foams=self.foams)
+        return show_surface(place, replace(tiling, cover=tiling.cover * place.at.shown))
 
 
 class SurfaceWindow(RegionWindow):

@@ -58,11 +58,12 @@ def composite_layer(
 
 def _mixed(old: Frame, new: Frame, share: float) -> Frame:
     edited = cv2.addWeighted(new.edited, share, old.edited, 1 - share, 0)
-    return (
-        replace(new, edited=edited)
-        .hiding_less(share)
-        .hiding_more(old.hiding_less(1 - share).hidden, None)
-    )
+    hidden = [
+        each.hidden
+        for each in (new.hiding_less(share), old.hiding_less(1 - share))
+        if each.hidden is not None
+    ]
+    return replace(new, edited=edited, hidden=np.sum(hidden, 0) if hidden else None)
 
 
 def cue_frame(sampler: SceneSampler, frame: Frame, row: int) -> CuedFrame:

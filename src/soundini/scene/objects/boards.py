@@ -64,7 +64,7 @@ def _around_feet(picture: np.ndarray, parse: Parse) -> Iterator[tuple[Box, Box]]
         )
         x, y = ((column, box.bottom) - corner) * _NEAR[0] / wide
         sole = Box(max(0, int(x) - 25), max(0, int(y) - 12), 50, 1)
-        yield Box(*corner.astype(int).tolist(), wide, high), sole
+        yield Box(int(corner[0]), int(corner[1]), wide, high), sole
 
 
 def _wheels(solid: np.ndarray, sole: Box) -> list[Box]:

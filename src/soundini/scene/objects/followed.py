@@ -215,10 +215,9 @@ def follow_figures(
         is_portrait = mattes.framing(footage.shot_of(shot.first)).is_portrait
         things = things_of(shot, mattes) if with_things and not is_portrait else []
         figures = [[prompt] for prompt in figures_of(shot, mattes)]
-        board = (
-            with_boards and figures and not is_portrait and board_of(reader, shot, mattes, network)
-        )
-        named = figures, things, [board] if board else []
+        may_ride = with_boards and figures and not is_portrait
+        board = board_of(reader, shot, mattes, network) if may_ride else []
+        named = figures, things, [board] * bool(board)
         found = ([follow_later(reader, shot, x, network) for x in own] for own in named)
         return _Cast(*found, is_portrait=is_portrait)
 

@@ -48,6 +48,7 @@ from soundini.editing.overview import Overview
 from soundini.editing.passes import plan_pass
 from soundini.editing.plan import plan_of
 from soundini.editing.warnings import overruled
+from soundini.effects.registry import all_effects
 from soundini.events import FrameDone, StepDone
 from soundini.hearing.ear import Ear
 from soundini.hearing.table import read_table
@@ -1465,6 +1466,8 @@ def test_settings_that_do_not_suit_get_a_warning(models, recipe, words):
 
 
 FIGURE = {"region": "person"}
+SHAKING = "impact", "quake"
+"""The slightest shake changes every pixel of a lawn, so these are measured without it."""
 
 
 @pytest.mark.parametrize(
@@ -1589,3 +1592,24 @@ def test_the_layer_of_a_drawn_sea_is_opaque_too(on_lawn, sound):
     alpha = layer(frames[-1], last.rgb, last.hidden)[..., 3]
     assert np.median(alpha[62:, 80:]) > 250
     assert not alpha[:10].any()
+
+
+@pytest.mark.parametrize(
+    ("models", "settings"),
+    [
+        *(("embedded", {"effect__name": x}) for x in all_effects() if x not in SHAKING),
+        *(("embedded", {"effect__name": x, "effect__settings": {"shake": 0}}) for x in SHAKING),
+        *(("materials", {"guidance__text": name}) for name in ("lava", "gold")),
+    ],
+    ids=str,
+)
+def test_less_is_less_of_what_is_drawn_or_painted(on_lawn, sound, models, settings):
+    frames, editor = np.stack([view()] * 4), SoundEditor.from_pretrained(models)
+    recipe = preset_for(models, "fast").replace(sound__envelope="off", mattes="quick", **settings)
+
+    def change(amount):
+        less = recipe.replace(effect__amount=amount)
+        events = editor.stream(frames, sound, recipe=less, frame_rate=8, times="0")
+        return np.abs(frames_in(events) - frames).mean()
+
+    assert 0 < change(0.25) <= change(1) / 2

@@ -40,11 +40,11 @@ def behind_front(
     change = blur(cv2.absdiff(source, edited).max(2).astype(np.float32), 2)
     covered = smoothstep(change, *_OPAQUE_CHANGE)
     order = _order(edited, descends=descends, is_water=foams)
-    if frame.hidden is not None:  # foam on a white floor changes little
-        covered = np.maximum(covered, fit_within(frame.hidden, _SIDE))
     if descends and (mattes := frame.seen.mattes):  # a sky only lights the land, however much
         land = frame.seen.in_frame(total_share(mattes.parts, "ground", "water"))
         covered *= 1 - blur(fit_within(land, _SIDE), 4).clip(0, 1)
+    if frame.hidden is not None:  # foam on a white floor changes little
+        covered = np.maximum(covered, fit_within(frame.hidden, _SIDE))
     ranks = order.argsort(None, "stable")
     passed = np.cumsum((covered * change).flat[ranks] + 1e-6, dtype=float)
     soft = _SOFT_SKY if descends else _SOFT / (1 + 2 * foams)

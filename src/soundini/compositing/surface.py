@@ -70,6 +70,8 @@ RIPPLE_SIDE = 25
 """Share of its light that wet ground keeps, the contrast of its ripples in soft and in loud rain, and their size in units."""
 SUNK, CONTACT = (0.008, 0.07), 0.45
 """How deep the nearest feet stand among flat things and among plants, in picture heights, and how dark their shadow is."""
+_THINNING = 0.65
+"""Exponent of the share in the cover of things. Most of them have a middling rank, so half the cover shows few."""
 _BY_NIGHT = 0.4
 """Exponent of the light that a night has left in that of water. Its exposure alone would leave it turquoise."""
 _BOLT = (0.5, 0.8)
@@ -214,7 +216,10 @@ def _render_things(
         reach = np.minimum(
             smoothstep(reach + 0.6 * (order - 0.5), 0.3, 0.7), np.maximum(reach, 1 - front)
         )
-    alpha = smoothstep(rank + min(tiling.cover / CLOSED, 1) * tiling.share, 0.95, 1.05) * reach
+    alpha = (
+        smoothstep(rank + min(tiling.cover / CLOSED, 1) * tiling.share**_THINNING, 0.95, 1.05)
+        * reach
+    )
     if lies:
         standing = np.maximum(front, 0.5 * (1 - scene.matte))
         things = scale(things, 1 - CONTACT * _contact_shadow(scene, standing))

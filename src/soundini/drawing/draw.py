@@ -30,6 +30,10 @@ from soundini.scene.stage import FAINTEST, Stage
 
 SMALLEST_AMOUNT = 0.02
 """Amount of an effect below which nothing of it is visible."""
+_DARKENING, _LIGHTER = ("thunderstorm", "fireworks", "night", "siren", "sparks"), 0.3
+"""Effects that darken the scene at a low level already, lest it flicker, and the exponent of the amount in their opacity."""
+_JOLTING, _CALMER = ("impact", "quake"), 0.7
+"""Those that do so and move the picture, which would show twice if it faded, and the amount's further exponent in their level."""
 FADE_IN = 0.1
 """Strength of the sound up to which an effect fades in. Otherwise it would jump after silence."""
 LONGEST_SIDE = 1920
@@ -161,12 +165,12 @@ class Drawing:
     def _draw(
         self, frame: Frame, cue: Cues, layout: ShotLayout | None, occluders: tuple[str, ...] | None
     ) -> Frame:
-        strength = float(cue.strength[0])
+        strength, less = float(cue.strength[0]), min(self.recipe.effect.amount, 1)
         takes = [
             Take(
                 drawn := self.instead.get(effect.name) or effect,
                 self.settings[effect.name],
-                amount,
+                amount * less**_CALMER if effect.name in _JOLTING else amount,
                 self._moments(cue, column, drawn.strikes),
             )
             for column, effect in cue.effects.items()
@@ -250,7 +254,10 @@ class _Pass:
         placement = drawing.placements and drawing.placements.of_frame(number)
         pan = placement and placement.find_motion_blur(number, picture, seen)
         self._compositor = Compositor(stage, cue, recipe, picture, frame.front, pan)
-        shown = min(float(cue.strength[0]), FADE_IN * drawing.fades.get(number, 1))
+        shown = drawing.fades.get(number, 1)
+        if all(each.effect.name in _DARKENING for each in takes):
+            shown *= min(recipe.effect.amount, 1) ** _LIGHTER
+        shown = min(float(cue.strength[0]), FADE_IN * shown)
         self._opacity = opacity(shown, stage.inside(mask), recipe)
         self._moves = any(each.effect.moves_picture for each in takes)
         mask = stage.fitted(mask, self._staged.fitted.shape[:2])

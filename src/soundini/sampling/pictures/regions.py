@@ -10,7 +10,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box
-from soundini.compositing.fronts import COVERED, cover_of, faded, risen
+from soundini.compositing.fronts import COVERED, behind_front, cover_of, faded, risen
 from soundini.compositing.layers import BOLT_DECAY, CuedFrame
 from soundini.compositing.place import Place
 from soundini.compositing.plates import free_column, show_surface
@@ -48,6 +48,8 @@ _TROUGH, _FILL = 0.12, 0.55
 """Depth below its surroundings from which a trough in foaming water is lightened, and by what share."""
 _UNDIMMED = 0.8
 """Level at which a sky is as bright as it was sampled."""
+_GROUND_FIRST = 1.6
+"""Exponent of the share of a world that has risen. Half of one ends below its horizon, and shows no strip of sky."""
 _FLASH = 0.6
 """By how much of its level a storm is lighter at a clap."""
 
@@ -144,10 +146,15 @@ class _Surface(TakeLayer):
         return lambda: lessen(render(), at.shown)
 
     def _show_place(self, place: Place, tiling: Tiling) -> Frame:
-        """Let the ground of a world rise through the old scene. Before any other place, that scene loses its focus."""
-        if self.staging.is_world and self.staging.part == "ground":
-            return risen(show_surface(place, tiling), place.at.shown, foams=self.foams)
-        return show_surface(place, replace(tiling, cover=tiling.cover * place.at.shown))
+        """Let a world rise through the old scene, or descend with its sky. Behind a portrait, that scene loses its focus."""
+        shown = place.at.shown
+        if not self.staging.is_world:
+            return show_surface(place, replace(tiling, cover=tiling.cover * shown))
+        descends = self.staging.part != "ground"
+        shown **= 1 if descends else _GROUND_FIRST
+        return behind_front(
+            show_surface(place, tiling), shown, 0, descends=descends, foams=self.foams
+        )
 
 
 class SurfaceWindow(RegionWindow):

@@ -33,7 +33,7 @@ class Box:
         return self.y + self.height
 
     def edges_in(self, shape: tuple[int, ...]) -> tuple[float, float, float, float]:
-        """Return its left, top, right and bottom as shares of a picture of some shape."""
+        """Return the left, top, right and bottom edge as fractions of a picture's width and height."""
         return self.x / shape[1], self.y / shape[0], self.right / shape[1], self.bottom / shape[0]
 
     def union(self, other: Box) -> Box:

@@ -75,7 +75,7 @@ _THINNING = 0.65
 _BY_NIGHT = 0.4
 """Exponent of the light that a night has left in that of water. Its exposure alone would leave it turquoise."""
 _BOLT = (0.5, 0.8)
-"""Brightness between which a part of a storm's sky counts as a bolt."""
+"""Brightness from which a pixel of a storm begins to count as lightning, and from which it wholly does."""
 CLOSED = 0.8
 """Cover from which a meadow has no bare patch. A single small patch would look like a hole in the matte."""
 BLADE = 0.06

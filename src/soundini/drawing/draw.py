@@ -33,7 +33,7 @@ SMALLEST_AMOUNT = 0.02
 _DARKENING, _LIGHTER = ("thunderstorm", "fireworks", "night", "siren", "sparks"), 0.3
 """Effects that darken the scene at a low level already, lest it flicker, and the exponent of the amount in their opacity."""
 _JOLTING, _CALMER = ("impact", "quake"), 0.7
-"""Those that do so and move the picture, which would show twice if it faded, and the amount's further exponent in their level."""
+"""Effects that are strong at a low level but shake the picture, so cannot fade. The amount to this power lowers their level."""
 FADE_IN = 0.1
 """Strength of the sound up to which an effect fades in. Otherwise it would jump after silence."""
 LONGEST_SIDE = 1920

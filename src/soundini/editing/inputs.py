@@ -312,11 +312,8 @@ def _covers_ground(request: EditRequest, hear: Callable[[], SoundTrack]) -> bool
 
 def _lies(track: SoundTrack) -> bool:
     """Return whether a sound has a picture that lies on the ground."""
-    return (
-        any(lies(track.table[name]) for name, share in track.chosen_classes.mean.items() if share)
-        if track.table
-        else False
-    )
+    shares = track.chosen_classes.mean if track.table else {}
+    return any(lies(track.table[name]) for name, share in shares.items() if share)
 
 
 def _effects(request: EditRequest, track: SoundTrack) -> list[Effect]:

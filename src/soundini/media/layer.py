@@ -155,7 +155,7 @@ def drop_unfinished(path: Path, token: str) -> None:
 
 
 _WriteRgba = Callable[[np.ndarray, Fraction, Fraction], None]
-"""Writes the next picture of a layer, given its time and its duration in seconds."""
+"""A function that writes the next picture of a layer, given its time and its duration in seconds."""
 
 
 def is_film(path: Path) -> bool:

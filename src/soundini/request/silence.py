@@ -16,7 +16,7 @@ from soundini.media.sound import load_sound
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 
 _LONG_SILENCE, _LEAD_IN = 1.0, 0.2
-"""Seconds of silence from which an opening is skipped, and how many of them stay. A bang needs a moment before it."""
+"""An opening silence longer than the first, in seconds, is cut down to the second. A bang needs a moment before it."""
 _SAME_LENGTH = 0.25
 """Seconds by which the length of a recording may differ from that of a video for which it was cut."""
 

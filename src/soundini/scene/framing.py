@@ -26,7 +26,7 @@ _RAGGED = 2.3
 _CLUTTERED = 0.42
 """Share of a tabletop from which its things and figures would hide a fire wherever it stood."""
 _SUBJECT, _WIDEST = 0.03, 0.7
-"""Share of the frame from which figures are a subject in any framing, and the share of its width up to which they are."""
+"""Least share of the frame that a subject covers, and the largest share of the frame's width. Wider figures are a crowd."""
 _FOOTING, _VEHICLE = 0.1, 0.008
 """Shares of the frame from which land or water, and from which a vehicle, can carry a fire."""
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 _NEAR = 384, 256
 """Width and height in pixels of a near view of somebody's feet."""
 _SEEN = 1.5
-"""Its width in heights of that figure."""
+"""Width of that view, as a multiple of the figure's height."""
 _SMALLEST = 0.15
 """Least height of a figure whose feet are looked at, as a share of the frame's."""
 _WHEEL, _AXLE = 0.28, (-0.12, 0.33)
@@ -28,9 +28,9 @@ _WHEEL, _AXLE = 0.28, (-0.12, 0.33)
 _SHORTEST, _THICKEST = 0.35, 0.45
 """Least length of a board in heights of its rider, and its largest height in its own lengths."""
 _DECK = 0.13
-"""Its mean thickness in heights of its rider, at most."""
+"""Largest mean thickness of a board, as a fraction of its rider's height."""
 _QUALITY, _CLEAR = 0.7, 2.5
-"""Quality that the network has to give to it, and its median logit."""
+"""Least quality that the network gives to a board, and the least median logit of its mask."""
 
 
 def find_board(

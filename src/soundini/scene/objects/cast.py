@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, NamedTuple
 import cv2
 import numpy as np
 
-from soundini.base.boxes import Box, bounds, roi_box
+from soundini.base.boxes import Box, roi_box
 from soundini.base.resize import fit_within
 from soundini.scene.figures import depths_in, pieces
 from soundini.scene.flow import estimate_flow
 from soundini.scene.objects.logits import pasted, whole
-from soundini.scene.objects.prompts import Prompt, prompts_of, share_of
+from soundini.scene.objects.prompts import Prompt, box_of, prompts_of, share_of
 from soundini.scene.objects.seeking import surest_of
 from soundini.scene.parts import FOREGROUND
 
@@ -74,7 +74,7 @@ class _Piece:
 
     @cached_property
     def box(self) -> Box:
-        return _box_of(self.mask)
+        return box_of(self.mask)
 
     @cached_property
     def around(self) -> np.ndarray:
@@ -235,7 +235,7 @@ class View:
         boxes = [*self._boxes_at(int(np.flatnonzero(end).mean()), row)]
         if is_tabletop:
             is_below = np.arange(height)[:, None] >= box.bottom - box.height // 2
-            boxes.append(_box_of(is_below & (self.share("ground") > 0.5)))
+            boxes.append(box_of(is_below & (self.share("ground") > 0.5)))
         floor, ankles = self.share("ground", "water", "plants"), box.bottom - box.height // 12
 
         def is_table(piece: _Piece) -> bool:
@@ -263,7 +263,7 @@ class View:
     def _limb_at(self, seen: np.ndarray, body: _Piece) -> _Piece | None:
         """Ask the network for a protrusion: as an object of its own, or else as a part of its figure."""
         is_scenery = ~body.with_rim & (self.share(*FOREGROUND) < 0.5)
-        for box in (_box_of(seen), _box_of(seen).union(body.box)):
+        for box in (box_of(seen), box_of(seen).union(body.box)):
             found = self._in_box(roi_box(box, self._shape, pad=0.05, min_size=1))
             limb, stray = found.mask & _widened(seen, 2), found.mask & is_scenery
             if found.quality > _SURE and limb.sum() > max(seen.sum() / 2, 2 * stray.sum()):
@@ -298,7 +298,7 @@ class View:
         for least in (-1, _MOVING, _LIVELY):
             mask = (area & (speeds > least)).view(np.uint8)
             found = pieces(mask, pixels=round(_SMALLEST * area.size))
-            yield from map(_box_of, sorted(found, key=lambda x: -self._interest[x].sum())[:2])
+            yield from map(box_of, sorted(found, key=lambda x: -self._interest[x].sum())[:2])
         # In a crowd, a loose box around a shirt holds its wearer.
         if (depths := depths_in(area)).max() > 2:
             row, column = divmod(int((np.sqrt(depths) * self._interest).argmax()), area.shape[1])
@@ -308,7 +308,7 @@ class View:
         """Yield a tight and a loose box around each object that the network sees at a pixel."""
         point = (column + 0.5) / self._shape[1], (row + 0.5) / self._shape[0], 1
         for proposal in self._sam.propose(self._encoded, [point]):
-            box = _box_of(pasted(proposal.logits, whole(self._shape), self._shape) > 0)
+            box = box_of(pasted(proposal.logits, whole(self._shape), self._shape) > 0)
             yield from (roi_box(box, self._shape, pad=pad, min_size=1) for pad in (0, 0.3))
 
     def _in_box(self, box: Box) -> _Piece:
@@ -363,7 +363,7 @@ def _main_members(figures: list[_Piece], *, is_crowd: bool) -> list[list[_Piece]
             members.append([figure])
     if not members:
         return []
-    boxes = [_box_of(_united(each, each[0].mask)) for each in members]
+    boxes = [box_of(_united(each, each[0].mask)) for each in members]
     least = _IN_CROWD if is_crowd else _MINOR
     behind = boxes[0].bottom - _BEHIND * boxes[0].height
     return [
@@ -385,8 +385,3 @@ def _hull_of(mask: np.ndarray) -> np.ndarray:
 
 def _widened(mask: np.ndarray, pixels: int) -> np.ndarray:
     return cv2.dilate(mask.view(np.uint8), np.ones((2 * max(1, pixels) + 1,) * 2)) > 0
-
-
-def _box_of(mask: np.ndarray) -> Box:
-    """Return the box around a mask without its specks."""
-    return bounds(np.any(pieces(mask, 0.03) or [mask], 0)) or whole(mask.shape)

@@ -335,7 +335,7 @@ class Lifts:
 
 
 def _rider_of(board: np.ndarray, figures: Sequence[np.ndarray]) -> int | None:
-    """Return the number of the figure that stands on a board, if any does."""
+    """Return the index of the figure that stands on a board, or None if none touches it."""
     above = cv2.dilate(board, np.ones((len(board) // 40 | 1, 3)))
     touching = [float((each * above).sum() / (each.sum() + 1)) for each in figures]
     return int(np.argmax(touching)) if any(touching) else None

@@ -91,10 +91,15 @@ class _Candidate(NamedTuple):
     """Whether it is a figure that the frame does not cut off."""
 
 
+def box_of(mask: np.ndarray) -> Box:
+    """Return the box around a mask without its specks."""
+    return bounds(np.any(pieces(mask, SPECK) or [mask], 0)) or whole(mask.shape)
+
+
 def prompts_of(mask: np.ndarray, frame: int) -> list[Prompt]:
-    """Name the object of a mask by the box around it, without its specks, and by its innermost point."""
+    """Name the object of a mask by its box and by its innermost point."""
     height, width = mask.shape
-    box = bounds(np.any(pieces(mask, SPECK) or [mask], 0)) or whole(mask.shape)
+    box = box_of(mask)
     row, column = divmod(int(depths_in(mask).argmax()), width)
     around = box.x / width, box.y / height, box.width / width, box.height / height
     return [Prompt(frame, *around), Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)]

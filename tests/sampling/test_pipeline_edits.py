@@ -1498,10 +1498,11 @@ def test_an_edit_arrives_and_leaves_in_half_a_second(on_lawn, prepare, said, mas
     assert shares[:4].max() == shares[36:].max() == 0
 
 
-def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare):
-    change = change_of(prepare([view()] * 16, "sea", {}, sound__envelope="0s:0,1.5s:1"))
+@pytest.mark.parametrize(("said", "frames"), [("sea", 16), ("0s:sea,2.5s:cricket", 28)])
+def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare, said, frames):
+    change = change_of(prepare([view()] * frames, said, {}, sound__envelope="0s:0,1.5s:1"))
     shares = np.abs(change).mean((1, 2, 3))
-    np.testing.assert_allclose(shares[:12] / shares[-1], np.arange(12) / 12, atol=0.2)
+    np.testing.assert_allclose(shares[:12] / shares[15], np.arange(12) / 12, atol=0.2)
 
 
 @pytest.mark.parametrize(("seconds", "steepest"), [(0, (0.7, 1.2)), (0.25, (0.2, 0.5))])

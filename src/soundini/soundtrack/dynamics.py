@@ -208,10 +208,10 @@ def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.nda
     """Return how far a picture has arrived in each frame, from 0 to 1. It takes as long as a curve of the user's says.
 
     Args:
-        is_stem: whether it comes and goes with its passages, so that only ``sound.during`` counts here.
+        is_stem: whether it comes and goes with its passages, so that its loudness does not count here.
     """
     followed, curve = parse_envelope(config.envelope)
-    if curve and followed == "off" and not is_stem:
+    if curve and followed == "off":
         return dynamics.held
     times, there = dynamics.times, np.minimum(dynamics.held / FULL_FROM, 1)
     if is_stem:

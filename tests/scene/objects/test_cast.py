@@ -173,3 +173,11 @@ def test_a_collar_does_not_cut_off_the_head_and_legs_stay_apart():
     logits = _Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
     assert logits[50:100, 219].min() > 0
     assert logits[125:170, 86].max() < 0
+
+
+def test_a_person_and_a_dog_that_the_network_joins_are_followed_apart():
+    view, labels = view_of(("animal", np.s_[125:165, 100:140]), DANCER, moving=(0, 1))
+    view._sam.masks.append(labels > 0)
+    roles = choose_cast([view], is_tabletop=False)
+    points = [role.objects[0][1] for role in roles]
+    assert sorted(labels[int(x.y * 180), int(x.x * 320)] for x in points) == [1, 2]

@@ -50,6 +50,8 @@ _CROWD, _IN_CROWD = 0.3, 0.5
 """Share of the figures' area outside the largest few from which they are a crowd, and a companion's least weight in it."""
 _BEYOND = 0.45
 """How far a table may reach above the end of the person behind it, in heights of that person."""
+_PARTNER = 0.25
+"""Share of one mask that the parser must see as a person, and also as an animal, for it to be two figures."""
 _GROUP = 3
 """Most people who are no crowd by their number alone. More hide each other, and lose their heads."""
 _REACH = 0.04
@@ -122,12 +124,12 @@ def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[Role]:
     """
 
     def weight_of_lead(view: View) -> float:
-        leads = view.pieces_in(view.share(*FOREGROUND, *["other"] * is_tabletop) > 0.5)
+        leads = view.figures_in(view.share(*FOREGROUND, *["other"] * is_tabletop) > 0.5)
         return next((each.weight for each in leads), 0)
 
     view = max(views, key=weight_of_lead)
     is_figure = view.share(*FOREGROUND) > 0.5
-    figures = [*islice(view.pieces_in(is_figure), MOST)]
+    figures = [*islice(view.figures_in(is_figure), MOST)]
     is_crowd = _are_crowd(figures, is_figure, is_tabletop=is_tabletop)
     members = _main_members(figures, is_crowd=is_crowd)
     taken = _united([each for own in members for each in own], is_figure)
@@ -183,6 +185,15 @@ class View:
             yield (best := max(found, key=lambda each: each.weight))
             allowed &= ~best.mask
             left &= ~_widened(best.mask, 2)
+
+    def figures_in(self, area: np.ndarray) -> Iterator[_Piece]:
+        """Yield the objects of an area, with a person and an animal apart. Followed as one, either is lost when they part."""
+        taken = np.zeros_like(area)
+        for piece in self.pieces_in(area):
+            if taken[piece.mask].mean() < _INSIDE:
+                found = self._partners_in(piece) or [piece]
+                taken |= _united(found, taken)
+                yield from sorted(found, key=lambda each: -each.weight)
 
     def held_by(
         self, member: list[_Piece], taken: np.ndarray, *, without: tuple[str, ...]
@@ -248,6 +259,19 @@ class View:
 
         found = filter(is_table, map(self._in_box, boxes))
         return max(found, key=lambda each: each.mask.sum(), default=None)
+
+    def _partners_in(self, piece: _Piece) -> list[_Piece]:
+        """Ask for the person and for the animal that one mask holds. Return nothing unless both are found."""
+        found = []
+        for kind in ("person", "animal"):
+            seen = self.share(kind) > 0.5
+            if seen[piece.mask].mean() < _PARTNER:
+                return []
+            own = [each for each in pieces(seen) if (each & piece.around).any()]
+            found.append(self._in_box(box_of(np.any(own, 0))))
+            if seen[found[-1].mask].mean() < _INSIDE or found[-1].quality < _LEAST_QUALITY:
+                return []
+        return found
 
     def _protrusions(self, body: _Piece) -> Iterator[np.ndarray]:
         """Yield what the parser sees sticking out of a figure, if it is thin and moves."""

@@ -167,7 +167,7 @@ class EditDone:
         sampled: where the edit was sampled (``frame``, ``tile``, ``plate``), each with the losses that acted there.
         warnings: what the finished frames show to be wrong, such as that none has changed.
         sample_files: for each sampled window, the file that holds it for as long as the store keeps it. None for a window
-            that cannot be stored, or that a resumed job had finished before.
+            that cannot be stored. Those that a resumed job had finished before are left out.
     """
 
     frames: int

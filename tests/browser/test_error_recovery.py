@@ -209,7 +209,7 @@ def test_an_unexpected_error_is_shown_and_not_tried_again(visit, media):
     broken = "function () { throw new TypeError('no blobs'); }"
     # The frames that are still arriving would fail too.
     visitor.page.evaluate(f"addEventListener('input', () => window.Blob = {broken}, true)")
-    visitor.page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
+    visitor.page.get_by_role("slider", name="Amount", exact=True).fill("0.5")
     visitor.page.get_by_text("Something went wrong: no blobs").wait_for()
     visitor.page.wait_for_timeout(4000)  # a lost connection is tried again by then
     assert "no blobs" in visitor.uncaught.pop()
@@ -218,7 +218,7 @@ def test_an_unexpected_error_is_shown_and_not_tried_again(visit, media):
 def test_starting_over_keeps_the_draft(visit, media, axe):
     visitor = visit().bring(media)
     page = visitor.page
-    strength = page.get_by_role("slider", name="Strength", exact=True)
+    strength = page.get_by_role("slider", name="Amount", exact=True)
     drafts = page.locator(".drafts .job-open")
     strength.fill("0.5")
     visitor.click("Start over")

@@ -143,7 +143,7 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
         visitor.state("cancelled")
     page.locator(".takes [aria-pressed=true]").get_by_text("Take 2").wait_for()
 
-    page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
+    page.get_by_role("slider", name="Amount", exact=True).fill("0.5")
     page.locator(".generate").get_by_text("Update take").wait_for()  # a fire is sampled again
     status(visitor, "before your change")
     page.evaluate("sessionStorage.clear()")  # as when the browser is closed

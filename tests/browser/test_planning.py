@@ -200,7 +200,7 @@ def test_a_take_is_repaired_without_sampling_and_keeps_its_name(visitor, server)
     assert not page.get_by_text("Resume continues").is_visible()
 
     visitor.click("Pause")
-    page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
+    page.get_by_role("slider", name="Amount", exact=True).fill("0.5")
     status(visitor, "your change")
     page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
     visitor.click("Pause")

@@ -97,7 +97,7 @@ def test_frames_are_shown_in_order_while_another_program_works(busy, film):
     film.page.locator(".stage .source").evaluate(
         "v => void (v.onpause = () => (window.paused = true))"
     )
-    film.page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
+    film.page.get_by_role("slider", name="Amount", exact=True).fill("0.5")
     film.page.evaluate("window.shown = []")
     film.until(IN_ORDER)
     assert not film.page.evaluate("window.paused")
@@ -108,7 +108,7 @@ def test_half_the_strength_is_half_the_flames(film):
     source = make.field().mean() / 3 * 0.75 + 255 / 4  # a quarter of the values is alpha
     full = film.page.evaluate(BRIGHTNESS) - source
     assert full > 0
-    film.page.get_by_role("slider", name="Strength", exact=True).fill("0.25")
+    film.page.get_by_role("slider", name="Amount", exact=True).fill("0.25")
     film.until(f"({BRIGHTNESS})() - {source} < {0.7 * full}")
     film.click("Undo")
     film.until(f"({BRIGHTNESS})() - {source} > {0.9 * full}")

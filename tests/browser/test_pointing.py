@@ -44,7 +44,7 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
     visitor.until(f"{DRAFT}.effectSettings.size > 1")
     visitor.click("Undo")
     visitor.until(f"!{DRAFT}.effectSettings.size && {DRAFT}.place")
-    page.get_by_role("slider", name="Strength", exact=True).fill("2")
+    page.get_by_role("slider", name="Amount", exact=True).fill("2")
     visitor.until(f"{DRAFT}.effectSettings.size > 1")
 
     visitor.pick("thunderstorm")

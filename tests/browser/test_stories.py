@@ -71,7 +71,7 @@ def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor.page.locator(".toast").get_by_text("Downloaded.").wait_for()
     assert visitor.page.evaluate("document.activeElement.matches('.save')")
     is_sound(visitor, axe)
-    visitor.page.get_by_role("slider", name="Strength", exact=True).scroll_into_view_if_needed()
+    visitor.page.get_by_role("slider", name="Amount", exact=True).scroll_into_view_if_needed()
     assert visitor.in_sight(".stage")
     if not visitor.has_touch:
         the_generated_example_is_finished_and_survives_muting_and_a_stored_trim(visitor, tmp_path)

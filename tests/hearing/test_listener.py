@@ -94,10 +94,11 @@ def test_the_middle_of_a_crossfade_is_no_new_sound():
     assert passages_of(waveform) == ["rain", "underwater"]
 
 
-def test_a_chirp_before_a_bang_is_not_taken_for_its_beginning():
+def test_a_chirp_before_a_bang_is_not_taken_for_its_beginning(monkeypatch):
     spectra = np.ones((160, 20))
     spectra[50:57, 10], spectra[60:72] = 150, 200
-    ((first, _),) = _bursts(Windows(*[np.zeros(1)] * 5, spectra, np.ones((800, 80))))
+    monkeypatch.setattr("soundini.hearing.events._thunders", lambda *_: False)
+    ((first, _),) = _bursts(Windows(*[np.zeros(1)] * 5, spectra, np.ones((800, 80))), None)
     assert first == pytest.approx(60, abs=2)
 
 
@@ -109,6 +110,12 @@ def test_a_bang_over_an_ambience_is_heard_and_drawn_as_both():
     bang = track.at(np.flatnonzero(track.also_heard.shares.any(1)).tolist())
     assert next(iter(bang.also_heard.mean)) == "Cricket"
     assert [n for n, share in bang.mean_chosen.items() if share > 0.3] == ["explosion", "night"]
+
+
+def test_thunder_that_rolls_on_over_a_night_is_heard():
+    waveform, roll = part("night", 8), part("thunderstorm", 4)
+    waveform[3 * RATE :] += 4 * np.resize(roll[np.abs(roll).argmax() :][:RATE], 5 * RATE)
+    assert passages_of(waveform)[:2] == ["night", "thunderstorm"]
 
 
 @pytest.mark.long

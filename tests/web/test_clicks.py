@@ -43,3 +43,14 @@ def seeker(gap):
 )
 def test_the_mark_is_of_what_was_clicked(click, first, gap, meant):
     assert mark_for(mark(click), first and mark(first), seeker(gap)) == meant
+
+
+@pytest.mark.parametrize(("grain", "found"), [(5, "0.4950,0.4917,0.0175,0.0233@0"), (120, None)])
+def test_a_small_thing_is_found_by_its_colour_and_a_pebble_among_others_is_not(grain, found):
+    picture = np.random.default_rng(0).integers(100, 100 + grain, (600, 800, 3), np.uint8)
+    picture[296:308, 397:409] = 220, 160, 90
+
+    def look(text):
+        return picture, np.full((600, 800), bool(mark(text).width))
+
+    assert mark_for(mark("0.505,0.505@0"), None, look) == found

@@ -37,7 +37,7 @@ assert service.effects and service.sound_classes and service.hear(me, form).mean
 service.parts(me, form.video, 0)
 service.object_mask(me, form.video, 0, 0.5, 0.5)
 service.mask_overlay(me, form)
-service.try_example(me, "fire")
+service.examples.bring(me, "fire")
 assert list(service.play(me, form))
 ends = []
 for changes in ({}, {"preset": "quality"}, {"effect": "rain", "scope": "frame"}):

@@ -82,24 +82,20 @@ def test_a_price_is_told_once_something_was_measured(service, form_for):
     assert service.estimate(ME, form.model_copy(update={"sound": ""})) == price
 
 
-def test_a_take_is_promised_more_after_a_slow_one_and_less_for_what_is_in_the_store(monkeypatch):
+def test_a_take_is_promised_more_after_a_slow_one_and_less_for_a_clip_that_is_known(monkeypatch):
     monkeypatch.setattr("soundini.web.pace.slowness", lambda: 3.0)
     pace, recipe = Pace("embedded"), load_preset("pipeline")
     pace.calibrate(embedded_pack())
     form = EditForm(video="a" * 32, description="", generate=True, preset="pipeline")
 
     def promise(**changes):
-        asked = form.model_copy(update=changes)
-        sampling = 0.0 if pace.has_samples(asked) else 40.0
-        return pace.take(pace.seconds(recipe, 24, 640 * 360, asked) + sampling)
+        return pace.take(pace.seconds(recipe, 24, 640 * 360, form.model_copy(update=changes)) + 40)
 
     first = promise() - 3 * LOADING_SECONDS
     pace.learn_take(promise(), 4 * promise())
-    pace.note_samples(form)
-    assert promise(strength=0.5) == promise()
-    assert not pace.has_samples(form.model_copy(update={"strength": 2}))
+    pace.note_take(form)
     assert promise(video="b" * 32) == pytest.approx(2 * first)
-    assert promise(keep=("animal",)) < 0.4 * promise(seed=1) < 0.4 * 1.66 * first
+    assert promise(seed=1) < 1.66 * first
 
 
 def test_a_finished_edit_corrects_the_estimate(monkeypatch):
@@ -127,13 +123,13 @@ def test_examples_are_brought_once_and_are_edited(service_in, names):
     service = service_in()
     assert set(example_names()) == {*KNOWN, "material"}
     for name in names:
-        form = service.try_example(ME, name)
-        assert form == service.try_example(ME, name)
+        form = service.examples.bring(ME, name)
+        assert form == service.examples.bring(ME, name)
         assert (form.heard_as, form.generate) == (name.replace("paper", "fire"), name == "paper")
         assert 0.5 < service.hear(ME, form.model_copy(update={"heard_as": ""})).seconds < 3
     with pytest.raises(MissingError):
-        service.try_example(ME, "../fire")
-    form = service.try_example(YOU, "fire").model_copy(
+        service.examples.bring(ME, "../fire")
+    form = service.examples.bring(YOU, "fire").model_copy(
         update={"settings": QUICK, "scope": "frame", "heard_as": ""}
     )
     assert wait(service, YOU, service.submit(YOU, form)).state == "done"

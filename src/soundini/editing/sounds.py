@@ -17,7 +17,7 @@ from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
-from soundini.request.silence import level_of, skipped_silence
+from soundini.request.silence import level_of, note_of_silence, skipped_silence
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.timeline import Span, plays_of
 
@@ -127,10 +127,7 @@ def sound_notes(request: EditRequest, video: VideoInfo) -> Iterator[Message]:
     if request.sound != SELF:
         yield from input_notes(request.sound_path, pictures=False)
     if skipped := _skipped(request, video):
-        yield Message(
-            "{file}: its first {seconds:.1f} s are silent, and are skipped; {option} keeps them",
-            {"file": request.sound_path, "seconds": skipped, "option": Option("sound.begin", "0s")},
-        )
+        yield note_of_silence(request.sound_path, skipped)
     config = request.recipe.sound
     if (config.begin or config.end) and are_one_recording(request):
         yield Message(

@@ -69,7 +69,7 @@ class Event:
 
 def find_events(windows: Windows, kinds: Kinds) -> Iterator[Event]:
     """Yield the loud sounds beside which another sound goes on, in order. Thunder belongs to its rain."""
-    for first, stop in _bursts(windows):
+    for first, stop in _bursts(windows, kinds):
         sound = windows.span(first, stop)
         ambience = _ambience(windows, first, stop)
         beneath, is_abrupt = kinds.likeliest(ambience.shares), _is_abrupt(windows, first)
@@ -77,7 +77,7 @@ def find_events(windows: Windows, kinds: Kinds) -> Iterator[Event]:
         swells = beneath in _SWELLING and not is_abrupt
         odds = _MASKED_ODDS if is_masked else _SWELL_ODDS if swells else _BANG_ODDS
         shares = sound.shares * _OWN / (_OWN + ambience.shares)
-        bangs = STORM[1:] if beneath not in RUSHING and _thunders(sound, kinds) else BANGS
+        bangs = STORM[1:] if _thunders(windows, first, stop, kinds) else BANGS
         shares *= np.where(np.isin(kinds.of_class, bangs), odds, 1)
         shares *= np.where(
             np.isin(kinds.of_class, (beneath, *(_MASKED if is_masked else _TAPS))), _OWN, 1
@@ -111,9 +111,11 @@ def _is_abrupt(windows: Windows, first: int) -> bool:
     return bool(np.diff(decibels, axis=0).mean(1).max() > _ABRUPT)
 
 
-def _thunders(sound: Span, kinds: Kinds) -> bool:
-    """Return whether the ear prefers thunder to every bang, before those get their better odds."""
-    totals = dict(zip(kinds.names, kinds.totals(sound.shares), strict=True))
+def _thunders(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
+    """Return whether the ear prefers thunder to every bang in a burst, over an ambience that does not rumble itself."""
+    if kinds.likeliest(_ambience(windows, first, stop).shares) in RUSHING:
+        return False
+    totals = dict(zip(kinds.names, kinds.totals(windows.span(first, stop).shares), strict=True))
     return totals.get(STORM[1], 0) > max(_FAINTEST_THUNDER, *(totals.get(x, 0) for x in BANGS))
 
 
@@ -122,10 +124,10 @@ def _is_unnamed(sound: Span, kinds: Kinds) -> bool:
     return kinds.totals(sound.shares)[is_other].max() < _NAMED
 
 
-def _bursts(windows: Windows) -> Iterator[tuple[int, int]]:
+def _bursts(windows: Windows, kinds: Kinds) -> Iterator[tuple[int, int]]:
     """Yield the first step and the end of each sudden rise of the power that dies away again, while no band falls.
 
-    In the first second of a sound, the ambience is also measured after the rise.
+    In the first second of a sound, the ambience is also measured after the rise. Only thunder may roll on.
     """
     power, decibels, stop = windows.spectra.sum(1), windows.decibels, 0
     for onset in np.flatnonzero(power[2:] > 3 * power[:-2]) + 2:
@@ -144,9 +146,13 @@ def _bursts(windows: Windows) -> Iterator[tuple[int, int]]:
         if not _RISE[0] < rise < _RISE[1] or power[onset] < _OVER * usual:
             continue
         end = _end_of(power, first, _OVER * usual)
-        if end is None or not _stands_out(windows, first, end):
-            continue
-        if power[onset : onset + _LEAD + 1].max() < _PEAK * power[first:end].max():
+        is_clap = (
+            end is not None
+            and _stands_out(windows, first, end)
+            and power[onset : onset + _LEAD + 1].max() >= _PEAK * power[first:end].max()
+        )
+        end = end or min(first + _LONGEST, len(power))
+        if not is_clap and (is_early or not _thunders(windows, first, end, kinds)):
             continue
         # Surf ebbs, so its floor is that of a whole wave.
         wave = after if is_early else slice(max(0, first - _AROUND // 2), first)

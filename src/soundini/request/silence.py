@@ -7,7 +7,7 @@ from pathlib import Path
 
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_envelope
-from soundini.errors import MediaError
+from soundini.errors import MediaError, Message, Option
 from soundini.media.file_cache import once_per_file
 from soundini.media.loudness import full_level
 from soundini.media.meter import Level
@@ -36,6 +36,13 @@ def skipped_silence(request: EditRequest, video_seconds: float) -> float:
         return 0.0
     silence = level_of(path, config.track, config.part).silence
     return round(silence - _LEAD_IN, 1) if silence > _LONG_SILENCE else 0.0
+
+
+def note_of_silence(file: Path | str, seconds: float) -> Message:
+    return Message(
+        "{file}: its first {seconds:.1f} s are silent, and are skipped; {option} keeps them",
+        {"file": file, "seconds": seconds, "option": Option("sound.begin", "0s")},
+    )
 
 
 def keeping_silence(request: EditRequest) -> EditRequest:

@@ -2,12 +2,11 @@
 
 import asyncio
 import struct
-from collections import Counter
-from collections.abc import AsyncIterator
+from contextlib import nullcontext
 from functools import partial
 from typing import Annotated, Literal
 
-from fastapi import APIRouter, Header, Query, Request, Response
+from fastapi import APIRouter, Query, Request, Response
 from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse, StreamingResponse
 from starlette.exceptions import HTTPException
@@ -20,33 +19,27 @@ from soundini.models.ready import ready_materials, ready_names
 from soundini.web.draft_route import add_draft_route
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
-from soundini.web.limits import BusyError, Limits, MissingError
+from soundini.web.job_routes import add_job_routes
+from soundini.web.limits import Limits
 from soundini.web.model_routes import add_model_routes
 from soundini.web.replies import (
-    UNBUFFERED,
-    Language,
     Owner,
     file_reply,
     film_reply,
-    name_for,
     picture_reply,
     problem_line,
-    recipe_reply,
-    saved_film_reply,
     streamed_reply,
 )
 from soundini.web.service import EditService
-from soundini.web.uploads import recipe_box
+from soundini.web.syntheses import LONGEST, MOST_HITS
 from soundini.web.views import (
     BestStretch,
     ExampleView,
     FileKind,
     FileView,
     Heard,
-    JobView,
     Marks,
     MatteChoice,
-    Naming,
     OverlayProgress,
     OverlayView,
     PassageView,
@@ -58,10 +51,6 @@ from soundini.web.views import (
 
 PREFIX = "/api/v1"
 _FRAME = "/files/{file_id}/frames/{index}"
-_POLL_SECONDS = 0.1
-"""Seconds between two checks for new events."""
-_KEEP_ALIVE_SECONDS = 15.0
-"""Seconds without an event after which a stream sends a comment, so that no proxy closes it."""
 
 Draft = Annotated[
     bool,
@@ -86,9 +75,7 @@ def make_router(service: EditService) -> APIRouter:
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)
     _add_play_routes(router, service)
-    _add_job_routes(router, service)
-    _add_result_routes(router, service)
-    _add_events_route(router, service)
+    add_job_routes(router, service)
 
     @router.get("/presets", tags=["settings"])
     def presets() -> list[str]:
@@ -245,10 +232,11 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
         owner: Owner,
         name: str,
         seconds: Annotated[
-            int, Query(ge=1, le=120, description="Its length; at most 10 without hits.")
+            int, Query(ge=1, le=LONGEST, description="Its length; at most 10 without hits.")
         ] = 10,
         hit: Annotated[
-            list[float] | None, Query(max_length=500, description="A second at which it hits.")
+            list[float] | None,
+            Query(max_length=MOST_HITS, description="A second at which it hits."),
         ] = None,
     ) -> FileView:
         """Add a synthetic sound that suits an effect to your files. For a plug-in, the sound is music."""
@@ -256,6 +244,8 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
 
 
 def _add_object_routes(router: APIRouter, service: EditService) -> None:
+    turn = asyncio.Lock()
+
     @router.post("/picks", tags=["looking first"])
     def pick(owner: Owner, form: EditForm) -> PickView:
         """Find the object at the last mark of ``object``. With several marks, prefer an object that resembles the first."""
@@ -267,12 +257,18 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
         return picture_reply(service.named_parts(owner, form))
 
     @router.post("/outlines", tags=["looking first"], response_class=Response)
-    def outline(owner: Owner, form: EditForm, fine: Fine = False) -> Response:
+    async def outline(
+        request: Request, owner: Owner, form: EditForm, fine: Fine = False
+    ) -> Response:
         """Show where the first sound of a form acts in frame ``at``: a small grey picture, white inside.
 
         An ``object`` needs no sound. Its outline is available at once in marked frames, and in other frames after tracking.
         """
-        return picture_reply(service.outline(owner, form, fine=fine))
+        # Fine ones take seconds each, and are not made for somebody who has left while waiting.
+        async with turn if fine else nullcontext():
+            if await request.is_disconnected():
+                return Response(status_code=204)
+            return picture_reply(await run_in_threadpool(service.outline, owner, form, fine=fine))
 
     @router.post("/followings", tags=["looking first"], response_class=StreamingResponse)
     async def follow(request: Request, owner: Owner, form: EditForm) -> StreamingResponse:
@@ -299,17 +295,17 @@ def _add_example_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/examples/{name}", tags=["examples"])
     def example(owner: Owner, name: str) -> EditForm:
         """Add the files of an example to your own, and return the form that edits them."""
-        return service.try_example(owner, name)
+        return service.examples.bring(owner, name)
 
     @router.get("/examples/{name}/picture.jpg", tags=["examples"], response_class=FileResponse)
     def example_picture(name: str) -> FileResponse:
         """Show what the edit of an example looks like."""
-        return film_reply(service.example(name, "jpg")[0])
+        return film_reply(service.examples.drawn(name, "jpg")[0])
 
     @router.get("/examples/{name}/{film}.mp4", tags=["examples"], response_class=FileResponse)
     def example_film(name: str, film: Literal["edit", "source"]) -> FileResponse:
         """Play the edit of an example, or its source."""
-        edited, source = service.example(name, "mp4")
+        edited, source = service.examples.drawn(name, "mp4")
         return file_reply(edited if film == "edit" else source)
 
 
@@ -331,6 +327,11 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
     ) -> BestStretch:
         """Find the stretch in which the recording of a form is best heard, however the form places it."""
         return BestStretch(begin=service.best_stretch(owner, form, seconds))
+
+    @router.post("/silence", tags=["looking first"])
+    def silence(owner: Owner, form: EditForm) -> float:
+        """Return the seconds of silence that a job would skip at the start of the form's first sound."""
+        return service.silence(owner, form)
 
     @router.post("/plan", tags=["looking first"])
     def plan(owner: Owner, form: EditForm, draft: Draft = False) -> list[PassageView]:
@@ -454,146 +455,3 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
     ) -> Marks:
         """Say when the effect of a sound hits and where it stands: what ``times`` and ``place`` change."""
         return service.marks(owner, form, sound, handle=handle, draft=draft)
-
-
-def _add_job_routes(router: APIRouter, service: EditService) -> None:
-    @router.post("/jobs", status_code=201, tags=["jobs"])
-    def submit(owner: Owner, language: Language, form: EditForm) -> JobView[str]:
-        """Submit an edit. A sound gets the paper's method, unless the form names a preset, an effect, a material or a method."""
-        return language.job(service.queue.job(owner, service.submit(owner, form)))
-
-    @router.get("/jobs", tags=["jobs"])
-    def jobs(owner: Owner, language: Language) -> list[JobView[str]]:
-        """List your jobs, the newest first."""
-        return [language.job(job) for job in service.queue.jobs(owner)]
-
-    @router.get("/jobs/{job_id}", tags=["jobs"])
-    def job(owner: Owner, language: Language, job_id: str) -> JobView[str]:
-        """Return the state of a job."""
-        return language.job(service.queue.job(owner, job_id))
-
-    @router.get("/jobs/{job_id}/form", tags=["jobs"])
-    def form(owner: Owner, job_id: str) -> EditForm:
-        """Return the form of a job."""
-        return service.queue.form(owner, job_id)
-
-    @router.patch("/jobs/{job_id}", tags=["jobs"])
-    def rename(owner: Owner, language: Language, job_id: str, naming: Naming) -> JobView[str]:
-        """Rename a job."""
-        service.queue.rename(owner, job_id, naming.label)
-        return language.job(service.queue.job(owner, job_id))
-
-    @router.post("/jobs/{job_id}/cancel", tags=["jobs"])
-    def cancel(owner: Owner, language: Language, job_id: str) -> JobView[str]:
-        """Stop a job within a step. It can be resumed."""
-        service.queue.cancel(owner, job_id)
-        return language.job(service.queue.job(owner, job_id))
-
-    @router.post("/jobs/{job_id}/resume", tags=["jobs"])
-    def resume(owner: Owner, language: Language, job_id: str) -> JobView[str]:
-        """Resume a job that was cancelled, interrupted or failed."""
-        service.queue.resume(owner, job_id)
-        return language.job(service.queue.job(owner, job_id))
-
-    @router.delete("/jobs/{job_id}", status_code=204, tags=["jobs"])
-    def delete(owner: Owner, job_id: str) -> None:
-        """Delete a job and its results."""
-        service.queue.delete(owner, job_id)
-
-
-def _add_result_routes(router: APIRouter, service: EditService) -> None:
-    @router.get("/jobs/{job_id}/preview.png", tags=["results"], response_class=Response)
-    def preview(owner: Owner, job_id: str) -> Response:
-        """Show the window that is being sampled, or the frame drawn last. The status is 204 if there is none."""
-        picture = service.queue.preview(owner, job_id)
-        return Response(status_code=204) if picture is None else picture_reply(picture)
-
-    @router.get("/jobs/{job_id}/video", tags=["results"], response_class=FileResponse)
-    def video(owner: Owner, job_id: str, download: bool = False, view: bool = False) -> Response:
-        """Get the edited video. ``?download=true`` embeds the recipe, and ``?view=true`` suits browsers."""
-        result = service.result(owner, job_id)
-        name = name_for(service.queue.job(owner, job_id).label)
-        if download and not view:
-            box = recipe_box(service.embedded_recipe(owner, job_id))
-            return saved_film_reply(result.video, box, name)
-        return film_reply(result.view if view else result.video, name)
-
-    @router.get("/jobs/{job_id}/source", tags=["results"], response_class=FileResponse)
-    def source(owner: Owner, job_id: str, view: bool = False) -> FileResponse:
-        """Get the same part of the source."""
-        result = service.result(owner, job_id)
-        return film_reply(result.source_view if view else result.source)
-
-    @router.get("/jobs/{job_id}/layer", tags=["results"], response_class=FileResponse)
-    def layer(owner: Owner, job_id: str) -> Response:
-        """Get the effect alone, on a transparent background, if the form asked for it."""
-        name = name_for(service.queue.job(owner, job_id).label)
-        return film_reply(service.layer(owner, job_id), name, "attachment")
-
-    @router.get("/jobs/{job_id}/recipe", tags=["results"], response_class=Response)
-    def recipe(owner: Owner, job_id: str) -> Response:
-        """Get the recipe that repeats the edit. It has painted masks under ``carried_masks``."""
-        name = name_for(service.queue.job(owner, job_id).label)
-        return recipe_reply(service.recipe(owner, job_id), f"{name}.recipe.json")
-
-    @router.get("/jobs/{job_id}/frame.png", tags=["results"], response_class=Response)
-    def frame(
-        owner: Owner, job_id: str, index: Annotated[int | None, Query(ge=0)] = None
-    ) -> Response:
-        """Get a frame of the edited video, by default the middle one."""
-        return picture_reply(service.thumbnail(owner, job_id, index=index))
-
-    @router.get("/jobs/{job_id}/thumbnail.jpg", tags=["results"], response_class=Response)
-    def thumbnail(
-        owner: Owner,
-        job_id: str,
-        height: Annotated[int, Query(ge=16, le=512, description="Its pixels.")] = 120,
-    ) -> Response:
-        """Get a small picture of the middle of the edited video, or of its first ``during``."""
-        return picture_reply(service.thumbnail(owner, job_id, height), "JPEG")
-
-
-def _add_events_route(router: APIRouter, service: EditService) -> None:
-    """Add the route that streams a job."""
-    watching: Counter[str] = Counter()
-
-    @router.get("/jobs/{job_id}/events", tags=["jobs"], response_class=StreamingResponse)
-    async def events(
-        owner: Owner,
-        language: Language,
-        job_id: str,
-        after: Annotated[int, Query(ge=0, description="Number of the last event you know.")] = 0,
-        last_event_id: Annotated[int | None, Header(ge=0)] = None,
-    ) -> StreamingResponse:
-        """Stream the events of a job until it ends. Each contains the whole job."""
-        service.queue.job(owner, job_id)
-        if watching[owner] >= service.limits.watchers:
-            raise BusyError("you watch {count} jobs already; close a stream", count=watching[owner])
-
-        async def stream(known: int) -> AsyncIterator[str]:
-            silent = 0.0
-            watching[owner] += 1
-            try:
-                while True:
-                    news, rests = service.queue.news(owner, job_id, known)
-                    for known, job in news:
-                        content = language.job(job).model_dump_json()
-                        yield f"id: {known}\nevent: job\ndata: {content}\n\n"
-                    if rests:
-                        return
-                    silent = 0.0 if news else silent + _POLL_SECONDS
-                    if silent >= _KEEP_ALIVE_SECONDS:
-                        silent = 0.0
-                        yield ": still here\n\n"
-                    await asyncio.sleep(_POLL_SECONDS)
-            except MissingError:  # deleted meanwhile
-                return
-            finally:
-                watching[owner] -= 1
-
-        known = after if last_event_id is None else last_event_id
-        return StreamingResponse(
-            stream(known),
-            media_type="text/event-stream",
-            headers=UNBUFFERED,
-        )

@@ -21,6 +21,8 @@ _CLEARLY = 0.05
 """Likeness from which two objects may be one, and by which a second guess has to be better than the first."""
 _REACH = 0.02
 """Distance by which a click may miss its object, as a share of the frame's longer side."""
+_DISTINCT, _SMALLEST = 50.0, 16
+"""Least distance in RGB of a small thing from its surroundings, and its least area in pixels."""
 
 
 def mark_for(click: Mark, first: Mark | None, segment: Segmenter) -> str | None:
@@ -34,6 +36,9 @@ def mark_for(click: Mark, first: Mark | None, segment: Segmenter) -> str | None:
     if click.width:
         return click.text if mask.any() else None
     piece = _piece_at(click, mask)
+    if not piece.any() and (speck := _speck_at(click, picture)):
+        mark = _written(speck, click, mask)
+        return mark if segment(mark)[1].any() else None
     if first is None and piece.sum() > _WHOLE * mask.sum():
         return click.text
     if first is not None:
@@ -64,6 +69,23 @@ def _piece_at(click: Mark, mask: np.ndarray) -> np.ndarray:
         return np.zeros_like(mask)
     _, labels = cv2.connectedComponents(mask.astype(np.uint8))
     return labels == labels[mask][distances.argmin()]
+
+
+def _speck_at(click: Mark, picture: np.ndarray) -> Box | None:
+    """Find a thing at a click by its colour. The network takes a small one for a part of the ground, but follows its box."""
+    (x, y), reach = _pixel(click, picture), round(2 * _REACH * max(picture.shape))
+    left, top = max(0, x - reach), max(0, y - reach)
+    near = picture[top : y + reach + 1, left : x + reach + 1].astype(np.float32)
+    if min(near.shape[:2]) <= reach:
+        return None
+    is_rim = np.pad(np.zeros(np.subtract(near.shape[:2], 2), bool), 1, constant_values=True)
+    distances = np.linalg.norm(near - np.median(near[is_rim], 0), axis=2)
+    least = max(_DISTINCT, 2 * np.quantile(distances[is_rim], 0.9))
+    labels = cv2.connectedComponents((distances > least).view(np.uint8))[1]
+    speck = labels == labels[y - top, x - left]
+    if speck[is_rim].any() or speck.sum() < _SMALLEST or (box := bounds(speck)) is None:
+        return None
+    return Box(left + box.x - 1, top + box.y - 1, box.width + 2, box.height + 2)
 
 
 def _colours(picture: np.ndarray, mask: np.ndarray) -> np.ndarray:

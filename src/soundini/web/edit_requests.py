@@ -63,7 +63,7 @@ def edit_request(
         also=tuple(others),
         **dict(first),
     )
-    # The page shows each sound on its timeline, and plays it there.
+    # A form says where its sounds lie, since the page shows them on its timeline.
     request = choose_ways(keeping_silence(request), any_models=False)
     if request.models not in (form.pack(models), SMALL_PACK):
         with about("preset"):

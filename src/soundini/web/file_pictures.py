@@ -31,6 +31,7 @@ from soundini.web.form import EditForm
 from soundini.web.latest import Latest
 from soundini.web.limits import about, in_labels
 from soundini.web.playable import playable_copy
+from soundini.web.syntheses import Synthesis, note_synthesis
 from soundini.web.uploads import StoredFile, Uploads
 from soundini.web.views import FileView
 
@@ -107,7 +108,9 @@ class FilePictures:
             else:
                 path = synthetic_sound(name, min(seconds, _LONGEST_KEPT), self.folder)
             file_id = self.uploads.keep(owner, "sound", path.read_bytes(), path.name)
-        return self.uploads.find(owner, file_id)
+        file = self.uploads.find(owner, file_id)
+        note_synthesis(file, Synthesis(effect=name, seconds=seconds, hits=tuple(hits)))
+        return file
 
     def effect_picture(
         self, owner: str, file_id: str, index: int, name: str, settings: Sequence[str] = ()

@@ -12,13 +12,22 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.base.files import delete_own
+from soundini.base.files import delete_own, writing
 from soundini.errors import ConfigError, Message, SoundiniError
 from soundini.jobs.job import delete_job
 from soundini.migration.records import ORIGINALS
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
-from soundini.web.live_job import NO_ERROR, TICKET, JobEvent, JobStep, LiveJob, job_of, read_jobs
+from soundini.web.live_job import (
+    BINNED,
+    NO_ERROR,
+    TICKET,
+    JobEvent,
+    JobStep,
+    LiveJob,
+    job_of,
+    read_jobs,
+)
 from soundini.web.uploads import (
     OVERLAY,
     PLAYED,
@@ -36,8 +45,9 @@ WORK = "work"
 OUTPUT = "edit.mp4"
 SOURCE = "source.mp4"
 """File next to the edited video that holds the same part of the source."""
+SAMPLES = "samples.json"
 _FILES = (
-    rf"ticket(\.json|{ORIGINALS})|"
+    rf"ticket(\.json|{ORIGINALS})|{BINNED}|samples\.json|"
     r"material\.npy|mask-\d+\.png|canvas-[0-9a-f]{32}\.safetensors"
     r"|(edit|source)(\.view)?\.mp4|edit\.(mov|webm)|edit(\.mov|\.webm)?\.recipe\.json"
 )
@@ -46,6 +56,7 @@ TURN = 6.0
 _TIDY_SECONDS = 3600.0
 """Seconds between two searches for old files and jobs."""
 _DAY = 86400.0
+_IN_BIN = 7 * _DAY
 
 
 @dataclass(frozen=True)
@@ -102,8 +113,7 @@ class JobQueue:
         self._thread = threading.Thread(target=self._work, name="soundini edits", daemon=True)
         self._thread.start()
         self._cleaner = threading.Thread(target=self._keep_tidy, args=[keep], daemon=True)
-        if keep != FOR_EVER:
-            self._cleaner.start()
+        self._cleaner.start()
 
     def close(self) -> None:
         """Stop the running job within a step. It and the waiting ones can be resumed."""
@@ -114,8 +124,7 @@ class JobQueue:
             self._waiting.clear()
             self._changed.notify_all()
         self._thread.join()
-        if self._cleaner.is_alive():
-            self._cleaner.join()
+        self._cleaner.join()
 
     def warm(self) -> None:
         """Load the models now, so that the first job need not wait for them."""
@@ -203,26 +212,54 @@ class JobQueue:
     def delete(self, owner: str, job_id: str) -> None:
         """Delete a job and its files. A running job stops within a step first."""
         with self._changed:
-            job = self.find(owner, job_id)
             self.cancel(owner, job_id)
-            job.gone = True
-            if job.ended:
-                self._drop(job)
+            self._destroy(self.find(owner, job_id))
+
+    def put_in_bin(self, owner: str, job_id: str) -> None:
+        """Stop a job and hide it. It keeps its files, and can be restored for a week."""
+        with self._changed:
+            job = self.find(owner, job_id)
+            with writing(job.folder):
+                (job.folder / BINNED).touch()
+            self.cancel(owner, job_id)
+            job.binned = time.time()
+
+    def binned(self, owner: str) -> list[JobView[Message]]:
+        """Return the jobs in an owner's bin, the last to be put there first."""
+        with self._changed:
+            own = [job for job in self._jobs.values() if job.is_in_bin_of(owner)]
+            return [job.view(None) for job in sorted(own, key=lambda job: -(job.binned or 0))]
+
+    def restore(self, owner: str, job_id: str) -> None:
+        """Take a job out of the bin."""
+        with self._changed:
+            job = self._jobs.get(job_id)
+            if job is None or not job.is_in_bin_of(owner):
+                raise MissingError("there is no such job")
+            (job.folder / BINNED).unlink(missing_ok=True)
+            job.binned = None
+
+    def empty_bin(self, owner: str) -> None:
+        with self._changed:
+            for job in [job for job in self._jobs.values() if job.is_in_bin_of(owner)]:
+                self._destroy(job)
 
     def tidy(self, keep: Keep, now: float) -> None:
-        """Delete old files and jobs.
+        """Delete old files and jobs, and what has lain in the bin for a week.
 
         Args:
             now: seconds since 1970.
         """
+        with self._changed:
+            for job in [x for x in self._jobs.values() if x.binned and x.binned < now - _IN_BIN]:
+                self._destroy(job)
         if keep.jobs is not None:
             before = now - _DAY * keep.jobs
             with self._changed:
                 for job in [job for job in self._jobs.values() if job.ended]:
                     # a ticket is written when its state changes
                     if (job.folder / TICKET).stat().st_mtime < before:
-                        job.gone = True
-                        self._drop(job)
+                        self._destroy(job)
         if keep.files is not None:
             before = now - _DAY * keep.files
             needed = self.needed()
@@ -285,6 +322,12 @@ class JobQueue:
             job.update(**changes)
         finally:
             self._announce(job, *self._waiting)
+
+    def _destroy(self, job: LiveJob) -> None:
+        """Delete a job now, or once it has stopped."""
+        job.gone = True
+        if job.ended:
+            self._drop(job)
 
     def _drop(self, job: LiveJob) -> None:
         self._jobs.pop(job.shown.id, None)

@@ -5,6 +5,7 @@ import logging
 import time
 from collections import deque
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -37,6 +38,8 @@ from soundini.web.views import ENDED, JobView, SavedMessage, Summary
 
 _LOG = logging.getLogger("soundini.web")
 TICKET = "ticket.json"
+BINNED = "binned"
+"""Empty file in the folder of a job that lies in the bin, since the time of that file."""
 NO_ERROR = Message("")
 _MAX_EVENTS = 256
 """Events that are kept for clients that missed them. Each contains the whole job, so older ones are not needed."""
@@ -82,6 +85,7 @@ class LiveJob:
             state changes, not at every step. ``queued`` and ``running`` become ``interrupted`` when the next server reads them.
         stop: whether it should stop within a step.
         gone: whether it is deleted once it has stopped.
+        binned: when it was put in the bin, in seconds since 1970, or None.
         preview: the middle frame of the current window, or the frame drawn last, ``uint8 [H, W, 3]``.
         playable: the frames that a running diffusion has finished.
         summary: the figures of the edit, once it is finished.
@@ -94,6 +98,7 @@ class LiveJob:
     shown: JobView[SavedMessage]
     stop: bool = False
     gone: bool = False
+    binned: float | None = None
     preview: np.ndarray | None = None
     playable: list[FramePlayable] = field(default_factory=list)
     summary: Summary[SavedMessage] | None = None
@@ -170,7 +175,10 @@ class LiveJob:
         write_record(self.folder / TICKET, json.dumps(ticket, indent=1))
 
     def is_of(self, owner: str) -> bool:
-        return self.owner == owner and not self.gone
+        return self.owner == owner and not self.gone and self.binned is None
+
+    def is_in_bin_of(self, owner: str) -> bool:
+        return self.owner == owner and not self.gone and self.binned is not None
 
     @property
     def ended(self) -> bool:
@@ -248,5 +256,7 @@ def read_jobs(root: Path, models: str) -> list[LiveJob]:
             continue
         if not job.ended:
             job.update(state="interrupted")
+        with suppress(FileNotFoundError):
+            job.binned = (folder / BINNED).stat().st_mtime
         found.append(job)
     return sorted(found, key=lambda job: (job.shown.created, job.shown.id))

@@ -1,8 +1,6 @@
 """Estimate how long an edit takes, before it begins."""
 
 from collections import deque
-from collections.abc import Sequence
-from pathlib import Path
 
 import numpy as np
 
@@ -53,7 +51,7 @@ MIN_FRAMES = 5
 """Shorter edits say little: most of their time goes into starting."""
 _PLAIN = EditForm()
 _REMEMBERED = 64
-"""Takes whose samples are looked for in the store."""
+"""Parts of videos whose figures are taken to be followed already."""
 
 
 class Pace:
@@ -72,7 +70,7 @@ class Pace:
         self._correction = 1.0
         self._described: float | None = None
         self._generated: float | None = None
-        self._takes: deque[tuple[EditForm, Sequence[Path | None]]] = deque(maxlen=_REMEMBERED)
+        self._surveyed: deque[object] = deque(maxlen=_REMEMBERED)
         self._played: tuple[float, float] | None = None
 
     def calibrate(self, pack: Pack, *, is_take: bool = False) -> None:
@@ -119,7 +117,7 @@ class Pace:
         )
         costs = [CODING]
         if form.is_generated:  # which downloads the network first
-            is_known = _part_of(form) in [_part_of(take) for take, _ in [*self._takes]]
+            is_known = _part_of(form) in [*self._surveyed]
             costs += [FOLLOWING] * unfollowed + [SURVEYING] * (not is_known and not form.object)
         elif load_network():
             costs += [FOLLOWING] * (unfollowed or recipe.effect.figures == "followed")
@@ -177,17 +175,9 @@ class Pace:
         """Correct the sum of :meth:`seconds` and :meth:`generating` by earlier takes."""
         return (self._generated or 1.0) * seconds
 
-    def note_samples(self, form: EditForm, files: Sequence[Path | None] = ()) -> None:
-        """Remember a take, with its :attr:`~soundini.events.EditDone.sample_files`."""
-        self._takes.append((_sampled_of(form), files))
-
-    def has_samples(self, form: EditForm) -> bool:
-        """Return whether the store still has all samples of a like take."""
-        wanted = _sampled_of(form)
-        return any(
-            take == wanted and all(file and file.is_file() for file in files)
-            for take, files in [*self._takes]
-        )
+    def note_take(self, form: EditForm) -> None:
+        """Remember that the figures of its part have been followed."""
+        self._surveyed.append(_part_of(form))
 
     def learn_take(self, promised: float, seconds: float) -> None:
         """Correct that estimate by half of its error. The rest may be due to the clip, or to previews that ran beside it."""
@@ -196,16 +186,6 @@ class Pace:
 
 def _part_of(form: EditForm) -> object:
     return form.video, form.start, form.end
-
-
-def _sampled_of(form: EditForm) -> EditForm:
-    """Leave out of a form what only changes its compositing."""
-    also = tuple(
-        one.model_copy(update={"keep": (), "strength": max(one.strength, 1)}) for one in form.also
-    )
-    settings = tuple(line for line in form.settings if not line.startswith("output."))
-    same = {"keep": (), "strength": max(form.strength, 1), "at": 0}
-    return form.model_copy(update={"also": also, "settings": settings, **same})
 
 
 def _product_seconds() -> tuple[float, float]:

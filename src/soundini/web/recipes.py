@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from operator import attrgetter
 from pathlib import Path, PurePath
 from typing import Any
@@ -34,6 +35,7 @@ from soundini.request.record import Record, dropped_from, read_request
 from soundini.request.starting import WITHOUT_FRAMES, carried_over
 from soundini.web.form import FIELD_SETTINGS, READY, EditForm, FurtherSound
 from soundini.web.limits import in_labels
+from soundini.web.syntheses import SYNTHESES, Synthesis
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
 
@@ -61,6 +63,7 @@ def restored(
     owner: str,
     file_id: str,
     done: Iterable[tuple[Path, EditForm]],
+    synthesise: Callable[[Synthesis], str],
     models: str,
     prior: str = "",
 ) -> Restored:
@@ -69,6 +72,7 @@ def restored(
     Args:
         uploads: the visitor's files; painted masks are added to them.
         done: the visitor's finished edits: the video and the form of each.
+        synthesise: adds a synthetic sound to those files, and returns its id.
     """
     stored = uploads.find(owner, file_id)
     with recipe_file(stored.path) as recipe:
@@ -81,10 +85,35 @@ def restored(
                 "{file} was not made here; drop its .recipe.json instead", file=stored.label
             )
         with in_labels({recipe: stored.label}):
-            return _form_of(recipe, uploads, owner, models, prior)
+            return _form_of(
+                recipe, uploads, owner, _finder(recipe, uploads, owner, synthesise), models, prior
+            )
 
 
-def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) -> Restored:
+def _finder(
+    path: Path, uploads: Uploads, owner: str, synthesise: Callable[[Synthesis], str]
+) -> _Find:
+    """Find the files of a recipe by their content. It brings its masks and its synthetic sounds itself."""
+    record = Record.read(path)
+    hashes = {} if record is None else record.inputs
+    carried = {} if record is None else record.masks
+
+    def find(kind: FileKind, name: object) -> str:
+        sha256 = hashes.get(str(name), "")
+        if kind == "mask" and sha256 in carried:
+            return uploads.keep(owner, kind, carried[sha256], _MASK_LABEL)
+        found = uploads.by_hash(owner, sha256, kind) or ""
+        if kind == "sound" and not found:
+            with suppress(KeyError, TypeError, ValueError, ConfigError):  # then it is asked for
+                return synthesise(Synthesis.model_validate(read_json(path)[SYNTHESES][sha256]))
+        return found
+
+    return find
+
+
+def _form_of(
+    path: Path, uploads: Uploads, owner: str, find: _Find, models: str, prior: str
+) -> Restored:
     """Return the form of a recipe, with the files that the visitor has uploaded.
 
     If the video is one of them, boxes and ellipses in pixels become shares of its frame, and other shapes become painted masks.
@@ -115,16 +144,6 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     if is_described:
         elsewhere.add("guidance.text")
     changed = _assignments({name: others[name] for name in others if name not in elsewhere})
-    record = Record.read(path)
-    hashes = {} if record is None else record.inputs
-    carried = {} if record is None else record.masks
-
-    def find(kind: FileKind, name: object) -> str:
-        sha256 = hashes.get(str(name), "")
-        if kind == "mask" and sha256 in carried:
-            return uploads.keep(owner, kind, carried[sha256], _MASK_LABEL)
-        return uploads.by_hash(owner, sha256, kind) or ""
-
     video = find("video", settings.get("video"))
     sound = str(settings.get("sound", ""))
     sound = sound if sound == SELF else find("sound", sound)

@@ -4,6 +4,7 @@ import json
 import math
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
@@ -18,6 +19,7 @@ from soundini.web.job_runner import view_of
 from soundini.web.jobs import OUTPUT, SOURCE, JobQueue
 from soundini.web.limits import MissingError
 from soundini.web.recipes import NAMES, restored
+from soundini.web.syntheses import SYNTHESES, Synthesis, synthesis_of
 from soundini.web.uploads import ID, owner_folder
 from soundini.web.views import Restored, Result
 
@@ -83,12 +85,21 @@ class JobResults(FilePictures):
         for kind, file in (("video", form.video), ("sound", form.sound)):
             with suppress(SoundiniError):  # deleted, or the video's own sound
                 names[kind] = self.uploads.find(owner, file).label
-        content = exported_recipe(self.result(owner, job_id).recipe)
-        return json.dumps({**content, NAMES: names}, indent=1)
+        return json.dumps({**self._exported(owner, job_id), NAMES: names}, indent=1)
 
     def embedded_recipe(self, owner: str, job_id: str) -> str:
         """Return the same without the names. It is posted with the video, where nobody sees it."""
-        return json.dumps(exported_recipe(self.result(owner, job_id).recipe))
+        return json.dumps(self._exported(owner, job_id))
+
+    def _exported(self, owner: str, job_id: str) -> dict[str, Any]:
+        syntheses = {}
+        for alone in self.queue.form(owner, job_id).each:
+            with suppress(SoundiniError):  # deleted, or the video's own sound
+                file = self.uploads.find(owner, alone.sound)
+                if synthesis := synthesis_of(file):
+                    syntheses[file.sha256] = synthesis.model_dump()
+        content = exported_recipe(self.result(owner, job_id).recipe)
+        return {**content, SYNTHESES: syntheses} if syntheses else content
 
     def restored(self, owner: str, file_id: str) -> Restored:
         """Restore the form from an uploaded recipe or a video that was made here, and list what is missing."""
@@ -97,4 +108,8 @@ class JobResults(FilePictures):
             for job in self.queue.jobs(owner)
             if job.state == "done"
         ]
-        return restored(self.uploads, owner, file_id, done, self.models, self.prior)
+
+        def synthesise(sound: Synthesis) -> str:
+            return self.effect_sound(owner, sound.effect, sound.seconds, sound.hits).id
+
+        return restored(self.uploads, owner, file_id, done, synthesise, self.models, self.prior)

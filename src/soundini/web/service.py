@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import asdict, replace
-from functools import cached_property, partial
+from functools import cached_property
 from pathlib import Path
 
 import numpy as np
@@ -43,7 +43,8 @@ from soundini.web.edit_requests import (
     job_label,
     part_times,
 )
-from soundini.web.examples import PAPER, bring_example, example_film, write_film, write_picture
+from soundini.web.example_edits import Examples
+from soundini.web.examples import example_film
 from soundini.web.file_pictures import PARSED_SIDE
 from soundini.web.footage import is_slow_to_read
 from soundini.web.form import EXAMPLE, EditForm, recipe_of, refuse_gaps
@@ -53,6 +54,7 @@ from soundini.web.limits import Limits, about, in_labels, labelled
 from soundini.web.live_job import JobStep, LiveJob
 from soundini.web.materials import Materials, find_material
 from soundini.web.objects import Trace
+from soundini.web.opening_silence import opening_silence, without_silence
 from soundini.web.overlays import OverlayState, drop_old_overlays, overlay_name, write_overlay
 from soundini.web.pace import Pace
 from soundini.web.playing import (
@@ -65,14 +67,13 @@ from soundini.web.playing import (
 )
 from soundini.web.results import JobResults
 from soundini.web.sound_analysis import analyse_sound, best_stretch, talks_along
+from soundini.web.take_samples import has_samples, note_samples
 from soundini.web.uploads import ID, Uploads, lock_folder, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price, VideoFacts
 from soundini.web.ways import sketched, with_way
 
 _NOWHERE = {"masks": (), "box": None, "ellipse": None}
 """Changes to a form after which its request writes no mask."""
-_EXAMPLES_OWNER = "examples"
-"""Owner of the files from which pictures of examples are drawn."""
 
 
 class EditService(JobResults):
@@ -117,6 +118,7 @@ class EditService(JobResults):
             self._fine_player = FramePlayer(
                 lambda *_: None, self._open, models, self.device, "fine"
             )
+            self.examples = Examples(self.uploads, folder, self.play, self._drawing)
             self._overlays: dict[str, OverlayState] = {}
             self.queue = JobQueue(folder, limits, keep, models, self._load, self._run)
         except BaseException:
@@ -169,7 +171,7 @@ class EditService(JobResults):
         pixels = facts.width * facts.height
         seconds = self._pace.seconds(recipe, edited, pixels, form, unfollowed)
         seconds = seconds and seconds + self._copying_seconds(owner, form)
-        is_stored = self._pace.has_samples(form)
+        is_stored = has_samples(self.queue, owner, form)
         if form.is_generated:
             sampled = () if is_stored else (alone for alone in form.each if alone.generate)
             recipes = [self._read(owner, alone)[2] for alone in sampled]
@@ -222,6 +224,10 @@ class EditService(JobResults):
             sound = self.uploads.find(owner, form.video if form.sound == SELF else form.sound)
             with self._listening, in_labels({sound.path: sound.label}):
                 return best_stretch(self._listener, sound.path, seconds)
+
+    def silence(self, owner: str, form: EditForm) -> float:
+        """Return the seconds of silence that a job would skip at the start of a form's first sound."""
+        return opening_silence(self.uploads, owner, form, self._read(owner, form)[2])
 
     def plan(self, owner: str, form: EditForm, *, draft: bool = False) -> list[PassageView]:
         """Say what the paper's method would paint for the first sound of a form, whatever the form asks for.
@@ -494,31 +500,8 @@ class EditService(JobResults):
                 )
             return [find_material(alone, folder_of, is_needed=of_all) for alone in form.each]
 
-    def try_example(self, owner: str, name: str) -> EditForm:
-        """Add the files of an example to the owner's, each once, and return the form that edits them."""
-        with self._drawing:
-            return bring_example(
-                name,
-                self.folder,
-                lambda kind, path: self.uploads.keep(owner, kind, path.read_bytes(), path.name),
-            )
-
-    def example(self, name: str, suffix: str) -> tuple[Path, Path]:
-        """Return the picture (``jpg``) or the film (``mp4``) of an example's edit, which is drawn once, and its source."""
-        form = self.try_example(_EXAMPLES_OWNER, name)
-        source = self.uploads.find(_EXAMPLES_OWNER, form.video).path
-        if name == PAPER:
-            form = form.model_copy(update={"film": EXAMPLE})
-        stem = f"{form.preset if form.is_generated else name}-{form.video}"  # its clip may change
-        path = self.folder / "examples" / f"{stem}.{suffix}"
-        with self._drawing:
-            if not path.exists():
-                write = write_film if suffix == "mp4" else write_picture
-                write(source, form, partial(self.play, _EXAMPLES_OWNER), path)
-        return path, source
-
-    def submit(self, owner: str, form: EditForm) -> str:
-        """Queue an edit and return the job's id."""
+    def submit(self, owner: str, form: EditForm, *, is_placed: bool = False) -> str:
+        """Queue an edit and return the job's id. Recordings skip their opening silence, unless somebody has placed them."""
         refuse_gaps(form)
         form, notes = with_way(form, self._named)
         label = job_label(form, lambda file: self.uploads.find(owner, file).label)
@@ -542,7 +525,11 @@ class EditService(JobResults):
         with in_labels(self._labels(owner, form)), about("settings"):
             refuse_unread(self.edit_request(owner, form.model_copy(update=_NOWHERE), self.folder))
         self.uploads.refuse_full()
-        return self.queue.enter(owner, form, label, notes)
+        recipes = [self._read(owner, alone)[2] for alone in form.each]
+        form, skips = (
+            (form, []) if is_placed else without_silence(self.uploads, owner, form, recipes)
+        )
+        return self.queue.enter(owner, form, label, (*notes, *skips))
 
     def _run(self, job: LiveJob) -> Generator[JobStep]:
         """Run a job in the queue's thread. Errors use the visitor's names for files."""
@@ -570,7 +557,8 @@ class EditService(JobResults):
             with closing(run_job(request, form, job.folder, self._models, materials)) as events:
                 for event in events:
                     if isinstance(event, EditDone) and form.is_generated and form.scope == "all":
-                        self._pace.note_samples(self._with_end(job.owner, form), event.sample_files)
+                        self._pace.note_take(self._with_end(job.owner, form))
+                        note_samples(job.folder, event.sample_files)
                     if isinstance(event, FileDone):
                         if is_timed and job.is_unbroken:
                             spent = time.monotonic() - began

@@ -46,7 +46,8 @@ CONTENTS: dict[FileKind, str] = {
     "recipe": "recipe.upload",
 }
 _ABOUT = "about.json"
-_UPLOADED = r"about\.json|\w+\.upload(\.png)?|view\.(mp4|wav)|\d+x\d+\.png"
+SYNTHESIS = "synthesis.json"
+_UPLOADED = r"(about|synthesis)\.json|\w+\.upload(\.png)?|view\.(mp4|wav)|\d+x\d+\.png"
 _INCOMING = {
     ID.pattern: _UPLOADED,
     r"tmp[a-z0-9_]{8}": r"\d+\.jpg|mask-\d+\.png|still\.mp4|.+ \(synthetic\)\.wav",
@@ -72,7 +73,6 @@ class StoredFile(FileView):
 
     id: str = Field(exclude=True)
     path: Path = Field(exclude=True)
-    sha256: str = Field(pattern="^[0-9a-f]{64}$")
 
 
 def _read(folder: Path) -> StoredFile:
@@ -179,7 +179,8 @@ class Incoming:
             )
         if size > self._room:
             raise TooLargeError(
-                "{file}: there is no room for it here; delete files or jobs", file=self._label
+                "{file}: there is no room for it here; delete files or jobs, and empty the bin",
+                file=self._label,
             )
 
     def finish(self) -> StoredFile:
@@ -219,7 +220,9 @@ class Uploads:
 
     def refuse_full(self) -> None:
         if folder_bytes(self._root) >= self._limits.total_mib * MIB:
-            raise TooLargeError("there is no room for more here; delete files or jobs")
+            raise TooLargeError(
+                "there is no room for more here; delete files or jobs, and empty the bin"
+            )
 
     def begin(self, owner: str, kind: FileKind, label: str) -> Incoming:
         """Start an upload. If space is short, older files that no edit uses are deleted."""
@@ -244,14 +247,16 @@ class Uploads:
                     del files[path]
         if len(files) >= limits.files:
             raise TooLargeError(
-                "you have {count} files here, the most there may be; delete jobs, or files that no job "
-                "needs",
+                "you have {count} files here, the most there may be; delete jobs and empty the bin, or delete "
+                "files that no job needs",
                 count=limits.files,
             )
         room = limits.storage_mib * MIB - sum(files.values())
         room = min(room, limits.total_mib * MIB - folder_bytes(self._root))
         if room <= 0:
-            raise TooLargeError("there is no room for more files here; delete files or jobs")
+            raise TooLargeError(
+                "there is no room for more files here; delete files or jobs, and empty the bin"
+            )
         return Incoming(self._incoming, folder, kind, clean_label(label), limits, round(room))
 
     def add(self, owner: str, kind: FileKind, stream: BinaryIO, label: str) -> StoredFile:

@@ -104,6 +104,8 @@ class FileView(JsonRecord):
     """Your name for it."""
     facts: VideoFacts | None = None
     """Facts of a video; null for other files."""
+    sha256: str = Field(pattern="^[0-9a-f]{64}$")
+    """Hash of its content."""
 
 
 class Restored(JsonRecord):

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from soundini.scene.objects.boards import find_board
-from soundini.scene.objects.followed import _rider_of
+from soundini.scene.objects.followed import _on_board, _rider_of, _with_exact
 from soundini.scene.objects.logits import SURE
 from soundini.scene.parts import PARTS
 
@@ -59,3 +59,12 @@ def test_a_board_belongs_to_whoever_stands_on_it():
     rider, deck, _ = cv2.split(np.float32(picture() > 100))
     assert _rider_of(deck, [np.roll(rider, 200, 1), rider]) == 1
     assert _rider_of(deck, [np.roll(rider, 200, 1)]) is None
+
+
+def test_a_board_stays_although_the_matte_of_its_rider_has_taken_a_dog():
+    rider, deck, _ = cv2.split(np.float32(picture() > 100))
+    dog, parts = np.s_[180:250, 200:305], parse(picture())
+    rider[dog], parts[:, *dog] = 1, np.float32([x == "animal" for x in PARTS])[:, None, None]
+    alpha, parts = _on_board(rider, deck, parts)
+    (figure,) = _with_exact(parts, [alpha], None, False).figures
+    np.testing.assert_array_equal(figure.alpha, deck)

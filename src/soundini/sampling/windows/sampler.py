@@ -312,7 +312,6 @@ class _Steps:
         progress, entry = self.progress, self.sampler.plan[index]
         if isinstance(stored, FinishedWindow):
             finished = stored
-            progress.sample_files.append(None)
         else:
             finished = yield from self._sample(index, renderer, stored)
         if finished is not stored and progress.store is not None:

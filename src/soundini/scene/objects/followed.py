@@ -279,14 +279,16 @@ class FollowedMattes:
                 [stage.inside(fitted_matte(x.logits(frame), stage.with_bars(picture))) for x in own]
                 for own in (cast.figures, cast.things, cast.boards)
             )
-            riders = {_rider_of(board, alphas): board for board in boards}
-            alphas = [cv2.max(x, riders[n]) if n in riders else x for n, x in enumerate(alphas)]
-            gaps = _find_gaps(parsed.parts, alphas, picture)
             in_air = {n: lifts(shot, x.logits).at(frame) for n, x in enumerate(cast.figures, 1)}
-            in_air |= {n + 1: in_air[n + 1] + _ON_BOARD for n in riders if n is not None}
+            parts = parsed.parts
+            for board in boards:
+                if (rider := _rider_of(board, alphas)) is not None:
+                    alphas[rider], parts = _on_board(alphas[rider], board, parts)
+                    in_air[rider + 1] += _ON_BOARD
+            gaps = _find_gaps(parts, alphas, picture)
 
             def finish() -> Mattes:
-                mattes = _with_exact(parsed.parts, alphas, tracker, cast.is_portrait, gaps)
+                mattes = _with_exact(parts, alphas, tracker, cast.is_portrait, gaps)
                 figures = [
                     replace(x, foot=x.foot + in_air.get(-x.id, 0)) for x in mattes.figures or ()
                 ]
@@ -339,6 +341,18 @@ def _rider_of(board: np.ndarray, figures: Sequence[np.ndarray]) -> int | None:
     above = cv2.dilate(board, np.ones((len(board) // 40 | 1, 3)))
     touching = [float((each * above).sum() / (each.sum() + 1)) for each in figures]
     return int(np.argmax(touching)) if any(touching) else None
+
+
+def _on_board(
+    rider: np.ndarray, board: np.ndarray, parts: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Add a board to its rider's matte, and to the parts as a person. If that matte has slipped, the board replaces it."""
+    size = parts.shape[2], parts.shape[1]
+    alpha = cv2.max(rider, board) if _is_one_figure(shrink(rider, size), parts) else board
+    small = shrink(board, size)
+    parts = parts * (1 - small)
+    parts[PARTS.index("person")] += small
+    return alpha, parts
 
 
 def _as_things(alphas: Sequence[np.ndarray], parts: np.ndarray, first_id: int) -> Iterator[Figure]:

@@ -66,7 +66,8 @@ export const url = {
 };
 
 const bitmapOf = async (answer) => createImageBitmap(await answer.blob().catch(lost));
-export const outline = (form, fine = false) => open("POST", `/outlines?fine=${fine}`, form).then(bitmapOf);
+export const outline = (form, fine = false, signal) =>
+  open("POST", `/outlines?fine=${fine}`, form, signal).then(bitmapOf);
 export const namedParts = (form) => open("POST", "/parts", form).then(bitmapOf);
 export const roughOutline = (file, index, [x, y]) =>
   open("GET", `/files/${file}/frames/${index}/thing.png?x=${x}&y=${y}`).then(bitmapOf);
@@ -111,8 +112,9 @@ export const streamFrames = async (form, { side, step, job = "", fine = false },
 };
 
 // Upload a file. `report` is called with the share that was sent, and `signal` cancels the upload.
-export const upload = (kind, file, label, report = () => {}, signal = null) =>
+export const upload = (kind, file, label, report = (_) => {}, signal) =>
   new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
     const request = new XMLHttpRequest();
     signal?.addEventListener("abort", () => request.abort());
     request.upload.onprogress = (event) => report(event.loaded / event.total);

@@ -1,5 +1,5 @@
 // Say what the open bar shows at the playhead, and where. A click opens the picker, and one on another guess corrects the passage.
-import { atPlayhead, choosePicture, instantOf } from "./corrections.js";
+import { atPlayhead, awaitsPlan, choosePicture, instantOf } from "./corrections.js";
 import { draft, watch } from "./draft.js";
 import { brief, make, makeButton, text } from "./dom.js";
 import { generates, isRecording, materialName, soundName } from "./effects.js";
@@ -54,14 +54,17 @@ const showGuesses = ({ guesses = [], shown, is_sure: isSure = true } = {}) => {
 };
 export const start = () => {
   const [passages, place] = atPlayhead();
-  const [passage, instant] = [passages[place], instantOf(draft)];
+  const [passage, instant] = [awaitsPlan() ? null : passages[place], instantOf(draft)];
   [sample.hidden, look.hidden] = [Boolean(instant), !instant];
   when.textContent =
-    passages.length > 1 ? `${text("scope.part", { from: brief(passage.begin), to: brief(passage.end) })}: ` : "";
+    passage && passages.length > 1
+      ? `${text("scope.part", { from: brief(passage.begin), to: brief(passage.end) })}: `
+      : "";
   action.textContent = text(draft.sound ? "plan.change" : "plan.open");
   if (instant) showInstant(instant);
   else showPassage(passage);
-  showGuesses(passage);
+  showGuesses(passages[place]);
+  element.ariaBusy = String(awaitsPlan());
 };
 watch(null, start);
 watchPlan(start);

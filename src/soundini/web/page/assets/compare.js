@@ -7,7 +7,7 @@ import { isPlanned } from "./generated.js";
 import { classes } from "./hearing.js";
 import { BUSY, cancel, percentOf, stopping, submit } from "./jobs.js";
 import { isPlayed, wholeForm } from "./layers.js";
-import { restoreForm } from "./media.js";
+import { restoreForm } from "./restoring.js";
 import { complain } from "./problems.js";
 
 const MOST_SOUNDS = 6;

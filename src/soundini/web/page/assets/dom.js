@@ -1,11 +1,17 @@
 // Make elements and texts. Nothing is parsed as HTML, so names of files cannot inject scripts.
-const WORDS = JSON.parse(document.getElementById("words").textContent);
+const WORDS = JSON.parse(document.getElementById("words")?.textContent ?? "{}");
 export const language = document.documentElement.lang;
 
 export const text = (key, values = {}) =>
   (WORDS[key] ?? key).replace(/\{(\w+)\}/g, (hole, name) => (name in values ? values[name] : hole));
 export const textOr = (key, other) => WORDS[key] ?? other;
 
+/**
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Record<string, any>} attributes
+ * @param {any[]} children
+ */
 export const make = (tag, attributes = {}, ...children) => {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
@@ -31,6 +37,11 @@ export const makeButton = (attributes, ...children) => make("button", { type: "b
 // Return a button that shows only an icon, and is named by the text of a key.
 export const makeTool = (key, path, attributes = {}) =>
   makeButton({ class: "tool", title: text(key), "aria-label": text(key), ...attributes }, icon(path));
+
+export const penOf = (canvas, options = {}) =>
+  /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d", options));
+// The second click of a double click would do the same again, or hit what has moved under the pointer.
+export const isFirstClick = ({ detail }) => detail < 2;
 
 export const makeProgress = () => make("progress", { max: 1, "aria-label": text("result.progress") });
 

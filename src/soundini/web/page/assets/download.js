@@ -2,7 +2,7 @@
 import { orElse, post, Problem, url } from "./api.js";
 import * as card from "./card.js";
 import { draft, facts, fieldsOf, framesBefore, isGenerated, partOf, partSeconds, soundRows, watch } from "./draft.js";
-import { brief, debounce, duration, make, makeButton, makeProgress, sentence, text } from "./dom.js";
+import { brief, debounce, duration, isFirstClick, make, makeButton, makeProgress, sentence, text } from "./dom.js";
 import { bell } from "./done.js";
 import { mattes } from "./edit.js";
 import {
@@ -34,10 +34,10 @@ import {
 import { watchHeard } from "./heard.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { offer } from "./toast.js";
-import { arrived } from "./media.js";
 import { watchPlan } from "./plan.js";
 import { planned } from "./planning.js";
 import { complain, problemOf } from "./problems.js";
+import { arrived } from "./uploads.js";
 
 const MODELS_LOAD = 3000; // milliseconds after which a server that has just started may know the price
 const KINDS = {
@@ -69,7 +69,11 @@ const menu = make(
   make("div", { class: "menu-items" }, ...Object.keys(KINDS).map(item)),
 );
 const sketch = make("small");
-const button = makeButton({ class: "save", onclick: () => take("film") }, text("result.download"), sketch);
+const button = makeButton(
+  { class: "save", onclick: (event) => isFirstClick(event) && take("film") },
+  text("result.download"),
+  sketch,
+);
 const bar = makeProgress();
 const words = make("span", { role: "status" });
 const stop = makeButton({ class: "small" });
@@ -92,7 +96,6 @@ const save = (job, kind, index = null) => {
   offer(
     warning ? text("save.warned", { warning: sentence(warning) }) : text("save.done"),
     () => showJob(job.id),
-    undefined,
     "open",
   );
   make("a", {
@@ -129,7 +132,7 @@ const cutOf = (form) => {
   const { audio, volume, span, others } = fieldsOf(form, draft.video);
   return String([partOf(form), span, audio, volume, others.map((row) => row.volume)]);
 };
-const take = async (kind) => {
+const request = async (kind) => {
   if (menu.open) menu.firstChild.focus({ preventScroll: true });
   menu.open = false;
   refuse("");
@@ -147,7 +150,8 @@ const take = async (kind) => {
     const isAsSeen = ({ summary }) => mattes === "quick" || summary.mattes === "fine"; // their model may have come since
     const made = jobs.find((job) => job.state === "done" && isAsSeen(job) && isSame(job.form, form));
     if (made) return save(made, kind);
-    const [id] = await submit([form], generatedFilm()?.label);
+    const begun = jobs.find((job) => BUSY.includes(job.state) && isSame(job.form, form));
+    const [id] = begun ? [begun.id] : await submit([form], generatedFilm()?.label);
     awaited.set(id, kind);
     return show();
   } catch (error) {
@@ -160,7 +164,17 @@ const take = async (kind) => {
     return undefined;
   }
 };
+// One request waits for the other, and then finds its job.
+let lastRequest = Promise.resolve();
+const take = (kind) => (lastRequest = lastRequest.then(() => request(kind)).then(() => {}));
 
+// Return the job that did not come to its end, if there is one to resume. Of takes that were stopped, only the one that is shown counts.
+const unfinished = (newest) => {
+  const isTake = newest && isGenerated(newest.form) && newest.form.video === draft.video?.id;
+  if (["cancelled", "interrupted", "failed"].includes(generatedJob()?.state)) return generatedJob();
+  if (newest?.state === "interrupted" || (newest?.state === "failed" && isTake)) return newest;
+  return newest?.state === "cancelled" && !(shownFilm() && isGenerated(newest.form)) ? newest : null;
+};
 // Show the progress of what is being made, also after the page was reloaded.
 const show = () => {
   const isSketch = soundRows().some(isPlanned) && !generatedFilm();
@@ -187,12 +201,13 @@ const show = () => {
   const made = jobs.filter(({ id, scope }) => scope === "all" || awaited.has(id));
   const own = [generatedJob(), jobOf(draft)].find((job) => BUSY.includes(job?.state));
   const busy = own ?? made.find(({ state }) => state === "running") ?? made.find(({ state }) => state === "queued");
-  const isOtherTake = made[0] && shownFilm() && made[0] !== generatedJob() && isGenerated(made[0].form);
-  const stopped = ["cancelled", "interrupted"].includes(made[0]?.state) && !isOtherTake ? made[0] : null;
-  const job = busy ?? (generate.isStarting ? null : stopped);
+  const job = busy ?? (generate.isStarting ? null : unfinished(made[0]));
   progress.hidden = !job && !generate.isStarting;
   if (progress.hidden) return;
-  words.textContent = busy ? phase(job) : text(job ? `job.${job.state}` : "job.starting");
+  words.textContent = busy
+    ? phase(job)
+    : text(job ? `job.${job.state}` : "job.starting", { error: sentence(job?.error ?? "") });
+  words.classList.toggle("has-failed", job?.state === "failed");
   if (job?.share) bar.value = job.share;
   else bar.removeAttribute("value");
   bar.hidden = Boolean(job) && !busy;

@@ -3,41 +3,55 @@ import { loadTimes, toFrames, toSeconds } from "./frames.js";
 import { FORMAT, migrated } from "./migration.js";
 
 const STORE = "soundini-draft";
+/**
+ * @typedef {object} Facts
+ * @property {number} width
+ * @property {number} height
+ * @property {number} frames
+ * @property {number} frame_rate
+ * @property {number} seconds
+ * @property {boolean} has_sound
+ * @property {boolean} is_photograph
+ *
+ * @typedef {{id: string, label: string}} Sound
+ * @typedef {typeof NOTHING} Draft
+ */
+// Until there is a video, the draft holds sounds, masks and settings, and has neither frames nor seconds.
 const NOTHING = {
   format: FORMAT,
-  video: null, // {id, label, facts}
-  sound: null, // {id, label}; the id is "self" for the video's own, and empty for words alone
+  video: /** @type {{id: string, label: string, facts: Facts} | null} */ (null),
+  sound: /** @type {Sound | null} */ (null), // the id is "self" for the video's own, and empty for words alone
   filmFrames: 125, // of a photograph's film
   frame: 0,
-  span: null, // [begin, end] of the bar, in seconds of the video; its end may be null; null for all of the part
+  span: /** @type {[number, number | null] | null} */ (null), // [begin, end] of the bar, in seconds of the video; its end may be null; null for all of the part
   object: "", // the marks of an object that is followed
-  layers: [], // [{frame, base, items}], parts of the scene and painted strokes, by frame; without them or an object, the effect finds its place
+  layers: /** @type {{frame: number, base: string | null, items: any[]}[]} */ ([]), // parts of the scene and painted strokes, by frame; without them or an object, the effect finds its place
   track: false,
-  repairs: [], // what is added to the region, or kept from it: {field, frame, mark} for a click, {field, frame, base, items} for strokes
+  repairs: /** @type {any[]} */ ([]), // what is added to the region, or kept from it: {field, frame, mark} for a click, {field, frame, base, items} for strokes
   preset: "fast",
   strength: 1,
   audio: "auto",
   volume: 1, // factor on the level of the sound
   loop: false,
   offset: 0, // seconds by which the sound begins after its bar; below 0 its beginning is left out
-  points: [], // [second of the sound, change of the strength there]: the bent curve
-  start: null, // seconds of the part to which a stored draft or a recipe trimmed the video
-  end: null,
+  points: /** @type {number[][]} */ ([]), // [second of the sound, change of the strength there]: the bent curve
+  start: /** @type {number | null} */ (null), // seconds of the part to which a stored draft or a recipe trimmed the video
+  end: /** @type {number | null} */ (null),
   feather: "",
   dilate: 0,
   seed: 0,
   heardAs: "",
   effectSettings: {}, // those of the effect's own that are changed, by name
   place: "", // where the effect stands, as the setting effect.place
-  times: null, // seconds of the video at which it hits; null for those that are heard
-  description: null, // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
+  times: /** @type {number[] | null} */ (null), // seconds of the video at which it hits; null for those that are heard
+  description: /** @type {string | null} */ (null), // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
   material: "", // the job that samples it, or "ready"
   generate: false, // whether the paper's method samples the frames for it, and no material
   words: "",
   settings: "",
-  others: [], // the rows that are not open
+  others: /** @type {any[]} */ ([]), // the rows that are not open
   row: 0, // place of the open row among them
-  waiting: null, // a recipe that was opened before its files were there
+  waiting: /** @type {string | null} */ (null), // a recipe that was opened before its files were there
 };
 
 // A row is a bar of the timeline: a sound, when and where it acts, and how. The fields of the open row are the draft's own.
@@ -87,6 +101,7 @@ const stored = async () => {
   }
 };
 
+/** @type {Draft} */
 export const draft = await stored();
 const listeners = [];
 const tell = (names) => {
@@ -216,9 +231,9 @@ export const partStart = () => draft.start ?? 0;
 export const partEnd = () => draft.end ?? facts()?.seconds ?? 0;
 export const partSeconds = () => Math.max(0, partEnd() - partStart());
 export const timeOf = (frame) => (facts() ? toSeconds(draft.video, frame) : 0);
+export const inVideo = (frame) => Math.max(0, Math.min((facts()?.frames ?? 0) - 1, frame));
 // Return the frame that begins nearest to a second, or with `Math.floor` the one that is seen then.
-export const frameAt = (time, round = Math.round) =>
-  facts() ? Math.min(facts().frames - 1, Math.max(0, round(toFrames(draft.video, time)))) : 0;
+export const frameAt = (time, round = Math.round) => inVideo(round(toFrames(draft.video, time)));
 export const framesBefore = (time) => Math.ceil(toFrames(draft.video, time) - 0.001);
 export const lastFrame = () => (facts() ? Math.max(frameAt(partStart()), framesBefore(partEnd()) - 1) : 0);
 watch(["video"], () => loadTimes(draft.video));
@@ -331,7 +346,10 @@ const bound = (moment, video) => {
 };
 
 // Return the seconds at which the part of a form begins and ends.
-export const partOf = ({ start, end }) => [bound(start, draft.video) ?? 0, bound(end, draft.video) ?? facts().seconds];
+export const partOf = ({ start, end }) => [
+  bound(start, draft.video) ?? 0,
+  bound(end, draft.video) ?? facts()?.seconds ?? 0,
+];
 
 const setIn = (settings, name) =>
   settings

@@ -1,24 +1,26 @@
 // List the drafts that were put aside and all edits, the newest first. They can be opened, renamed and deleted.
 import { get, url } from "./api.js";
-import { brief, ICONS, language, make, makeButton, makeTool, text } from "./dom.js";
-import { spansIn } from "./draft.js";
-import { soundName } from "./effects.js";
+import * as bin from "./bin.js";
+import { brief, ICONS, isFirstClick, language, make, makeButton, makeTool, text } from "./dom.js";
+import { isGenerated, spansIn } from "./draft.js";
 import {
+  binJobs,
   BUSY,
   cancel,
-  hide,
   jobs,
   rename,
+  restoreJobs,
   sheetKey,
   show,
   shown,
   stopping,
-  takeNameOf,
   titleOf,
   watchJobs,
 } from "./jobs.js";
-import { openDraft } from "./media.js";
-import { discard, shelve, shelved, watchShelf } from "./shelf.js";
+import { sayWrong } from "./notice.js";
+import { openDraft } from "./restoring.js";
+import { binDraft, nameOfDraft, restoreDraft, shelved, watchShelf } from "./shelf.js";
+import { filmsOf } from "./takes.js";
 import { offer } from "./toast.js";
 
 const list = make("ul", { class: "jobs" });
@@ -31,6 +33,7 @@ export const element = make(
   none,
   drafts,
   list,
+  bin.element,
 );
 const known = new Map();
 const factsOf = async (file) => {
@@ -48,13 +51,8 @@ const tool = (key, path, work) => makeTool(key, path, { onclick: work });
 const showNone = () => (none.hidden = jobs.length + drafts.children.length > 0);
 
 const draftCard = (entry) => {
-  const { video, frame, others } = entry.fields;
-  const bars = [entry.fields, ...others]
-    .filter(({ sound }) => sound)
-    .map(
-      ({ description, heardAs, sound }) => description || (/^\w+$/.test(heardAs) ? soundName(heardAs) : sound.label),
-    );
-  const name = [bars.join(" + "), video.label].filter(Boolean).join(" · ");
+  const { video, frame } = entry.fields;
+  const name = nameOfDraft(entry);
   const picture = make("img", { alt: "", src: url.frame(video.id, frame, 160), onerror: () => picture.remove() });
   const open = makeButton(
     { class: "job-open", onclick: () => openDraft(entry) },
@@ -67,8 +65,8 @@ const draftCard = (entry) => {
     ),
   );
   const drop = tool("action.delete", ICONS.clear, () => {
-    discard(entry);
-    offer(text("jobs.deleted", { name }), () => shelve(entry));
+    binDraft(entry);
+    offer(text("jobs.deleted", { name }), () => restoreDraft(entry));
   });
   return make("li", { class: "job" }, open, make("div", { class: "job-tools" }, drop));
 };
@@ -97,14 +95,15 @@ const part = (job, facts) => {
   const to = Math.min(end, Math.max(...spans.map((span) => span?.[1] ?? end)));
   return text("scope.part", { from: brief(from), to: brief(to) });
 };
+const refuse = ({ message }) => sayWrong(message);
 const remove = (sheet) => {
-  const taken = hide(sheet.map(({ id }) => id));
-  offer(text("jobs.deleted", { name: titleOf(sheet[0]) }), taken.undo, taken.commit);
+  const ids = sheet.map(({ id }) => id);
+  const undo = () => restoreJobs(ids).catch(refuse);
+  return binJobs(ids).then(() => offer(text("jobs.deleted", { name: titleOf(sheet[0]) }), undo), refuse);
 };
 // Previews of one frame share a card, which shows them side by side.
 const card = (key) => {
   const sheet = () => jobs.filter((job) => sheetKey(job) === key);
-  const ids = () => sheet().map(({ id }) => id);
   const picture = make("img", { alt: "", hidden: true });
   const badge = make("span", { class: "badge" });
   const name = make("span", { class: "job-name" });
@@ -128,7 +127,13 @@ const card = (key) => {
     if (field.hidden) return;
     field.hidden = true;
     open.hidden = false;
-    if (keep && field.value.trim()) rename(ids(), field.value.trim());
+    if (keep && field.value.trim())
+      rename(
+        sheet()
+          .flatMap(filmsOf)
+          .map(({ id }) => id),
+        field.value.trim(),
+      ).catch(refuse);
   };
   field.addEventListener("keydown", (event) => {
     if (event.key === "Enter" || event.key === "Escape") close(event.key === "Enter");
@@ -146,7 +151,7 @@ const card = (key) => {
         .map(({ id }) => id),
     ),
   );
-  const drop = tool("action.delete", ICONS.clear, () => remove(sheet()));
+  const drop = tool("action.delete", ICONS.clear, (event) => isFirstClick(event) && remove(sheet()));
   const element = make("li", { class: "job" }, open, field, make("div", { class: "job-tools" }, stop, edit, drop));
   return { element, picture, badge, name, facts, open, stop, drop };
 };
@@ -177,7 +182,9 @@ const fill = async (shownCard, sheet) => {
   const facts = await factsOf(job.form.video);
   const strengths = [job.form, ...(job.form.also ?? [])].map(({ strength }) => `× ${strength}`);
   const isRepaired = [job.form, ...(job.form.also ?? [])].some(({ keep, add }) => keep?.length || add?.length);
-  const variant = takeNameOf(job) ? isRepaired && text("jobs.repaired") : text("jobs.seed", { seed: job.form.seed });
+  const variant = isGenerated(job.form)
+    ? isRepaired && text("jobs.repaired")
+    : text("jobs.seed", { seed: job.form.seed });
   const one =
     sheet.length === 1
       ? [job.form.layer && text("result.layer"), strengths.join(", "), variant]

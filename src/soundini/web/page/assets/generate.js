@@ -5,7 +5,7 @@ import { allowSounds } from "./audios.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { toGenerate } from "./corrections.js";
 import { change, changeRows, draft, facts, openRow, rows, watch } from "./draft.js";
-import { debounce, duration, make, makeButton, sentence, text } from "./dom.js";
+import { debounce, duration, isFirstClick, make, makeButton, sentence, text } from "./dom.js";
 import {
   asGenerated,
   fingerprints,
@@ -19,28 +19,31 @@ import {
 import { answerFor, isSilent } from "./heard.js";
 import { BUSY, cancel, find, resume, submit, watchJobs } from "./jobs.js";
 import { formOfRows, isWanted } from "./layers.js";
-import { arrived } from "./media.js";
 import * as picker from "./picker.js";
 import * as planning from "./planning.js";
 import { goTo, playBar } from "./playback.js";
 import { complain } from "./problems.js";
 import { newTakeLabel, takes } from "./takes.js";
+import { arrived } from "./uploads.js";
 
 const SETTLE = 200; // milliseconds after a change, in which another may follow
-const DOUBLE_CLICK = 500; // and in which a second click would queue another try unasked
 let needsWords = true;
 let price = {};
 let awaited = ""; // the job that was begun here
 let before = null; // the film that it is another try of
 let isChanged = false; // whether a repair or a strength has changed since a take was asked for
-let isPressed = false;
 export let isStarting = false; // until the server has the job
 const listeners = [];
 export const watchStarting = (work) => listeners.push(work);
 
 const [action, time] = [make("span"), make("small")];
 export const button = makeButton(
-  { class: "generate", title: text("paper.key"), "aria-keyshortcuts": "G", onclick: () => press() },
+  {
+    class: "generate",
+    title: text("paper.key"),
+    "aria-keyshortcuts": "G",
+    onclick: (event) => isFirstClick(event) && press(),
+  },
   action,
   time,
 );
@@ -89,14 +92,12 @@ const attempt = async (work) => {
     isStarting = on;
     listeners.forEach((tell) => tell());
   };
-  isPressed = true;
   start(true);
   await work().catch((error) => complain("download", error.message));
   start(false);
-  setTimeout(() => (isPressed = false), DOUBLE_CLICK);
 };
 const press = () =>
-  isPressed ||
+  isStarting ||
   attempt(async () => {
     allowSounds(); // within the click, so that Safari plays them afterwards
     complain("download", "");
@@ -158,9 +159,8 @@ watchJobs(() => {
   const job = find(awaited);
   if (job && !BUSY.includes(job.state)) {
     awaited = "";
-    if (job.state === "failed") complain("download", job.error);
-    else if (job === generatedFilm()) playBar();
-    else if (job === generatedJob() && before) change({ seed: before.form.seed });
+    if (job === generatedFilm()) playBar();
+    else if (job.state !== "failed" && job === generatedJob() && before) change({ seed: before.form.seed });
     prepare();
   }
   show();

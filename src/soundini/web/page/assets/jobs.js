@@ -1,5 +1,5 @@
 // The visitor's edits, as the server lists them. A change in one tab refreshes all others.
-import { get, patch, post, Problem, remove, url } from "./api.js";
+import { get, orElse, patch, post, Problem, remove, url } from "./api.js";
 import { isGenerated } from "./draft.js";
 import { duration, text } from "./dom.js";
 import { soundName } from "./effects.js";
@@ -15,10 +15,12 @@ export let jobs = [];
 export let away = false; // whether the server does not answer
 export let shown = sessionStorage.getItem(HERE);
 export let spread = false; // whether all previews of the shown frame are seen side by side
-const hidden = new Set(); // deleted, but this can still be undone
+export let binned = []; // those in the bin
+const binListeners = [];
 export const stopping = new Set();
 
 export const watchJobs = (work) => listeners.push(work);
+export const watchBin = (work) => binListeners.push(work);
 export const notify = () => listeners.forEach((work) => work());
 export const find = (id) => jobs.find((job) => job.id === id) ?? null;
 export const current = () => find(shown);
@@ -47,9 +49,13 @@ export const titleOf = ({ label, form }) => {
 export const fileNameOf = ({ label }) =>
   label
     .split(" + ")
-    .map(stem)
-    .join("-")
-    .replace(/[^\p{L}\p{N}_.-]+/gu, "-");
+    .map((part) =>
+      stem(part)
+        .replace(/[^\p{L}\p{N}_.-]+/gu, "-")
+        .replace(/^[-.]+|[-.]+$/g, ""),
+    )
+    .filter(Boolean)
+    .join("-") || "edit";
 const others = () => channel.postMessage("changed");
 
 // The list and the stream of events overtake each other, and a new stream begins with old events.
@@ -59,7 +65,7 @@ const keepProgress = (job) => {
   return isBehind ? { ...job, share: known.share } : job;
 };
 const take = (latest) => {
-  jobs = latest.filter((job) => !hidden.has(job.id)).map(keepProgress);
+  jobs = latest.map(keepProgress);
   for (const id of stopping) if (!BUSY.includes(find(id)?.state)) stopping.delete(id);
   if (shown && !find(shown)) show(null);
   listen();
@@ -139,7 +145,7 @@ export const phase = (job) => {
 export const submit = async (forms, label = "") => {
   const asked = [];
   for (const form of forms) {
-    const job = await post("/jobs", form);
+    const job = await post("/jobs?placed=true", form);
     asked.unshift(label ? await patch(`/jobs/${job.id}`, { label }) : job);
   }
   const ids = asked.map(({ id }) => id); // an empty answer fails here, before it gets into the list
@@ -166,23 +172,18 @@ export const rename = async (ids, label) => {
   others();
   await refresh();
 };
-// Hide jobs at once. The server deletes them when this can no longer be undone.
-export const hide = (ids) => {
-  const free = () => ids.forEach((id) => hidden.delete(id));
-  for (const id of ids) hidden.add(id);
-  take(jobs);
-  return {
-    undo: () => {
-      free();
-      return refresh();
-    },
-    commit: async () => {
-      for (const id of ids) await remove(`/jobs/${id}`).catch(() => {});
-      free();
-      others();
-      await refresh();
-    },
-  };
+// Also look into the bin, which changes only when somebody deletes or restores.
+export const refreshAll = async () => {
+  [binned] = await Promise.all([get("/bin").catch(orElse(binned)), refresh()]);
+  binListeners.forEach((work) => work());
 };
-channel.addEventListener("message", refresh);
-addEventListener("focus", refresh);
+const changeBin = async (requests) => {
+  await Promise.all(requests);
+  others();
+  await refreshAll();
+};
+export const binJobs = (ids) => changeBin(ids.map((id) => post(`/jobs/${id}/bin`)));
+export const restoreJobs = (ids) => changeBin(ids.map((id) => post(`/bin/${id}/restore`)));
+export const emptyBin = () => changeBin([remove("/bin")]);
+channel.addEventListener("message", refreshAll);
+addEventListener("focus", refreshAll);

@@ -35,5 +35,5 @@ addEventListener("keydown", (event) => {
   const work = WORK[key];
   if (!work || !facts() || event.ctrlKey || event.metaKey || event.altKey || isTaken(event.target, key)) return;
   event.preventDefault();
-  work();
+  if (key !== "g" || !event.repeat) work();
 });

@@ -95,7 +95,7 @@ const baseOf = (file) => {
         image.onload = () => {
           const canvas = document.createElement("canvas");
           [canvas.width, canvas.height] = [image.naturalWidth, image.naturalHeight];
-          const pen = canvas.getContext("2d", { willReadFrequently: true });
+          const pen = penOf(canvas, { willReadFrequently: true });
           pen.drawImage(image, 0, 0);
           const picture = pen.getImageData(0, 0, canvas.width, canvas.height);
           const { data } = picture;
@@ -160,7 +160,7 @@ export const paintLayer = async (canvas, video, layer, stroke = null) => {
     items.map(async ({ name, frame }) => name && name !== WHOLE && (await partsOf(video, frame))?.picture(name)),
   );
   if (latest.get(canvas) !== mine) return;
-  const pen = canvas.getContext("2d");
+  const pen = penOf(canvas);
   pen.globalCompositeOperation = "source-over";
   pen.clearRect(0, 0, canvas.width, canvas.height);
   if (base) pen.drawImage(base, 0, 0, canvas.width, canvas.height);
@@ -188,7 +188,7 @@ const fileOf = async (layer) => {
     const canvas = document.createElement("canvas");
     [canvas.width, canvas.height] = [width, height];
     await paintLayer(canvas, draft.video.id, layer);
-    const pen = canvas.getContext("2d");
+    const pen = penOf(canvas);
     if (layer.field && !pen.getImageData(0, 0, width, height).data.some(Boolean)) return null; // all was taken back
     // White on black: the server would warn of a mask that is partly transparent.
     for (const [operation, colour] of [

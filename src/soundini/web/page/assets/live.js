@@ -22,7 +22,7 @@ export const drawLive = async (canvas, job) => {
   const [frame, preview] = await Promise.all([load(source), job.preview_box ? load(url.preview(job)) : null]);
   if (!frame) return;
   const { width, height } = Object.assign(canvas, { width: frame.width, height: frame.height });
-  const pen = canvas.getContext("2d");
+  const pen = penOf(canvas);
   pen.drawImage(frame, 0, 0);
   if (!preview) return;
   const scale = Math.min(width / preview.width, height / preview.height) * INSET;

@@ -17,16 +17,18 @@ import * as generate from "./generate.js";
 import * as hearing from "./hearing.js";
 import * as how from "./how.js";
 import { redoButton, undoButton } from "./history.js";
-import { refresh } from "./jobs.js";
+import { refreshAll } from "./jobs.js";
 import "./keys.js";
 import * as live from "./live.js";
 import * as media from "./media.js";
 import { dropped } from "./migration.js";
+import * as notice from "./notice.js";
 import * as picker from "./picker.js";
 import * as planning from "./planning.js";
 import * as playback from "./playback.js";
 import * as reading from "./reading.js";
 import * as result from "./result.js";
+import { lookAfter, startOver } from "./restoring.js";
 import * as regions from "./regions.js";
 import * as tiles from "./tiles.js";
 import * as spared from "./spared.js";
@@ -37,39 +39,40 @@ import * as toast from "./toast.js";
 import * as welcome from "./welcome.js";
 
 await loadTimes(draft.video);
-const page = document.getElementById("page");
-const anew = makeButton({ class: "link", onclick: media.startOver }, text("anew"));
-document.getElementById("top-actions").append(undoButton, redoButton, media.recipeButton, anew);
-page.replaceChildren(
-  make(
-    "div",
-    { class: "work" },
-    media.notice,
-    welcome.element,
-    result.element,
-    timeline.theatre,
-    timeline.element,
-    hearing.element,
-  ),
-  make(
-    "div",
-    { class: "side" },
-    download.element,
-    generate.warnings,
-    media.element,
-    effectSettings.styleTiles,
-    effectSettings.element,
-    generate.element,
-    how.element,
-    generate.differences,
-    compare.element,
-    gallery.element,
-  ),
-  picker.element,
-  toast.element,
-  spoken,
-  make("div", { class: "drop-veil", "aria-hidden": "true" }, text("drop.here")),
-);
+const anew = makeButton({ class: "link", onclick: startOver }, text("anew"));
+document.getElementById("top-actions")?.append(undoButton, redoButton, media.recipeButton, anew);
+document
+  .getElementById("page")
+  ?.replaceChildren(
+    make(
+      "div",
+      { class: "work" },
+      notice.element,
+      welcome.element,
+      result.element,
+      timeline.theatre,
+      timeline.element,
+      hearing.element,
+    ),
+    make(
+      "div",
+      { class: "side" },
+      download.element,
+      generate.warnings,
+      media.element,
+      effectSettings.styleTiles,
+      effectSettings.element,
+      generate.element,
+      how.element,
+      generate.differences,
+      compare.element,
+      gallery.element,
+    ),
+    picker.element,
+    toast.element,
+    spoken,
+    make("div", { class: "drop-veil", "aria-hidden": "true" }, text("drop.here")),
+  );
 for (const part of [
   media,
   welcome,
@@ -89,6 +92,6 @@ for (const part of [
 ])
   part.start();
 for (const work of [live, spared, hearing, heard, reading, planning, following, edit, status]) work.start();
-refresh();
-if (dropped.size) media.sayDropped([...dropped]);
-media.lookAfter();
+refreshAll();
+if (dropped.size) notice.say(text("draft.dropped", { names: [...dropped].join(", ") }));
+lookAfter();

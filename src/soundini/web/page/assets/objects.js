@@ -4,22 +4,25 @@ import { askingFor } from "./asking.js";
 import { chooseEffect } from "./corrections.js";
 import {
   change,
+  changeRows,
   draft,
   formOf,
   framesBefore,
+  isClick,
   madeFrom,
   marksOf,
   objectOf,
   openRow,
+  rows,
   soundRows,
   timeOf,
   watch,
 } from "./draft.js";
-import { debounce, make, makeButton, text } from "./dom.js";
+import { debounce, make, makeButton, penOf, text } from "./dom.js";
 import { isStarting, mattes, redraw as drawAgain, watchEdit } from "./edit.js";
 import * as following from "./following.js";
 import { isPlanned } from "./generated.js";
-import { addPart, dropPart, isPlayed, isWanted, isWhole, namesIn, wholeForm } from "./layers.js";
+import { addPart, dropPart, isPlayed, isWanted, isWhole, namesIn, onlyParts, wholeForm } from "./layers.js";
 import { SURFACES, surfacesOf } from "./parts.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import * as picker from "./picker.js";
@@ -27,12 +30,15 @@ import { passageAt } from "./plan.js";
 import { goTo } from "./playback.js";
 import { complain } from "./problems.js";
 import { isInStretch, narrowed, stretch } from "./stretch.js";
+import { awaited } from "./uploads.js";
 
 const KEPT = 12;
 const SETTLE = 700; // milliseconds after a change or a frame, in which another may follow
+const COMPARED = 256; // pixels of a side at which outlines are compared
+const MOSTLY = 0.6;
 const outlines = new Map(); // by their requests
 export let isRepaired = false; // whether the next click ends the choice
-export let picked = null; // {numbers, mark, frame, picture}: what was clicked, until its fate is chosen
+export let picked = null; // {numbers, mark, frame, picture, around, within}: what was clicked, until its fate is chosen
 
 // Return the picture of an object in a frame, opaque inside. Null if it is not seen there.
 export const outlineOf = (object, at) => {
@@ -47,7 +53,7 @@ export const outlineOf = (object, at) => {
 const read = (bitmap) => {
   const { width, height } = bitmap;
   const picture = Object.assign(make("canvas"), { width, height });
-  const pen = picture.getContext("2d", { willReadFrequently: true });
+  const pen = penOf(picture, { willReadFrequently: true });
   pen.drawImage(bitmap, 0, 0);
   const pixels = pen.getImageData(0, 0, width, height);
   const { data } = pixels;
@@ -75,7 +81,7 @@ const asDrawn = ({ region, place, sketch }, { settings, keep }) => ({
       }),
 });
 // Return the picture of all that the open bar changes in a frame, or will once it is generated.
-export const regionAt = async (at) => {
+export const regionAt = async (at, signal) => {
   const isOpen = (row, place) => place === draft.row;
   const passage = isPlanned(draft) && passageAt(draft, timeOf(at + 0.5));
   if ((isPlanned(draft) && !passage?.place) || !isInStretch(at)) return null;
@@ -83,6 +89,7 @@ export const regionAt = async (at) => {
   return outline(
     { ...narrowed(form), ...(passage && asDrawn(passage, form)), at },
     passage ? takesFine : mattes === "fine",
+    signal,
   ).then(read, orElse(null));
 };
 // Guess the object at a point by its colours. The network takes a while, above all the first time.
@@ -97,6 +104,25 @@ const surfaceAt = async (numbers, at) => {
   const mark = parts.at(...numbers);
   return SURFACES.includes(mark) ? { mark, picture: parts.picture(mark) } : null;
 };
+const alphasOf = (picture) => {
+  const pen = penOf(make("canvas", { width: COMPARED, height: COMPARED }), { willReadFrequently: true });
+  if (picture) pen.drawImage(picture, 0, 0, COMPARED, COMPARED);
+  return pen.getImageData(0, 0, COMPARED, COMPARED).data.filter((_, i) => i % 4 === 3);
+};
+const liesIn = (inner, outer) =>
+  inner.reduce((sum, alpha, i) => sum + Math.min(alpha, outer[i]), 0) >
+  MOSTLY * inner.reduce((sum, alpha) => sum + alpha, 0);
+// Return the earlier marks around a thing, and those within it. Two clicks on one object give different marks.
+const overlapsOf = async ({ mark, picture }, frame) => {
+  const marks = [objectOf(draft), ...rows().flatMap((row) => row.repairs.map((one) => one.mark))];
+  const [own, around, within] = [alphasOf(picture), [mark], [mark]];
+  for (const other of new Set(isClick(mark) ? marks.filter(isClick) : [])) {
+    const theirs = alphasOf(await outlineOf(other, frame).catch(orElse(null)));
+    if (liesIn(own, theirs)) around.push(other);
+    if (liesIn(theirs, own)) within.push(other);
+  }
+  return { around, within };
+};
 // Find the object or the surface at a point or in a box of the current frame, and return whether there is any. If the bar has an
 // effect, the visitor is asked for its fate.
 export const pick = async (numbers) => {
@@ -106,7 +132,9 @@ export const pick = async (numbers) => {
   const { video, start, end } = formOf("all");
   const { mark } = await post("/picks", { video, start, end, object: clickAt(numbers) });
   const found = mark ? { mark, picture: await outlineOf(mark, frame) } : await surfaceAt(numbers, frame);
-  if (found && choosing && draft.frame === frame && draft.row === row) picked = { ...found, numbers, frame };
+  const overlaps = found && (await overlapsOf(found, frame));
+  if (found && choosing && draft.frame === frame && draft.row === row)
+    picked = { ...found, ...overlaps, numbers, frame };
   return Boolean(found);
 };
 // Make it the region of the bar, or correct the bar's object in this frame. Unless the bar has an object, a surface will do.
@@ -156,19 +184,40 @@ export const fates = group(
   fate("glows", () => chooseEffect("music")),
   fate("turns", () => picker.open()),
 );
-const mend =
-  (field) =>
-  ({ mark, frame }) =>
-    change({ repairs: [...draft.repairs.filter((one) => one.mark !== mark), { field, frame, mark }] });
-export const adding = fate("joins", mend("add"), text("object.joins_info"));
-const alone = ({ numbers, mark, frame }) =>
-  SURFACES.includes(mark)
-    ? change({ object: "", layers: [{ frame, base: null, items: [{ tool: "part", name: mark, frame }] }] })
-    : take(numbers).catch((error) => complain("masks", error.message));
+// The later choice wins, so each takes back the earlier ones that would undo it. A thing that is kept is kept from all rows.
+const release = ({ around }) =>
+  changeRows((row) => ({
+    ...row,
+    repairs: row.repairs.filter(({ field, mark }) => field !== "keep" || !around.includes(mark)),
+  }));
+const stays = ({ mark, frame, within }) =>
+  change({
+    repairs: [...draft.repairs.filter((one) => !within.includes(one.mark)), { field: "keep", frame, mark }],
+    ...(within.includes(objectOf(draft)) && { object: "" }),
+    ...(onlyParts() && String(namesIn(draft.layers[0])) === mark && { layers: [] }),
+  });
+const joins = (thing) => {
+  const { mark, frame } = thing;
+  change({ repairs: [...draft.repairs.filter((one) => one.mark !== mark), { field: "add", frame, mark }] });
+  release(thing);
+};
+const alone = async (thing) => {
+  const { numbers, mark, frame } = thing;
+  if (SURFACES.includes(mark))
+    change({ object: "", layers: [{ frame, base: null, items: [{ tool: "part", name: mark, frame }] }] });
+  else await take(numbers);
+  change({ repairs: draft.repairs.filter(({ field }) => field !== "add") }, true);
+  release(thing);
+};
+export const adding = fate("joins", joins, text("object.joins_info"));
 export const repairs = group(
-  fate("stays", mend("keep"), text("object.stays_info")),
+  fate("stays", stays, text("object.stays_info")),
   adding,
-  fate("alone", alone, text("object.alone_info")),
+  fate(
+    "alone",
+    (thing) => awaited(alone(thing).catch((error) => complain("masks", error.message))),
+    text("object.alone_info"),
+  ),
 );
 const sam = askingFor("sam", () => {
   finer.hidden = true;

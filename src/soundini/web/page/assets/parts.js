@@ -26,7 +26,7 @@ const read = (image) => {
     const shown = new ImageData(width, height);
     const number = [...NAMES, "other"].indexOf(name);
     for (let i = 0; i < data.length; i += 4) if (data[i] === number) shown.data.set([255, 90, 31, 255], i);
-    canvas.getContext("2d").putImageData(shown, 0, 0);
+    penOf(canvas).putImageData(shown, 0, 0);
     pictures.set(name, canvas);
     return canvas;
   };

@@ -1,9 +1,20 @@
 // Choose what a passage shows: a picture of the table, a drawn effect, a material, or something in the visitor's own words.
-import { atPlayhead, chooseEffect, chooseMaterial, choosePicture, chooseWords, instantOf } from "./corrections.js";
-import { change, draft, NO_EFFECT } from "./draft.js";
+import {
+  atPlayhead,
+  awaitsPlan,
+  chooseAsHeard,
+  chooseEffect,
+  chooseMaterial,
+  choosePicture,
+  chooseWords,
+  instantOf,
+  isOneOfSeveral,
+} from "./corrections.js";
+import { draft } from "./draft.js";
 import { brief, ICONS, make, makeButton, makeTool, text } from "./dom.js";
 import { effectOf, effects, generates, isRecording, materialName, materials, soundName } from "./effects.js";
 import { pictureName, pictures, sampleOf } from "./pictures.js";
+import { watchPlan } from "./plan.js";
 import { lookOf, markChosen, tile, tileGroup } from "./tiles.js";
 
 const NOTHING = { picture: "", word: "none", effect: "", classes: [] };
@@ -18,9 +29,10 @@ const search = make("input", {
   "aria-label": asks,
 });
 const onlyInstant = makeButton({ class: "chip", hidden: !generates }, text("picker.only_instant"));
-const asHeard = makeButton({ class: "chip", onclick: () => take(change, NO_EFFECT) }, text("heard.as_heard"));
+const asHeard = makeButton({ class: "chip", onclick: () => take(chooseAsHeard) }, text("heard.as_heard"));
 const own = makeButton({ class: "strong", onclick: () => take(chooseWords, search.value.trim()) });
 const grid = tileGroup(text("picker.pictures"));
+const question = make("p", { class: "notice", role: "alert", hidden: true });
 const about = make("p", { class: "hint", role: "status" });
 export const element = make(
   "dialog",
@@ -36,6 +48,7 @@ export const element = make(
     ),
     make("div", { class: "row" }, search, onlyInstant, asHeard),
     own,
+    question,
     grid,
     about,
   ),
@@ -44,6 +57,14 @@ export const element = make(
 const take = (choose, what) => {
   element.close();
   choose(what);
+};
+// A material would replace the other passages too, so that is asked first.
+const takeMaterial = (name) => {
+  if (!isOneOfSeveral()) return take(chooseMaterial, name);
+  const yes = makeButton({ class: "small", onclick: () => take(chooseMaterial, name) }, text("picker.whole_bar"));
+  question.replaceChildren(text("picker.replaces", { name: materialName(name) }), yes);
+  question.hidden = false;
+  return yes.focus();
 };
 const wordsOf = (typed) => typed.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
 // The first of its names is shown. It is also found by the others, and by the classes of sound that bring it.
@@ -79,9 +100,11 @@ const list = () => {
       ? (kind !== "materials" && passages[place]?.guesses.find(({ picture }) => picture === value)?.share) || 0
       : Number(kind === "effects");
   const found = entries.filter((one) => isOffered(one) && fitOf(one));
-  found.sort((a, b) => fitOf(b) - fitOf(a) || shareOf(b) - shareOf(a));
+  const replacesAll = ({ kind }) => Number(kind === "materials" && isOneOfSeveral([passages, place]));
+  found.sort((a, b) => replacesAll(a) - replacesAll(b) || fitOf(b) - fitOf(a) || shareOf(b) - shareOf(a));
   grid.replaceChildren(...found.map(({ button }) => button));
   markChosen(grid, (button) => isChosen({ kind: button.dataset.kind, value: button.value }));
+  question.hidden = true;
   own.hidden = !generates || !search.value.trim();
   own.classList.toggle("strong", !found.length);
   own.textContent = text("picker.own", { words: search.value.trim() });
@@ -98,11 +121,17 @@ onlyInstant.addEventListener("click", () => {
   onlyInstant.ariaPressed = String(onlyInstant.ariaPressed === "false");
   list();
 });
-export const open = () => {
+const showTitle = () => {
   const [passages, place] = atPlayhead();
   const { begin, end } = passages[place] ?? {};
   title.textContent =
-    passages.length > 1 ? text("picker.passage", { from: brief(begin), to: brief(end) }) : text("picker.title");
+    passages.length > 1 && !awaitsPlan()
+      ? text("picker.passage", { from: brief(begin), to: brief(end) })
+      : text("picker.title");
+};
+watchPlan(() => element.open && showTitle());
+export const open = () => {
+  showTitle();
   search.value = (!instantOf(draft) && !entries.some(isChosen) && draft.description) || "";
   onlyInstant.ariaPressed = "false";
   asHeard.hidden = !isRecording(draft.sound) || !(draft.heardAs || draft.description);
@@ -119,10 +148,16 @@ export const start = (classes) => {
     if (!drawn.includes(one.picture)) add("pictures", one.picture, names, one.classes, () => take(choosePicture, one));
   }
   for (const name of drawn) {
-    const brought = pictures.find(({ picture }) => picture === name)?.classes ?? [];
-    add("effects", name, [soundName(name), name], brought, () => take(chooseEffect, name));
+    const alike = pictures.filter(({ picture, effect }) => [picture, effect].includes(name));
+    const names = [soundName(name), name, ...alike.flatMap(({ picture, word }) => [picture, word])];
+    add(
+      "effects",
+      name,
+      names,
+      alike.flatMap((one) => one.classes),
+      () => take(chooseEffect, name),
+    );
   }
-  for (const name of materials)
-    add("materials", name, [materialName(name), name], [], () => take(chooseMaterial, name));
+  for (const name of materials) add("materials", name, [materialName(name), name], [], () => takeMaterial(name));
   if (element.open) list();
 };

@@ -1,10 +1,10 @@
 // The pictures of the table of sounds, their names and their samples.
 import { get, orElse } from "./api.js";
 import { make, text } from "./dom.js";
-import { effectOf, generates, soundName } from "./effects.js";
+import { effectOf, soundName } from "./effects.js";
 
 const COLUMNS = 12; // of pictures.webp
-export const pictures = generates ? await get("/pictures").catch(orElse([])) : [];
+export const pictures = await get("/pictures").catch(orElse([]));
 
 export const pictureName = (picture) => (effectOf(picture) ? soundName(picture) : picture || text("plan.nothing"));
 export const guessName = ({ name }) => (name === "none" ? text("plan.speech") : soundName(name));

@@ -15,6 +15,7 @@ export const keyOf = (row) => {
   const read = settings.filter((line) => !line.startsWith(POINTS) && !/^(effect|output|sound\.volume)/.test(line));
   return JSON.stringify([aboutOf(row), video, start, end, during, read, row.object, row.layers]);
 };
+export const isAwaited = (row) => !plans.has(keyOf(row));
 export const notePlan = (key, row, passages) => {
   plans.delete(key);
   plans.set(key, { about: aboutOf(row), sound: row.sound.id, passages });

@@ -1,7 +1,7 @@
 // Play and pause. The source video is the clock. The drawn frames are shown over it, and the sounds follow it.
 import { allowSounds, silence, sound } from "./audios.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
-import { barOf, change, draft, facts, frameAt, lastFrame, partStart, put, timeOf, watch } from "./draft.js";
+import { barOf, change, draft, frameAt, inVideo, lastFrame, partStart, put, timeOf, watch } from "./draft.js";
 import { icon, ICONS, makeButton, text } from "./dom.js";
 import { isDrawing, isDrawn, playAt, rest, watchEdit } from "./edit.js";
 import * as following from "./following.js";
@@ -45,7 +45,7 @@ const pause = () => {
 };
 export const goTo = (frame) => {
   pause();
-  change({ frame: Math.min(facts().frames - 1, Math.max(0, frame)) });
+  change({ frame: inVideo(frame) });
 };
 // Play, and begin with the open bar unless the playhead is in it. An object that is not followed yet is seen best where it was clicked.
 export const playBar = () => {
@@ -59,7 +59,7 @@ export const playBar = () => {
 watchEdit(() => awaitsTake && (isDrawn(draft.frame) || !isDrawing()) && playEdit());
 export const playEdit = () => {
   awaitsTake = false;
-  if (plays) return;
+  if (plays || !draft.video) return;
   complain("timeline", "");
   allowSounds();
   plays = true;

@@ -128,7 +128,7 @@ watchChoosing(() => {
 
 // Darken everything outside the mask, and draw a white edge around it. A tint would look like fire.
 const darken = () => {
-  const pen = shade.getContext("2d");
+  const pen = penOf(shade);
   const { width, height } = shade;
   const edge = (EDGE * width) / (shade.clientWidth || width);
   for (let turn = 0; turn < 8; turn++)
@@ -148,10 +148,10 @@ let drawings = 0;
 let isOutlined = false;
 // The region stays in sight until there is an edit to show in it.
 const showsEdit = () => shownFilm() || (isReady(sketched(draft)) && !lacksSketch(draft));
-const isShaded = () => choosing || !draft.sound || !showsEdit();
+const isShaded = () => Boolean(draft.video) && (choosing || !draft.sound || !showsEdit());
 const placesItself = () => !draft.object && !draft.layers.length && draft.description === null;
 let found = null; // {picture, items}: the region as the server found it, and the strokes since
-let looks = 0;
+let looking = null; // aborts the request that is no longer needed
 export let isLooking = false;
 const listeners = [];
 export const watchLooking = (work) => listeners.push(work);
@@ -161,15 +161,16 @@ const setLooking = (on) => {
 };
 // Ask the server for the region, unless it is only painted.
 const look = async () => {
-  const mine = ++looks;
+  looking?.abort();
+  const { signal } = (looking = new AbortController());
   redraw();
   const isAutomatic = !draft.object && !draft.layers.length;
   const isFine = onlyParts() && !isWhole() && mattes === "fine"; // the parts that the page knows are the quick ones
   const isWished = choosing || (lacksSketch(draft) && isRefined());
   const isAsked = isWanted(draft) && (draft.repairs.length || (isWished && (isAutomatic || isFine)));
   setLooking(isShaded() && !found);
-  const picture = isShaded() && (await (isAsked ? objects.regionAt : objects.pictureAt)(draft.frame));
-  if (mine !== looks) return;
+  const picture = isShaded() && (await (isAsked ? objects.regionAt : objects.pictureAt)(draft.frame, signal));
+  if (signal.aborted) return;
   setLooking(false);
   found = picture ? { picture, items: [] } : null;
   redraw();
@@ -185,7 +186,7 @@ const redraw = async () => {
   await paintLayer(mask, draft.video?.id, layer, painting);
   if (mine !== drawings) return;
   isOutlined = Boolean(found) && !picture;
-  shade.getContext("2d").clearRect(0, 0, shade.width, shade.height);
+  penOf(shade).clearRect(0, 0, shade.width, shade.height);
   if (painting || layer) darken();
   showTools();
 };
@@ -193,7 +194,7 @@ const brushWidth = () => (Number(size.value) / 100) * Math.min(mask.width, mask.
 const paints = () => ["brush", "eraser"].includes(tool);
 // Draw the pointer, and the box that it is pulling around an object.
 const aim = () => {
-  const pen = above.getContext("2d");
+  const pen = penOf(above);
   pen.clearRect(0, 0, above.width, above.height);
   if (!cursor) return;
   const [x, y] = cursor;

@@ -18,7 +18,7 @@ import {
   watchJobs,
 } from "./jobs.js";
 import { drawLive } from "./live.js";
-import { restoreForm } from "./media.js";
+import { restoreForm } from "./restoring.js";
 import { player } from "./player.js";
 
 const root = make("div", { class: "result", "aria-live": "off" });

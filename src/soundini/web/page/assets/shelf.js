@@ -1,17 +1,29 @@
-// The drafts that were put aside by starting over. All tabs of a browser share them.
+// The drafts that were put aside. All tabs of a browser share them. One that is deleted lies in the bin for a week.
 import { draft } from "./draft.js";
+import { soundName } from "./effects.js";
 import { FORMAT, migrated } from "./migration.js";
 
 const STORE = "soundini-shelf";
+const WEEK = 7 * 24 * 3600 * 1000; // milliseconds
 const listeners = [];
 const report = () => listeners.forEach((work) => work());
 export const watchShelf = (work) => listeners.push(work);
 addEventListener("storage", ({ key }) => key === STORE && report());
 
-// Return [{time, fields}], the newest first.
-export const shelved = () => JSON.parse(localStorage.getItem(STORE) ?? "[]");
+/** @returns {{time: number, fields: any, binned?: number}[]} the newest first */
+const entries = () =>
+  JSON.parse(localStorage.getItem(STORE) ?? "[]").filter(({ binned }) => !binned || Date.now() < binned + WEEK);
+export const shelved = () => entries().filter(({ binned }) => !binned);
+export const binnedDrafts = () => entries().filter(({ binned }) => binned);
+export const nameOfDraft = ({ fields }) => {
+  const bars = [fields, ...fields.others]
+    .filter(({ sound }) => sound)
+    .map(
+      ({ description, heardAs, sound }) => description || (/^\w+$/.test(heardAs) ? soundName(heardAs) : sound.label),
+    );
+  return [bars.join(" + "), fields.video.label].filter(Boolean).join(" · ");
+};
 const contentOf = (fields) => JSON.stringify({ ...fields, frame: 0 });
-const without = ({ fields }) => shelved().filter((other) => contentOf(other.fields) !== contentOf(fields));
 const store = (all) => {
   try {
     localStorage.setItem(STORE, JSON.stringify(all));
@@ -21,10 +33,13 @@ const store = (all) => {
   report();
   return true;
 };
+const keep = (entry) =>
+  store([entry, ...entries().filter(({ fields }) => contentOf(fields) !== contentOf(entry.fields))]);
 // Keep a draft that has a video, by default the current one, and return whether it is kept.
-export const shelve = (entry = { time: Date.now(), fields: draft }) =>
-  Boolean(entry.fields.video) && store([entry, ...without(entry)]);
-export const discard = (entry) => store(without(entry));
+export const shelve = (fields = draft) => Boolean(fields.video) && keep({ time: Date.now(), fields });
+export const binDraft = (entry) => keep({ ...entry, binned: Date.now() });
+export const restoreDraft = ({ time, fields }) => keep({ time, fields });
+export const forgetBinnedDrafts = () => store(shelved());
 
-if (shelved().some(({ fields }) => !(fields.format >= FORMAT)))
-  store(await Promise.all(shelved().map(async (entry) => ({ ...entry, fields: await migrated(entry.fields, STORE) }))));
+if (entries().some(({ fields }) => !(fields.format >= FORMAT)))
+  store(await Promise.all(entries().map(async (entry) => ({ ...entry, fields: await migrated(entry.fields, STORE) }))));

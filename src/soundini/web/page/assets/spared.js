@@ -27,7 +27,7 @@ const spare = async () => {
   const shapes = source && (await Promise.all(kept.map((one) => shapeOf(one, facts()))));
   if (!source || mine !== sparing) return;
   const { width, height } = Object.assign(spared, { width: source.width, height: source.height, hidden: false });
-  const pen = spared.getContext("2d");
+  const pen = penOf(spared);
   for (const shape of shapes.filter(Boolean)) pen.drawImage(shape, 0, 0, width, height);
   pen.globalCompositeOperation = "source-in";
   pen.drawImage(source, 0, 0);

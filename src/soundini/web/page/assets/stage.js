@@ -49,7 +49,7 @@ export const showEdit = async (frame) => {
   shown = drawn;
   if (bitmap && (edited.width !== bitmap.width || edited.height !== bitmap.height))
     [edited.width, edited.height] = [bitmap.width, bitmap.height];
-  if (bitmap) edited.getContext("2d").drawImage(bitmap, 0, 0);
+  if (bitmap) penOf(edited).drawImage(bitmap, 0, 0);
   bitmap?.close();
   edited.dataset.frame = frame;
   return showWipe();

@@ -3,8 +3,8 @@ import { url } from "./api.js";
 import { draft, isGenerated, soundRows, watch } from "./draft.js";
 import { make, makeButton, text } from "./dom.js";
 import { generatedJob, isPlanned } from "./generated.js";
-import { jobs, percentOf, takeNameOf, titleOf, watchJobs } from "./jobs.js";
-import { restoreForm } from "./media.js";
+import { find, jobs, percentOf, takeNameOf, titleOf, watchJobs } from "./jobs.js";
+import { restoreForm } from "./restoring.js";
 import { pictureName } from "./pictures.js";
 import { planOf } from "./plan.js";
 import { playBar } from "./playback.js";
@@ -20,11 +20,17 @@ const isTake = ({ form }) =>
   !form.layer &&
   ["", "example"].includes(form.film);
 const unrepaired = (name, value) => (["keep", "add", "strength", "at"].includes(name) ? undefined : value);
+const keyOf = (job) => JSON.stringify(job.form, unrepaired);
+// Return the jobs that share the name of one: the repairs of a take, and what was cut from those.
+export const filmsOf = (job) => {
+  const origin = (one) => find(one.form.film) ?? one;
+  return isGenerated(job.form) ? jobs.filter((other) => keyOf(origin(other)) === keyOf(origin(job))) : [job];
+};
 // A repaired take keeps its place. Of its films, the one that is shown counts, or else the latest.
 export const takes = () => {
   const found = new Map();
   for (const job of jobs.filter(isTake).toReversed()) {
-    const key = JSON.stringify(job.form, unrepaired);
+    const key = keyOf(job);
     const earlier = found.get(key);
     const stays = earlier === generatedJob() || (earlier?.state === "done" && job.state === "cancelled");
     if (!earlier || !stays) found.set(key, job);
@@ -47,7 +53,7 @@ export const newTakeLabel = () => {
     .slice(0, LONGEST)
     .trim();
   const number = 1 + Math.max(numbers.length, ...numbers);
-  return `${draft.video.label} + ${text("take.one", { number })} · ${shown || text("paper.title")}`;
+  return `${draft.video?.label} + ${text("take.one", { number })} · ${shown || text("paper.title")}`;
 };
 
 const open = (job) => restoreForm(job.form).then(playBar, (error) => complain("download", error.message));

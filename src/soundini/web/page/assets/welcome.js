@@ -3,9 +3,10 @@ import { get, url } from "./api.js";
 import { facts, watch } from "./draft.js";
 import { icon, ICONS, make, makeButton, text } from "./dom.js";
 import { generates, soundName, tinted } from "./effects.js";
-import { first, takeExample } from "./media.js";
+import { first } from "./media.js";
 import { play } from "./playback.js";
 import { player } from "./player.js";
+import { takeExample } from "./restoring.js";
 
 const WIPED = 35; // percent of the film that show the source
 const WAYS = { material: "example.material", paper: "paper.title" }; // the examples that are no effects

@@ -1,0 +1,32 @@
+// The edits and the drafts that were deleted within a week. Each can be restored.
+import { make, makeButton, text } from "./dom.js";
+import { binned, emptyBin, restoreJobs, titleOf, watchBin } from "./jobs.js";
+import { sayWrong } from "./notice.js";
+import { binnedDrafts, forgetBinnedDrafts, nameOfDraft, restoreDraft, watchShelf } from "./shelf.js";
+import { offer } from "./toast.js";
+
+const refuse = ({ message }) => sayWrong(message);
+const empty = () => emptyBin().then(forgetBinnedDrafts, refuse);
+const [title, list] = [make("summary"), make("ul")];
+export const element = make(
+  "details",
+  { class: "more bin", hidden: true },
+  title,
+  make("p", { class: "hint" }, text("bin.about")),
+  list,
+  makeButton({ class: "small", onclick: () => offer(text("bin.sure"), empty, "destroy") }, text("bin.empty")),
+);
+
+const line = (name, onclick) =>
+  make("li", {}, make("span", {}, name), makeButton({ class: "small", onclick }, text("bin.restore")));
+const show = () => {
+  list.replaceChildren(
+    ...binned.map((job) => line(titleOf(job), () => restoreJobs([job.id]).catch(refuse))),
+    ...binnedDrafts().map((entry) => line(`${text("draft.title")}: ${nameOfDraft(entry)}`, () => restoreDraft(entry))),
+  );
+  title.textContent = text("bin.title", { count: list.children.length });
+  element.hidden = !list.children.length;
+};
+watchBin(show);
+watchShelf(show);
+show();

@@ -1,0 +1,35 @@
+// Bring back an edit from its export or its recipe. If a file of it is missing, the draft waits for that.
+import { get } from "./api.js";
+import { draft, put } from "./draft.js";
+import { text } from "./dom.js";
+import { restoreForm } from "./restoring.js";
+import { shelve } from "./shelf.js";
+
+const FILES = ["video", "sound", "mask"];
+
+// Return the form of a recipe with the files that the server has by now, and what it leaves out.
+export const readRecipe = async (id) => ({ id, ...(await get(`/files/${id}/form`)) });
+export const needs = ({ form }, file) =>
+  [form, ...form.also].some(({ video, sound }) => [video, sound].includes(file.id));
+
+// Return the sentences that ask for what a recipe lacks.
+const asksOf = ({ left_out: missing, names }) => {
+  const files = FILES.filter((name) => missing.includes(name) && (name !== "mask" || !missing.includes("video")));
+  const asks = files.map((name) =>
+    text(`missing.${name === "video" && draft.video ? "another" : name}`, {
+      name: names[name] || text(`missing.its_${name}`),
+    }),
+  );
+  if (missing.includes("also")) asks.push(text("missing.also"));
+  const settings = missing.filter((name) => !FILES.includes(name) && name !== "also");
+  return settings.length ? [...asks, text("missing.settings", { names: settings.join(", ") })] : asks;
+};
+// Put the edit of another video aside, before a recipe replaces it, and return whether there was one.
+export const makeRoom = ({ form }, before) =>
+  before.video?.id !== form.video && [before, ...before.others].some(({ sound }) => sound) && shelve(before);
+// Make it the draft, and return what has to be asked for.
+export const applyRecipe = async (recipe) => {
+  await restoreForm(recipe.form, null);
+  if (["video", "sound", "also"].some((name) => recipe.left_out.includes(name))) put({ waiting: recipe.id });
+  return asksOf(recipe);
+};

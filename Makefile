@@ -39,7 +39,7 @@ FUZZ_CASES ?= 10000
 GIT_URL ?= git+file://$(CURDIR)
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help demo web recommended serve test test-all test-long page-format types types-elsewhere quick-tests long-tests
+.PHONY: help demo web recommended serve test test-all test-long page-checks types types-elsewhere quick-tests long-tests
 .PHONY: newest fresh fresh-edits versions fuzz format bench docs
 .DEFAULT_GOAL := help
 
@@ -67,14 +67,15 @@ test: $(VENV)/.installed-test ## run ruff and the quick tests
 	@$(MAKE) quick-tests
 
 # CI runs the long tests too: kills, a full disk, whole edits on real weights, installations. This adds all their repetitions.
-test-all: test types ## also run pyright, all other tests and the page's formatter, which need Node.js
+test-all: test types ## also run pyright, all other tests and the page's formatter and types, which need Node.js
 	@SOUNDINI_FUZZ_CASES=500 $(MAKE) test-long LONG=long
 
 test-long: $(VENV)/.installed-test $(NODE_TOOLS)
-	@$(MAKE) --jobs 2 --keep-going page-format types-elsewhere long-tests
+	@$(MAKE) --jobs 2 --keep-going page-checks types-elsewhere long-tests
 
-page-format: $(NODE_TOOLS)
+page-checks: $(NODE_TOOLS)
 	$(PRETTIER) --check
+	node_modules/.bin/tsc
 
 types: $(VENV)/.installed-test $(NODE_TOOLS) $(STUBS) ## run pyright
 	$(PYRIGHT) Linux

@@ -65,6 +65,6 @@ def test_a_mask_may_be_almost_opaque(visit, media, tmp_path):
     visitor = visit()
     visitor.choose("video", media[0])
     visitor.frame(0)
-    visitor.drop(mask)
+    visitor.drop_mask(mask)
     visitor.until_painted((0.25, 0.5))
     assert visitor.painted((0.75, 0.5)) == [0]

@@ -79,7 +79,7 @@ def test_a_download_that_fails_says_why_and_is_not_tried_for_ever(visit, media):
         asked.append(route.request)
         return route.abort() if len(asked) == 1 else route.fulfill(body="null")
 
-    page.route("**/api/v1/jobs", refuse_posts)
+    page.route("**/api/v1/jobs?*", refuse_posts)
     for count, words in enumerate(("The server does not answer", "It did not work"), 1):
         visitor.save("film")
         page.locator(".download .problem").get_by_text(words).wait_for(timeout=20_000)

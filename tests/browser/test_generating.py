@@ -335,6 +335,8 @@ def test_a_silent_part_is_not_generated(arrive, field, tmp_path):
     late = np.pad(np.random.default_rng(0).uniform(-0.6, 0.6, (1, 16_000)), ((0, 0), (48_000, 0)))
     sound = make.write_sound(tmp_path / "late.wav", late.astype(np.float32), 16_000)
     visitor = arrive().bring((field, sound))
+    visitor.until(f"{DRAFT}.offset < 0")
+    visitor.leave(visitor.page.evaluate(DRAFT) | {"offset": 0}).open()
     visitor.page.get_by_role("button", name="Use that").wait_for()
     visitor.page.locator(".generate").click()
     visitor.page.locator(".download").get_by_text("Quiet here").wait_for()

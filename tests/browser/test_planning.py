@@ -14,6 +14,7 @@ pytestmark = pytest.mark.parametrize("screen", ["desktop", "phone"])
 
 MEADOW = "a meadow of colourful wild flowers"
 WAVES = "deep blue ocean waves"
+FOUND = {"lightning": "thunderstorm", "storm": "thunderstorm", "ocean": "sea", "flames": "fire"}
 MOST_CONTROLS = {"desktop": 41, "phone": 21}
 """Three quarters of those that were in view beside a row of effects."""
 CONTROLS = """[...document.querySelectorAll("button, a, select, input, summary, [role=slider]")].filter(one => {
@@ -102,6 +103,25 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     assert page.evaluate(BEYOND) == visitor.faults(axe) == []
 
 
+def test_a_choice_waits_for_the_plan_that_it_refers_to(visitor):
+    page, held = visitor.page, []
+    page.get_by_label("End of the bar").press("Shift+ArrowLeft")
+    visitor.go_to(5)
+    plan(visitor, "to 3.0 s")
+    page.route("**/plan?*", lambda route: held.append(route))
+    page.get_by_label("End of the bar").press("Shift+ArrowRight")
+    plan(visitor, "Listening")
+    visitor.pick("smoke")
+    assert page.evaluate(DRAFT)["others"] == []
+    while not held:
+        page.wait_for_timeout(50)
+    for route in held:
+        route.continue_()
+    page.unroute_all(behavior="ignoreErrors")
+    plan(visitor, "smoke, instant")
+    assert page.evaluate(DRAFT)["span"] == [pytest.approx(2, abs=0.3), 4]
+
+
 def offered(visitor):
     tiles = visitor.page.locator(".picker .tile")
     return [" ".join(each.split()) for each in tiles.all_inner_texts()]
@@ -115,13 +135,19 @@ def test_one_picker_has_pictures_effects_and_materials(visitor, axe):
     assert {f"{WAVES} with white foam", "sea instant"} <= set(found[:4])
     assert found[-1] == "blue denim with seams"
     page.locator(".picker input").fill("lava")
-    assert offered(visitor) == ["lava instant", "glowing lava with a black crust"]
+    assert offered(visitor) == ["glowing lava with a black crust", "lava instant"]
     page.locator(".picker input").fill("")
     assert len(set(offered(visitor))) == len(offered(visitor)) > 150
     visitor.click("Only instant")
     assert all(each.endswith(" instant") for each in offered(visitor))
     assert page.evaluate(BEYOND) == visitor.faults(axe) == []
+    for word, effect in FOUND.items():
+        page.locator(".picker input").fill(word)
+        assert f"{effect} instant" in offered(visitor), word
+    page.locator(".picker input").fill("")
     visitor.pick("gold", "materials")
+    assert page.evaluate(DRAFT)["description"] is None, "it would replace both passages"
+    visitor.click("Use it for the whole bar")
     plan(visitor, "gold, instant")
     assert not page.locator(".generate").is_visible()
     page.locator(".card").click()
@@ -216,6 +242,29 @@ def test_a_take_is_repaired_without_sampling_and_keeps_its_name(visitor, server)
     ]
     assert {job["label"] for job in (first, weaker, kept)} == {f"field.mp4 + Take 1 · {WAVES}"}
     assert "repaired" in page.locator(".job-facts").first.inner_text()
+    visitor.click("Rename")
+    page.get_by_label("New name").first.fill("Surf")
+    page.keyboard.press("Enter")
+    page.locator(".job-name").get_by_text("Surf").nth(2).wait_for()
+    assert "variant" not in page.locator(".gallery").inner_text()
+
+
+def test_a_failed_take_says_why_after_a_reload(visitor):
+    def failed(route):
+        jobs = route.fetch().json()
+        route.fulfill(json=[job | {"state": "failed", "error": "no memory"} for job in jobs])
+
+    visitor.set(*TINY).generate()
+    visitor.page.route("**/api/v1/jobs", failed)
+    visitor.page.reload()
+    visitor.page.locator(".making").get_by_text("It did not work: No memory").wait_for()
+    assert visitor.page.locator(".making").get_by_role("button", name="Resume").is_visible()
+    visitor.page.unroute_all(behavior="ignoreErrors")
+
+
+def test_a_bar_has_grips_for_a_finger(visitor):
+    width = visitor.page.get_by_label("End of the bar").bounding_box()["width"]
+    assert width >= (24 if visitor.has_touch else 12)
 
 
 def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):

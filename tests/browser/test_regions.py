@@ -1,5 +1,7 @@
 """From an upload to a decoded download, for each way and each kind of region."""
 
+import json
+
 import cv2
 import pytest
 
@@ -86,7 +88,7 @@ def added(visitor):
 
 def erased(visitor):
     ((x, y), *changed), unchanged = automatic(visitor)
-    outlined(visitor)  # that hint is longer than the one before, and moves the picture
+    outlined(visitor)
     visitor.paint((x - 0.05, y), (x + 0.05, y), tool="Eraser").click("Done")
     return changed, [(x, y), *unchanged]
 
@@ -163,6 +165,34 @@ def test_the_whole_frame_is_offered_beside_the_regions_and_becomes_a_world(visit
     assert min(change_at(point, frame, source) for point in (SKY, GROUND)) > CHANGED
     assert all(job["form"]["whole_frame"] for job in visitor.jobs())
     assert visitor.trouble == []
+
+
+def test_the_later_choice_about_an_object_wins(visit, clip):
+    visitor, chosen = visit(), f"[Boolean({DRAFT}.object), {DRAFT}.repairs.map(one => one.field)]"
+    visitor.choose("video", clip[0])
+    visitor.frame(0)
+    visitor.take("rain")
+    for nudge, fate, wanted in (
+        (0, "stays as it is", [False, ["keep"]]),
+        (0.01, "changes alone", [True, []]),
+        (-0.01, "stays as it is", [False, ["keep"]]),
+    ):
+        click(visitor, (BALL[0] + nudge, BALL[1]), fate)
+        visitor.until(f"JSON.stringify({chosen}) === JSON.stringify({json.dumps(wanted)})")
+
+
+def test_no_hint_resizes_the_picture(visit, clip):
+    visitor, sizes = visit(**SCREENS["desktop"]), set()
+    visitor.choose("video", clip[0])
+    visitor.frame(0)
+    visitor.take("rain")
+    outlined(visitor)
+    for tool in ("Eraser", "Box", "Pointer"):
+        visitor.click(tool)
+        sizes.add(visitor.page.locator(".stage").bounding_box()["height"])
+    visitor.tap(*BALL)
+    visitor.page.get_by_role("button", name="stays as it is").wait_for()
+    assert sizes == {visitor.page.locator(".stage").bounding_box()["height"]}
 
 
 def test_a_generated_surface_is_repaired_and_then_shortened_without_sampling(visit, server, clip):

@@ -36,6 +36,8 @@ def test_a_late_bang_is_found(visit, media, tmp_path):
     visitor = visit()
     visitor.choose("video", media[0])
     visitor.choose("sound", make.write_sound(tmp_path / "bang.wav", samples, RATE))
+    visitor.until(f"{DRAFT}.offset < -5")
+    visitor.leave(visitor.page.evaluate(DRAFT) | {"offset": 0}).open()
     silent = visitor.page.get_by_text("Its loudest moment is at")
     silent.wait_for()
     assert 5.5 < float(silent.inner_text().split()[-2]) < 6.5
@@ -117,14 +119,14 @@ def test_what_is_dropped_and_not_used_is_named(visit, media, tmp_path):
     video = tmp_path / "other.mp4"
     video.write_bytes(media[0].read_bytes())
     visitor.drop(video, media[0], media[1], second)
-    visitor.page.get_by_text("Left out: other.mp4").wait_for()
+    visitor.page.get_by_text("other.mp4 is left out").wait_for()
     visitor.page.locator(".pill-name").get_by_text("second.wav").wait_for()
     visitor.until(f"{DRAFT}.others[0]?.sound.label === 'fire.wav'")
     visitor.frame(0)
     photo = tmp_path / "photo.png"
     Image.fromarray(make.field()).save(photo)
     visitor.drop(photo)
-    visitor.page.get_by_text("photo.png is a photo").wait_for()
+    visitor.page.get_by_text("Is photo.png a photo").wait_for()
     assert visitor.painted((0.5, 0.5)) == [0]
     visitor.click("Use it as a mask")
     visitor.until(f"{DRAFT}.layers.length === 1")

@@ -202,7 +202,7 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     visitor.drawn()
     page.get_by_role("button", name="Lost from 1.0 to 2.0 s").click()
     page.get_by_text("It is lost here").wait_for()
-    visitor.drop(make.write_image(tmp_path / "mask.png", make.disc_mask((height, width))))
+    visitor.drop_mask(make.write_image(tmp_path / "mask.png", make.disc_mask((height, width))))
     page.get_by_text("This bar follows an object").wait_for()
     visitor.click("Close")
     visitor.tap(0.5, 0.1)

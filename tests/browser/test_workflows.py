@@ -6,11 +6,12 @@ import json
 import numpy as np
 
 import media_factory as make
+import paper_factory
 from soundini.config.presets import load_preset
 from soundini.media.video import Video
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
-from web_visitor import BEYOND, DRAFT, LONG, SCREENS, STROKE
+from web_visitor import BEYOND, DRAFT, LONG, SCREENS, STROKE, TINY
 
 TYPED = "sound.gain=0.9"
 MUTED = "() => [...document.querySelectorAll('.screen video')].map(v => v.muted)"
@@ -216,3 +217,22 @@ def test_the_server_is_started_again_with_an_unfinished_edit(visit, server, medi
     with visitor.page.expect_download(timeout=LONG) as download:
         visitor.click("Resume", within=".making")
     assert len(frames(download.value.path())) == 12
+
+
+def test_after_a_restart_a_take_is_still_repaired_and_the_next_one_is_offered(visit, server, media):
+    visitor = visit(has_torch=True)
+    if visitor.page.evaluate("fetch('/api/v1/clip').then(x => x.json())")["state"] != "ready":
+        paper_factory.import_tiny_clip(server.folder)
+    visitor.bring(media).set(*TINY).generate()
+    with server.holding():
+        visitor.page.locator(".generate").click()
+        visitor.steps_done()
+        assert server.stop() == 0
+    server.start()
+    visitor.page.locator(".making").get_by_role("button", name="Resume").wait_for()
+    visitor.page.locator(".takes button").first.click()
+    visitor.page.get_by_text("What plays is what you download").wait_for()
+    assert visitor.page.locator(".making").get_by_role("button", name="Resume").is_visible()
+    visitor.page.get_by_role("slider", name="Amount", exact=True).fill("0.5")
+    visitor.page.locator(".job[data-state=done]").nth(1).wait_for(timeout=LONG)
+    assert not visitor.jobs()[0]["losses"], "it was only composited"

@@ -217,7 +217,12 @@ class Visitor:
 
     def drop(self, *paths: Path, onto: str = ".side") -> None:
         """Drop files at once, by default on the empty part of the page."""
-        kinds = {".wav": "audio/wav", ".mp4": "video/mp4", ".png": "image/png"}
+        kinds = {
+            ".wav": "audio/wav",
+            ".mp4": "video/mp4",
+            ".png": "image/png",
+            ".jpg": "image/jpeg",
+        }
         dropped = self.page.evaluate_handle(
             """files => { const data = new DataTransfer();
                 for (const [bytes, name, type] of files)
@@ -229,6 +234,10 @@ class Visitor:
             ],
         )
         self.page.locator(onto).dispatch_event("drop", {"dataTransfer": dropped})
+
+    def drop_mask(self, path: Path) -> None:
+        self.drop(path)
+        self.click("Use it as a mask")
 
     def bring(self, media: tuple[Path, Path]) -> Visitor:
         """Choose a video and a sound, and wait until both are there."""

@@ -33,6 +33,7 @@ const open = async (method, path, body, signal) => {
   const problem = await answer.json().catch(() => null);
   throw new Problem(detail(problem), answer.status, problem?.field);
 };
+const readerOf = (answer) => answer.body.getReader();
 const ask = async (...request) => {
   const answer = await open(...request);
   return answer.status === 204 ? null : answer.json().catch(lost);
@@ -43,6 +44,7 @@ export const post = (path, body, signal) => ask("POST", path, body, signal);
 export const patch = (path, body) => ask("PATCH", path, body);
 export const remove = (path) => ask("DELETE", path);
 
+export const queryOf = (values) => new URLSearchParams(values);
 export const url = {
   content: (file) => `${API}/files/${file}/content`,
   playable: (file) => `${API}/files/${file}/content?view=true`,
@@ -50,7 +52,7 @@ export const url = {
     `${API}/files/${file}/frames/${index}/${path}.jpg${setting && `?${new URLSearchParams({ setting })}`}`,
   frame: (file, index, side = 1600) => `${API}/files/${file}/frames/${index}.png?side=${side}`,
   parts: (file, index) => `${API}/files/${file}/frames/${index}/parts.png`,
-  strip: (file, count, height, [start, end]) =>
+  strip: (file, count, height, start, end) =>
     `${API}/files/${file}/strip.jpg?count=${count}&height=${height}&start=${start.toFixed(2)}&end=${end.toFixed(2)}`,
   examplePicture: (name) => `${API}/examples/${name}/picture.jpg`,
   exampleFilm: (name, film) => `${API}/examples/${name}/${film}.mp4`,
@@ -58,7 +60,7 @@ export const url = {
   video: (job) => `${API}/jobs/${job}/video?view=true`,
   source: (job) => `${API}/jobs/${job}/source?view=true`,
   download: (job) => `${API}/jobs/${job}/video?download=true`,
-  picture: (job, index = null) => `${API}/jobs/${job}/frame.png${index === null ? "" : `?index=${index}`}`,
+  picture: (job, index) => `${API}/jobs/${job}/frame.png${index === undefined ? "" : `?index=${index}`}`,
   layer: (job) => `${API}/jobs/${job}/layer`,
   recipe: (job) => `${API}/jobs/${job}/recipe`,
   thumbnail: (job, height = 120) => `${API}/jobs/${job}/thumbnail.jpg?height=${height}`,
@@ -73,12 +75,12 @@ export const roughOutline = (file, index, [x, y]) =>
   open("GET", `/files/${file}/frames/${index}/thing.png?x=${x}&y=${y}`).then(bitmapOf);
 // Let the server work on a form. `take` is called with the latest line of JSON that tells how far it is.
 export const streamLines = async (path, form, take, signal) => {
-  const reader = (await open("POST", path, form, signal)).body.getReader();
+  const reader = readerOf(await open("POST", path, form, signal));
   let rest = "";
   for (let part; !(part = await reader.read().catch(lost)).done;) {
     const lines = (rest + new TextDecoder().decode(part.value)).split("\n");
-    rest = lines.pop();
-    const latest = lines.length ? JSON.parse(lines.at(-1)) : null;
+    rest = lines.pop() ?? "";
+    const latest = JSON.parse(lines.at(-1) ?? "null");
     if (latest?.detail) throw late(latest);
     if (latest !== null) take(latest);
   }
@@ -87,9 +89,8 @@ export const streamLines = async (path, form, take, signal) => {
 const HEAD = 8; // bytes before each picture: its number and its size
 const NO_FRAME = 2 ** 32 - 1; // the number of a problem
 export const streamFrames = async (form, { side, step, job = "", fine = false }, draft, take, signal) => {
-  const reader = (
-    await open("POST", `/plays?${new URLSearchParams({ side, step, draft, job, fine, problems: true })}`, form, signal)
-  ).body.getReader();
+  const asked = queryOf({ side, step, draft, job, fine, problems: true });
+  const reader = readerOf(await open("POST", `/plays?${asked}`, form, signal));
   let rest = new Uint8Array(0);
   for (;;) {
     const { done, value } = await reader.read().catch(lost);
@@ -119,6 +120,7 @@ export const upload = (kind, file, label, report = (_) => {}, signal) =>
     signal?.addEventListener("abort", () => request.abort());
     request.upload.onprogress = (event) => report(event.loaded / event.total);
     request.onloadend = () => {
+      /** @type {any} */
       let answer = null;
       try {
         answer = JSON.parse(request.responseText);

@@ -22,6 +22,7 @@ mute.addEventListener("click", () => setMuted(!isMuted));
 setMuted(false);
 screen.after(mute);
 
+/** @type {AudioContext | null} */
 let context = null;
 const faders = new Map(); // by element; its own volume ends at 1, and phones ignore it
 const faderOf = (element) => {

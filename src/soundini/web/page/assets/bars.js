@@ -85,7 +85,8 @@ const choosePassage = (time) => {
   if (passagesOf(draft).length && placeAt(draft, passages, time) !== chosen) goTo(frameAt(time, Math.floor));
 };
 
-let held = null; // {x, fields} while the open bar is pressed
+/** @type {{x: number, fields: object | null} | null} while the open bar is pressed */
+let held = null;
 const grasp = (handle, place, part) => {
   const open = () => place !== draft.row && openRow(place);
   handle.addEventListener("focus", open);
@@ -148,7 +149,7 @@ const nameOf = (row, heard) => {
 // Show where the object of a bar has not been followed yet, where it is lost, and where it may be a look-alike.
 const showFollowing = ({ following }, row, place, extent) => {
   const { waiting, lost, jumps } = stateOf(row);
-  const isInBar = ([begin, end]) => end > extent[0] && begin < extent[1];
+  const isInBar = (run) => run[1] > extent[0] && run[0] < extent[1];
   const said = JSON.stringify([waiting, lost, jumps, extent]);
   if (following.dataset.said === said) return;
   following.dataset.said = said;

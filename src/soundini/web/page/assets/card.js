@@ -1,7 +1,7 @@
 // Say what the open bar shows at the playhead, and where. A click opens the picker, and one on another guess corrects the passage.
 import { atPlayhead, awaitsPlan, choosePicture, instantOf } from "./corrections.js";
 import { draft, watch } from "./draft.js";
-import { brief, make, makeButton, text } from "./dom.js";
+import { brief, childrenOf, make, makeButton, text } from "./dom.js";
 import { generates, isRecording, materialName, soundName } from "./effects.js";
 import { isPlanned } from "./generated.js";
 import { watchHeard } from "./heard.js";
@@ -37,17 +37,19 @@ const showPassage = (passage) => {
   where.textContent = passage?.place ? `, ${text(`place.${passage.place}`)}` : "";
 };
 // Buttons stay the same elements while their words change, so that neither a click nor the focus is lost.
-const showGuesses = ({ guesses = [], shown, is_sure: isSure = true } = {}) => {
+const showGuesses = (passage) => {
+  const { guesses = [], shown, is_sure: isSure = true } = passage ?? {};
   guessed.hidden = !isRecording(draft.sound) || !guesses.length;
   guessed.classList.toggle("is-unsure", !isSure);
   question.textContent = guessed.hidden ? "" : text(isSure ? "guess.sure" : "guess.unsure");
-  while (chips.children.length > guesses.length) chips.lastChild.remove();
+  while (chips.children.length > guesses.length) chips.lastChild?.remove();
   while (chips.children.length < guesses.length)
     chips.append(makeButton({ class: "chip" }, make("span"), make("span", { class: "hint" })));
   guesses.forEach((guess, i) => {
     const button = chips.children[i];
-    button.firstChild.textContent = guessName(guess);
-    button.lastChild.textContent = `${Math.round(100 * guess.share)} %`;
+    const [name, share] = childrenOf(button);
+    name.textContent = guessName(guess);
+    share.textContent = `${Math.round(100 * guess.share)} %`;
     const ariaPressed = String(guess.picture === shown.picture && guess.name === shown.name);
     Object.assign(button, { title: pictureName(guess.picture), ariaPressed, onclick: () => choosePicture(guess) });
   });

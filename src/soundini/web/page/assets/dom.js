@@ -38,6 +38,9 @@ export const makeButton = (attributes, ...children) => make("button", { type: "b
 export const makeTool = (key, path, attributes = {}) =>
   makeButton({ class: "tool", title: text(key), "aria-label": text(key), ...attributes }, icon(path));
 
+// Return the children of an element, all of which `make` has made.
+export const childrenOf = (element) => /** @type {HTMLElement[]} */ ([...element.children]);
+export const targetOf = ({ target }) => /** @type {HTMLElement} */ (target);
 export const penOf = (canvas, options = {}) =>
   /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d", options));
 // The second click of a double click would do the same again, or hit what has moved under the pointer.

@@ -50,6 +50,7 @@ const touch = matchMedia("(pointer: coarse)");
 export const share = (job, one) => {
   const [type, name] = one ? ["image/png", `${fileNameOf(job)}.png`] : ["video/mp4", `${fileNameOf(job)}.mp4`];
   if (!touch.matches || !navigator.canShare?.({ files: [new File([""], name, { type })] })) return "";
+  /** @type {File | null} */
   let file = null;
   const button = makeButton(
     {

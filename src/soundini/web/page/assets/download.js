@@ -2,7 +2,18 @@
 import { orElse, post, Problem, url } from "./api.js";
 import * as card from "./card.js";
 import { draft, facts, fieldsOf, framesBefore, isGenerated, partOf, partSeconds, soundRows, watch } from "./draft.js";
-import { brief, debounce, duration, isFirstClick, make, makeButton, makeProgress, sentence, text } from "./dom.js";
+import {
+  brief,
+  debounce,
+  duration,
+  isFirstClick,
+  make,
+  makeButton,
+  makeProgress,
+  sentence,
+  targetOf,
+  text,
+} from "./dom.js";
 import { bell } from "./done.js";
 import { mattes } from "./edit.js";
 import {
@@ -51,7 +62,8 @@ let settled = 0;
 const AWAITED = "soundini-awaited";
 const awaited = new Map(JSON.parse(sessionStorage.getItem(AWAITED) ?? "[]")); // kinds by the ids of their jobs; kept after a reload
 addEventListener("pagehide", () => sessionStorage.setItem(AWAITED, JSON.stringify([...awaited])));
-let asked = null; // a kind that could not be requested, because the server did not answer
+/** @type {string | null} a kind that could not be requested, because the server did not answer */
+let asked = null;
 
 const prices = {};
 const item = (kind) => {
@@ -62,10 +74,11 @@ const item = (kind) => {
     prices[kind],
   );
 };
+const more = make("summary", { class: "button", "aria-label": text("save.more") }, "⋯");
 const menu = make(
   "details",
   { class: "menu" },
-  make("summary", { class: "button", "aria-label": text("save.more") }, "⋯"),
+  more,
   make("div", { class: "menu-items" }, ...Object.keys(KINDS).map(item)),
 );
 const sketch = make("small");
@@ -84,14 +97,14 @@ const problem = problemOf("download", null);
 const actions = make("div", { class: "actions" }, generate.button, button, menu);
 export const element = make("div", { class: "download" }, silent, problem, card.element, actions, progress);
 const refuse = (message) => complain("download", message);
-addEventListener("pointerdown", (event) => !menu.contains(event.target) && (menu.open = false));
+addEventListener("pointerdown", (event) => !menu.contains(targetOf(event)) && (menu.open = false));
 menu.addEventListener("keydown", (event) => {
   if (event.key !== "Escape") return;
   menu.open = false;
-  menu.firstChild.focus();
+  more.focus();
 });
 
-const save = (job, kind, index = null) => {
+const save = (job, kind, index) => {
   const [warning] = job.summary.warnings;
   offer(
     warning ? text("save.warned", { warning: sentence(warning) }) : text("save.done"),
@@ -133,7 +146,7 @@ const cutOf = (form) => {
   return String([partOf(form), span, audio, volume, others.map((row) => row.volume)]);
 };
 const request = async (kind) => {
-  if (menu.open) menu.firstChild.focus({ preventScroll: true });
+  if (menu.open) more.focus({ preventScroll: true });
   menu.open = false;
   refuse("");
   try {
@@ -233,6 +246,7 @@ watchPlan(show);
 generate.watchStarting(show);
 watch(null, show);
 
+/** @type {AbortController | null} */
 let asking = null;
 const showPrice = debounce(async () => {
   asking?.abort();

@@ -1,5 +1,5 @@
 // The current choices, and their history. Each tab has its own draft and keeps it after a reload. A new tab starts with the latest one.
-import { loadTimes, toFrames, toSeconds } from "./frames.js";
+import { loadTimes, rateOf, toFrames, toSeconds } from "./frames.js";
 import { FORMAT, migrated } from "./migration.js";
 
 const STORE = "soundini-draft";
@@ -189,6 +189,7 @@ export const isFull = () => rows().filter((row) => row.sound || row.object).leng
 const setRows = (all, row, joined = false) =>
   change({ ...all[row], others: all.filter((_, i) => i !== row), row }, joined);
 // Open a new row. A row that has no sound yet does not stay beside it, unless an object is chosen in it.
+/** @param {number[] | null} span */
 export const addRow = (span = null) => {
   const kept = rows().filter((row) => row.sound || row.object);
   setRows([...kept, { ...rowOf(NOTHING), span }], kept.length);
@@ -227,6 +228,7 @@ export const facts = () => {
     ? { ...known, frames: draft.filmFrames, seconds: draft.filmFrames / known.frame_rate }
     : known;
 };
+export const frameRate = () => rateOf(draft.video);
 export const partStart = () => draft.start ?? 0;
 export const partEnd = () => draft.end ?? facts()?.seconds ?? 0;
 export const partSeconds = () => Math.max(0, partEnd() - partStart());
@@ -238,7 +240,10 @@ export const framesBefore = (time) => Math.ceil(toFrames(draft.video, time) - 0.
 export const lastFrame = () => (facts() ? Math.max(frameAt(partStart()), framesBefore(partEnd()) - 1) : 0);
 watch(["video"], () => loadTimes(draft.video));
 
-// Return the seconds at which the bar of a row begins and ends within the part.
+/**
+ * Return the seconds at which the bar of a row begins and ends within the part.
+ * @returns {[number, number]}
+ */
 export const barOf = ({ span }) => [Math.max(span?.[0] ?? 0, partStart()), Math.min(span?.[1] ?? Infinity, partEnd())];
 export const isInPart = (row) => !row.span || barOf(row)[1] - barOf(row)[0] >= 1 / (facts()?.frame_rate ?? Infinity);
 export const isOwn = ({ sound }) => sound?.id === "self";

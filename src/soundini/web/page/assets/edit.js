@@ -2,7 +2,7 @@
 // fewer. After a change, the old frames stay, marked as such, until new ones replace them.
 import { Problem, streamFrames } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
-import { draft, facts, madeFrom, soundRows, watch } from "./draft.js";
+import { draft, facts, frameRate, madeFrom, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import * as following from "./following.js";
 import { shownFilm, sketched } from "./generated.js";
@@ -46,20 +46,23 @@ const MAX_FAILURES = 5; // until something is changed
 const pictures = new Map(); // {jpeg, level, isOld} by the number of the frame in the video
 const unknown = new Set(); // frames that were drawn before an object was followed there
 const listeners = [];
-let stream = null; // {abort, level, arrivals, last}
+/** @type {{abort: AbortController, level: number, arrivals: number[], last: number} | null} */
+let stream = null;
 let pending = false; // whether drawing starts in a moment
 let exhausted = false; // whether the server has no more frames for these settings
-let playing = null; // the frame that plays
+/** @type {number | null} the frame that plays */
+let playing = null;
 let level = SHARP; // at which drawing kept up last
 let latency = LEAST_LATENCY; // seconds until the first frame of a stream
 let retry = 0;
 let failures = 0;
-let refining = null; // aborts the drawing with fine mattes; it stays once that is over
+/** @type {AbortController | null} aborts the drawing with fine mattes; it stays once that is over */
+let refining = null;
 export let mattes = "quick"; // then "fine", or "failed" if no fine frames came
 
 const firstFrame = () => stretch()[0];
 const frameCount = () => stretch()[1] + 1 - firstFrame();
-const length = () => frameCount() / facts().frame_rate; // seconds
+const length = () => frameCount() / frameRate(); // seconds
 // Outside the stretch under the bars, its beginning is what comes next.
 const drawnFor = (frame) => (isInStretch(frame) ? frame : firstFrame());
 
@@ -87,7 +90,7 @@ export const isBehind = () =>
   choosing ||
   (isDrawing() &&
     countFrom(playing ?? drawnFor(draft.frame), isDrawn) <
-      Math.min(frameCount(), playing === null ? 1 : RESERVE * facts().frame_rate));
+      Math.min(frameCount(), playing === null ? 1 : RESERVE * frameRate()));
 
 // The stretch is played over and over, so its first frame follows its last.
 const after = (frame, count) => firstFrame() + ((Math.max(0, frame - firstFrame()) + Math.ceil(count)) % frameCount());
@@ -107,7 +110,7 @@ const isDraft = () => share !== null;
 const mayRest = () =>
   playing === null &&
   (length() > LONG_PART || isDraft() || following.share() !== null) &&
-  stream.arrivals.length >= STILL_FRAMES;
+  (stream?.arrivals.length ?? 0) >= STILL_FRAMES;
 
 // A frame also stands for those that are left out after it.
 const keep = (number, jpeg, itsLevel) => {
@@ -119,7 +122,7 @@ const drawFrom = async (frame, itsLevel) => {
   stop();
   if (!facts() || !hasEdit() || choosing) return report(null);
   const asked = performance.now();
-  const mine = { abort: new AbortController(), level: itsLevel, arrivals: [], last: frame };
+  const mine = { abort: new AbortController(), level: itsLevel, arrivals: /** @type {number[]} */ ([]), last: frame };
   stream = mine;
   report(null);
   const wasKnown = following.knownNow();
@@ -162,7 +165,7 @@ const speedOf = ({ arrivals, level: itsLevel }) => {
   const span = Math.min(MEASURED[1], now - (arrivals[0] ?? now));
   const count = arrivals.filter((time) => time >= now - span && time > arrivals[0] + BURST).length;
   if (span < MEASURED[count ? 0 : 1]) return null;
-  return (1000 * count * LEVELS[itsLevel].step) / span / facts().frame_rate;
+  return (1000 * count * LEVELS[itsLevel].step) / span / frameRate();
 };
 const levelFor = (speed, measuredAt) => {
   const found = LEVELS.findIndex(({ cost }) => (speed * LEVELS[measuredAt].cost) / cost >= SPARE);
@@ -172,29 +175,29 @@ const forgetFar = (frame) => {
   if (length() <= 2 * KEPT) return;
   for (const number of pictures.keys()) {
     const apart = Math.abs(number - frame);
-    if (Math.min(apart, frameCount() - apart) > KEPT * facts().frame_rate) pictures.delete(number);
+    if (Math.min(apart, frameCount() - apart) > KEPT * frameRate()) pictures.delete(number);
   }
 };
 // Keep drawing ahead of the frame that plays. Once all frames are there, draw them sharp.
 export const playAt = (seen) => {
   const frame = (playing = drawnFor(seen));
-  if (seen % Math.round(facts().frame_rate) === 0) forgetFar(frame);
+  if (seen % Math.round(frameRate()) === 0) forgetFar(frame);
   if (pending || exhausted || !hasEdit()) return undefined;
   const ready = countFrom(frame, isDrawn);
-  const lead = frame === seen ? (latency + LEAD) * facts().frame_rate : 0;
+  const lead = frame === seen ? (latency + LEAD) * frameRate() : 0;
   if (ready === frameCount()) {
     if (!stream && !isDraft() && following.share() === null && countFrom(frame, isSharp) < ready)
       drawFrom(after(frame, lead), SHARP);
     return undefined;
   }
   const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), isDraft() ? Math.max(level, SMOOTH) : level);
-  const [least, most] = AHEAD.map((seconds) => (length() > KEPT ? seconds * facts().frame_rate : Infinity));
+  const [least, most] = AHEAD.map((seconds) => (length() > KEPT ? seconds * frameRate() : Infinity));
   if (!stream) return ready < least ? drawAhead() : undefined;
   if (ready > most) return stop();
   const speed = speedOf(stream);
   if (speed === null) return undefined;
   const isWarm = performance.now() - stream.arrivals[0] > WARMING;
-  if (ready > RESERVE * facts().frame_rate) {
+  if (ready > RESERVE * frameRate()) {
     // Juddering gets another try, since the server may have been busy with something else.
     const finer = stream.level > SMOOTH ? stream.level - 1 : levelFor(speed, stream.level);
     if (!isWarm || finer >= stream.level || (isDraft() && finer < SMOOTH)) return undefined;
@@ -202,9 +205,9 @@ export const playAt = (seen) => {
     return drawAhead();
   }
   if (ready > lead / 2 && stream.level >= SMOOTH) return undefined;
-  level = Math.min(levelFor(speed, stream.level), Math.max(SMOOTH, stream.level + isWarm));
+  level = Math.min(levelFor(speed, stream.level), Math.max(SMOOTH, stream.level + Number(isWarm)));
   const isSlow = speed < 1 && level > stream.level;
-  const isAhead = (stream.last - frame + frameCount()) % frameCount() < lead + RESERVE * facts().frame_rate;
+  const isAhead = (stream.last - frame + frameCount()) % frameCount() < lead + RESERVE * frameRate();
   const isLost = !ready && !isAhead && length() > SHORT_PART;
   return isSlow || isLost ? drawAhead() : undefined;
 };
@@ -244,7 +247,10 @@ const drawSoon = debounce(() => {
 // Draw all frames again after a change of the edit.
 const shownEdit = () => (shownFilm()?.id ?? madeFrom(readyRows())) + stretch();
 let drawnFrom = shownEdit();
-const firstLevel = () => (facts()?.width * facts()?.height > LARGE ? SHARP + 1 : SHARP);
+const firstLevel = () => {
+  const { width = 0, height = 0 } = facts() ?? {};
+  return width * height > LARGE ? SHARP + 1 : SHARP;
+};
 const drawAgain = (names = []) => {
   stop();
   if (names.includes("video")) level = firstLevel();
@@ -278,7 +284,7 @@ following.watchFollowing(() => {
   const stale = [...unknown].filter(following.knownNow());
   const isSeen = stale.includes(draft.frame) && playing === null;
   const isDone = following.share() === null && (stale.length > 0 || stream !== null);
-  if (!isSeen && !isDone && stale.length < facts().frame_rate) return;
+  if (!isSeen && !isDone && stale.length < frameRate()) return;
   stop();
   for (const frame of stale) {
     unknown.delete(frame);

@@ -10,7 +10,10 @@ import { lookOf, markChosen, tile, tileGroup } from "./tiles.js";
 const GROWTH = { density: 1, size: 0.6 }; // powers of a strength above 1
 const SLIDER_STEPS = 50; // at least so many, each a power of ten
 
-// Return an input for a setting, and functions that read and write its value.
+/**
+ * Return an input for a setting, and functions that read and write its value.
+ * @returns {[HTMLInputElement | HTMLSelectElement, () => any, (value: any) => void]}
+ */
 const controlFor = ({ kind, minimum: min, maximum: max, choices }) => {
   if (kind === "boolean") {
     const input = make("input", { type: "checkbox" });
@@ -107,7 +110,7 @@ export const volumeField = make(
   volume,
 );
 volume.addEventListener("input", () =>
-  change({ volume: volume.value === volume.min ? 0 : Number((10 ** (volume.value / 20)).toPrecision(3)) }),
+  change({ volume: volume.value === volume.min ? 0 : Number((10 ** (volume.valueAsNumber / 20)).toPrecision(3)) }),
 );
 export const element = make(
   "section",
@@ -133,10 +136,10 @@ const settingsAt = (strength) => {
 };
 const showValues = () => {
   for (const [, show] of controls) show();
-  strength.value = draft.strength;
+  strength.valueAsNumber = draft.strength;
   factor.textContent = `× ${draft.strength}`;
   const level = Math.round(20 * Math.log10(draft.volume));
-  volume.value = Math.max(volume.min, level);
+  volume.valueAsNumber = Math.max(Number(volume.min), level);
   decibels.textContent = draft.volume ? `${level > 0 ? "+" : ""}${level} dB` : text("result.mute");
   volumeField.hidden = !draft.sound?.id;
   reset.hidden = !Object.keys(draft.effectSettings).length && !draft.place;

@@ -1,6 +1,6 @@
 // Generating a long clip takes too long for a first try. So a recording begins with a short bar, where it is best heard.
 import { orElse, post } from "./api.js";
-import { changeRow, draft, facts, frameAt, isOwn, partEnd, partStart, placed, rows } from "./draft.js";
+import { barOf, changeRow, draft, facts, frameAt, isOwn, partEnd, partStart, placed, rows } from "./draft.js";
 import { isRecording } from "./effects.js";
 import { isPlanned } from "./generated.js";
 import { goTo } from "./playback.js";
@@ -14,7 +14,7 @@ export const needsShortBar = () => isLong() && !facts()?.is_photograph;
 export const shortBar = (row, near, second = 0) => {
   const begin = Math.max(partStart(), Math.min(near, partEnd() - SECONDS));
   const fields = placed(row, begin, begin + SECONDS, begin - second);
-  untouched.add(fields.span);
+  if (fields.span) untouched.add(fields.span);
   return fields;
 };
 // A bar over the whole clip begins where its recording is first heard.
@@ -41,5 +41,5 @@ export const placeBar = async (place) => {
   // Where it can, a recording keeps its time in the clip, since the two may belong together.
   const fields = shortBar(row, best.begin + (isOwn(row) ? 0 : partStart()), best.begin);
   changeRow(now, fields, true);
-  if (now === draft.row) goTo(frameAt(fields.span[0]));
+  if (now === draft.row) goTo(frameAt(barOf(fields)[0]));
 };

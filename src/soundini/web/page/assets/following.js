@@ -23,7 +23,8 @@ import { narrowed } from "./stretch.js";
 const SETTLE = 100; // milliseconds after a change, in which another may follow
 const known = new Map(); // {share, followed, lost, jumps}, as the server says, by their requests
 const listeners = [];
-let asking = null; // {request, abort}
+/** @type {{request: string, abort: AbortController} | null} */
+let asking = null;
 
 export const watchFollowing = (work) => listeners.push(work);
 const requestOf = (object) => {
@@ -61,7 +62,7 @@ export const stateOf = (row) => {
 
 export const start = debounce(async () => {
   const wanted = facts() ? unfinished().map(requestOf) : [];
-  if (wanted.includes(asking?.request)) return;
+  if (asking && wanted.includes(asking.request)) return;
   asking?.abort.abort();
   const mine = (asking = wanted.length ? { request: wanted[0], abort: new AbortController() } : null);
   if (!mine) return;

@@ -8,7 +8,7 @@ export const loadTimes = async (video) => {
   const times = await get(`/files/${video.id}/times`).catch(() => null); // playing reports what is wrong
   if (times) known.set(video.id, times);
 };
-const rateOf = (video) => video?.facts.frame_rate ?? 25;
+export const rateOf = (video) => video?.facts.frame_rate ?? 25;
 // In both, 2.5 is the middle of frame 2.
 export const toSeconds = (video, frame) => {
   const times = known.get(video?.id);

@@ -30,7 +30,8 @@ const SETTLE = 200; // milliseconds after a change, in which another may follow
 let needsWords = true;
 let price = {};
 let awaited = ""; // the job that was begun here
-let before = null; // the film that it is another try of
+/** @type {{form: {seed: number}} | null} the film that it is another try of */
+let before = null;
 let isChanged = false; // whether a repair or a strength has changed since a take was asked for
 export let isStarting = false; // until the server has the job
 const listeners = [];
@@ -131,6 +132,7 @@ const repair = () => {
   if (BUSY.includes(earlier?.state) && earlier.form.seed === draft.seed) cancel(awaited);
   return attempt(generate);
 };
+/** @type {object | null} */
 let asking = null;
 const prepare = debounce(async () => {
   const mine = (asking = {});

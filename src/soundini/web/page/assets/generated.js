@@ -13,7 +13,7 @@ const CLOSE = 0.001; // seconds
 
 // The mix of the sounds and the part are left out: a download changes them without sampling.
 const hashOf = (rows) =>
-  [...madeFrom(rows)].reduce((hash, sign) => (Math.imul(hash, 65599) + sign.codePointAt(0)) | 0, 0);
+  [...madeFrom(rows)].reduce((hash, sign) => (Math.imul(hash, 65599) + (sign.codePointAt(0) ?? 0)) | 0, 0);
 export const fingerprints = () => [
   hashOf(soundRows()),
   hashOf(soundRows().map((row) => ({ ...row, repairs: [], strength: 1 }))),

@@ -6,8 +6,11 @@ import { effectOf, soundName } from "./effects.js";
 const KEY_STEPS = [0.02, 0.1]; // shares of the frame by which an arrow key moves it, without and with Shift
 const KEY_GROWTH = 1.1;
 const INSIDE = 0.04; // share of the frame that is shown of it at least
-let shown = null; // {effect, x, y, box, size, frame, other_places}, as the server says or as it was moved since
-let held = null; // {from, x, y, grows} while it is dragged
+// As the server says, or as it was moved since.
+/** @type {{effect: string, x: number, y: number, box: number[], size: number | null, frame: number} | null} */
+let shown = null;
+/** @type {{from: {x: number, y: number}, x: number, y: number, grows: boolean} | null} while it is dragged */
+let held = null;
 let wasDragged = false;
 let advice = "object.tip";
 
@@ -28,9 +31,10 @@ const draw = () => {
   tip.textContent = text(advice);
   tip.classList.toggle("is-warning", advice === "spot.hidden");
   hint.hidden = tip.hidden = !draft.sound;
-  if (element.hidden) return;
-  const [left, top] = shown.box.slice(0, 2).map((edge) => between(edge, 0, 1 - INSIDE));
-  const [right, bottom] = [left, top].map((edge, i) => between(shown.box[2 + i], edge + INSIDE, 1));
+  if (!shown || element.hidden) return;
+  const { box } = shown;
+  const [left, top] = box.slice(0, 2).map((edge) => between(edge, 0, 1 - INSIDE));
+  const [right, bottom] = [left, top].map((edge, i) => between(box[2 + i], edge + INSIDE, 1));
   element.style.inset = [top, 1 - right, 1 - bottom, left].map((share) => `${100 * share}%`).join(" ");
   foot.style.left = `${100 * between((shown.x - left) / (right - left), 0, 1)}%`;
   foot.style.top = `${100 * between((shown.y - top) / (bottom - top), 0, 1)}%`;
@@ -55,14 +59,14 @@ const grow = (from, factor) => {
 element.addEventListener("pointerdown", (event) => {
   if (event.button !== 0) return;
   element.setPointerCapture(event.pointerId);
-  held = { from: shown, x: event.clientX, y: event.clientY, grows: event.target === corner };
+  held = shown && { from: shown, x: event.clientX, y: event.clientY, grows: event.target === corner };
   wasDragged = false;
 });
 element.addEventListener("pointermove", (event) => {
   if (!held || !event.isPrimary) return;
   const { from, x, y } = held;
   if (!wasDragged && event.clientX === x && event.clientY === y) return;
-  const { left, top, width, height } = element.parentElement.getBoundingClientRect();
+  const { left, top, width, height } = (element.parentElement ?? element).getBoundingClientRect();
   const reach = (across, down) => Math.hypot(across - left - from.x * width, down - top - from.y * height);
   const fields = held.grows
     ? grow(from, reach(event.clientX, event.clientY) / Math.max(1, reach(x, y)))
@@ -75,6 +79,7 @@ element.addEventListener("lostpointercapture", () => (held = null));
 // Any other click goes on to the picture, and asks about the thing there.
 element.addEventListener("click", (event) => wasDragged && event.stopPropagation());
 element.addEventListener("keydown", (event) => {
+  if (!shown) return;
   const far = KEY_STEPS[Number(event.shiftKey)];
   const step = { ArrowLeft: [-far, 0], ArrowRight: [far, 0], ArrowUp: [0, -far], ArrowDown: [0, far] }[event.key];
   const factor = shown.size && { "+": KEY_GROWTH, "=": KEY_GROWTH, "-": 1 / KEY_GROWTH }[event.key];

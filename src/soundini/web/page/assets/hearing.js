@@ -1,4 +1,5 @@
 // Say what the models hear in the open bar.
+import { Problem } from "./api.js";
 import { get } from "./api.js";
 import { chooseEffect } from "./corrections.js";
 import {
@@ -139,7 +140,8 @@ watchHeard(() => {
   show();
   if (answer instanceof Error) {
     said.textContent = "";
-    if (!["start", "end", "settings"].includes(answer.field)) complain("heard", answer.message);
+    if (!(answer instanceof Problem && ["start", "end", "settings"].includes(answer.field)))
+      complain("heard", answer.message);
   } else if (answer && isFresh) welcome(answer);
   for (const heard of soundRows().map(heardOf)) if (heard) noteLength(heard.sound, heard.recording_seconds);
 });

@@ -1,6 +1,6 @@
 // Undo and redo all changes, including those that a toast offers to undo.
 import { changed, redo, redoable, undo, undoable, watch } from "./draft.js";
-import { ICONS, makeTool } from "./dom.js";
+import { ICONS, makeTool, targetOf } from "./dom.js";
 import { offered, takeBack } from "./toast.js";
 
 const back = () => (offered() > changed() ? takeBack() : undo());
@@ -14,7 +14,7 @@ watch(null, show);
 show();
 
 addEventListener("keydown", (event) => {
-  const writes = event.target.matches?.("textarea, input:not([type=range], [type=checkbox], [type=radio])");
+  const writes = targetOf(event).matches?.("textarea, input:not([type=range], [type=checkbox], [type=radio])");
   const key = event.key.toLowerCase();
   if (!["z", "y"].includes(key) || !(event.ctrlKey || event.metaKey) || writes) return;
   event.preventDefault();

@@ -1,15 +1,17 @@
 // The hits or beats that the effect follows, as markers on its bar. They can be moved, added and deleted.
-import { barOf, change, draft, facts, frameAt, framesBefore, timeOf, watch } from "./draft.js";
-import { ICONS, make, makeTool, seconds, text } from "./dom.js";
+import { barOf, change, draft, frameAt, framesBefore, partEnd, timeOf, watch } from "./draft.js";
+import { childrenOf, ICONS, make, makeTool, seconds, targetOf, text } from "./dom.js";
 import { refit } from "./synthetic.js";
 import { now } from "./playback.js";
 import { shareOf, timeAt, watchView } from "./view.js";
 
 const DRAGGED = 3; // pixels from which a press moves a marker
 const SAME = 0.002; // seconds
-let used = null; // the times that the server follows; null if the effect has no hits
+/** @type {number[] | null} the times that the server follows; null if the effect has no hits */
+let used = null;
 let isCurrent = false; // whether they are those of the draft
-let chosen = null; // time of the marker that Delete removes
+/** @type {number | null} time of the marker that Delete removes */
+let chosen = null;
 export const element = make("div", { class: "hits", role: "group", "aria-label": text("hit.title"), hidden: true });
 
 const isSame = (time, other) => other !== null && Math.abs(time - other) < SAME;
@@ -28,7 +30,8 @@ const replace = (old, time) => {
   change({ times: [...others, ...(time === null ? [] : [time])].sort((one, other) => one - other) });
   refit();
 };
-const focusChosen = () => (element.querySelector("[tabindex='0']") ?? addButton).focus({ preventScroll: true });
+const focusChosen = () =>
+  (childrenOf(element).find(({ tabIndex }) => tabIndex === 0) ?? addButton).focus({ preventScroll: true });
 const add = (time) => used && replace(null, snapped(time));
 const drop = (time) => {
   const before = inBar();
@@ -40,12 +43,13 @@ const drop = (time) => {
 };
 const put = (marker, time) => (marker.style.left = shareOf(time));
 
-let pressed = null; // {marker, x, isDragged}
+/** @type {{marker: Element, x: number, isDragged: boolean} | null} */
+let pressed = null;
 const timeOfMarker = (marker) => Number(marker.getAttribute("aria-valuenow"));
 element.addEventListener("pointerdown", (event) => {
   if (event.button !== 0 || event.target === element) return;
-  event.target.setPointerCapture(event.pointerId);
-  pressed = { marker: event.target, x: event.clientX, isDragged: false };
+  targetOf(event).setPointerCapture(event.pointerId);
+  pressed = { marker: targetOf(event), x: event.clientX, isDragged: false };
 });
 element.addEventListener("pointermove", (event) => {
   if (!pressed) return;
@@ -68,7 +72,7 @@ element.addEventListener("keydown", (event) => {
   const time = timeOfMarker(event.target);
   const step = (way) => (event.shiftKey ? time + way : timeOf(frameAt(time) + way));
   const moved = { ArrowLeft: step(-1), ArrowRight: step(1) }[event.key];
-  const neighbour = { ArrowUp: event.target.previousSibling, ArrowDown: event.target.nextSibling }[event.key];
+  const neighbour = { ArrowUp: targetOf(event).previousSibling, ArrowDown: targetOf(event).nextSibling }[event.key];
   if (moved !== undefined) replace(time, snapped(moved));
   else if (neighbour !== undefined) chosen = timeOfMarker(neighbour ?? event.target);
   else if (["Delete", "Backspace"].includes(event.key)) drop(time);
@@ -102,18 +106,18 @@ const showMarkers = () => {
   element.hidden = tools.hidden = used === null;
   if (pressed || used === null) return;
   const times = inBar();
-  while (element.children.length > times.length) element.lastChild.remove();
+  while (element.children.length > times.length) element.lastChild?.remove();
   while (element.children.length < times.length) element.append(newMarker());
   const place = times.findIndex((time) => isSame(time, chosen));
   times.forEach((time, i) => {
-    const marker = element.children[i];
-    const isLeftOut = isCurrent && !used.some((other) => isSame(other, time));
+    const marker = childrenOf(element)[i];
+    const isLeftOut = isCurrent && !used?.some((other) => isSame(other, time));
     put(marker, time);
     marker.tabIndex = i === Math.max(0, place) ? 0 : -1;
     marker.title = text(isLeftOut ? "hit.too_soon" : "hit.help");
     marker.classList.toggle("is-chosen", i === place);
     marker.classList.toggle("is-left-out", isLeftOut);
-    marker.setAttribute("aria-valuemax", facts().seconds.toFixed(3));
+    marker.setAttribute("aria-valuemax", partEnd().toFixed(3));
     marker.setAttribute("aria-valuenow", String(time));
     marker.setAttribute("aria-valuetext", seconds(time));
   });

@@ -9,6 +9,7 @@ const LOOK_AGAIN = 2500;
 const HERE = "soundini-shown";
 const channel = new BroadcastChannel("soundini-jobs");
 const listeners = [];
+/** @type {{job: string, events: EventSource} | null} */
 let stream = null;
 let timer = 0;
 export let jobs = [];

@@ -2,6 +2,7 @@
 // frame, M adds a marker, and G generates.
 import { setEdge } from "./bars.js";
 import { draft, facts, frameAt, timeOf } from "./draft.js";
+import { targetOf } from "./dom.js";
 import * as generate from "./generate.js";
 import { addHere } from "./hits.js";
 import { frameNow, goTo, now, toggle } from "./playback.js";
@@ -20,8 +21,9 @@ const WORK = {
   arrowright: () => goTo(draft.frame + 1),
 };
 // Browsers count any focus as visible once a key is down, so ask when it arrives.
+/** @type {Element | null} */
 let reached = null;
-addEventListener("focusin", ({ target }) => (reached = target.matches(":focus-visible") ? target : null));
+addEventListener("focusin", (event) => (reached = targetOf(event).closest(":focus-visible")));
 addEventListener("pointerdown", () => (reached = null));
 // Fields need all of these keys, sliders the arrows, and buttons that were reached with the keyboard need Space.
 const isTaken = (target, key) => {

@@ -25,6 +25,7 @@ export const knob = make("div", {
   "aria-valuemax": "100",
   hidden: true,
 });
+/** @type {any} */
 let heard = null;
 const barSeconds = () => barOf(draft)[1] - barOf(draft)[0];
 
@@ -69,7 +70,9 @@ const beginAt = (second) => {
 export const toLoudest = () => {
   const begin = Math.max(0, heard.loudest - Math.min(LEAD, barSeconds() / 4));
   if (!isOwn(draft)) return beginAt(begin);
-  const [start, end] = [begin, Math.min(facts().seconds, begin + barSeconds())].map((time) => Number(time.toFixed(2)));
+  const [start, end] = [begin, Math.min(facts()?.seconds ?? 0, begin + barSeconds())].map((time) =>
+    Number(time.toFixed(2)),
+  );
   return change({ span: [start, end], frame: frameAt(begin) });
 };
 const showRecording = () => {
@@ -103,7 +106,8 @@ recording.addEventListener("keydown", (event) => {
 
 // The curve is the strength of the sound plus changes made by hand, which are interpolated between points. Its times count from
 // the beginning of what was heard.
-let pulled = null; // the points while the curve is being bent
+/** @type {number[][] | null} the points while the curve is being bent */
+let pulled = null;
 const begins = () => originOf(draft) + heard.since;
 const inSound = (time) => soundAt(begins() + time, draft, heard.recording_seconds);
 const addedAt = (time, among = pulled ?? draft.points) => {

@@ -5,7 +5,6 @@ import {
   change,
   draft,
   effectFields,
-  facts,
   formOf,
   isInPart,
   objectOf,
@@ -15,6 +14,7 @@ import {
   soundSettings,
   WHOLE,
 } from "./draft.js";
+import { penOf } from "./dom.js";
 import { isMute } from "./effects.js";
 import { generatedFilm, isReady, sketched } from "./generated.js";
 import { partsOf } from "./parts.js";
@@ -151,7 +151,7 @@ const trace = (pen, item) => {
 };
 
 // Draw a layer, and an unfinished stroke, on a canvas.
-export const paintLayer = async (canvas, video, layer, stroke = null) => {
+export const paintLayer = async (canvas, video, layer, stroke) => {
   const mine = {};
   latest.set(canvas, mine);
   const items = [...(layer?.items ?? []), ...(stroke ? [stroke] : [])];
@@ -181,13 +181,14 @@ export const paintLayer = async (canvas, video, layer, stroke = null) => {
 };
 
 const fileOf = async (layer) => {
-  if (layer.base && !layer.items.length) return layer.base;
-  const { width, height } = facts();
-  const key = JSON.stringify([draft.video.id, layer.base, layer.items]);
+  const { video } = draft;
+  if (!video || (layer.base && !layer.items.length)) return layer.base;
+  const { width, height } = video.facts;
+  const key = JSON.stringify([video.id, layer.base, layer.items]);
   if (!files.has(key)) {
     const canvas = document.createElement("canvas");
     [canvas.width, canvas.height] = [width, height];
-    await paintLayer(canvas, draft.video.id, layer);
+    await paintLayer(canvas, video.id, layer);
     const pen = penOf(canvas);
     if (layer.field && !pen.getImageData(0, 0, width, height).data.some(Boolean)) return null; // all was taken back
     // White on black: the server would warn of a mask that is partly transparent.
@@ -215,6 +216,7 @@ const regionOf = async (row) => {
 };
 // Return the fields of a form for a row's place. Masks are uploaded once.
 export const place = async (row = draft) => {
+  /** @type {Record<string, any>} */
   const fields = { ...(await regionOf(row)), add: [], keep: [] };
   for (const one of repairsOf(row)) {
     const file = !one.mark && (await fileOf(one));
@@ -229,10 +231,11 @@ export const isPlayed = (row) =>
   isReady(sketched(row)) && (isWanted(row) || Boolean(row.sound && isInPart(row) && generatedFilm()));
 const withoutSound = (row) => (isMute(row) ? { sound: "", effect: row.heardAs, heard_as: "" } : {});
 // Return the form of the edit as it is played, or of the rows that count. `changes` apply to the open row.
-export const wholeForm = (scope, changes = {}, counts = null) => {
+export const wholeForm = (scope, changes = {}, counts) => {
   const all = rows().map((row, i) => (i === draft.row ? { ...row, ...changes } : row));
   return formOfRows(scope, counts ? all.filter(counts) : all.filter(isPlayed).map(sketched));
 };
+/** @returns {Promise<any>} */
 export const formOfRows = async (scope, [first = draft, ...others]) => {
   const preset = presetOf([first, ...others]);
   const form = { ...formOf(scope, {}, first), ...withoutSound(first), preset }; // the draft may be gone once its masks are uploaded

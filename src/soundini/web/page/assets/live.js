@@ -1,7 +1,7 @@
 // Show a running edit: its latest picture at its place in the frame, and the frames that it has finished.
 import { orElse, streamFrames, url } from "./api.js";
 import { draft, watch } from "./draft.js";
-import { make, text } from "./dom.js";
+import { make, penOf, text } from "./dom.js";
 import { generatedJob, jobOf } from "./generated.js";
 import { watchJobs } from "./jobs.js";
 import { narrowed } from "./stretch.js";

@@ -1,5 +1,5 @@
 // Ask the server when the open row's effect hits and where it stands, for the markers on the timeline and the handle on the picture.
-import { orElse, post } from "./api.js";
+import { orElse, post, queryOf } from "./api.js";
 import { draft, facts, timeOf, watch } from "./draft.js";
 import { debounce, make } from "./dom.js";
 import { isStarting } from "./edit.js";
@@ -17,6 +17,7 @@ import { narrowed } from "./stretch.js";
 const SETTLE = 250; // milliseconds after a change, in which another may follow
 const NONE = { times: null, detected: null, is_movable: false, handle: null };
 export const element = make("div", { class: "mark-tools" }, finer, handle.hint, hits.tools);
+/** @type {AbortController | null} */
 let asking = null;
 let shownOf = ""; // the effect whose marks are shown
 
@@ -32,7 +33,7 @@ const ask = debounce(async (mine) => {
   const isDrawn = (row) => isPlayed(row) && !row.generate;
   const counts = draft.generate ? (row) => row.generate && isWanted(row) : isDrawn;
   const sound = draft.others.slice(0, draft.row).filter(counts).length;
-  const asked = new URLSearchParams({ sound, handle: source.paused, draft: true });
+  const asked = queryOf({ sound, handle: source.paused, draft: true });
   // Playing reports what is wrong.
   const marks = await wholeForm("all", draft.generate ? {} : sketched(draft), counts)
     .then((form) => post(`/marks?${asked}`, narrowed(form), mine.signal))

@@ -12,7 +12,7 @@ export const migrated = async (fields, key) => {
   const copy = `${key}-before-format-${FORMAT}`;
   try {
     if (!localStorage.getItem(copy))
-      localStorage.setItem(copy, sessionStorage.getItem(key) ?? localStorage.getItem(key));
+      localStorage.setItem(copy, sessionStorage.getItem(key) ?? localStorage.getItem(key) ?? "");
   } catch {
     // the storage is full
   }

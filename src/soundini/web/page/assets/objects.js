@@ -38,7 +38,8 @@ const COMPARED = 256; // pixels of a side at which outlines are compared
 const MOSTLY = 0.6;
 const outlines = new Map(); // by their requests
 export let isRepaired = false; // whether the next click ends the choice
-export let picked = null; // {numbers, mark, frame, picture, around, within}: what was clicked, until its fate is chosen
+/** @type {{numbers: number[], mark: string, frame: number, picture: any, around: string[], within: string[]} | null} what was clicked, until its fate is chosen */
+export let picked = null;
 
 // Return the picture of an object in a frame, opaque inside. Null if it is not seen there.
 export const outlineOf = (object, at) => {
@@ -93,7 +94,8 @@ export const regionAt = async (at, signal) => {
   ).then(read, orElse(null));
 };
 // Guess the object at a point by its colours. The network takes a while, above all the first time.
-export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));
+export const guess = async (point) =>
+  draft.video && roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));
 
 const clickAt = (numbers) => `${numbers.map((share) => share.toFixed(4))}@${draft.frame}`;
 // Return the name and the picture of the surface at a point of a frame, or null.
@@ -132,10 +134,10 @@ export const pick = async (numbers) => {
   const { video, start, end } = formOf("all");
   const { mark } = await post("/picks", { video, start, end, object: clickAt(numbers) });
   const found = mark ? { mark, picture: await outlineOf(mark, frame) } : await surfaceAt(numbers, frame);
-  const overlaps = found && (await overlapsOf(found, frame));
-  if (found && choosing && draft.frame === frame && draft.row === row)
-    picked = { ...found, ...overlaps, numbers, frame };
-  return Boolean(found);
+  if (!found) return false;
+  const overlaps = await overlapsOf(found, frame);
+  if (choosing && draft.frame === frame && draft.row === row) picked = { ...found, ...overlaps, numbers, frame };
+  return true;
 };
 // Make it the region of the bar, or correct the bar's object in this frame. Unless the bar has an object, a surface will do.
 const take = async (numbers) => {

@@ -1,5 +1,6 @@
 // The parts of a frame, as the server finds them: the sky, the ground and so on.
 import { namedParts, url } from "./api.js";
+import { penOf } from "./dom.js";
 
 // Names by their numbers in the server's picture. Higher numbers have no name.
 export const NAMES = ["sky", "ground", "water", "plants", "building", "mountain", "person", "animal", "vehicle"];
@@ -11,7 +12,7 @@ const frames = new Map();
 const canvasOf = (width, height) => Object.assign(document.createElement("canvas"), { width, height });
 const read = (image) => {
   const { width, height } = image;
-  const pen = canvasOf(width, height).getContext("2d", { willReadFrequently: true });
+  const pen = penOf(canvasOf(width, height), { willReadFrequently: true });
   pen.drawImage(image, 0, 0);
   const { data } = pen.getImageData(0, 0, width, height);
   const pictures = new Map();
@@ -32,7 +33,7 @@ const read = (image) => {
   };
   // Return the share of the frame, or of a mask, that has one of these names.
   const share = (names, mask = null) => {
-    const small = canvasOf(width, height).getContext("2d", { willReadFrequently: true });
+    const small = penOf(canvasOf(width, height), { willReadFrequently: true });
     if (mask) small.drawImage(mask, 0, 0, width, height);
     const covered = small.getImageData(0, 0, width, height).data;
     const numbers = names.map((name) => NAMES.indexOf(name));

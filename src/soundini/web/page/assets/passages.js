@@ -11,11 +11,12 @@ export const passagesOf = (row) => (isPlanned(row) && isRecording(row.sound) && 
 
 const newBorder = (place, now) => {
   const border = make("div", { class: "border", role: "slider", tabindex: "0", "aria-label": text("plan.border") });
-  let time = null; // while it is dragged
+  /** @type {number | null} while it is dragged */
+  let time = null;
   border.addEventListener("pointerdown", (event) => border.setPointerCapture(event.pointerId));
   border.addEventListener("pointermove", (event) => {
     if (!border.hasPointerCapture(event.pointerId)) return;
-    const { left, width } = border.parentElement.getBoundingClientRect();
+    const { left, width } = (border.parentElement ?? border).getBoundingClientRect();
     const [begin, end] = now.extent;
     time = borderAt(now.passages, place, begin + ((event.clientX - left) / width) * (end - begin));
     border.style.left = shareOf(time, now.extent);

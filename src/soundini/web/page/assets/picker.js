@@ -11,7 +11,7 @@ import {
   isOneOfSeveral,
 } from "./corrections.js";
 import { draft } from "./draft.js";
-import { brief, ICONS, make, makeButton, makeTool, text } from "./dom.js";
+import { brief, childrenOf, ICONS, make, makeButton, makeTool, text } from "./dom.js";
 import { effectOf, effects, generates, isRecording, materialName, materials, soundName } from "./effects.js";
 import { pictureName, pictures, sampleOf } from "./pictures.js";
 import { watchPlan } from "./plan.js";
@@ -114,7 +114,7 @@ search.addEventListener("input", list);
 search.addEventListener("keydown", (event) => {
   if (event.key !== "Enter" || !search.value.trim()) return;
   event.preventDefault(); // it would press the button that gets the focus
-  if (grid.children.length) grid.firstChild.focus();
+  if (grid.children.length) childrenOf(grid)[0].focus();
   else if (generates) own.click();
 });
 onlyInstant.addEventListener("click", () => {

@@ -60,6 +60,6 @@ export const timelineOf = (row, passages, words) => {
   if (new Set(words).size < 2) return words[0] ?? "none";
   const secondOf = ({ begin }) => Number((Math.max(0, begin - originOf(row)) % roundOf(row)).toFixed(2));
   const parts = [...new Map(passages.map((one, i) => [secondOf(one), words[i]]))].sort(([a], [b]) => a - b);
-  const opening = row.loop && parts[0][0] ? [[0, parts.at(-1)[1]]] : [];
+  const opening = row.loop && parts[0][0] ? [[0, parts.at(-1)?.[1]]] : [];
   return [...opening, ...parts].map(([second, word], i) => `${i && second}s:${word}`).join();
 };

@@ -11,6 +11,7 @@ const takeCopy = ({ target }) => {
   if (files.get(target) && !isCopy(target)) target.src = url.playable(files.get(target));
 };
 // Load a file, or none, and return whether it is another than before. Of a photograph, only the copy plays.
+/** @param {string | null} file */
 export const load = (element, file = null, isPhotograph = false) => {
   if (!files.has(element)) {
     element.addEventListener("error", takeCopy);

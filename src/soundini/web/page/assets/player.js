@@ -27,7 +27,7 @@ export const player = (sourceAddress, editAddress, still = false, wiped = 0) => 
     handle,
   );
   edited.addEventListener("loadedmetadata", () =>
-    screen.style.setProperty("--ratio", edited.videoWidth / edited.videoHeight),
+    screen.style.setProperty("--ratio", String(edited.videoWidth / edited.videoHeight)),
   );
   edited.addEventListener("loadeddata", () => screen.classList.add("has-edit")); // a large film comes after its source
   const problem = make("p", { class: "problem", role: "alert", hidden: true }, text("result.unplayable"));
@@ -56,7 +56,7 @@ export const player = (sourceAddress, editAddress, still = false, wiped = 0) => 
   const follow = () => {
     if (Math.abs(edited.currentTime - source.currentTime) > DRIFT) source.currentTime = edited.currentTime;
     if (document.activeElement !== seek || !edited.paused)
-      seek.value = edited.duration ? edited.currentTime / edited.duration : 0;
+      seek.valueAsNumber = edited.duration ? edited.currentTime / edited.duration : 0;
     clock.textContent = `${seconds(edited.currentTime)} / ${seconds(edited.duration || 0)}`;
     if (!edited.paused && screen.isConnected) requestAnimationFrame(follow);
   };
@@ -78,7 +78,7 @@ export const player = (sourceAddress, editAddress, still = false, wiped = 0) => 
   edited.addEventListener("seeked", follow);
   edited.addEventListener("loadedmetadata", follow);
   seek.addEventListener("input", () => {
-    if (edited.duration) edited.currentTime = Math.min(seek.value, 0.9999) * edited.duration;
+    if (edited.duration) edited.currentTime = Math.min(seek.valueAsNumber, 0.9999) * edited.duration;
   });
   loop.addEventListener("click", () => {
     edited.loop = source.loop = !edited.loop;

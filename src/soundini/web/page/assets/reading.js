@@ -9,8 +9,10 @@ import { isLong, narrowed, stretch } from "./stretch.js";
 const SETTLE = 100; // milliseconds after a change of the stretch, in which another may follow
 const SMALLEST = { side: 64, step: 1 };
 const listeners = [];
+/** @type {AbortController | null} */
 let asking = null;
-export let share = null; // of the part that is read; null if it is quick to read, or done
+/** @type {number | null} of the part that is read; null if it is quick to read, or done */
+export let share = null;
 
 // Call `work` when more is read, with true in the end if there were drafts.
 export const watchReading = (work) => listeners.push(work);

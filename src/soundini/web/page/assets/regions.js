@@ -1,7 +1,7 @@
 // Choose where the open bar acts: on an object, on a part of the scene, or where it is painted, and repair that region.
 // Meanwhile no edit is shown.
 import { change, draft, facts, marksOf, watch } from "./draft.js";
-import { debounce, icon, ICONS, make, makeButton, makeTool, sentence, text } from "./dom.js";
+import { debounce, icon, ICONS, make, makeButton, makeTool, penOf, sentence, targetOf, text } from "./dom.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { isRefined, mattes } from "./edit.js";
 import * as following from "./following.js";
@@ -32,7 +32,9 @@ const SLOW = 3000; // milliseconds after which the wait for an outline is explai
 const EDGE = 2; // pixels of the outline
 const SHADE_SIDE = 1280; // most pixels of a side
 let tool = "choose";
-let stroke = null; // {tool, width, points} while the pointer is down
+/** @type {{tool: string, width: number, points: number[][]} | null} while the pointer is down */
+let stroke = null;
+/** @type {number[] | null} */
 let cursor = null;
 let byKeys = false;
 let notice = ""; // about the last click
@@ -52,7 +54,9 @@ const pick = (name) => {
   redraw();
   showTools();
 };
-const tools = ["choose", "brush", "eraser", "box", "ellipse"].map((name) => [name, toolButton(name, () => pick(name))]);
+const tools = new Map(
+  ["choose", "brush", "eraser", "box", "ellipse"].map((name) => [name, toolButton(name, () => pick(name))]),
+);
 const size = make("input", {
   type: "range",
   class: "size",
@@ -82,7 +86,7 @@ const whole = makeButton(
 );
 const leave = () => choose(false);
 const done = makeButton({ class: "small", onclick: leave });
-const toolGroup = make("div", { class: "group" }, ...tools.map(([, toolsButton]) => toolsButton));
+const toolGroup = make("div", { class: "group" }, ...tools.values());
 const hint = make("p", { class: "region-hint", role: "status" });
 const chosen = make("div", { class: "row chosen", role: "group", "aria-label": text("part.chosen") });
 export const element = make(
@@ -150,8 +154,10 @@ let isOutlined = false;
 const showsEdit = () => shownFilm() || (isReady(sketched(draft)) && !lacksSketch(draft));
 const isShaded = () => Boolean(draft.video) && (choosing || !draft.sound || !showsEdit());
 const placesItself = () => !draft.object && !draft.layers.length && draft.description === null;
-let found = null; // {picture, items}: the region as the server found it, and the strokes since
-let looking = null; // aborts the request that is no longer needed
+/** @type {{picture: HTMLCanvasElement, items: object[]} | null} the region as the server found it, and the strokes since */
+let found = null;
+/** @type {AbortController | null} aborts the request that is no longer needed */
+let looking = null;
 export let isLooking = false;
 const listeners = [];
 export const watchLooking = (work) => listeners.push(work);
@@ -273,7 +279,7 @@ above.addEventListener("pointermove", (event) => {
 above.addEventListener("pointerup", finish);
 // A click pauses, and one on the paused edit asks what should happen to the thing there.
 screen.addEventListener("click", (event) => {
-  if (event.target.closest(".wipe, .above")) return;
+  if (targetOf(event).closest(".wipe, .above")) return;
   if (plays || !draft.sound) return void toggle();
   const place = at(event);
   choose(true);

@@ -1,7 +1,7 @@
 // The viewer: a frame of the video, and its edit with a wipe.
 import { url } from "./api.js";
-import { barOf, draft, facts, timeOf, watch } from "./draft.js";
-import { debounce, make, text } from "./dom.js";
+import { barOf, draft, timeOf, watch } from "./draft.js";
+import { debounce, make, penOf, text } from "./dom.js";
 import { isDrawing, pictureOf, watchEdit } from "./edit.js";
 import { generatedFilm } from "./generated.js";
 import { element as spot, tip } from "./handle.js";
@@ -28,7 +28,8 @@ screen.append(source, picture, edited, spot, wipeLine, wipe, forming);
 // Show the edit of a frame. Until it is drawn, its previous picture stays, dimmed, or the source is seen.
 let requested = 0;
 let painted = 0;
-let shown = null; // the picture on the canvas
+/** @type {{jpeg: Blob, isOld: boolean} | null} the picture on the canvas */
+let shown = null;
 const showWipe = () => {
   edited.hidden = wipe.hidden = wipeLine.hidden = !edited.dataset.frame;
   screen.classList.toggle("is-stale", !edited.hidden && Boolean(shown?.isOld));
@@ -85,11 +86,11 @@ source.addEventListener("loadeddata", showFrame);
 source.addEventListener("play", showFrame);
 
 const showVideo = () => {
-  const known = facts();
-  element.hidden = !known;
-  if (!known) return load(source);
-  screen.style.setProperty("--ratio", known.width / known.height);
-  if (load(source, draft.video.id, known.is_photograph)) {
+  const { video } = draft;
+  element.hidden = !video;
+  if (!video) return load(source);
+  screen.style.setProperty("--ratio", String(video.facts.width / video.facts.height));
+  if (load(source, video.id, video.facts.is_photograph)) {
     picture.hidden = true;
     picture.removeAttribute("src");
     delete edited.dataset.frame;

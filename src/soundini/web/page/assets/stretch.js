@@ -26,7 +26,7 @@ const framesOf = (row) => {
   return [frameAt(begin, Math.floor), framesBefore(end) - 1, ...marked, ...places];
 };
 const wholePart = () => [frameAt(partStart()), lastFrame()];
-const clamped = (frame, [first, last]) => Math.min(last, Math.max(first, frame));
+const clamped = (frame, bounds) => Math.min(bounds[1], Math.max(bounds[0], frame));
 // Return its first and its last frame.
 export const stretch = () => {
   const frames = isLong()

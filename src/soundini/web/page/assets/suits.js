@@ -1,5 +1,6 @@
 // Find sounds whose effect needs something that the picture does not show.
-import { draft, facts } from "./draft.js";
+import { draft } from "./draft.js";
+import { make } from "./dom.js";
 import { effectOf } from "./effects.js";
 import { isWhole, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
 import { NAMES, partsOf } from "./parts.js";
@@ -14,10 +15,7 @@ export const lacking = async (name) => {
   const layer = layerAt(frame);
   if (onlyParts()) return namesIn(layer).some((part) => needs.includes(part)) ? [] : needs;
   const parts = await partsOf(video.id, frame);
-  let mask = null;
-  if (layer) {
-    mask = Object.assign(document.createElement("canvas"), { width: facts().width, height: facts().height });
-    await paintLayer(mask, video.id, layer);
-  }
+  const mask = layer && make("canvas", { width: video.facts.width, height: video.facts.height });
+  if (mask) await paintLayer(mask, video.id, layer);
   return !parts || parts.share(needs, mask) >= LEAST ? [] : needs;
 };

@@ -1,7 +1,7 @@
 // The films that were generated from this video, under the player. A click brings one back with its settings.
 import { url } from "./api.js";
 import { draft, isGenerated, soundRows, watch } from "./draft.js";
-import { make, makeButton, text } from "./dom.js";
+import { childrenOf, make, makeButton, text } from "./dom.js";
 import { generatedJob, isPlanned } from "./generated.js";
 import { find, jobs, percentOf, takeNameOf, titleOf, watchJobs } from "./jobs.js";
 import { restoreForm } from "./restoring.js";
@@ -58,15 +58,16 @@ export const newTakeLabel = () => {
 
 const open = (job) => restoreForm(job.form).then(playBar, (error) => complain("download", error.message));
 const buttonOf = (job) =>
-  [...element.children].find(({ value }) => value === job.id) ??
+  childrenOf(element).find((button) => button.getAttribute("value") === job.id) ??
   makeButton({ class: "chip", value: job.id, onclick: () => open(job) }, make("img", { alt: "" }), make("span"));
 const show = () => {
   const buttons = takes().map((job, i) => {
     const button = buttonOf(job);
     const picture = job.state === "done" ? url.thumbnail(job.id) : url.frame(job.form.video, job.form.at, 160);
-    if (button.firstChild.getAttribute("src") !== picture) button.firstChild.src = picture;
+    const [image, name] = childrenOf(button);
+    if (image.getAttribute("src") !== picture) image.setAttribute("src", picture);
     const state = job.state === "running" ? `${percentOf(job)} %` : job.state !== "done" && text(`state.${job.state}`);
-    button.lastChild.textContent = [nameOf(job, i), state].filter(Boolean).join(" · ");
+    name.textContent = [nameOf(job, i), state].filter(Boolean).join(" · ");
     return Object.assign(button, { title: titleOf(job), ariaPressed: String(job === generatedJob()) });
   });
   if (buttons.length !== element.children.length || buttons.some(({ isConnected }) => !isConnected))

@@ -1,19 +1,21 @@
 // Buttons with a picture, and pictures that show a look on a frame of the visitor's video.
 import { url } from "./api.js";
 import { draft, facts, frameAt, partSeconds, partStart, watch } from "./draft.js";
-import { debounce, make, makeButton } from "./dom.js";
+import { childrenOf, debounce, make, makeButton, targetOf } from "./dom.js";
 import { isBehind, watchEdit } from "./edit.js";
 
 const SIDE = 256; // pixels of the plain frame that a tile shows at first
 const IDLE = 200; // milliseconds after which pictures are asked for
 const tiles = new Map(); // {kind, name, setting, inSight, shows} by the elements that hold their pictures
-let frame = null; // that they show
+/** @type {number | null} that they show */
+let frame = null;
 let loading = false;
 
 // Load one picture after the other, of the tiles in sight, styles first, unless the edit needs the server.
 const loadNext = () => {
-  if (loading || frame === null) return undefined;
-  const addressOf = ({ kind, name, setting }) => url.tilePicture(draft.video.id, frame, `${kind}/${name}`, setting);
+  const { video } = draft;
+  if (loading || !video || frame === null) return undefined;
+  const addressOf = ({ kind, name, setting }) => url.tilePicture(video.id, frame, `${kind}/${name}`, setting);
   const wanted = [...tiles].filter(([, one]) => one.inSight && one.shows !== addressOf(one));
   const [holder, tile] = wanted.find(([, one]) => one.setting) ?? wanted[0] ?? [];
   if (!holder) return undefined;
@@ -36,7 +38,7 @@ const sight = new IntersectionObserver((entries) => {
 });
 const showPlain = (holder) => {
   tiles.get(holder).shows = "";
-  if (frame === null) return;
+  if (!draft.video || frame === null) return;
   Object.assign(holder.firstChild, { className: "is-plain", src: url.frame(draft.video.id, frame, SIDE) });
 };
 
@@ -57,19 +59,19 @@ export const lookOf = (kind, name, setting = "", holder = newLook()) => {
 export const tileGroup = (label) => {
   const group = make("div", { class: "tiles", role: "toolbar", "aria-label": label });
   group.addEventListener("keydown", (event) => {
-    const all = [...group.children];
+    const all = childrenOf(group);
     const across = all.filter(({ offsetTop }) => offsetTop === all[0].offsetTop).length;
     const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -across, ArrowDown: across }[event.key];
     if (!step) return;
     event.preventDefault();
     event.stopPropagation();
-    all[all.indexOf(event.target) + step]?.focus();
+    all[all.indexOf(targetOf(event)) + step]?.focus();
   });
   return group;
 };
 // Mark the tiles of a group that are chosen.
 export const markChosen = (group, isChosen) => {
-  const all = [...group.children];
+  const all = childrenOf(group);
   const stop = all.find(isChosen) ?? all[0];
   for (const button of all) {
     button.setAttribute("aria-pressed", String(isChosen(button)));
@@ -80,7 +82,8 @@ export const markChosen = (group, isChosen) => {
 // The tiles show the middle of the part that a video had at first.
 export const start = () => {
   frame = facts() ? frameAt(partStart() + partSeconds() / 2) : null;
-  document.body.classList.toggle("is-upright", facts()?.height > facts()?.width);
+  const { width = 0, height = 0 } = facts() ?? {};
+  document.body.classList.toggle("is-upright", height > width);
   for (const holder of tiles.keys()) showPlain(holder);
   loadSoon();
 };

@@ -114,9 +114,10 @@ const look = () => {
 };
 
 // The slider counts frames, which need not be evenly spaced along the timeline. So a pointer goes by the time under it.
+/** @type {number | null} */
 let pointed = null;
-for (const type of ["pointerdown", "pointermove"])
-  head.addEventListener(type, (event) => (pointed = event.buttons ? timeAt(event, track) : null));
+const point = (event) => (pointed = event.buttons ? timeAt(event, track) : null);
+for (const type of ["pointerdown", "pointermove"]) head.addEventListener(type, point);
 for (const type of ["keydown", "blur", "pointercancel"]) head.addEventListener(type, () => (pointed = null));
 head.addEventListener("input", () => goTo(pointed === null ? Number(head.value) : frameAt(pointed, Math.floor)));
 
@@ -134,7 +135,7 @@ const showHead = () => {
   const time = timeOf(draft.frame);
   head.min = String(frameAt(view[0]));
   head.max = String(Math.max(frameAt(view[0]) + 1, frameAt(view[1])));
-  head.value = draft.frame;
+  head.valueAsNumber = draft.frame;
   head.setAttribute("aria-valuetext", text("time.where", { frame: draft.frame, time: brief(time) }));
   needle.style.left = share(timeOf(draft.frame + 0.5));
   elapsed.textContent = seconds(time);
@@ -174,12 +175,13 @@ const showMarks = () => {
   );
 };
 const showPictures = () => {
-  if (!facts() || !track.clientWidth) return;
+  const { video } = draft;
+  if (!video || !track.clientWidth) return;
   const count = Math.min(
     24,
-    Math.max(2, Math.round((track.clientWidth * facts().height) / (STRIP_HEIGHT * facts().width))),
+    Math.max(2, Math.round((track.clientWidth * video.facts.height) / (STRIP_HEIGHT * video.facts.width))),
   );
-  const address = url.strip(draft.video.id, count, 2 * STRIP_HEIGHT, view);
+  const address = url.strip(video.id, count, 2 * STRIP_HEIGHT, view[0], view[1]);
   if (pictures.getAttribute("src") === address) return;
   pictures.hidden = true; // until they are loaded
   pictures.src = address;

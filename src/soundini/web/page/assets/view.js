@@ -10,7 +10,8 @@ export const setView = (shown) => {
 // Return where a second is in the timeline, or in an element that spans some seconds.
 export const shareOf = (time, [begin, end] = view) => `${(100 * (time - begin)) / (end - begin)}%`;
 // Let an element span some seconds, and return it.
-export const layOut = (element, [begin, end], within = view) => {
+export const layOut = (element, seconds, within = view) => {
+  const [begin, end] = seconds;
   element.style.left = shareOf(begin, within);
   element.style.width = shareOf(within[0] + end - begin, within);
   return element;

@@ -13,17 +13,18 @@ const WAYS = { material: "example.material", paper: "paper.title" }; // the exam
 const SHOWN = 8; // they fill two rows
 const showcase = make("div", { class: "showcase", hidden: true });
 const examples = make("div", { class: "examples" });
+const offered = make(
+  "div",
+  { class: "try" },
+  make("h2", {}, text("example.title")),
+  make("p", { class: "hint" }, text("example.hint")),
+  examples,
+);
 export const element = make(
   "section",
   { class: "welcome", "aria-label": text("video.title") },
   make("div", { class: "opening" }, showcase, first),
-  make(
-    "div",
-    { class: "try" },
-    make("h2", {}, text("example.title")),
-    make("p", { class: "hint" }, text("example.hint")),
-    examples,
-  ),
+  offered,
 );
 
 const cardOf = (name) => {
@@ -50,17 +51,21 @@ let visits = 0;
 const showExamples = async () => {
   const mine = ++visits;
   const all = (await get("/examples").catch(() => [])).map(({ name }) => name);
-  const [shown, ...others] = generates ? all.toSorted((one, other) => (other === "paper") - (one === "paper")) : all;
-  const names = shown ? [shown, ...others.sort((one, other) => (other in WAYS) - (one in WAYS))].slice(0, SHOWN) : [];
+  const [shown, ...others] = generates
+    ? all.toSorted((one, other) => Number(other === "paper") - Number(one === "paper"))
+    : all;
+  const names = shown
+    ? [shown, ...others.sort((one, other) => Number(other in WAYS) - Number(one in WAYS))].slice(0, SHOWN)
+    : [];
   examples.replaceChildren(...names.map(cardOf));
-  examples.parentElement.hidden = showcase.hidden = !shown;
+  offered.hidden = showcase.hidden = !shown;
   showcase.replaceChildren(make("p", { class: "hint", role: "status" }, text("example.drawing")));
   for (const [i, name] of names.entries()) {
     const picture = make("img", { src: url.examplePicture(name), alt: "" });
     await picture.decode().catch(() => {});
     if (facts() || mine !== visits) return;
     if (!picture.naturalWidth) continue;
-    examples.children[i].firstChild.replaceWith(picture);
+    examples.children[i].firstChild?.replaceWith(picture);
     if (!i) showcase.replaceChildren(picture.cloneNode());
   }
   if (shown) playShowcase(shown);

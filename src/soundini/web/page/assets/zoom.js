@@ -5,7 +5,10 @@ import { ICONS, makeTool } from "./dom.js";
 const MOST = 8;
 const STEP = 1.5;
 let [scale, x, y] = [1, 0, 0];
-let [place, screen] = [null, null];
+/** @type {HTMLElement} */
+let place;
+/** @type {HTMLElement} */
+let screen;
 
 export const button = makeTool("paint.zoom", ICONS.zoom, {
   class: "tool zoom",
@@ -24,7 +27,7 @@ const move = (right, down) => {
   button.setAttribute("aria-pressed", String(scale > 1));
 };
 // Zoom around a point of the window, by default the middle.
-export const zoomTo = (wanted, at = null) => {
+export const zoomTo = (wanted, at) => {
   const [room, there] = [place.getBoundingClientRect(), screen.getBoundingClientRect()];
   const [across, down] = at ?? [room.left + room.width / 2, room.top + room.height / 2];
   const next = Math.min(MOST, Math.max(1, wanted));

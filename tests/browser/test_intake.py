@@ -7,8 +7,11 @@ import pytest
 
 import media_factory as make
 from soundini.media.synthetic.sounds import shower
+from thinning import extra
 from web_visitor import DRAFT, LONG, SCREENS, STROKE, Visitor
 
+ORDERS = [*permutations(("clip", "sound", "export"))]
+ONE_AT_A_TIME, TOGETHER = ([sign.join(order) for order in ORDERS] for sign in " +")
 TOLD = ".notice:not([hidden]), .toast"
 EDIT = f"""(({{ video, sound, heardAs, strength, layers, others, waiting }}) =>
     [video?.label, sound?.label, heardAs, strength, layers?.length, others?.length, waiting])({DRAFT})"""
@@ -42,13 +45,15 @@ def files(browser, server, media, tmp_path_factory):
 
 
 @pytest.mark.parametrize("is_open", [False, True], ids=["empty", "over a draft"])
-@pytest.mark.parametrize("is_together", [False, True], ids=["one at a time", "together"])
-@pytest.mark.parametrize("order", [*permutations(("clip", "sound", "export"))], ids=" ".join)
-def test_an_edit_comes_back_in_every_order(visit, files, order, is_together, is_open):
-    visitor, paths = visit(), [files[name] for name in order]
+@pytest.mark.parametrize(
+    "drops", [*ONE_AT_A_TIME, TOGETHER[0], TOGETHER[-1], *map(extra, TOGETHER[1:-1])]
+)
+def test_an_edit_comes_back_in_every_order(visit, files, drops, is_open):
+    visitor = visit()
     if is_open:
         visitor.bring(files["other"])
-    for some in [paths] if is_together else [[path] for path in paths]:
+    for names in drops.split():
+        some = [files[name] for name in names.split("+")]
         visitor.drop(*some)
         for path in some:
             told(visitor, path.name)
@@ -108,7 +113,7 @@ def test_a_pale_picture_is_asked_about_and_a_mask_waits_for_its_clip(visit, medi
     assert visitor.page.evaluate(DRAFT)["video"]["label"] == media[0].name
     visitor.click("Edit it as a photo")
     told(visitor, "snow.png is the photo")
-    visitor.take("snow")
+    visitor.take("rain")
     with visitor.page.expect_download(timeout=LONG) as download:
         visitor.save("picture")
     assert download.value.suggested_filename.endswith("synthetic.png")

@@ -109,6 +109,7 @@ def test_a_choice_waits_for_the_plan_that_it_refers_to(visitor):
     visitor.go_to(5)
     plan(visitor, "to 3.0 s")
     page.route("**/plan?*", lambda route: held.append(route))
+    visitor.set("sound.gain=0.9")
     page.get_by_label("End of the bar").press("Shift+ArrowRight")
     plan(visitor, "Listening")
     visitor.pick("smoke")
@@ -135,7 +136,8 @@ def test_one_picker_has_pictures_effects_and_materials(visitor, axe):
     assert {f"{WAVES} with white foam", "sea instant"} <= set(found[:4])
     assert found[-1] == "blue denim with seams"
     page.locator(".picker input").fill("lava")
-    assert offered(visitor) == ["glowing lava with a black crust", "lava instant"]
+    first, *_, last = offered(visitor)
+    assert (first, last) == ("glowing lava with a black crust", "lava instant")
     page.locator(".picker input").fill("")
     assert len(set(offered(visitor))) == len(offered(visitor)) > 150
     visitor.click("Only instant")

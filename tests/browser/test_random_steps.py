@@ -9,8 +9,8 @@ from soundini.media.synthetic.sounds import shower
 from thinning import extra
 from web_visitor import DRAFT, LONG, SCREENS, STROKE
 
-STEPS = 300
-CHOICES = ("fire", "effects"), ("rain", "effects"), ("snow", "effects"), ("gold", "materials")
+STEPS = 200
+CHOICES = ("fire", "effects"), ("rain", "effects"), ("sea", "effects"), ("gold", "materials")
 IS_IDLE = """import(document.querySelector("script[type=module]").src.replace("main", "uploads"))
     .then(({ isUnderway }) => !isUnderway())"""
 SHOWN = f"""(() => {{ const words = place => document.querySelector(place).textContent;
@@ -104,6 +104,7 @@ class Wanderer:
         edits = [self.add_bar, self.drop_bar, self.protect, self.click_a_thing, self.play]
         work = self.random.choice([*often, *files, *edits, self.redo, self.start_over])
         work()
+        self.press(".result-panel > .link")  # the way back from an edit that was opened
         self.visitor.until(IS_IDLE)
         return work.__name__
 

@@ -219,6 +219,7 @@ def test_the_server_is_started_again_with_an_unfinished_edit(visit, server, medi
     assert len(frames(download.value.path())) == 12
 
 
+@pytest.mark.exhaustive
 def test_after_a_restart_a_take_is_still_repaired_and_the_next_one_is_offered(visit, server, media):
     visitor = visit(has_torch=True)
     if visitor.page.evaluate("fetch('/api/v1/clip').then(x => x.json())")["state"] != "ready":
@@ -230,7 +231,6 @@ def test_after_a_restart_a_take_is_still_repaired_and_the_next_one_is_offered(vi
         assert server.stop() == 0
     server.start()
     visitor.page.locator(".making").get_by_role("button", name="Resume").wait_for()
-    visitor.page.locator(".takes button").first.click()
     visitor.page.get_by_text("What plays is what you download").wait_for()
     assert visitor.page.locator(".making").get_by_role("button", name="Resume").is_visible()
     visitor.page.get_by_role("slider", name="Amount", exact=True).fill("0.5")

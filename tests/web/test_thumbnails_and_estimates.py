@@ -18,6 +18,7 @@ from soundini.web.form import EditForm
 from soundini.web.limits import MissingError
 from soundini.web.overlays import OverlayState
 from soundini.web.pace import LOADING_SECONDS, Pace
+from soundini.web.take_samples import note_samples
 from soundini.web.views import OverlayProgress
 from thinning import extra
 
@@ -96,6 +97,24 @@ def test_a_take_is_promised_more_after_a_slow_one_and_less_for_a_clip_that_is_kn
     pace.note_take(form)
     assert promise(video="b" * 32) == pytest.approx(2 * first)
     assert promise(seed=1) < 1.66 * first
+
+
+def test_the_samples_of_a_take_are_found_after_a_restart(service_in, short_form, tmp_path):
+    service, sample = service_in(), tmp_path / "sample.safetensors"
+    job = wait(service, ME, service.submit(ME, short_form(service)))
+    sample.touch()
+    note_samples(service.queue.find(ME, job.id).folder, [sample])
+    service.close()
+    service = service_in()
+
+    def is_stored(**changes):
+        return service.estimate(ME, job.form.model_copy(update=changes)).is_stored
+
+    assert is_stored(strength=0.5, keep=("animal",))
+    assert not is_stored(strength=2)
+    assert not is_stored(seed=1)
+    sample.unlink()
+    assert not is_stored()
 
 
 def test_a_finished_edit_corrects_the_estimate(monkeypatch):

@@ -182,8 +182,12 @@ export const paintLayer = async (canvas, video, layer, stroke) => {
 
 const fileOf = async (layer) => {
   const { video } = draft;
-  if (!video || (layer.base && !layer.items.length)) return layer.base;
+  if (!video) return layer.base;
   const { width, height } = video.facts;
+  const base = layer.base && (await baseOf(layer.base));
+  // A mask of another size is stretched over the video, as it is shown.
+  const fits = !base || (base.width === width && base.height === height);
+  if (layer.base && fits && !layer.items.length) return layer.base;
   const key = JSON.stringify([video.id, layer.base, layer.items]);
   if (!files.has(key)) {
     const canvas = document.createElement("canvas");

@@ -32,7 +32,7 @@ const onlyInstant = makeButton({ class: "chip", hidden: !generates }, text("pick
 const asHeard = makeButton({ class: "chip", onclick: () => take(chooseAsHeard) }, text("heard.as_heard"));
 const own = makeButton({ class: "strong", onclick: () => take(chooseWords, search.value.trim()) });
 const grid = tileGroup(text("picker.pictures"));
-const question = make("p", { class: "notice", role: "alert", hidden: true });
+const question = make("p", { class: "warning row", role: "alert", hidden: true });
 const about = make("p", { class: "hint", role: "status" });
 export const element = make(
   "dialog",

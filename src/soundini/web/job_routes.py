@@ -146,7 +146,7 @@ def _add_result_routes(router: APIRouter, service: EditService) -> None:
 
     @router.get("/jobs/{job_id}/recipe", tags=["results"], response_class=Response)
     def recipe(owner: Owner, job_id: str) -> Response:
-        """Get the recipe that repeats the edit, with ``carried_masks`` for painted masks and ``syntheses`` for synthetic sounds."""
+        """Get the recipe that repeats the edit, with its ``carried_masks`` and the ``syntheses`` of synthetic sounds."""
         name = name_for(service.queue.job(owner, job_id).label)
         return recipe_reply(service.recipe(owner, job_id), f"{name}.recipe.json")
 

@@ -236,7 +236,7 @@ class JobQueue:
             job = self._jobs.get(job_id)
             if job is None or not job.is_in_bin_of(owner):
                 raise MissingError("there is no such job")
-            (job.folder / BINNED).unlink(missing_ok=True)
+            delete_own(job.folder / BINNED, BINNED)
             job.binned = None
 
     def empty_bin(self, owner: str) -> None:

@@ -85,6 +85,7 @@ def test_a_sound_comes_first_and_the_page_asks_for_a_video(visit, media, axe, sc
     assert visitor.faults(axe) == []
     visitor.page.keyboard.press("Space")
     visitor.page.reload()
+    told(visitor, "Now add a video")
     visitor.choose("video", media[0])
     visitor.heard()
     assert not visitor.page.locator(".notice").is_visible()

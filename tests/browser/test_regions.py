@@ -181,6 +181,19 @@ def test_the_later_choice_about_an_object_wins(visit, clip):
         visitor.until(f"JSON.stringify({chosen}) === JSON.stringify({json.dumps(wanted)})")
 
 
+def test_an_outline_that_is_no_longer_needed_is_cancelled(visit, clip):
+    visitor, held = visit(), []
+    visitor.choose("video", clip[0])
+    visitor.frame(0)
+    visitor.take("rain")
+    visitor.page.route("**/outlines?*", lambda route: held.append(route.request))
+    visitor.choose_where()
+    while not held:
+        visitor.page.wait_for_timeout(50)
+    with visitor.page.expect_event("requestfailed", lambda one: one == held[-1]):
+        visitor.click("Done")
+
+
 def test_no_hint_resizes_the_picture(visit, clip):
     visitor, sizes = visit(**SCREENS["desktop"]), set()
     visitor.choose("video", clip[0])

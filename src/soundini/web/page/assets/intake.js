@@ -10,7 +10,7 @@ import { setBase } from "./layers.js";
 import { say } from "./notice.js";
 import { playEdit } from "./playback.js";
 import { complain } from "./problems.js";
-import { applyRecipe, makeRoom, needs, readRecipe } from "./recipes.js";
+import { applyRecipe, asksOf, makeRoom, needs, readRecipe } from "./recipes.js";
 import { addSound, lacksSound, setSound, setVideo } from "./sources.js";
 import { tell } from "./toast.js";
 import { awaited, claim, sendAll } from "./uploads.js";
@@ -75,14 +75,17 @@ const takeEdit = async (arrival, videos, recipeFiles, sounds) => {
   const isClip = (file) => !carriers.includes(file) || [waiting, ...read].some((one) => one && needs(one, file));
   const clips = videos.filter(isClip);
   const fresh = carriers.findLast((file, i) => read[i] && !clips.includes(file));
-  const isAwaited = waiting && [...clips, ...sounds].some((file) => needs(waiting, file) || !arrival.before[file.kind]);
+  const { before } = arrival;
+  const lacked = { video: !before.video, sound: ![before, ...before.others].some(({ sound }) => sound) };
+  const isAwaited = waiting && [...clips, ...sounds].some((file) => needs(waiting, file) || lacked[file.kind]);
   const recipe = fresh ? read[carriers.indexOf(fresh)] : isAwaited && waiting;
   const clip = clips.find((file) => recipe && needs(recipe, file)) ?? clips.at(-1);
 
   for (const file of [...clips, ...carriers]) note(arrival, file, "no_video");
   if (clip) await takeVideo(arrival, clip);
+  if (!recipe && waiting && !draft.video) arrival.asks.push(...asksOf(waiting));
   if (!recipe) return;
-  const wasShelved = fresh && !arrival.before.waiting && makeRoom(recipe, arrival.before);
+  const wasShelved = fresh && !before.waiting && makeRoom(recipe, before);
   arrival.asks.push(...(await applyRecipe(recipe)));
   const used = await Promise.all(
     sounds.map((file) => Promise.all(soundRows().map(({ sound }) => isSame(sound, file)))),

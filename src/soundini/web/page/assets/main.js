@@ -17,6 +17,7 @@ import * as generate from "./generate.js";
 import * as hearing from "./hearing.js";
 import * as how from "./how.js";
 import { redoButton, undoButton } from "./history.js";
+import { takeIn } from "./intake.js";
 import { refreshAll } from "./jobs.js";
 import "./keys.js";
 import * as live from "./live.js";
@@ -94,4 +95,5 @@ for (const part of [
 for (const work of [live, spared, hearing, heard, reading, planning, following, edit, status]) work.start();
 refreshAll();
 if (dropped.size) notice.say(text("draft.dropped", { names: [...dropped].join(", ") }));
+else if (!draft.video) takeIn([]); // asks for what is still missing
 lookAfter();

@@ -13,7 +13,7 @@ export const needs = ({ form }, file) =>
   [form, ...form.also].some(({ video, sound }) => [video, sound].includes(file.id));
 
 // Return the sentences that ask for what a recipe lacks.
-const asksOf = ({ left_out: missing, names }) => {
+export const asksOf = ({ left_out: missing, names }) => {
   const files = FILES.filter((name) => missing.includes(name) && (name !== "mask" || !missing.includes("video")));
   const asks = files.map((name) =>
     text(`missing.${name === "video" && draft.video ? "another" : name}`, {

@@ -59,7 +59,7 @@ def test_an_edit_comes_back_in_every_order(visit, files, drops, is_open):
             told(visitor, path.name)
     wanted = [files["clip"].name, "fire.wav", "rain", 0.5, 1, 0, None]
     assert visitor.page.evaluate(EDIT) == wanted
-    assert "Now add" not in visitor.page.locator(".notice").text_content()
+    assert "add " not in visitor.page.locator(".notice").text_content().lower()
     visitor.drawn()
     assert visitor.trouble == []
 
@@ -79,9 +79,10 @@ def test_chosen_files_and_those_that_are_here_already_change_nothing_more(visit,
 @pytest.mark.parametrize("has_torch", [False, True])
 def test_a_sound_comes_first_and_the_page_asks_for_a_video(visit, media, axe, screen, has_torch):
     visitor = visit(has_torch=has_torch, **SCREENS[screen])
-    visitor.drop(media[1], onto=".drop-here")
+    visitor.choose("sound", media[1])
     told(visitor, "fire.wav is the sound. Now add a video")
-    assert visitor.in_sight(".notice")
+    header, notice = (visitor.page.locator(x).bounding_box() for x in (".top", ".notice"))
+    assert notice["y"] >= header["y"] + header["height"]
     assert visitor.faults(axe) == []
     visitor.page.keyboard.press("Space")
     visitor.page.reload()
@@ -118,6 +119,18 @@ def test_a_pale_picture_is_asked_about_and_a_mask_waits_for_its_clip(visit, medi
     with visitor.page.expect_download(timeout=LONG) as download:
         visitor.save("picture")
     assert download.value.suggested_filename.endswith("synthetic.png")
+
+
+def test_wrong_files_are_named_and_the_right_ones_still_bring_the_edit_back(visit, files):
+    visitor = visit()
+    for path in (files["export"], *files["other"]):
+        visitor.drop(path)
+        told(visitor, path.name)
+    told(visitor, "needs the sound that it was made with, which is another file")
+    visitor.drop(files["clip"])
+    visitor.drop(files["sound"])
+    visitor.until(f"{DRAFT}.waiting === null && {DRAFT}.sound.label === 'fire.wav'")
+    assert visitor.page.evaluate(EDIT) == [files["clip"].name, "fire.wav", "rain", 0.5, 1, 0, None]
 
 
 def test_a_second_sound_is_said_to_get_a_bar(visit, files, media):

@@ -24,6 +24,7 @@ def test_a_new_sound_is_not_repeated_unless_one_says_so(visit, media):
     visitor.choose("sound", media[1])
     visitor.page.locator(".pill-name").get_by_text("fire.wav").wait_for()
     visitor.until(f"{DRAFT}.sound.label === 'fire.wav' && !{DRAFT}.loop")
+    assert visitor.page.evaluate(DRAFT)["heardAs"] == "rain", "the effect that was chosen stays"
     visitor.pick("sea")
     visitor.until(f"{DRAFT}.sound.label === 'fire.wav' && {DRAFT}.heardAs === 'sea'")
     assert visitor.trouble == []

@@ -106,7 +106,7 @@ def keep(visitor, media, folder):
 def restore(other, recipe, media, setting):
     """The recipe in another browser asks for the same edit."""
     other.choose("recipe", recipe)
-    other.page.get_by_text(f"Now add {media[0].name}: the rest").wait_for()
+    other.page.get_by_text(f"Now add {media[0].name}.").wait_for()
     other.bring(media)
     other.page.locator(".card").get_by_text("rain").wait_for()
     other.until("document.querySelector('.notice').hidden")
@@ -174,7 +174,7 @@ def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media
     other = visit()
     other.drop(film)
     other.page.get_by_text("is an edit: its settings are back").wait_for()
-    other.page.get_by_text("Now add the recipe's video: the rest").wait_for()
+    other.page.get_by_text("Now add the video that it was made from").wait_for()
     other.page.reload()  # what is waited for is kept
     other.bring(media)
     other.until_painted((0.5, 0.55))

@@ -181,3 +181,14 @@ def test_a_person_and_a_dog_that_the_network_joins_are_followed_apart():
     roles = choose_cast([view], is_tabletop=False)
     points = [role.objects[0][1] for role in roles]
     assert sorted(labels[int(x.y * 180), int(x.x * 320)] for x in points) == [1, 2]
+
+
+@pytest.mark.parametrize(
+    ("like_it", "is_held"), [(np.s_[60:100, 205:225], True), (np.s_[:, 200:], False)]
+)
+def test_a_cup_before_a_figure_stays_unless_much_of_the_scene_has_its_colour(like_it, is_held):
+    cup, sitter = np.s_[100:125, 150:170], np.s_[50:165, 125:195]
+    things = ("person", cup), ("person", sitter), ("building", np.s_[:0]), ("building", like_it)
+    view, labels = view_of(*things, moving=())
+    figure = view._in_box(Box(125, 50, 70, 115))
+    assert bool(view.held_by([figure], labels == 2, without=())) == is_held

@@ -40,8 +40,10 @@ _MOVING = 0.004
 """Speed against the background from which something moves, in frame sides."""
 _NOISE, _DISPLACED = 6, 0.4
 """Grey levels by which a pixel's own motion must explain it better than the camera's, and the least share of such pixels."""
-_ALIKE, _FEW = 14.0, 0.02
-"""Distance in CIELAB within which colours are alike, and the share of the background that may be like a held thing."""
+_ALIKE = 14.0
+"""Distance in CIELAB within which colours are alike."""
+_FEW, _ENCLOSED = (0.02, 0.1), 0.75
+"""Share of the background that may be like a held thing: usually, and if its figure lies along so much of its outline."""
 _SLIGHT = 0.02
 """Least weight of a held thing, relative to its figure."""
 _MINOR, _BEHIND = 0.12, 0.3
@@ -212,7 +214,9 @@ class View:
         ]
         free &= ~_united(found, free) & (self.share(*FOREGROUND, "other") > 0.5)
         within = self.pieces_in(free & _hull_of(taken) & ~_widened(taken, 2), free)
-        found += [x for x in islice(within, 2) if x.lies_within(taken) and self._stands_out(x)]
+        found += [
+            x for x in islice(within, 2) if x.lies_within(taken) and self._stands_out(x, taken)
+        ]
         return [
             piece
             for piece in found
@@ -309,12 +313,13 @@ class View:
         is_faster = 2 * (2 * around < np.median(self._speeds[piece.mask])).sum() >= len(around)
         return bool(is_faster and self._is_displaced[piece.mask].mean() > _DISPLACED)
 
-    def _stands_out(self, piece: _Piece) -> bool:
-        """Return whether hardly any of the background near a piece has its colour."""
+    def _stands_out(self, piece: _Piece, figures: np.ndarray) -> bool:
+        """Return whether hardly any of the background near a piece has its colour. More may if it would leave a hole."""
+        is_enclosed = figures[_widened(piece.mask, 3) & ~_widened(piece.mask, 1)].mean() > _ENCLOSED
         around = _widened(piece.mask, _SIDE // 6) & ~_widened(piece.mask, 2)
         around = self._colours[around & (self.share(*FOREGROUND) < 0.5)]
         distances = np.linalg.norm(around - np.median(self._colours[piece.mask], 0), axis=1)
-        return bool((distances < _ALIKE).sum() <= _FEW * len(around))
+        return bool((distances < _ALIKE).sum() <= _FEW[int(is_enclosed)] * len(around))
 
     def _boxes(self, area: np.ndarray) -> Iterator[Box]:
         """Yield boxes that may hold one object: around the pieces of an area, and around what moves in them."""

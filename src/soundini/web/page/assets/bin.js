@@ -1,5 +1,5 @@
 // The edits and the drafts that were deleted within a week. Each can be restored.
-import { make, makeButton, text } from "./dom.js";
+import { clock, make, makeButton, text } from "./dom.js";
 import { binned, emptyBin, restoreJobs, titleOf, watchBin } from "./jobs.js";
 import { sayWrong } from "./notice.js";
 import { binnedDrafts, forgetBinnedDrafts, nameOfDraft, restoreDraft, watchShelf } from "./shelf.js";
@@ -21,7 +21,12 @@ const line = (name, onclick) =>
   make("li", {}, make("span", {}, name), makeButton({ class: "small", onclick }, text("bin.restore")));
 const show = () => {
   list.replaceChildren(
-    ...binned.map((job) => line(titleOf(job), () => restoreJobs([job.id]).catch(refuse))),
+    ...binned.map((job) =>
+      line(
+        `${titleOf(job)} · ${job.form.layer ? `${text("result.layer")} · ` : ""}${clock.format(new Date(job.created))}`,
+        () => restoreJobs([job.id]).catch(refuse),
+      ),
+    ),
     ...binnedDrafts().map((entry) => line(`${text("draft.title")}: ${nameOfDraft(entry)}`, () => restoreDraft(entry))),
   );
   title.textContent = text("bin.title", { count: list.children.length });

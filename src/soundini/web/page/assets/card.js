@@ -31,7 +31,9 @@ const showInstant = ({ kind, name }) => {
   where.textContent = generates ? `, ${text("plan.instant")}` : "";
 };
 const showPassage = (passage) => {
-  const unknown = draft.description ? `“${draft.description}”` : text(isPlanned(draft) ? "plan.coming" : "plan.choose");
+  const unknown = draft.description
+    ? `“${draft.description}”`
+    : text(isPlanned(draft) && draft.sound ? "plan.coming" : "plan.choose");
   sampleOf(passage?.shown.picture, sample);
   what.textContent = passage ? arrowOf(passage) : unknown;
   where.textContent = passage?.place ? `, ${text(`place.${passage.place}`)}` : "";

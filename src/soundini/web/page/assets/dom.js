@@ -82,6 +82,12 @@ export const ICONS = {
 // Capitalise a message, unless it begins with the name of a file or a setting.
 export const sentence = (words) => (/^[a-z]+[ ,]/.test(words) ? words[0].toUpperCase() + words.slice(1) : words);
 
+export const clock = new Intl.DateTimeFormat(language, {
+  hour: "2-digit",
+  minute: "2-digit",
+  day: "numeric",
+  month: "short",
+});
 export const brief = (value) => value.toFixed(value > 0 && value < 0.1 ? 2 : 1);
 export const seconds = (value) => `${brief(value)} ${text("unit.seconds")}`;
 export const duration = (value) =>

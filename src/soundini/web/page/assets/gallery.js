@@ -1,7 +1,7 @@
 // List the drafts that were put aside and all edits, the newest first. They can be opened, renamed and deleted.
 import { get, url } from "./api.js";
 import * as bin from "./bin.js";
-import { brief, ICONS, isFirstClick, language, make, makeButton, makeTool, text } from "./dom.js";
+import { brief, clock, ICONS, isFirstClick, make, makeButton, makeTool, text } from "./dom.js";
 import { isGenerated, spansIn } from "./draft.js";
 import {
   binJobs,
@@ -45,7 +45,6 @@ const factsOf = async (file) => {
   return (await known.get(file))?.facts;
 };
 const cards = new Map();
-const clock = new Intl.DateTimeFormat(language, { hour: "2-digit", minute: "2-digit", day: "numeric", month: "short" });
 
 const tool = (key, path, work) => makeTool(key, path, { onclick: work });
 const showNone = () => (none.hidden = jobs.length + drafts.children.length > 0);

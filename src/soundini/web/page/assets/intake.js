@@ -38,6 +38,8 @@ const isSame = async (held, file) =>
   (await get(`/files/${held.id}`).catch(orElse(null)))?.sha256 === file.sha256;
 
 const takeSound = async (arrival, file, replaces) => {
+  const waiting = draft.waiting && (await readRecipe(draft.waiting).catch(orElse(null)));
+  if (waiting && needs(waiting, file)) return undefined; // that recipe gives it its bar
   const twins = (replaces ? [draft] : rows()).filter(({ sound }) => sound?.label === file.label);
   if (await isSame(twins[0]?.sound, file)) return note(arrival, file, "known");
   const isOwnBar = !replaces && !lacksSound();
@@ -82,7 +84,8 @@ const takeEdit = async (arrival, videos, recipeFiles, sounds) => {
   const clip = clips.find((file) => recipe && needs(recipe, file)) ?? clips.at(-1);
 
   for (const file of [...clips, ...carriers]) note(arrival, file, "no_video");
-  if (clip) await takeVideo(arrival, clip);
+  if (clip && recipe && needs(recipe, clip)) note(arrival, clip, clip.facts.is_photograph ? "photo" : "video");
+  else if (clip) await takeVideo(arrival, clip);
   if (!recipe && waiting && !draft.video) arrival.asks.push(...asksOf(waiting));
   if (!recipe) return;
   const wasShelved = fresh && !before.waiting && makeRoom(recipe, before);

@@ -1,7 +1,8 @@
 // Bring back an edit from its export or its recipe. If a file of it is missing, the draft waits for that.
 import { get } from "./api.js";
-import { draft, put } from "./draft.js";
+import { draft, isGenerated, put } from "./draft.js";
 import { text } from "./dom.js";
+import { generatedFilm } from "./generated.js";
 import { restoreForm } from "./restoring.js";
 import { shelve } from "./shelf.js";
 
@@ -13,13 +14,14 @@ export const needs = ({ form }, file) =>
   [form, ...form.also].some(({ video, sound }) => [video, sound].includes(file.id));
 
 // Return the sentences that ask for what a recipe lacks.
-export const asksOf = ({ left_out: missing, names }) => {
+export const asksOf = ({ form, left_out: missing, names }) => {
   const files = FILES.filter((name) => missing.includes(name) && (name !== "mask" || !missing.includes("video")));
   const asks = files.map((name) =>
-    text(`missing.${name === "video" && draft.video ? "another" : name}`, {
+    text(`missing.${name !== "mask" && draft[name] ? "another" : name}`, {
       name: names[name] || text(`missing.its_${name}`),
     }),
   );
+  if (!files.length && isGenerated(form) && !generatedFilm()) asks.push(text("missing.take"));
   if (missing.includes("also")) asks.push(text("missing.also"));
   const settings = missing.filter((name) => !FILES.includes(name) && name !== "also");
   return settings.length ? [...asks, text("missing.settings", { names: settings.join(", ") })] : asks;

@@ -5,13 +5,11 @@ import { complain } from "./problems.js";
 
 /** @type {MediaRecorder | null} */
 let recorder = null;
-export const button = makeButton(
-  { class: "small", hidden: !(navigator.mediaDevices && window.MediaRecorder) },
-  icon(ICONS.record),
-);
+export const button = makeButton({ class: "small", hidden: !(navigator.mediaDevices && window.MediaRecorder) });
 const show = () => {
   button.title = text(recorder ? "sound.stop" : "sound.record");
   button.setAttribute("aria-label", button.title);
+  button.replaceChildren(icon(ICONS.record), ...(recorder ? [button.title] : []));
   button.classList.toggle("is-on", Boolean(recorder));
 };
 const record = (stream) => {

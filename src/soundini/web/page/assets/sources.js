@@ -1,5 +1,6 @@
 // Put a video or a sound into the draft.
 import { addRow, change, draft, NO_EFFECT, rows } from "./draft.js";
+import { isSynthetic } from "./effects.js";
 import { placeBar } from "./first-bar.js";
 import { complain } from "./problems.js";
 import { spanFor, synthetic } from "./synthetic.js";
@@ -32,12 +33,14 @@ export const setVideo = (file) => {
   return Promise.all(rows().map((_, place) => placeBar(place)));
 };
 
-// The picture of some words suits any sound.
-const keptWords = ({ description, material, generate } = draft) =>
-  description || generate ? { description, material, generate } : {};
+// The picture of some words suits any sound, and an effect that has brought its own sound was chosen for its picture.
+const keptChoice = ({ sound, heardAs, effectSettings, place, description, material, generate } = draft) => {
+  if (description || generate) return { description, material, generate };
+  return isSynthetic(sound) ? { heardAs, effectSettings, place } : {};
+};
 // Give the open row another sound. `joined` is as in `change`.
 export const setSound = ({ id, label }, joined = false) => {
-  change({ sound: { id, label }, ...NEW_SOUND, ...keptWords() }, joined);
+  change({ sound: { id, label }, ...NEW_SOUND, ...keptChoice() }, joined);
   return placeBar(draft.row);
 };
 export const addSound = (file) => {

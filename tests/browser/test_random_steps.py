@@ -27,13 +27,23 @@ class Wanderer:
         self.random = random.Random(seed)
 
     def press(self, selector):
+        """Press one of some buttons, if there is any. They come and go by themselves, so none is waited for."""
         shown = self.page.locator(selector).locator("visible=true")
-        if shown.count():  # it may go by itself meanwhile
-            shown.evaluate_all("(all, n) => all[n % all.length]?.click()", self.random.randrange(9))
+        shown.evaluate_all("(all, n) => all[n % all.length]?.click()", self.random.randrange(9))
 
-    @property
-    def has_video(self):
-        return self.page.locator(".card").is_visible()
+    def point(self, tool, *places):
+        """Use a tool of the regions, from one place of the picture to another."""
+        self.press("button[aria-pressed=false]:has-text('Choose an object')")
+        self.press(f".regions [aria-label={tool}]")
+        if box := self.page.locator(".stage").bounding_box():
+            first, *others = (
+                (box["x"] + x * box["width"], box["y"] + y * box["height"]) for x, y in places
+            )
+            self.page.mouse.move(*first)
+            self.page.mouse.down()
+            for place in others:
+                self.page.mouse.move(*place)
+            self.page.mouse.up()
 
     def drop(self):
         onto = self.random.choice([".side", ".pill[data-kind=video]", ".pill[data-kind=sound]"])
@@ -47,31 +57,29 @@ class Wanderer:
         self.press(".notice button, .toast button")
 
     def pick(self):
-        if self.has_video:
-            self.visitor.pick(*self.random.choice(CHOICES))
+        self.press(".card")
+        self.choose_tile()
+
+    def choose_tile(self):
+        value, kind = self.random.choice(CHOICES)
+        self.press(f".picker .tile[data-kind={kind}][value={value}]")
 
     def add_bar(self):
         self.press(".editing .add:enabled")
-        if self.page.locator(".picker").is_visible():
-            self.visitor.pick(*self.random.choice(CHOICES))
+        self.choose_tile()
 
     def drop_bar(self):
         self.press(".editing .tool")
 
     def protect(self):
-        if self.has_video:
-            self.visitor.paint(*STROKE, tool=self.random.choice(["Brush", "Eraser"]))
-            self.press(".regions .tools > .small:last-child")
+        self.point(self.random.choice(["Brush", "Eraser"]), *STROKE)
+        self.press(".regions .tools > .small:last-child")
 
     def click_a_thing(self):
-        if self.has_video:
-            self.visitor.choose_where()
-            self.press(".regions .group .tool:first-child")
-            with self.page.expect_response("**/picks"):
-                self.visitor.tap(self.random.uniform(0.3, 0.7), self.random.uniform(0.4, 0.9))
-            self.page.locator(".stage.is-looking").wait_for(state="detached")
-            self.press(".fates button")
-            self.page.keyboard.press("Escape")
+        self.point("Pointer", (self.random.uniform(0.3, 0.7), self.random.uniform(0.4, 0.9)))
+        self.page.locator(".stage.is-looking").wait_for(state="detached")
+        self.press(".fates button")
+        self.page.keyboard.press("Escape")
 
     def play(self):
         self.page.keyboard.press(self.random.choice(["k", "l", "j", "i", "o"]))

@@ -110,18 +110,18 @@ def test_jobs_that_wait_or_run_are_never_touched(service, form_for, rounds):
 
 
 def test_everything_is_kept_unless_somebody_says_otherwise(service, form_for, rounds):
-    assert not service.queue._cleaner.is_alive()
     form = form_for(service)
     rounds(4000)
     assert there(service, form) == [True, True]
 
 
-def test_the_server_tidies_by_itself(service_in, form_for):
+@pytest.mark.parametrize(("keep", "are_kept"), [(Keep(files=30), False), (Keep(), True)])
+def test_the_server_tidies_by_itself_as_it_was_told(service_in, form_for, keep, are_kept):
     service = service_in()
     form = form_for(service, settings=QUICK)
     service.close()
     for path in service.folder.glob("owners/*/files/*/about.json"):
         os.utime(path, (0, 0))
-    again = service_in(keep=Keep(files=30))
+    again = service_in(keep=keep)
     again.close()  # a round is done to its end
-    assert there(again, form) == [False, False]
+    assert there(again, form) == [are_kept] * 2

@@ -27,12 +27,12 @@ class Wanderer:
         self.random = random.Random(seed)
 
     def press(self, selector):
-        """Press one of some buttons, if there is any. They come and go by themselves, so none is waited for."""
+        """Click a random visible match of a selector, if there is one. Do not wait, since toasts vanish by themselves."""
         shown = self.page.locator(selector).locator("visible=true")
         shown.evaluate_all("(all, n) => all[n % all.length]?.click()", self.random.randrange(9))
 
     def point(self, tool, *places):
-        """Use a tool of the regions, from one place of the picture to another."""
+        """Choose a painting tool, and drag it through some points of the picture, given as shares of its sides."""
         self.press("button[aria-pressed=false]:has-text('Choose an object')")
         self.press(f".regions [aria-label={tool}]")
         if box := self.page.locator(".stage").bounding_box():

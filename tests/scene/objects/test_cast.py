@@ -105,6 +105,25 @@ def test_the_cast_is_chosen_where_nothing_hides_the_lead():
     assert lead.objects[0][0].frame == 8
 
 
+TOY = np.s_[90:130, 148:172]
+
+
+def dropped_with(*others):
+    """Return the boxes of what is sought again, when the dancer is followed without a toy."""
+    view, _ = view_of(("person", TOY), DANCER, *others)
+    lead = followed(DANCER[1]).logits(0)
+    lead[TOY] = -SURE
+    return [around.box(SIZE) for around, _ in view.dropped_from(lead, lead)]
+
+
+def test_a_toy_that_drops_out_of_its_figure_is_sought_again():
+    assert dropped_with() == [Box(148, 90, 24, 40)]
+
+
+def test_nobody_is_sought_between_the_limbs_of_a_figure_in_a_crowd():
+    assert dropped_with(*(("person", np.s_[40:120, x : x + 26]) for x in range(0, 104, 26))) == []
+
+
 def followed(*boxes):
     def logits(frame):
         field = np.full(SIZE, -SURE, np.float32)

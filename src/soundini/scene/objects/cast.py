@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, roi_box
-from soundini.base.resize import fit_within
+from soundini.base.resize import fit_within, shrink
 from soundini.scene.figures import depths_in, pieces
 from soundini.scene.flow import estimate_flow
 from soundini.scene.objects.logits import pasted, whole
@@ -46,6 +46,8 @@ _FEW, _ENCLOSED = (0.02, 0.1), 0.75
 """Share of the background that may be like a held thing: usually, and if its figure lies along so much of its outline."""
 _SLIGHT = 0.02
 """Least weight of a held thing, relative to its figure."""
+_DROPPED = 0.06
+"""Least area of an object that has dropped out of a followed figure, relative to that. A gap between limbs is smaller."""
 _MINOR, _BEHIND = 0.12, 0.3
 """A companion has at least this share of the lead's weight, and stands at most this share of its height farther up."""
 _CROWD, _IN_CROWD = 0.3, 0.5
@@ -222,6 +224,30 @@ class View:
             for piece in found
             if piece.quality > _SURE and _SLIGHT < piece.weight / member[0].weight < 1
             if any(each.touches(piece) for each in member)
+        ]
+
+    def dropped_from(self, lead: np.ndarray, cast: np.ndarray) -> list[list[Prompt]]:
+        """Name the large objects that the parser sees between the limbs of a followed figure, such as a toy on a lap.
+
+        The network may take one for a part of its figure at first, and drop it a few frames later. In a crowd, it
+        would be a bystander.
+
+        Args:
+            lead, cast: the logits of that figure, and of all that is followed.
+        """
+        figure, taken = (shrink(each, self._shape[::-1]) > 0 for each in (lead, cast))
+        if not figure.any():
+            return []
+        least, seen = _DROPPED * figure.sum(), self.share(*FOREGROUND) > 0.5
+        hull, left = _hull_of(figure), seen & ~_widened(taken, 2)
+        is_crowd = (left & ~hull).sum() > _CROWD * seen.sum()
+        if is_crowd or not pieces(left & hull, pixels=round(least)):
+            return []
+        return [
+            piece.prompts(self.frame)
+            for piece in islice(self.pieces_in(left & hull, seen), 2)
+            if piece.quality > _SURE and (piece.mask & ~taken).sum() > least
+            if piece.lies_within(figure)
         ]
 
     def with_limbs(self, around: Prompt) -> list[Prompt]:

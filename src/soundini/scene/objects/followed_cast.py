@@ -1,6 +1,6 @@
 """Follow the cast of each shot, so that all else can be replaced."""
 
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property, reduce
 from itertools import compress
@@ -14,7 +14,7 @@ from soundini.base.resize import fit_within, shrink
 from soundini.events import MaskMade
 from soundini.scene.figures import Figure, lowest_row, pieces
 from soundini.scene.footage import Footage, FootageReader, Seen
-from soundini.scene.objects.cast import View, choose_cast
+from soundini.scene.objects.cast import MOST, View, choose_cast
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.followed import Lifts, board_of, follow_later, in_frames, rows_of
 from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
@@ -132,56 +132,81 @@ def following_cast(
     shots = [x for x in footage.camera.shots if is_wanted[x.first] and not x.idle]
     members, done, total = {}, 0, sum(len(rows_of(shot, footage)) for shot in shots)
     for shot in shots:
-        members[shot] = _members_of(reader, footage, shot, network)
-        for frame in range(len(rows_of(shot, footage))):
+        casting = _Casting(reader, footage, shot, network)
+        members[shot] = casting.choose()
+        frames = range(len(rows_of(shot, footage)))
+        for frame in frames:
             for member in members[shot]:
                 member.follow_to(frame)
             yield MaskMade(done := done + 1, total, is_following=True)
+        for _ in casting.recover(members[shot]):
+            for frame in frames:
+                members[shot][0].follow_to(frame)
+                yield MaskMade(done, total, is_following=True)
     return FollowedCast(footage, members)
 
 
-def _members_of(
-    reader: FootageReader, footage: Footage, shot: ShotFootage, network: ObjectNetwork
-) -> list[_Member]:
-    """Choose the cast of a shot, and prepare to follow it. Only the lead is worth the network's full size."""
-    rows, mattes = rows_of(shot, footage), footage.mattes
+class _Casting:
+    """Chooses whom to follow in one shot."""
 
-    @cache
-    def pictures_at(frame: int) -> list[np.ndarray]:
-        other = frame + _SOON if frame + _SOON < len(rows) else max(0, frame - _SOON)
+    def __init__(
+        self, reader: FootageReader, footage: Footage, shot: ShotFootage, network: ObjectNetwork
+    ) -> None:
+        self._reader, self._footage, self._shot, self._network = reader, footage, shot, network
+        self._rows = rows_of(shot, footage)
+        self._pictures_at = cache(self._read_pictures)
+        copies = spread_evenly(shot.views, min(_VIEWS, len(self._rows)))
+        self._views = [self._view(copy) for copy in copies]
+
+    def choose(self) -> list[_Member]:
+        """Choose the cast, and prepare to follow it. Only the lead is worth the network's full size."""
+        reader, shot, mattes = self._reader, self._shot, self._footage.mattes
+        framing, members = mattes.framing(reader.read(READ_SIDE).shot_of(shot.first)), []
+        for role in choose_cast(self._views, is_tabletop=framing.kind == "tabletop"):
+            (figure, *things), is_lead = role.objects, not members
+            figure = self._with_limbs(figure) if is_lead else figure
+            if is_lead and (board := board_of(reader, shot, mattes, self._network)):
+                things.append(board)
+            objects = [self._follow(figure, is_quick=not is_lead), *map(self._follow, things)]
+            table = self._follow(role.table) if role.table else None
+            members.append(_Member(self._footage, shot, objects, role.objects[0][0].frame, table))
+        return members
+
+    def recover(self, members: Sequence[_Member]) -> Iterator[None]:
+        """Give the followed lead back what has dropped out of it. Yield whenever there is more to follow."""
+        for view in self._views if members else ():
+            inside = self._shot.stage(view.frame).inside
+            lead, *others = (inside(member.logits(view.frame)) for member in members)
+            cast = reduce(cv2.max, (each for each in others if each.shape == lead.shape), lead)
+            if len(members[0].objects) < MOST and (dropped := view.dropped_from(lead, cast)):
+                members[0].objects.extend(map(self._follow, dropped))
+                yield
+
+    def _read_pictures(self, frame: int) -> list[np.ndarray]:
+        other = frame + _SOON if frame + _SOON < len(self._rows) else max(0, frame - _SOON)
         first, last = sorted((frame, other))
-        scenes = [*reader.scenes(READ_SIDE, rows[first : last + 1])]
-        return [shot.stage(n).inside(scenes[n - first]) for n in (frame, other)]
+        scenes = [*self._reader.scenes(READ_SIDE, self._rows[first : last + 1])]
+        return [self._shot.stage(n).inside(scenes[n - first]) for n in (frame, other)]
 
-    def view(copy: int) -> View:
-        frame = min(copy, len(rows) - 1)
-        return View(network.sam, frame, pictures_at(frame), mattes.parts(shot.picture(copy)))
+    def _view(self, copy: int) -> View:
+        frame = min(copy, len(self._rows) - 1)
+        parts = self._footage.mattes.parts(self._shot.picture(copy))
+        return View(self._network.sam, frame, self._pictures_at(frame), parts)
 
-    def with_limbs(prompts: list[Prompt]) -> list[Prompt]:
-        pictures = pictures_at(frame := prompts[0].frame)
+    def _with_limbs(self, prompts: list[Prompt]) -> list[Prompt]:
+        pictures = self._pictures_at(frame := prompts[0].frame)
         height, width = shape = pictures[0].shape[:2]
         box = prompts[0].box(shape)
         side = round(_NEAR_VIEW * max(box.width, box.height))
         window = roi_box(box, shape, pad=0.2, min_size=min(side, height, width))
         near = [shrink(cut(x, window), _near_size(window)) for x in pictures]
         edges = window.edges_in(shape)
-        view = View(network.sam, frame, near, mattes.parts(near[0]))
+        view = View(self._network.sam, frame, near, self._footage.mattes.parts(near[0]))
         return [x.out_of(edges) for x in view.with_limbs(prompts[0].into(edges))] or prompts
 
-    def follow(prompts: list[Prompt], *, is_quick: bool) -> PendingObject:
-        return follow_later(reader, shot, in_frames(shot, prompts), network, is_quick=is_quick)
-
-    views = map(view, spread_evenly(shot.views, min(_VIEWS, len(rows))))
-    framing, members = mattes.framing(reader.read(READ_SIDE).shot_of(shot.first)), []
-    for role in choose_cast(views, is_tabletop=framing.kind == "tabletop"):
-        figure, *things = role.objects
-        figure = figure if members else with_limbs(figure)
-        if not members and (board := board_of(reader, shot, mattes, network)):
-            things.append(board)
-        objects = [follow(x, is_quick=bool(members or n)) for n, x in enumerate([figure, *things])]
-        table = follow(role.table, is_quick=True) if role.table else None
-        members.append(_Member(footage, shot, objects, role.objects[0][0].frame, table))
-    return members
+    def _follow(self, prompts: list[Prompt], *, is_quick: bool = True) -> PendingObject:
+        placed = in_frames(self._shot, prompts)
+        return follow_later(self._reader, self._shot, placed, self._network, is_quick=is_quick)
 
 
 def _near_size(window: Box) -> tuple[int, int]:

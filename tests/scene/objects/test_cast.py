@@ -120,6 +120,15 @@ def test_a_toy_that_drops_out_of_its_figure_is_sought_again():
     assert dropped_with() == [Box(148, 90, 24, 40)]
 
 
+def test_a_bag_that_was_chosen_with_its_figure_is_sought_beside_it():
+    bag = np.s_[90:130, 180:205]
+    view, labels = view_of(("person", bag), DANCER)
+    view._sam.masks.append(labels > 0)
+    assert len(choose_cast([view], is_tabletop=False)[0].objects) == 1
+    lead = followed(DANCER[1]).logits(0)
+    assert [x.box(SIZE) for x, _ in view.dropped_from(lead, lead)] == [Box(180, 90, 25, 40)]
+
+
 def test_nobody_is_sought_between_the_limbs_of_a_figure_in_a_crowd():
     assert dropped_with(*(("person", np.s_[40:120, x : x + 26]) for x in range(0, 104, 26))) == []
 

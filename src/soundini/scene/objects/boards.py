@@ -96,7 +96,8 @@ def _over(
         for board in pieces(logits > 0)[:1]:
             own = bounds(board) or box
             is_flat = _SHORTEST * width / _SEEN < own.width and own.height < _THICKEST * own.width
-            is_ridden = own.x < sole.right and sole.x < own.right
+            # The edge of a step runs out of the view.
+            is_ridden = 0 < own.x < sole.right and sole.x < own.right < width
             has_wheel = any(cut(board, each).mean() > 0.3 for each in wheels)
             # A patch of ground is thick, or has no outline of its own.
             is_thin = board.sum() < _DECK * width / _SEEN * own.width

@@ -48,6 +48,8 @@ _SLIGHT = 0.02
 """Least weight of a held thing, relative to its figure."""
 _DROPPED = 0.06
 """Least area of an object that has dropped out of a followed figure, relative to that. A gap between limbs is smaller."""
+_PARTLY = 0.3
+"""Least share of a figure that the parser gives to such an object. It is torn between that and a thing."""
 _MINOR, _BEHIND = 0.12, 0.3
 """A companion has at least this share of the lead's weight, and stands at most this share of its height farther up."""
 _CROWD, _IN_CROWD = 0.3, 0.5
@@ -174,6 +176,7 @@ class View:
         lively = 1 + (self._speeds / _LIVELY).clip(max=2)
         self._interest = lively * np.exp(-(x * x + y * y) / (2 * _CENTRE_SPREAD**2))
         self._asked: dict[Box, _Piece] = {}
+        self._figures: list[_Piece] = []
 
     def pieces_in(self, area: np.ndarray, allowed: np.ndarray | None = None) -> Iterator[_Piece]:
         """Yield the objects of an area, the weightiest first. They lie mostly in it, or where they are allowed."""
@@ -197,6 +200,7 @@ class View:
             if taken[piece.mask].mean() < _INSIDE:
                 found = self._partners_in(piece) or [piece]
                 taken |= _united(found, taken)
+                self._figures += found
                 yield from sorted(found, key=lambda each: -each.weight)
 
     def held_by(
@@ -227,10 +231,10 @@ class View:
         ]
 
     def dropped_from(self, lead: np.ndarray, cast: np.ndarray) -> list[list[Prompt]]:
-        """Name the large objects that the parser sees between the limbs of a followed figure, such as a toy on a lap.
+        """Name the large objects that the parser sees in a followed figure, such as a toy on a lap or a bicycle.
 
-        The network may take one for a part of its figure at first, and drop it a few frames later. In a crowd, it
-        would be a bystander.
+        The network may take one for a part of its figure at first, and drop it later. It is sought between the limbs of
+        the figure, and wherever this view has shown that. In a crowd, it would be a bystander.
 
         Args:
             lead, cast: the logits of that figure, and of all that is followed.
@@ -238,16 +242,18 @@ class View:
         figure, taken = (shrink(each, self._shape[::-1]) > 0 for each in (lead, cast))
         if not figure.any():
             return []
-        least, seen = _DROPPED * figure.sum(), self.share(*FOREGROUND) > 0.5
-        hull, left = _hull_of(figure), seen & ~_widened(taken, 2)
-        is_crowd = (left & ~hull).sum() > _CROWD * seen.sum()
+        least, seen = _DROPPED * figure.sum(), self.share(*FOREGROUND) > _PARTLY
+        shown = [x.mask for x in self._figures if x.mask[figure].mean() > 0.5]
+        hull, left = _hull_of(np.any([figure, *shown], 0)), seen & ~_widened(taken, 2)
+        is_sure = self.share(*FOREGROUND) > 0.5
+        is_crowd = (left & ~hull & is_sure).sum() > _CROWD * is_sure.sum()
         if is_crowd or not pieces(left & hull, pixels=round(least)):
             return []
         return [
             piece.prompts(self.frame)
             for piece in islice(self.pieces_in(left & hull, seen), 2)
             if piece.quality > _SURE and (piece.mask & ~taken).sum() > least
-            if piece.lies_within(figure)
+            if piece.lies_within(hull)
         ]
 
     def with_limbs(self, around: Prompt) -> list[Prompt]:

@@ -211,7 +211,7 @@ def test_only_the_loop_and_new_materials_take_steps():
         if isinstance(node, ast.Name) and node.id in ("take_step", "ddpm_step")
     }
     loops = {"paper/pipeline/pipeline_soundini.py", "sampling/textures/latent.py"}
-    assert found == {*loops, "paper/diffusion/sampling.py"}
+    assert found == {*loops, "method/step.py"}
 
 
 def test_one_folder_is_called_pipeline():
@@ -222,7 +222,7 @@ def test_one_folder_is_called_pipeline():
 
 def test_the_loop_and_the_losses_are_short():
     assert lines([SOURCE / "paper/pipeline/pipeline_soundini.py"]) <= 300
-    assert lines([SOURCE / "paper/guidance/losses.py"]) <= 150
+    assert lines([SOURCE / "method/losses.py"]) <= 150
 
 
 def test_only_the_migration_knows_earlier_releases():

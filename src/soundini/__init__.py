@@ -12,23 +12,23 @@ if TYPE_CHECKING:
     from soundini.masks.parts import masks_of_parts
     from soundini.media.layer import layer
     from soundini.media.sound import Sound, load_sound
-    from soundini.paper.diffusion.prior import Prior
-    from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
-    from soundini.paper.guidance.terms import WeightedTerm
+    from soundini.method.context import GuidanceContext, GuidanceTerm
+    from soundini.method.prior import Prior
+    from soundini.method.terms import WeightedTerm
     from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
 __version__ = "0.38.0"
 
 _LAZY = {
     "EditResult": "soundini.editing.editor",
-    "GuidanceContext": "soundini.paper.guidance.context",
-    "GuidanceTerm": "soundini.paper.guidance.context",
-    "Prior": "soundini.paper.diffusion.prior",
+    "GuidanceContext": "soundini.method.context",
+    "GuidanceTerm": "soundini.method.context",
+    "Prior": "soundini.method.prior",
     "Recipe": "soundini.config.recipe",
     "Sound": "soundini.media.sound",
     "SoundEditor": "soundini.editing.editor",
     "SoundiniPipeline": "soundini.paper.pipeline.pipeline_soundini",
-    "WeightedTerm": "soundini.paper.guidance.terms",
+    "WeightedTerm": "soundini.method.terms",
     "edit_file": "soundini.editing.editor",
     "layer": "soundini.media.layer",
     "load_preset": "soundini.config.presets",

@@ -14,7 +14,7 @@ import torch
 
 from soundini import __version__
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.method.step import SamplingStep
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline

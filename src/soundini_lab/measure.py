@@ -21,13 +21,13 @@ from soundini.editing.inputs import reading_edit
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
 from soundini.media.video import Video
+from soundini.method.flow import estimate_pairs
 from soundini.models.compute import pick_device
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import CLIP, LAPTOP_PACKS, converted_file
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.joint.protocol import EmbedsText
 from soundini.paper.packs.networks import load_encoders
 from soundini.paper.packs.pack import Encoders, clip_file, load_clip

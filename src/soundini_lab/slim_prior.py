@@ -12,10 +12,10 @@ from torch import Tensor
 
 from soundini.base.files import write_whole
 from soundini.errors import ConfigError, MediaError
+from soundini.method.schedule import NoiseSchedule
 from soundini.models.config import PACK_FILE
 from soundini.models.hub import SLIM_UNET
 from soundini.paper.diffusion.adm import WEIGHTS_FILE
-from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
 from soundini.paper.state_files import loading, read_state
 from soundini_lab.loop import Trainer, TrainEvent, Workers, lr_factor, write_half

@@ -20,7 +20,7 @@ from soundini.baselines.layered_atlases import (
     rigidity,
     sparsity,
 )
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.method.flow import FlowPairs
 
 FRAMES, HEIGHT, WIDTH = 5, 24, 32
 MOTION = (1, 2)  # rows, columns

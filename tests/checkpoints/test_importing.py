@@ -15,6 +15,7 @@ from soundini.checkpoints.importing import (
     make_random,
 )
 from soundini.errors import ModelError
+from soundini.method.schedule import NoiseSchedule
 from soundini.models.store import (
     converted_file,
     downloads_folder,
@@ -24,7 +25,6 @@ from soundini.models.store import (
     ready_weights,
 )
 from soundini.paper.diffusion.adm import AdmConfig, load_unet
-from soundini.paper.diffusion.schedule import NoiseSchedule
 
 CONFIG = AdmConfig((32, 64), (1,), model_channels=64, num_classes=5, sample_size=32)
 FORMATS = (guided_format("guided_256_uncond", CONFIG),)

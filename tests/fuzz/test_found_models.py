@@ -6,8 +6,8 @@ import pytest
 
 from soundini.checkpoints.files import read_checkpoint
 from soundini.errors import ModelError
+from soundini.method.schedule import NoiseSchedule
 from soundini.models.config import read_config
-from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.packs.priors import load_denoiser
 
 

@@ -10,9 +10,9 @@ from soundini.base.files import file_hash
 from soundini.cli import main
 from soundini.config.presets import load_preset
 from soundini.media.synthetic.sounds import crackle, write_wav
+from soundini.method.schedule import NoiseSchedule
 from soundini.models.config import slim_folder
 from soundini.paper.diffusion.adm import WEIGHTS_FILE
-from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.packs.priors import load_denoiser
 from soundini.request.edit import preset_for
 from soundini_lab.data import known_labels

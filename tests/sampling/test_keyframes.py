@@ -9,7 +9,7 @@ from soundini import SoundEditor
 from soundini.config.presets import override
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
-from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.method.step import SamplingStep
 from soundini.request.edit import preset_for
 from soundini.sampling.pictures.sampler import PipelineSampler
 

@@ -57,9 +57,9 @@ from soundini.jobs.window_files import WindowFiles
 from soundini.kit.scene import Moment, Scene
 from soundini.media.sound import load_sound
 from soundini.media.synthetic import demo_clip
-from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance.further import RangeGuidance
+from soundini.method.flow import FlowPairs
+from soundini.method.losses import RangeGuidance
+from soundini.method.step import SamplingStep
 from soundini.paper.joint.image_tower import RoundedTower
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.heat import heat_of

@@ -5,7 +5,7 @@ import pytest
 import torch
 
 from soundini.materials.texture import Texture
-from soundini.paper.diffusion.schedule import NoiseSchedule
+from soundini.method.schedule import NoiseSchedule
 from soundini.sampling.textures.prior import MaterialDecoder, light_denoiser
 
 DECODER = MaterialDecoder(64)

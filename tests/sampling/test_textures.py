@@ -20,8 +20,8 @@ from soundini.hearing.looks import LOOKS, ShownLooks
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance.terms import WindowInputs
+from soundini.method.flow import FlowPairs
+from soundini.method.terms import WindowInputs
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.sampling.packs import load_pack
 from soundini.sampling.textures.latent import sample_textures

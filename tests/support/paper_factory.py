@@ -21,9 +21,9 @@ from soundini.checkpoints.importing import checkpoints_in, import_checkpoint
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.media.sound import Sound
+from soundini.method.prior import Prior
+from soundini.method.step import SamplingStep
 from soundini.paper.diffusion.adm import AdmConfig
-from soundini.paper.diffusion.prior import Prior
-from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow, empty_raft
 from soundini.paper.joint.palette import Palette
 from soundini.paper.joint.paper import ClipConfig

@@ -10,7 +10,7 @@ import torch
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.method.step import SamplingStep
 
 
 def uncoupled(recipe: Recipe) -> Recipe:

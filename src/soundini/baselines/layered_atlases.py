@@ -13,7 +13,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.base.seeds import stable_seed
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.method.flow import FlowPairs
 from soundini.sampling.windows.method import FitStep
 
 

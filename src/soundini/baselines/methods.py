@@ -22,16 +22,17 @@ from soundini.baselines.layered_atlases import (
 )
 from soundini.baselines.vqgan import OFFICIAL, WEIGHTS_FILE, Loss, load_vqgan, optimise_codes
 from soundini.config.recipe import Recipe
+from soundini.method.context import GuidanceContext
+from soundini.method.filters import resized
+from soundini.method.flow import estimate_pairs
+from soundini.method.step import SamplingStep
+from soundini.method.terms import make_terms, weighted_sum
+from soundini.method.views import AugmentConfig, affine_views, mask_region
 from soundini.models.config import embedded_folder
 from soundini.models.pack import VQGAN_FOLDER
 from soundini.models.store import PACKS, models_folder, ready_weights
 from soundini.paper.arithmetic import pick_dtype
-from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.geometry import binary, resized
-from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.guidance.terms import make_terms, weighted_sum
-from soundini.paper.guidance.views import AugmentConfig, affine_views, mask_region
+from soundini.paper.geometry import binary
 from soundini.paper.joint.protocol import JointSpace
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.inputs import describe_window

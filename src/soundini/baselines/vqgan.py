@@ -14,8 +14,8 @@ from torch import Tensor, nn
 
 from soundini.base.seeds import stable_seed
 from soundini.base.settings_files import read_json
-from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.guidance.context import GuidanceContext
+from soundini.method.context import GuidanceContext
+from soundini.method.step import SamplingStep
 from soundini.paper.state_files import loading, read_state, without_weights
 
 _EPS = 1e-6

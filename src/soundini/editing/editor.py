@@ -58,7 +58,7 @@ from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import hear
 
 if TYPE_CHECKING:
-    from soundini.paper.guidance.terms import OwnTerm
+    from soundini.method.terms import OwnTerm
     from soundini.paper.packs.pack import ModelPack
 
 Place = str | Sequence[int | float | str]

@@ -32,7 +32,7 @@ from soundini.sampling.windows.store import WindowStore
 from soundini.soundtrack.decided import Decided
 
 if TYPE_CHECKING:
-    from soundini.paper.guidance.terms import OwnTerm
+    from soundini.method.terms import OwnTerm
 
 
 def prepare_edit(

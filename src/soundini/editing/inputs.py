@@ -57,7 +57,7 @@ from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.opening import quiet_opening
 
 if TYPE_CHECKING:
-    from soundini.paper.guidance.terms import OwnTerm
+    from soundini.method.terms import OwnTerm
 
 _WITHOUT_SAM = Message(
     "figures and the ground get rough outlines, because SAM needs transformers; "

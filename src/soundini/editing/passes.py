@@ -58,7 +58,7 @@ from soundini.soundtrack.strikes import as_sampled
 from soundini.soundtrack.timeline import presence
 
 if TYPE_CHECKING:
-    from soundini.paper.guidance.terms import OwnTerm
+    from soundini.method.terms import OwnTerm
     from soundini.sampling.windows.sampler import Sampler
     from soundini.sampling.windows.scene_sampler import SceneSampler
 

@@ -8,6 +8,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.base.boxes import Box
+from soundini.method.filters import blurred, resized
 
 _FAINT = 0.05
 
@@ -74,28 +75,10 @@ def binary(masks: torch.Tensor) -> torch.Tensor:
     return (masks > _FAINT * masks.amax((2, 3), keepdim=True)).to(masks.dtype)
 
 
-def resized(pictures: torch.Tensor, size: tuple[int, int]) -> torch.Tensor:
-    """Resize ``[T, C, H, W]`` bilinearly, with antialiasing."""
-    if not len(pictures):
-        return pictures.new_zeros(0, pictures.shape[1], *size)
-    return F.interpolate(pictures, size, mode="bilinear", antialias=True)
-
-
 def pooled(pictures: torch.Tensor, size: int | tuple[int, int]) -> torch.Tensor:
     """Average ``[T, C, H, W]`` down to a size. Apple's GPU cannot where that does not divide theirs, so the CPU does."""
     there = pictures if pictures.is_cuda or pictures.is_meta else pictures.cpu()
     return F.adaptive_avg_pool2d(there, size).to(pictures.device)
-
-
-def blurred(pictures: torch.Tensor, sigma: float) -> torch.Tensor:
-    """Blur ``[T, C, H, W]`` with a Gaussian of any width, which ends at the border."""
-
-    def weights(length: int) -> torch.Tensor:
-        places = torch.arange(length, device=pictures.device, dtype=pictures.dtype)
-        # the limit keeps out denormal numbers, which are slow
-        return (-0.5 * ((places - places[:, None]) / sigma).square()).clamp_min(-20).softmax(1)
-
-    return weights(pictures.shape[-2]) @ pictures @ weights(pictures.shape[-1]).T
 
 
 def _crop(frame: np.ndarray, box: Box, *, edge: bool = True) -> np.ndarray:

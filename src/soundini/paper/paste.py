@@ -7,8 +7,8 @@ import torch
 import torch.nn.functional as F
 
 from soundini.base.boxes import Box
+from soundini.method.filters import resized
 from soundini.paper.finite import check_finite
-from soundini.paper.geometry import resized
 
 FADE_FROM = 0.08
 """Local change, as a share of the range, at which detail of a flat place begins to fade."""

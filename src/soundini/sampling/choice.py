@@ -6,7 +6,7 @@ from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.hearing.triggers import Trigger
 from soundini.materials.painting import Painting
-from soundini.paper.guidance.terms import OwnTerm
+from soundini.method.terms import OwnTerm
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.setup import check_settings
 from soundini.placement.placement import Placements

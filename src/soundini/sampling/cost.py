@@ -16,7 +16,7 @@ from soundini.compositing.stream import Frame
 from soundini.config.presets import override, setting
 from soundini.config.recipe import ComputeConfig, Recipe
 from soundini.events import FitStepDone, StepDone
-from soundini.paper.diffusion.prior import Prior
+from soundini.method.prior import Prior
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.footprint import Footprint, footprint

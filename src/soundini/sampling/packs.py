@@ -9,10 +9,10 @@ from torch import nn
 
 from soundini.errors import ModelError
 from soundini.hearing.ear import embedded_ear
+from soundini.method.prior import Prior
 from soundini.models.pack import ReadyPack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
-from soundini.paper.diffusion.prior import Prior
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.joint.protocol import JointSpace
 from soundini.paper.packs.networks import add_prior, load_encoders

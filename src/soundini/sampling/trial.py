@@ -10,7 +10,7 @@ import torch
 from soundini.base.boxes import round_side
 from soundini.config.recipe import Recipe
 from soundini.events import StepDone
-from soundini.paper.geometry import resized
+from soundini.method.filters import resized
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import read_audio

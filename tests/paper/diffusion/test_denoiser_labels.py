@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 import torch
 
+from soundini.method.schedule import NoiseSchedule
 from soundini.paper.diffusion.adm import AdmConfig, build_unet
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.pipeline.memory import BatchedPrior
 
 SCHEDULE = NoiseSchedule.from_diffusers({"num_train_timesteps": 1000, "beta_schedule": "linear"})

@@ -1,7 +1,8 @@
 import pytest
 import torch
 
-from soundini.paper.flow.pairs import FlowPairs, average_along
+from soundini.method.flow import FlowPairs
+from soundini.paper.flow.along import average_along
 
 
 def moving(count=5, side=24, step=2):

@@ -2,9 +2,9 @@ import cv2
 import pytest
 import torch
 
+from soundini.method.flow import FlowEstimator
+from soundini.method.warp import warp
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.protocol import FlowEstimator
-from soundini.paper.flow.warp import warp
 
 INNER = (slice(None), slice(None), slice(12, -12), slice(12, -12))
 

@@ -2,8 +2,8 @@ import pytest
 import torch
 
 from paper_factory import random_raft
+from soundini.method.flow import FlowPairs, estimate_pairs
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.sampling.windows.coherence import warp_error, warp_sums
 
 

@@ -1,8 +1,8 @@
 import pytest
 import torch
 
+from soundini.method.warp import inside, occlusion, resize_flow, warp
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.warp import inside, occlusion, resize_flow, warp
 
 
 @pytest.mark.parametrize("size", [(33, 47), (64, 64), (1, 9), (9, 1)])

@@ -10,7 +10,7 @@ import pytest
 import torch
 
 from paper_factory import loop_of, paper_recipe, random_raft
-from soundini.paper.guidance import views
+from soundini.method import views
 from soundini.paper.joint.protocol import JointSpace
 from soundini.paper.packs.debug import debug_pack
 from soundini.paper.perceptual.distances import TapDistance

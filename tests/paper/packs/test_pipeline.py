@@ -17,18 +17,18 @@ from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline, W
 from soundini.base.seeds import stable_seed
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.media.synthetic.sounds import crackle, surf
+from soundini.method import losses
+from soundini.method.context import GuidanceContext
+from soundini.method.flow import estimate_pairs
+from soundini.method.losses import RangeGuidance
+from soundini.method.noise import FrameNoise
+from soundini.method.schedule import CLEAN
+from soundini.method.step import ddpm_step
+from soundini.method.views import RegionEmbeddings
 from soundini.paper.diffusion.adm import AdmConfig, build_unet
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.noise import FrameNoise
-from soundini.paper.diffusion.sampling import ddpm_step
-from soundini.paper.diffusion.schedule import CLEAN
 from soundini.paper.diffusion.slim import SlimUNet
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.guidance import losses
-from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.guidance.further import RangeGuidance
-from soundini.paper.guidance.views import RegionEmbeddings
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline import memory
 from soundini.paper.pipeline.config import PipelineConfig

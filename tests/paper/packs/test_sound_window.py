@@ -6,7 +6,7 @@ import torch
 from paper_factory import paper_recipe
 from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
-from soundini.paper.guidance.losses import DirectionalSoundGuidance
+from soundini.method.losses import DirectionalSoundGuidance
 from soundini.paper.pipeline.targets import embed_track
 from soundini.sampling.packs import load_pack
 from soundini.soundtrack.align import PlacedSound

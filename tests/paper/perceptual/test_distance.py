@@ -4,7 +4,7 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from soundini.paper.perceptual.protocol import PerceptualDistance
+from soundini.method.perceptual import PerceptualDistance
 
 
 def _pairs(image, side=64):

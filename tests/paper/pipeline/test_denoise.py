@@ -10,9 +10,9 @@ from torch import nn
 
 from paper_factory import loop_of, paper_recipe, random_frames
 from soundini import Prior, WeightedTerm
+from soundini.method.noise import FrameNoise
+from soundini.method.schedule import NoiseSchedule
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.noise import FrameNoise
-from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.pipeline import pipeline_soundini
 from soundini.sampling.packs import with_encoder_object, with_prior_object
 

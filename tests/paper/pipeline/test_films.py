@@ -13,7 +13,7 @@ from soundini.hearing.looks import ShownLooks
 from soundini.hearing.table import MOTIONS, read_table
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.method.flow import FlowPairs
 from soundini.paper.pipeline import memory, timeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.footprint import Footprint

@@ -6,9 +6,9 @@ import torch
 
 from paper_factory import Blur
 from soundini import load_preset
-from soundini.paper.diffusion.schedule import NoiseSchedule, respace
-from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.guidance.losses import DirectionalSoundGuidance
+from soundini.method.context import GuidanceContext
+from soundini.method.losses import DirectionalSoundGuidance
+from soundini.method.schedule import NoiseSchedule, respace
 from soundini.paper.packs.debug import debug_pack
 from soundini.paper.pipeline import memory
 from soundini.paper.pipeline.config import PipelineConfig

@@ -24,7 +24,7 @@ from soundini.hearing.table import read_table
 from soundini.jobs.job import Job
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.paper.diffusion.noise import gaussian
+from soundini.method.noise import gaussian
 from soundini.paper.packs.priors import load_denoiser
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.sampling import trial

@@ -11,9 +11,9 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.prior import PredictionType, Prior
-from soundini.paper.diffusion.schedule import NoiseSchedule
-from soundini.paper.diffusion.transfer import send
+from soundini.method.prior import PredictionType, Prior
+from soundini.method.schedule import NoiseSchedule
+from soundini.method.transfer import send
 from soundini.paper.state_files import without_weights
 
 CONDITION_FILE = "condition.safetensors"

@@ -9,9 +9,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from soundini.method.schedule import NoiseSchedule
+from soundini.method.transfer import send
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.schedule import NoiseSchedule
-from soundini.paper.diffusion.transfer import send
 
 _TIMESTEPS = 1000
 _TIME_DIM = 64

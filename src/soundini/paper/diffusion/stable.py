@@ -10,9 +10,9 @@ from diffusers.models.embeddings import get_timestep_embedding
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
+from soundini.method.prior import Phrases, Prior, RefusedError
 from soundini.models.advice import DISTILLED_STEPS, INPAINTING_CHANNELS, is_distilled
 from soundini.paper.diffusion.denoiser import GradientScaler
-from soundini.paper.diffusion.prior import Phrases, Prior, RefusedError
 
 PROMPT = "a photo of {}"
 _KEPT_PROMPTS = 256

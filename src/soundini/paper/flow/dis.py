@@ -9,7 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.base.threads import map_in_threads
-from soundini.paper.flow.warp import resize_flow
+from soundini.method.warp import resize_flow
 from soundini.scene.flow import estimate_flow
 
 _LUMA = (0.299, 0.587, 0.114)

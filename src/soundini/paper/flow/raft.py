@@ -8,7 +8,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from soundini.paper.flow.warp import resize_flow
+from soundini.method.warp import resize_flow
 from soundini.paper.state_files import load_weights, naming, read_state, without_weights
 
 CELL = 8

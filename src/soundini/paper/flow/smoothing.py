@@ -4,8 +4,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.geometry import blurred
+from soundini.method.filters import blurred
+from soundini.method.flow import FlowPairs
 
 STIFFNESS = 0.07
 """Deviation of the Gaussian over which flow is averaged, as a fraction of the longer side."""

@@ -5,26 +5,10 @@ from __future__ import annotations  # so that inspect.signature works without im
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
+from soundini.method.encoder import EmbedsImages
+
 if TYPE_CHECKING:
     from torch import Tensor, nn
-
-
-class EmbedsImages(Protocol):
-    """A space that images can be embedded in.
-
-    Attributes:
-        image_size: side in pixels of the images for :meth:`embed_images`.
-    """
-
-    image_size: int
-
-    def embed_images(self, images: Tensor) -> Tensor:
-        """Embed frames. Differentiable.
-
-        Shape:
-            ``images``: ``[B, 3, S, S]`` in [-1, 1] with S = ``image_size``; returns ``[B, dim]`` of unit length.
-        """
-        ...
 
 
 @runtime_checkable

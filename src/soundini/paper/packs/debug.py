@@ -4,10 +4,10 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
+from soundini.method.schedule import NoiseSchedule
 from soundini.models.pack import DEBUG_CLASSES
 from soundini.paper.diffusion.adm import unet_class
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
 from soundini.paper.packs.pack import ModelPack

@@ -7,6 +7,7 @@ import torch
 
 from soundini.errors import ModelError, Option
 from soundini.hearing.ear import embedded_ear
+from soundini.method.flow import FlowEstimator
 from soundini.models.advice import advice
 from soundini.models.config import EMBEDDED, SLIM_FILE, read_config, slim_folder
 from soundini.models.hub import (
@@ -31,7 +32,6 @@ from soundini.models.store import (
 )
 from soundini.paper.diffusion.adm import WEIGHTS_FILE
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.head import own_space
 from soundini.paper.joint.paper import ClipTowers, PaperJointSpace

@@ -11,19 +11,20 @@ import torch
 from soundini.errors import ModelError, Option
 from soundini.hearing.ear import embedded_ear
 from soundini.hearing.listener import Listener
+from soundini.method.encoder import EmbedsImages
+from soundini.method.flow import FlowEstimator
+from soundini.method.prior import Prior
 from soundini.models.config import SLIM_FILE
 from soundini.models.pack import Pack
 from soundini.models.store import CLIP, OWN_ENCODERS, converted_file, models_folder
 from soundini.paper.diffusion.denoiser import precision_of
-from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.slim import SlimDenoiser
-from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.joint.head import own_space
 from soundini.paper.joint.listener import JointListener
 from soundini.paper.joint.looks import Looks
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
 from soundini.paper.joint.phrases import PhraseSpace
-from soundini.paper.joint.protocol import EmbedsImages, EmbedsText, JointSpace, NamesSounds
+from soundini.paper.joint.protocol import EmbedsText, JointSpace, NamesSounds
 from soundini.paper.state_files import read_state
 
 

@@ -8,6 +8,7 @@ import torch
 from torch import nn
 
 from soundini.base.settings_files import read_json
+from soundini.method.schedule import NoiseSchedule
 from soundini.models.hub import SLIM_UNET, variant_in
 from soundini.paper.arithmetic import pick_memory_format
 from soundini.paper.diffusion.adm import TIMESTEP_KEY, WEIGHTS_FILE, load_unet, unet_class
@@ -15,7 +16,6 @@ from soundini.paper.diffusion.denoiser import (
     ConditionEmbedding,
     UNetDenoiser,
 )
-from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
 from soundini.paper.state_files import loading, read_state, without_weights
 

@@ -10,12 +10,12 @@ from torch import Tensor, nn
 from tqdm.auto import tqdm
 
 from soundini.errors import ConfigError, ModelError, NotFiniteError
+from soundini.method.step import SamplingStep
 from soundini.models.compute import pick_device
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.paper.arithmetic import check_sampling
 from soundini.paper.diffusion.denoiser import UNetDenoiser, precision_of
-from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.packs.networks import add_prior, is_prior, load_encoders, with_own_prior
 from soundini.paper.packs.pack import ModelPack

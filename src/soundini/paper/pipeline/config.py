@@ -7,6 +7,9 @@ from pydantic import Field
 from soundini.config.presets import PAPER, PIPELINE, load_preset
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section, settings_from, with_values
+from soundini.method.prior import ClassLabel
+from soundini.method.step import StepName
+from soundini.method.views import AugmentConfig
 from soundini.models.advice import FOR_LATENTS
 from soundini.models.config import read_config
 from soundini.models.store import (
@@ -15,9 +18,6 @@ from soundini.models.store import (
     SOUND_HEAD,
     UNETS,
 )
-from soundini.paper.diffusion.prior import ClassLabel
-from soundini.paper.diffusion.sampling import StepName
-from soundini.paper.guidance.views import AugmentConfig
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack
 

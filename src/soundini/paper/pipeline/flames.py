@@ -7,7 +7,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.paper.geometry import blurred, ramp
+from soundini.method.filters import blurred
+from soundini.paper.geometry import ramp
 from soundini.paper.pipeline.timeline import Timeline, per_frame
 
 _DARK = (-0.85, -0.9, -0.92)

@@ -9,19 +9,19 @@ import torch
 from torch import Tensor, nn
 
 from soundini.config.recipe import ComputeConfig
-from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.prior import Prior
-from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.guidance.further import RangeGuidance
-from soundini.paper.guidance.losses import (
+from soundini.method.context import GuidanceContext
+from soundini.method.flow import estimate_pairs
+from soundini.method.losses import (
     BackgroundGuidance,
     DirectionalSoundGuidance,
     FlowGuidance,
+    RangeGuidance,
     SoundGuidance,
 )
-from soundini.paper.guidance.views import RegionEmbeddings
+from soundini.method.prior import Prior
+from soundini.method.views import RegionEmbeddings
+from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.flow.dis import DISFlow
 from soundini.paper.joint.paper import ClipSpace
 from soundini.paper.joint.protocol import OffloadsTowers
 from soundini.paper.packs.pack import ModelPack

@@ -10,7 +10,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import read_lattice
-from soundini.paper.diffusion.noise import gaussian
+from soundini.method.noise import gaussian
 from soundini.paper.pipeline.mattes import close_gaps
 from soundini.paper.pipeline.timeline import Timeline
 

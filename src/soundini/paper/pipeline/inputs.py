@@ -23,9 +23,9 @@ from soundini.conversion import (
 from soundini.errors import ConfigError, MaskError, MediaError
 from soundini.media.difference import looks_same
 from soundini.media.sound import Sound
-from soundini.paper.flow.pairs import estimate_pairs
+from soundini.method.flow import estimate_pairs
+from soundini.method.terms import WindowInputs
 from soundini.paper.geometry import binary, mask_to_model, to_model
-from soundini.paper.guidance.terms import WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.paste import paste_change
 from soundini.paper.pipeline.config import PipelineConfig

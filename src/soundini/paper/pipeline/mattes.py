@@ -6,7 +6,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.paper.diffusion.noise import gaussian
+from soundini.method.noise import gaussian
 
 _BLEED = 0.035
 """How far an edit goes on behind the things around it, as a share of the crop's side."""

@@ -11,8 +11,8 @@ from torch.utils.checkpoint import checkpoint
 
 from soundini.base.memory import FREE_FRACTION, free_bytes
 from soundini.errors import ConfigError
+from soundini.method.prior import ClassLabel, Prior
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.prior import ClassLabel, Prior
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.config import PipelineConfig

@@ -5,7 +5,7 @@ import torch
 from torch import Tensor
 
 from soundini.hearing.table import MOTIONS
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.method.flow import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.geometry import binary
 from soundini.paper.packs.pack import ModelPack

@@ -15,29 +15,30 @@ from torch import Tensor
 
 from soundini.base.seeds import stable_seed
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, take_step
-from soundini.paper.finite import FiniteGradients
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
-from soundini.paper.geometry import binary
-from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.guidance.further import RangeGuidance
-from soundini.paper.guidance.losses import (
+from soundini.method.context import GuidanceContext
+from soundini.method.flow import FlowPairs, estimate_pairs
+from soundini.method.losses import (
     BackgroundGuidance,
     DirectionalSoundGuidance,
     FlowGuidance,
+    RangeGuidance,
     SoundGuidance,
 )
-from soundini.paper.guidance.terms import OwnTerm, make_terms, weighted_sum
-from soundini.paper.guidance.views import RegionEmbeddings
+from soundini.method.space import Space
+from soundini.method.step import SamplingState, SamplingStep, take_step
+from soundini.method.terms import OwnTerm, make_terms, weighted_sum
+from soundini.method.views import RegionEmbeddings
+from soundini.paper.finite import FiniteGradients
+from soundini.paper.geometry import binary
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.pipeline.base import BasePipeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, describe_window, draw_seed, read_audio
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.motion import find_motion
+from soundini.paper.pipeline.retries import until_accepted
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.sound import embed_audio, hear_audio, make_timeline
-from soundini.paper.pipeline.space import Space, until_accepted
 from soundini.paper.pipeline.stages import PipelineStage, with_steps_for
 from soundini.paper.pipeline.start import Start
 from soundini.paper.pipeline.temporal import TemporalAids

@@ -2,7 +2,7 @@
 
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
-from soundini.paper.diffusion.prior import ClassLabel
+from soundini.method.prior import ClassLabel
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.protocol import OffloadsTowers
 from soundini.paper.packs.pack import ModelPack

@@ -8,8 +8,8 @@ import numpy as np
 
 from soundini.base.boxes import round_side
 from soundini.config.presets import PIPELINE, load_preset
-from soundini.paper.diffusion.prior import Prior
-from soundini.paper.diffusion.schedule import NoiseSchedule, Transition, plan_transitions, respace
+from soundini.method.prior import Prior
+from soundini.method.schedule import NoiseSchedule, Transition, plan_transitions, respace
 from soundini.paper.pipeline.cascade import FEWEST_STEPS, split_steps
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.tunings import Refinement, Tuning

@@ -7,8 +7,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.paper.diffusion.noise import gaussian
-from soundini.paper.geometry import binary, blurred, ramp, resized, soften
+from soundini.method.filters import blurred, resized
+from soundini.method.noise import gaussian
+from soundini.paper.geometry import binary, ramp, soften
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.paste import detail_gain, enlarged, sharpened
 from soundini.paper.pipeline.config import PipelineConfig

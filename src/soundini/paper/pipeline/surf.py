@@ -7,7 +7,7 @@ from torch import Tensor
 from soundini.base.pixels import smoothstep
 from soundini.hearing.looks import only_ripples
 from soundini.hearing.table import MOTIONS
-from soundini.paper.flow.warp import warp
+from soundini.method.warp import warp
 from soundini.paper.pipeline.heat import noise_of
 from soundini.paper.pipeline.timeline import TILE, Timeline
 

@@ -5,9 +5,10 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.paper.diffusion.noise import FrameNoise
-from soundini.paper.flow.pairs import FlowPairs, average_along, carry_noise
-from soundini.paper.geometry import blurred
+from soundini.method.filters import blurred
+from soundini.method.flow import FlowPairs
+from soundini.method.noise import FrameNoise
+from soundini.paper.flow.along import average_along, carry_noise
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.stages import PipelineStage
 from soundini.paper.pipeline.timeline import Timeline, per_frame

@@ -11,7 +11,7 @@ from soundini.base.boxes import Box, area_size
 from soundini.compositing.blaze import show_blaze
 from soundini.compositing.layers import CuedFrame
 from soundini.compositing.stream import Frame
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.method.flow import FlowPairs
 from soundini.paper.pipeline.start import Start
 from soundini.sampling.pictures.fires import FireWindow
 from soundini.sampling.pictures.places import Setting

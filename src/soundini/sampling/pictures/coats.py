@@ -14,7 +14,7 @@ from soundini.compositing.layers import CuedFrame
 from soundini.compositing.stream import Frame
 from soundini.compositing.tiles import remove_seam, reveal
 from soundini.materials.body import Follower, Pose
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.method.flow import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.pipeline.start import Start
 from soundini.sampling.pictures.stirring import stir

@@ -16,7 +16,7 @@ from soundini.compositing.sites import STAND_IN
 from soundini.compositing.sprites import Element, Sprite, SpriteCompositor
 from soundini.compositing.stream import Frame
 from soundini.hearing.looks import LOOKS
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.method.flow import FlowPairs
 from soundini.paper.geometry import ramp
 from soundini.paper.pipeline.flames import key_layer, shade_billows
 from soundini.paper.pipeline.heat import heat_of, heat_of_plumes

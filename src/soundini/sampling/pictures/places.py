@@ -23,7 +23,7 @@ from soundini.compositing.stream import Frame
 from soundini.hearing.looks import Flowing, blazes
 from soundini.hearing.table import MOTIONS, Look
 from soundini.materials.ready import load_material
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.method.flow import FlowPairs
 from soundini.paper.joint.phrases import embed_phrases
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.seam import Seam

@@ -20,7 +20,7 @@ from soundini.compositing.tiles import Projection
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.hearing.looks import Flowing, is_sky
 from soundini.hearing.table import Look
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.method.flow import FlowPairs, estimate_pairs
 from soundini.paper.flow.smoothing import region_motion
 from soundini.paper.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
 from soundini.paper.paste import paste_change

@@ -11,8 +11,8 @@ import numpy as np
 from soundini.base.boxes import Box, area_size, roi_box, round_side
 from soundini.config.recipe import Recipe
 from soundini.hearing.looks import is_sky
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.guidance.terms import WindowInputs
+from soundini.method.step import SamplingState, SamplingStep
+from soundini.method.terms import WindowInputs
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline

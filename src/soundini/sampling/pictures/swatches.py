@@ -16,8 +16,9 @@ from soundini.compositing.billboards import Billboards
 from soundini.compositing.stream import Frame
 from soundini.compositing.tiles import Tile, lay_tiles, remove_seam
 from soundini.hearing.looks import Flowing, is_sky
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.geometry import blurred, soften
+from soundini.method.filters import blurred
+from soundini.method.flow import FlowPairs
+from soundini.paper.geometry import soften
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.start import Start

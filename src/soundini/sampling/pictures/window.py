@@ -17,9 +17,10 @@ from soundini.compositing.fronts import behind_front
 from soundini.compositing.scenery import Scenery
 from soundini.compositing.stream import Frame
 from soundini.hearing.looks import is_sky
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.geometry import binary, resized
-from soundini.paper.guidance.terms import WindowInputs
+from soundini.method.filters import resized
+from soundini.method.flow import FlowPairs
+from soundini.method.terms import WindowInputs
+from soundini.paper.geometry import binary
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.motion import add_own_motion
 from soundini.paper.pipeline.seam import Seam

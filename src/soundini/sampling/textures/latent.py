@@ -11,22 +11,15 @@ from torch import Tensor
 
 from soundini.base.seeds import stable_seed
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.noise import FrameNoise
-from soundini.paper.diffusion.prior import Prior
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, take_step
-from soundini.paper.diffusion.schedule import Transition, plan_transitions
+from soundini.method.context import GuidanceContext
+from soundini.method.losses import DirectionalSoundGuidance, RangeGuidance, SoundGuidance
+from soundini.method.noise import FrameNoise
+from soundini.method.prior import Prior
+from soundini.method.schedule import Transition, plan_transitions
+from soundini.method.step import SamplingState, SamplingStep, take_step
+from soundini.method.terms import OwnTerm, WeightedTerm, WindowInputs, make_terms, weighted_sum
+from soundini.method.views import AugmentConfig, RegionEmbeddings
 from soundini.paper.geometry import pooled
-from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.guidance.further import RangeGuidance
-from soundini.paper.guidance.losses import DirectionalSoundGuidance, SoundGuidance
-from soundini.paper.guidance.terms import (
-    OwnTerm,
-    WeightedTerm,
-    WindowInputs,
-    make_terms,
-    weighted_sum,
-)
-from soundini.paper.guidance.views import AugmentConfig, RegionEmbeddings
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.setup import set_up_models
 from soundini.sampling.textures.prior import GUIDANCE_GAIN, MaterialDecoder

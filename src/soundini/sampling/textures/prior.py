@@ -9,9 +9,9 @@ from torch import Tensor, nn
 
 from soundini.materials import texture
 from soundini.materials.texture import TINT, TONING, cells
+from soundini.method.noise import gaussian
+from soundini.method.schedule import NoiseSchedule
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.noise import gaussian
-from soundini.paper.diffusion.schedule import NoiseSchedule
 
 SWATCH_BRIGHTNESS = (-0.9, 0.0, 1.3)
 SWATCH_COLOURS = ((0.0, 0.0), (1.7, 0.0), (-1.2, -0.5), (0.4, -1.7), (0.6, 2.0))

@@ -19,10 +19,10 @@ from soundini.materials.finishes import FINISHES
 from soundini.materials.painting import Painting
 from soundini.materials.shader import Finish, Material
 from soundini.materials.texture import Texture
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.method.flow import FlowPairs
+from soundini.method.step import SamplingState, SamplingStep
+from soundini.method.terms import WindowInputs
 from soundini.paper.geometry import mask_to_model, to_model
-from soundini.paper.guidance.terms import WindowInputs
 from soundini.paper.joint.looks import Looks
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.targets import choose_looks, embed_passages

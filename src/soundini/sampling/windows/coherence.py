@@ -9,9 +9,9 @@ from torch import Tensor
 
 from soundini.base.boxes import Box
 from soundini.events import TemporalFigures
+from soundini.method.flow import FlowPairs, estimate_pairs
+from soundini.method.warp import warp
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
-from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import mask_to_model, to_model
 
 

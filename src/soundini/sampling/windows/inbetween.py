@@ -7,11 +7,10 @@ from itertools import islice, pairwise
 import torch
 from torch import Tensor
 
-from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
-from soundini.paper.flow.protocol import FlowEstimator
+from soundini.method.filters import blurred
+from soundini.method.flow import FlowEstimator, FlowPairs, estimate_pairs
+from soundini.method.warp import inside, warp
 from soundini.paper.flow.smoothing import smooth_flow
-from soundini.paper.flow.warp import inside, warp
-from soundini.paper.geometry import blurred
 
 _UNCOVERED = 1e-3
 """Weight of a keyframe where it shows nothing. It only counts where the other shows nothing either."""

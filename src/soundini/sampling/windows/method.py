@@ -9,15 +9,15 @@ import numpy as np
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
+from soundini.method.flow import FlowPairs
+from soundini.method.step import SamplingState, SamplingStep
+from soundini.method.terms import OwnTerm
 from soundini.paper.finite import not_finite
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance.terms import OwnTerm
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.memory import BatchedPrior
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
+from soundini.paper.pipeline.retries import until_accepted
 from soundini.paper.pipeline.seam import Seam
-from soundini.paper.pipeline.space import until_accepted
 from soundini.paper.pipeline.stages import PipelineStage
 from soundini.paper.pipeline.start import Start
 

@@ -18,8 +18,8 @@ from soundini.compositing.stream import Frame, Stream, take
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.events import EditEvent, FitStepDone, StepDone
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.guidance.terms import OwnTerm, WindowInputs
+from soundini.method.step import SamplingState, SamplingStep
+from soundini.method.terms import OwnTerm, WindowInputs
 from soundini.paper.packs.pack import ModelPack
 from soundini.sampling.windows.dispatch import applied, method_of
 from soundini.sampling.windows.held import HeldFrames

@@ -2,7 +2,7 @@ import pytest
 import torch
 
 from soundini.base.seeds import stable_seed
-from soundini.paper.diffusion.noise import FrameNoise, gaussian
+from soundini.method.noise import FrameNoise, gaussian
 
 
 def test_noise_depends_only_on_seed_and_frame():

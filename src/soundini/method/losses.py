@@ -1,4 +1,4 @@
-"""The four losses of the paper: L_SG, L_DSG, L_flow and L_back."""
+"""The four losses of the paper: L_SG, L_DSG, L_flow and L_back, and a fifth from its authors' code."""
 
 from collections.abc import Callable
 
@@ -6,11 +6,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.flow.warp import warp
-from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.guidance.views import RegionEmbeddings
-from soundini.paper.perceptual.protocol import PerceptualDistance
+from soundini.method.context import GuidanceContext
+from soundini.method.flow import FlowPairs
+from soundini.method.perceptual import PerceptualDistance
+from soundini.method.views import RegionEmbeddings
+from soundini.method.warp import warp
 
 EstimatePairs = Callable[[Tensor], FlowPairs]
 
@@ -112,6 +112,16 @@ class BackgroundGuidance:
         if self.perceptual is not None and self.target is not None:
             loss = loss + self.perceptual.distance_to(self.target, kept)
         return loss
+
+
+class RangeGuidance:
+    """The loss mean((x0 - clamp(x0, -1, 1))²) of each frame, which penalises values outside [-1, 1]."""
+
+    name = "range"
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        x = context.pred_xstart
+        return (x - x.clamp(-1, 1)).square().mean((1, 2, 3))
 
 
 def pairs_to_frames(per_pair: Tensor) -> Tensor:

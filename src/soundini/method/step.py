@@ -11,7 +11,7 @@ from typing import Literal
 import torch
 from torch import Tensor
 
-from soundini.paper.diffusion.prior import Prediction
+from soundini.method.prior import Prediction
 
 StepName = Literal["ddpm", "ddim", "lcm"]
 

@@ -4,15 +4,9 @@ from typing import get_args
 import pytest
 import torch
 
-from soundini.paper.diffusion.prior import Prediction
-from soundini.paper.diffusion.sampling import StepName, take_step
-from soundini.paper.diffusion.schedule import (
-    CLEAN,
-    NoiseSchedule,
-    Transition,
-    plan_transitions,
-    respace,
-)
+from soundini.method.prior import Prediction
+from soundini.method.schedule import CLEAN, NoiseSchedule, Transition, plan_transitions, respace
+from soundini.method.step import StepName, take_step
 
 METHODS = get_args(StepName)
 SCHEDULE = NoiseSchedule.from_diffusers({"num_train_timesteps": 1000, "beta_schedule": "linear"})

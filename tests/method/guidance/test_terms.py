@@ -3,16 +3,16 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance.further import RangeGuidance
-from soundini.paper.guidance.losses import (
+from soundini.method.flow import FlowPairs
+from soundini.method.losses import (
     BackgroundGuidance,
     DirectionalSoundGuidance,
     FlowGuidance,
+    RangeGuidance,
     SoundGuidance,
     pairs_to_frames,
 )
-from soundini.paper.guidance.views import AugmentConfig, RegionEmbeddings, affine_views, mask_region
+from soundini.method.views import AugmentConfig, RegionEmbeddings, affine_views, mask_region
 from soundini.paper.perceptual.distances import TapDistance
 
 

@@ -11,9 +11,8 @@ import torch
 from torch import Tensor, nn
 
 from soundini.base.seeds import stable_seed
-from soundini.config.recipe import Recipe
 from soundini.errors import ModelError
-from soundini.paper.diffusion.schedule import NoiseSchedule, respace
+from soundini.method.schedule import NoiseSchedule, respace
 
 PredictionType = Literal["epsilon", "v_prediction", "sample"]
 ClassLabel = int | Literal["random"]
@@ -113,8 +112,8 @@ class Prior(nn.Module, ABC):
     def check(self, frames: Tensor) -> None:
         """Raise an error for finished frames that must not be shown."""
 
-    def set_up(self, recipe: Recipe) -> None:
-        """Take the settings of an edit, before each window."""
+    def set_up(self, recipe: Any) -> None:
+        """Take the ``Recipe`` of an edit before each of its windows. :func:`~soundini.denoise` does not call this."""
 
     def timesteps(self, steps: int, start: int, last: int = 0) -> list[int]:
         """Choose up to ``steps`` timesteps from ``last`` to below ``start``, ascending."""

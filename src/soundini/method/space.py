@@ -1,25 +1,16 @@
 """What a prior samples in place of frames: the frames themselves, or their latents."""
 
-from collections import deque
-from collections.abc import Callable, Iterator
-from contextlib import nullcontext, suppress
-
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 
-from soundini.base.seeds import stable_seed
-from soundini.paper.diffusion.prior import Prior, RefusedError
-from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
-from soundini.paper.diffusion.schedule import CLEAN
-from soundini.paper.geometry import blurred
-from soundini.paper.pipeline.seam import Seam
+from soundini.method.filters import blurred
+from soundini.method.prior import Prior
+from soundini.method.schedule import CLEAN
 
 _UNCHECKED_BLUR = 1 / 16
 """Blur of a preview that no safety checker has seen, as a share of its width."""
-_RETRIES = 2
-"""Times that frames which a safety checker refuses are sampled again."""
 
 
 class Space:
@@ -75,23 +66,3 @@ class Space:
         if prior.is_latent:
             x_hat = prior.sketch(x_hat) if decoded is None else decoded
         return blurred(x_hat, _UNCHECKED_BLUR * x_hat.shape[-1]) if prior.is_checked else x_hat
-
-
-def until_accepted(
-    attempt: Callable[..., Iterator[SamplingStep]],
-    seed: int,
-    seam: Seam,
-    state: SamplingState | None = None,
-) -> Iterator[SamplingStep]:
-    """Pass on the steps of a loop. If a safety checker refuses its frames, sample others within the last step.
-
-    Args:
-        attempt: runs the loop, given ``seed``, ``seam`` and ``state``.
-    """
-    for retry in range(_RETRIES + 1):
-        with suppress(RefusedError) if retry < _RETRIES else nullcontext():
-            steps = attempt(seed=seed, seam=seam, state=state)
-            yield from deque(steps, maxlen=1) if retry else steps
-            return
-        # The window before would hand on most of the same noise.
-        seed, seam, state = stable_seed(seed), Seam(last=seam.last), None

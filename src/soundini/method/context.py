@@ -7,7 +7,7 @@ from typing import Protocol
 import torch
 from torch import Tensor
 
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.method.flow import FlowPairs
 
 
 @dataclass

@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.seeds import stable_seed
-from soundini.paper.diffusion.transfer import send
+from soundini.method.transfer import send
 
 
 def gaussian(

@@ -4,7 +4,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.paper.geometry import resized
+from soundini.method.filters import resized
 
 
 def warp(x: Tensor, flow: Tensor, mode: str = "bilinear") -> Tensor:

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from torch import Tensor
 
 from soundini.errors import ConfigError
-from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance.context import GuidanceContext, GuidanceTerm
+from soundini.method.context import GuidanceContext, GuidanceTerm
+from soundini.method.flow import FlowPairs
 
 
 @dataclass(frozen=True)

@@ -6,8 +6,8 @@ import pytest
 import torch
 from diffusers import DDIMScheduler, DDPMScheduler
 
-from soundini.paper.diffusion.sampling import take_step
-from soundini.paper.diffusion.schedule import NoiseSchedule, plan_transitions, respace
+from soundini.method.schedule import NoiseSchedule, plan_transitions, respace
+from soundini.method.step import take_step
 
 LINEAR = {"num_train_timesteps": 1000, "beta_start": 1e-4, "beta_end": 0.02}
 

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.paper.diffusion.prior import Prediction
-from soundini.paper.diffusion.schedule import NoiseSchedule
+from soundini.method.prior import Prediction
+from soundini.method.schedule import NoiseSchedule
 
 BETAS = np.linspace(1e-4, 0.02, 1000)
 

@@ -8,9 +8,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.paper.diffusion.transfer import send
-from soundini.paper.guidance.context import GuidanceContext
-from soundini.paper.joint.protocol import EmbedsImages
+from soundini.method.context import GuidanceContext
+from soundini.method.encoder import EmbedsImages
+from soundini.method.transfer import send
 
 _CELLS = 12
 """Rows and columns of the grid on which the centres of local views are chosen."""

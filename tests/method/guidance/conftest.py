@@ -1,7 +1,7 @@
 import pytest
 import torch
 
-from soundini.paper.guidance.context import GuidanceContext
+from soundini.method.context import GuidanceContext
 
 
 @pytest.fixture

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.paper.diffusion.sampling import take_step
-from soundini.paper.diffusion.schedule import plan_transitions, respace
+from soundini.method.schedule import plan_transitions, respace
+from soundini.method.step import take_step
 
 
 @pytest.mark.parametrize("steps", [2, 25, 50, 75, 100, 250, 500, 1000])

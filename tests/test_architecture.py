@@ -210,7 +210,7 @@ def test_only_the_loop_and_new_materials_take_steps():
         for node in ast.walk(tree)
         if isinstance(node, ast.Name) and node.id in ("take_step", "ddpm_step")
     }
-    loops = {"paper/pipeline/pipeline_soundini.py", "sampling/textures/latent.py"}
+    loops = {"method/loop.py", "sampling/textures/latent.py"}
     assert found == {*loops, "method/step.py"}
 
 
@@ -222,7 +222,16 @@ def test_one_folder_is_called_pipeline():
 
 def test_the_loop_and_the_losses_are_short():
     assert lines([SOURCE / "paper/pipeline/pipeline_soundini.py"]) <= 300
+    assert lines([SOURCE / "method/loop.py"]) <= 100
     assert lines([SOURCE / "method/losses.py"]) <= 150
+    assert lines((SOURCE / "method").rglob("*.py")) < 3000
+
+
+def test_the_method_names_nothing_of_ours_but_the_base():
+    """The text is searched, so an import by a string is found too."""
+    texts = [path.read_text("utf-8") for path in (SOURCE / "method").rglob("*.py")]
+    assert set(re.findall(r"\bsoundini\.(\w+)", "".join(texts))) <= {"method", *BASE}
+    assert ALLOWED["method"] == set()
 
 
 def test_only_the_migration_knows_earlier_releases():

@@ -13,22 +13,29 @@ if TYPE_CHECKING:
     from soundini.media.layer import layer
     from soundini.media.sound import Sound, load_sound
     from soundini.method.context import GuidanceContext, GuidanceTerm
+    from soundini.method.encoder import EmbedsImages
+    from soundini.method.loop import denoise
     from soundini.method.prior import Prior
-    from soundini.method.terms import WeightedTerm
+    from soundini.method.terms import WeightedTerm, WindowInputs
+    from soundini.method.total_loss import SoundiniLoss
     from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
 __version__ = "0.38.0"
 
 _LAZY = {
     "EditResult": "soundini.editing.editor",
+    "EmbedsImages": "soundini.method.encoder",
     "GuidanceContext": "soundini.method.context",
     "GuidanceTerm": "soundini.method.context",
     "Prior": "soundini.method.prior",
     "Recipe": "soundini.config.recipe",
     "Sound": "soundini.media.sound",
     "SoundEditor": "soundini.editing.editor",
+    "SoundiniLoss": "soundini.method.total_loss",
     "SoundiniPipeline": "soundini.paper.pipeline.pipeline_soundini",
     "WeightedTerm": "soundini.method.terms",
+    "WindowInputs": "soundini.method.terms",
+    "denoise": "soundini.method.loop",
     "edit_file": "soundini.editing.editor",
     "layer": "soundini.media.layer",
     "load_preset": "soundini.config.presets",
@@ -39,6 +46,7 @@ _LAZY = {
 __all__ = [
     "ConfigError",
     "EditResult",
+    "EmbedsImages",
     "GuidanceContext",
     "GuidanceTerm",
     "MaskError",
@@ -49,9 +57,12 @@ __all__ = [
     "Sound",
     "SoundEditor",
     "SoundiniError",
+    "SoundiniLoss",
     "SoundiniPipeline",
     "WeightedTerm",
+    "WindowInputs",
     "__version__",
+    "denoise",
     "edit_file",
     "layer",
     "load_preset",

@@ -9,7 +9,7 @@ import pytest
 import media_factory as make
 from soundini.errors import MediaError
 from soundini.jobs.job import Job
-from soundini.sampling.windows.method import denoise
+from soundini.sampling.windows.method import denoise_stages
 
 from .conftest import assert_refused, start
 
@@ -140,13 +140,13 @@ def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(
     assert not (folder / "two-noise.mp4").exists()
 
     def interrupted(*arguments, **options):
-        for number, step in enumerate(denoise(*arguments, **options)):
+        for number, step in enumerate(denoise_stages(*arguments, **options)):
             if number == 2:
                 signal.raise_signal(signal.SIGINT)
             yield step
 
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.sampling.windows.method.denoise", interrupted)
+        patch.setattr("soundini.sampling.windows.method.denoise_stages", interrupted)
         code, out, err = run(*command)
     assert code == 130
     assert err == f"soundini: stopped; go on with: soundini batch {folder / 'jobs.yaml'}\n"

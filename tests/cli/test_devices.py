@@ -70,10 +70,10 @@ def test_sam_leaves_apples_gpu_to_the_sampler(device, used):
 
 
 def test_a_device_that_fails_only_in_the_loop_is_not_advised(monkeypatch):
-    from soundini.paper.pipeline import pipeline_soundini
+    from soundini.method import loop
 
-    step, errors = pipeline_soundini.take_step, [0, 0, 1, 1]
-    monkeypatch.setattr(pipeline_soundini, "take_step", lambda *x: step(*x) + errors.pop(0))
+    step, errors = loop.take_step, [0, 0, 1, 1]
+    monkeypatch.setattr(loop, "take_step", lambda *x: step(*x) + errors.pop(0))
     assert "other results" in doctor.against_cpu("debug", "cpu:0")
 
 

@@ -108,7 +108,7 @@ def stopped_job(place, home, monkeypatch, capfd):
     folder = home / "jobs" / "burning-3f9a"
     folder.parent.mkdir()
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.sampling.windows.method.denoise", fail)
+        patch.setattr("soundini.sampling.windows.method.denoise_stages", fail)
         words = "edit street.mp4 --sound fire.wav --mask mask.png -o stopped.mp4 --end 4 --models debug --job"
         assert main([*words.split(), str(folder), *TINY]) == 2
     assert f"soundini resume {folder.name}" in capfd.readouterr().err

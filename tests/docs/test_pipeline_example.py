@@ -14,6 +14,21 @@ from soundini.paper.pipeline import config
 from .pages import ROOT, blocks_of
 
 
+def test_twenty_lines_run_the_method_with_ones_own_models_and_guidance_lowers_the_loss():
+    (example,) = (one for one in blocks_of(ROOT / "docs/api.md") if "class MyPrior" in one.text)
+    assert sum(map(bool, example.text.splitlines())) <= 20
+    guided, unguided = {}, {}
+    exec(example.text, guided)
+    exec(
+        example.text.replace("lambda_flow=", "lambda_sound=0, lambda_directional=0, lambda_flow="),
+        unguided,
+    )
+    last, mask = guided["step"], guided["mask"]
+    assert last.diagnostics["sound"] < 0.8 * unguided["step"].diagnostics["sound"]
+    assert last.x.mean((2, 3)).argmax(1).tolist() == [0, 1, 2]
+    assert torch.equal((1 - mask) * last.x, (1 - mask) * guided["frames"])
+
+
 @pytest.mark.long
 def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, monkeypatch):
     paper_factory.import_tiny_clip(home)

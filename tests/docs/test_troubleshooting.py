@@ -88,7 +88,7 @@ def errors(media, tmp_path_factory):
         patch.setenv("SOUNDINI_HOME", str(tmp_path_factory.mktemp("home")))
         found = {name: error_of(arguments) for name, arguments in COMMANDS.items()}
         with pytest.MonkeyPatch.context() as sampling:
-            sampling.setattr("soundini.sampling.windows.method.denoise", run_out_of_memory)
+            sampling.setattr("soundini.sampling.windows.method.denoise_stages", run_out_of_memory)
             found["memory"] = error_of(edit())
         with pytest.MonkeyPatch.context() as network:
             network.setattr(UNetDenoiser, "output", lambda _, x, *__, **___: x * np.nan)

@@ -18,7 +18,7 @@ from soundini.cli import main
 from soundini.media.synthetic import FILE, sounds
 from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.pipeline_soundini import denoise
+from soundini.paper.pipeline.pipeline_soundini import denoise_stages
 from soundini.sampling.windows.method import Loop
 from soundini.scene.parser import SceneParser
 from soundini_lab import claim_cases, claim_edits, claims
@@ -164,13 +164,13 @@ def test_the_baselines_get_the_stages_and_the_start_of_the_loop(davis, home, tmp
 
     def recorded(pipe, network, stages, start, *more, **named):
         runs.append((stages, start))
-        return denoise(pipe, network, stages, start, *more, **named)
+        return denoise_stages(pipe, network, stages, start, *more, **named)
 
     def recorded_loop(*given):
         loops.append(Loop(*given))
         return loops[-1]
 
-    monkeypatch.setattr("soundini.paper.pipeline.pipeline_soundini.denoise", recorded)
+    monkeypatch.setattr("soundini.paper.pipeline.pipeline_soundini.denoise_stages", recorded)
     monkeypatch.setattr(claim_edits, "Loop", recorded_loop)
     monkeypatch.setitem(claim_edits._OF_BASELINES, "atlases__steps", 2)
     figures = [examiner.task(case, name).finish() for name in (PLAIN, *claim_edits.BASELINES)]

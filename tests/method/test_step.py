@@ -1,4 +1,3 @@
-import math
 from typing import get_args
 
 import pytest
@@ -19,8 +18,7 @@ def run(method, plan, shift=None, noise=lambda: NOISE):
     x = X
     for step in plan:
         abar = SCHEDULE.abar(step.t)
-        eps = (x - math.sqrt(abar) * TARGET) / math.sqrt(1 - abar)
-        prediction = Prediction(eps, TARGET, score_shift=shift)
+        prediction = Prediction(TARGET, score_shift=shift)
         x = take_step(method, x, prediction, abar, SCHEDULE.abar(step.t_next), noise)
     return x
 

@@ -187,7 +187,7 @@ def test_a_changed_loss_is_sampled_anew(tmp_path):
         return "it is sampled by" in ran.stdout
 
     assert samples("first.mp4")
-    loop = copy / "paper" / "pipeline" / "pipeline_soundini.py"
+    loop = copy / "method" / "total_loss.py"
     code = loop.read_text("utf-8")
     loop.write_text(code.replace("return total, L", "return -total, L"), "utf-8")
     assert samples("negated.mp4")

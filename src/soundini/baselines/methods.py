@@ -20,9 +20,9 @@ from soundini.baselines.layered_atlases import (
     lay_edit,
     lay_out,
 )
-from soundini.baselines.vqgan import OFFICIAL, WEIGHTS_FILE, Loss, load_vqgan, optimise_codes
+from soundini.baselines.vqgan import OFFICIAL, WEIGHTS_FILE, load_vqgan, optimise_codes
 from soundini.config.recipe import Recipe
-from soundini.method.context import GuidanceContext
+from soundini.method.context import GuidanceContext, Loss
 from soundini.method.filters import resized
 from soundini.method.flow import estimate_pairs
 from soundini.method.step import SamplingStep

@@ -14,7 +14,7 @@ from torch import Tensor, nn
 
 from soundini.base.seeds import stable_seed
 from soundini.base.settings_files import read_json
-from soundini.method.context import GuidanceContext
+from soundini.method.context import GuidanceContext, Loss
 from soundini.method.step import SamplingStep
 from soundini.paper.state_files import loading, read_state, without_weights
 
@@ -333,9 +333,6 @@ def load_vqgan(folder: Path) -> VQGAN:
         state = read_state(folder / WEIGHTS_FILE)
         vqgan.load_state_dict({k: v.float() for k, v in state.items()}, assign=True)
     return vqgan.eval().requires_grad_(False)
-
-
-type Loss = Callable[[GuidanceContext], tuple[Tensor, dict[str, Tensor]]]
 
 
 def optimise_codes(

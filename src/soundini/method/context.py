@@ -65,3 +65,7 @@ class GuidanceTerm(Protocol):
     def __call__(self, context: GuidanceContext) -> Tensor:
         """Compute the loss of each frame, ``[T]``. It is 0 where the term does not apply."""
         ...
+
+
+Loss = Callable[[GuidanceContext], tuple[Tensor, dict[str, Tensor]]]
+"""Computes the number that a step descends, and the tensors that it reports by their names."""

@@ -34,7 +34,6 @@ class Prediction:
         score_shift: the guidance that is added to the score grad log p(x_t), or None.
     """
 
-    eps: Tensor
     pred_xstart: Tensor
     variance_mix: Tensor | None = None
     score_shift: Tensor | None = None
@@ -59,7 +58,7 @@ class Prior(nn.Module, ABC):
     condition_dim: int | None = None
     """Length of the sound embeddings that it takes as its condition, if it takes any."""
     cfg_scale = 1.0
-    """The scale of classifier-free guidance, which the loop sets for a prior that reads text."""
+    """The scale of classifier-free guidance, which the pipeline sets for a prior that reads text."""
     is_checked = False
     """Whether its pictures may be shown only after :meth:`check`."""
 
@@ -113,7 +112,7 @@ class Prior(nn.Module, ABC):
         """Raise an error for finished frames that must not be shown."""
 
     def set_up(self, recipe: Any) -> None:
-        """Take the ``Recipe`` of an edit before each of its windows. :func:`~soundini.denoise` does not call this."""
+        """Take the ``Recipe`` of an edit before each of its windows. :func:`denoise` does not call this."""
 
     def timesteps(self, steps: int, start: int, last: int = 0) -> list[int]:
         """Choose up to ``steps`` timesteps from ``last`` to below ``start``, ascending."""
@@ -149,7 +148,7 @@ class Prior(nn.Module, ABC):
         """Convert the raw output to a :class:`Prediction`. Differentiable.
 
         eps-prediction: x_0 = (x_t - sqrt(1 - abar) eps) / sqrt(abar).
-        v-prediction (Salimans & Ho 2022): x_0 = sqrt(abar) x_t - sqrt(1 - abar) v, eps = sqrt(1 - abar) x_t + sqrt(abar) v.
+        v-prediction (Salimans & Ho 2022): x_0 = sqrt(abar) x_t - sqrt(1 - abar) v.
         """
         abar = self.schedule.abar(t)
         a = math.sqrt(abar)
@@ -157,18 +156,14 @@ class Prior(nn.Module, ABC):
         value, mix = out.chunk(2, 1) if out.shape[1] == 2 * x.shape[1] else (out, None)
         if self.prediction_type == "epsilon":
             xstart = (x - s * value) / a
-            eps = value
         elif self.prediction_type == "sample":
             # A constant output would let no gradient reach x_t, so x_0 then follows x_t as under v-prediction.
             xstart = value if value.requires_grad else value + a * (x - x.detach())
-            eps = (x - a * value) / max(s, 1e-8)
         else:
             xstart = a * x - s * value
-            eps = s * x + a * value
         if self.clip_xstart:
             xstart = xstart.clamp(-1, 1)
-            eps = (x - a * xstart) / max(s, 1e-8)
-        return Prediction(eps=eps, pred_xstart=xstart, variance_mix=mix)
+        return Prediction(pred_xstart=xstart, variance_mix=mix)
 
     def forward(self, x: Tensor, t: int) -> Prediction:
         return self.interpret(x, t, self.output(x, t))

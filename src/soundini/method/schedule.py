@@ -4,6 +4,7 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
+from typing import NamedTuple
 
 import torch
 from torch import Tensor
@@ -95,8 +96,7 @@ def respace(num_timesteps: int, steps: int) -> list[int]:
     return [round(i * (num_timesteps - 1) / (steps - 1)) for i in range(steps)]
 
 
-@dataclass(frozen=True)
-class Transition:
+class Transition(NamedTuple):
     """A sampling step from timestep ``t`` to ``t_next``, which is :data:`CLEAN` at the end."""
 
     t: int

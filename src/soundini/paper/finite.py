@@ -21,11 +21,10 @@ class FiniteGradients:
         self._were_finite.append(is_finite.all())
         return torch.where(is_finite, gradient, 0)
 
-    def vouch_for(self, result: Tensor) -> Tensor:
-        """Return the result of the loop, or NaN if every step has overflowed. Nothing is read back from the device."""
-        if not self._were_finite:
-            return result
-        return torch.where(torch.stack(self._were_finite).any(), result, torch.nan)
+    def check(self) -> None:
+        """Refuse a result for which every gradient has overflowed. Only this waits for the device."""
+        if self._were_finite and not torch.stack(self._were_finite).any():
+            raise not_finite()
 
 
 def check_finite(values: np.ndarray) -> None:

@@ -42,7 +42,7 @@ def denoiser(schedule, network):
             abar = schedule.abar(t)
             eps, mix = (out[:, :3], out[:, 3:]) if learned else (out, None)
             xstart = (x - (1 - abar) ** 0.5 * eps) / abar**0.5
-            return Prediction(eps, xstart, mix, None if shift is None else shift(x, t))
+            return Prediction(xstart, mix, None if shift is None else shift(x, t))
 
         return denoise
 

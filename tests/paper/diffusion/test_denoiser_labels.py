@@ -66,7 +66,7 @@ def test_an_unknown_class_is_refused(denoiser, label):
 def test_the_label_changes_the_prediction(denoiser, frames):
     zero, one = (denoiser.output(frames, 5, denoiser.class_labels(3, 5, n)) for n in (0, 1))
     assert not torch.allclose(zero, one)
-    assert denoiser(frames, 5).eps.isfinite().all()  # no labels: random ones
+    assert denoiser(frames, 5).pred_xstart.isfinite().all()  # no labels: random ones
 
 
 @pytest.mark.parametrize("is_guided", [False, True])

@@ -11,6 +11,7 @@ import torch
 
 from paper_factory import loop_of, paper_recipe, random_raft
 from soundini.method import views
+from soundini.paper.finite import FiniteGradients
 from soundini.paper.joint.protocol import JointSpace
 from soundini.paper.packs.debug import debug_pack
 from soundini.paper.perceptual.distances import TapDistance
@@ -45,6 +46,8 @@ class _Flow:
 def pack(monkeypatch):
     # where the mask lies is asked once a window, before the loop
     monkeypatch.setattr(views, "mask_region", lambda _: (4.0, 4.0, 28.0, 28.0))
+    # whether every gradient has overflowed is asked once too, after the last step
+    monkeypatch.setattr(FiniteGradients, "check", lambda _: None)
     monkeypatch.setattr(pipeline_soundini, "load_perceptual", lambda *_: _Distance())
     return replace(debug_pack("meta"), flow=_Flow())
 

@@ -10,8 +10,8 @@ import media_factory as make
 from paper_factory import loop_of, paper_recipe
 from soundini import SoundEditor
 from soundini.errors import ConfigError
+from soundini.method import total_loss
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.pipeline import pipeline_soundini
 from soundini.paper.pipeline.setup import set_up_models
 from soundini.request.starting import starting_fields
 from soundini.sampling.packs import load_pack
@@ -58,9 +58,9 @@ def test_labels_come_from_the_recipe(packs, hiss, monkeypatch):
 
 @pytest.mark.parametrize(("is_raft", "times"), [(True, 2), (False, 1)])
 def test_only_raft_measures_the_flow_at_every_step(packs, monkeypatch, is_raft, times):
-    pack, asked, estimate = packs["paper-256"], [], pipeline_soundini.estimate_pairs
+    pack, asked, estimate = packs["paper-256"], [], total_loss.estimate_pairs
     monkeypatch.setattr(
-        pipeline_soundini, "estimate_pairs", lambda x, **k: asked.append(x) or estimate(x, **k)
+        total_loss, "estimate_pairs", lambda x, **k: asked.append(x) or estimate(x, **k)
     )
     pack = pack if is_raft else replace(pack, flow=DISFlow())
     loop = loop_of(pack, paper_recipe("guidance.perceptual=none"))

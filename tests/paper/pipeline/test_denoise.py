@@ -12,8 +12,8 @@ from paper_factory import loop_of, paper_recipe, random_frames
 from soundini import Prior, WeightedTerm
 from soundini.method.noise import FrameNoise
 from soundini.method.schedule import NoiseSchedule
+from soundini.method.step import take_step
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.pipeline import pipeline_soundini
 from soundini.sampling.packs import with_encoder_object, with_prior_object
 
 SCHEDULE = NoiseSchedule.cosine()
@@ -67,13 +67,13 @@ def loop(pack):
 @pytest.fixture
 def taken(monkeypatch):
     """The noisy frames, the prediction and ᾱ that each step is taken from."""
-    found, take_step = [], pipeline_soundini.take_step
+    found = []
 
     def noted(name, x, prediction, abar, *others):
         found.append((x.detach(), prediction, abar))
         return take_step(name, x, prediction, abar, *others)
 
-    monkeypatch.setattr(pipeline_soundini, "take_step", noted)
+    monkeypatch.setattr("soundini.method.loop.take_step", noted)
     return found
 
 

@@ -270,4 +270,4 @@ def test_a_pixel_model_predicts_the_clean_frame_of_diffusers(tmp_path, predictio
     x = gaussian(0, 0, 0, (1, 3, 8, 8))
     theirs = scheduler.step(prior.output(x, 900), 900, x).pred_original_sample
     torch.testing.assert_close(prior(x, 900).pred_xstart, theirs, atol=1e-3, rtol=1e-3)
-    assert prior(x, 999).eps.isfinite().all()
+    assert prior(x, 999).pred_xstart.isfinite().all()

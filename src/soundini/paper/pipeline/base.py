@@ -1,7 +1,7 @@
 """Load a pipeline's networks and move them, as diffusers' ``DiffusionPipeline`` does."""
 
 import warnings
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, Self
 
@@ -16,6 +16,7 @@ from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.paper.arithmetic import check_sampling
 from soundini.paper.diffusion.denoiser import UNetDenoiser, precision_of
+from soundini.paper.finite import not_finite
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.packs.networks import add_prior, is_prior, load_encoders, with_own_prior
 from soundini.paper.packs.pack import ModelPack
@@ -133,12 +134,8 @@ class BasePipeline:
     ) -> tuple[Tensor, dict[str, list[float]]]:
         """Show the progress and call back, and return the last frames with the curves of the losses."""
         x, losses, curves = torch.empty(0), {}, {}
-        for step in tqdm(steps, total=total, **self._progress_bar_config):
+        for step in tqdm(_while_finite(steps), total=total, **self._progress_bar_config):
             x, losses = step.x, step.diagnostics or losses
-            if not x.isfinite().all():
-                raise NotFiniteError(
-                    "sampling gave values that are not numbers; use torch.float32, or smaller weights"
-                )
             for name, loss in losses.items():
                 curves.setdefault(name, []).append(float(loss))
             if callback is not None:
@@ -146,6 +143,19 @@ class BasePipeline:
                 tensors = tensors | (callback(self, step.index, step.t, tensors) or {})
                 x.copy_(tensors["latents"])  # the loop goes on from this tensor
         return x, curves
+
+
+def _while_finite(steps: Iterable[SamplingStep]) -> Iterator[SamplingStep]:
+    """Pass steps on. Refuse frames or gradients that are not finite, with advice for a caller of the pipeline."""
+    try:
+        for step in steps:
+            if not step.x.isfinite().all():
+                raise not_finite()
+            yield step
+    except NotFiniteError:
+        raise NotFiniteError(
+            "sampling gave values that are not numbers; use torch.float32, or smaller weights"
+        ) from None
 
 
 def _checked_device(name: torch.device | str | int) -> torch.device:

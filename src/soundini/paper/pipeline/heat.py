@@ -30,14 +30,18 @@ _GOLDEN_ANGLE = math.pi * (3 - 5**0.5)
 def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> Tensor:
     """Fill regions with flames or an explosion, for binary ``[N, 1, h, w]`` on the CPU."""
     heat = np.zeros(regions.shape, np.float32)
-    noise, sizes, burnt = noise_of(seed), timeline.levels * timeline.flare, timeline.burnt
-    for i in np.flatnonzero(timeline.burns * timeline.levels).tolist():
+    noise, sizes, flame_seconds = (
+        noise_of(seed),
+        timeline.levels * timeline.flare,
+        timeline.flame_seconds,
+    )
+    for i in np.flatnonzero(timeline.fire_share * timeline.levels).tolist():
         count, labels = cv2.connectedComponents(close_gaps(regions[i, 0].byte().numpy()))
-        explodes = timeline.shares["explosion"][i] / timeline.burns[i]
+        explodes = timeline.shares["explosion"][i] / timeline.fire_share[i]
         for label in range(1, count):
             part = labels == label
             across, up, aspect = _coordinates(part)
-            seconds = moves * burnt[i]
+            seconds = moves * flame_seconds[i]
             flames = _flames(noise, across, up, aspect, sizes[i], seconds)
             size, age = timeline.sound.peak[i] ** 0.5, timeline.sound.age[i] if moves else None
             cloud = _burst(noise, across, up, size, age) if explodes else flames
@@ -59,7 +63,9 @@ def heat_of_plumes(
     noise, size, heat = noise_of(seed), plumes.shape[2:], []
     down, across = np.indices(size) / math.prod(size) ** 0.5 - 0.5
     rim = cv2.distanceTransform(np.pad(np.ones(size, np.uint8), 1), cv2.DIST_L2, 3)[1:-1, 1:-1] - 1
-    for plume, lean, seconds in zip(plumes[:, 0].numpy(), leans, timeline.burnt, strict=True):
+    for plume, lean, seconds in zip(
+        plumes[:, 0].numpy(), leans, timeline.flame_seconds, strict=True
+    ):
         x, y = across + lean * down, down + RISE * moves * seconds
         body = 1.4 * plume + _TONGUES * np.minimum(8 * plume, 1.5) * noise(11 * x, 3 * y)
         gaps = 0.97 + 0.2 * noise(13 * x + 32, 4 * y)

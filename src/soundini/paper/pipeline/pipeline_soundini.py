@@ -1,36 +1,27 @@
-"""The method of Soundini (arXiv 2304.06818) as published: all frames are denoised together, guided by four losses.
+"""The pipeline: it prepares frames, masks and a sound, and runs the method's loop on them with our aids.
 
-There are N frames x_i with masks m_i and sound segments s_i. x̂_i is the predicted clean frame, f_v and f_s are the encoders
-of images and sounds, and d_cos is 1 minus the cosine. ``paper/README.md`` says where the equations come from.
+There are N frames x_i with masks m_i and sound segments s_i, and f_s is the encoder of sounds.
 """
 
-import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, partial
+from functools import partial
 from typing import Any, SupportsFloat
 
 import torch
 from torch import Tensor
 
-from soundini.base.seeds import stable_seed
 from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
-from soundini.method.context import GuidanceContext
-from soundini.method.flow import FlowPairs, estimate_pairs
-from soundini.method.losses import (
-    BackgroundGuidance,
-    DirectionalSoundGuidance,
-    FlowGuidance,
-    RangeGuidance,
-    SoundGuidance,
-)
-from soundini.method.space import Space
-from soundini.method.step import SamplingState, SamplingStep, take_step
-from soundini.method.terms import OwnTerm, make_terms, weighted_sum
-from soundini.method.views import RegionEmbeddings
+from soundini.method.context import Loss
+from soundini.method.flow import FlowPairs
+from soundini.method.loop import denoise
+from soundini.method.step import SamplingState, SamplingStep
+from soundini.method.terms import OwnTerm, make_terms
+from soundini.method.total_loss import SoundiniLoss
 from soundini.paper.finite import FiniteGradients
 from soundini.paper.geometry import binary
 from soundini.paper.perceptual.distances import load_perceptual
+from soundini.paper.pipeline.aids import StageAids
 from soundini.paper.pipeline.base import BasePipeline
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.inputs import MaskedVideo, describe_window, draw_seed, read_audio
@@ -41,7 +32,6 @@ from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.sound import embed_audio, hear_audio, make_timeline
 from soundini.paper.pipeline.stages import PipelineStage, with_steps_for
 from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.temporal import TemporalAids
 from soundini.paper.pipeline.tunings import TUNINGS
 
 
@@ -139,7 +129,7 @@ class SoundiniPipeline(BasePipeline):
         motion = find_motion(clip, start, self.pack, config)
 
         # 2. Denoise the frames together.
-        attempt = partial(denoise, self, network, stages, start, motion, terms=terms)
+        attempt = partial(denoise_stages, self, network, stages, start, motion, terms=terms)
         steps = until_accepted(attempt, seed, Seam())
         with network.checkpointing():
             x, losses = self._take_steps(steps, stages[-1].stop, callback_on_step_end)
@@ -147,54 +137,30 @@ class SoundiniPipeline(BasePipeline):
         # 3. Paste the region into the video. The grey weights of a mask count here, and nowhere else.
         return SoundiniPipelineOutput(clip.paste(x, start), losses)
 
-    def prepare_loss(
-        self, source: Tensor, m: Tensor, z: Tensor, config: PipelineConfig
-    ) -> Callable[[GuidanceContext], tuple[Tensor, dict[str, Tensor]]]:
+    def prepare_loss(self, source: Tensor, m: Tensor, z: Tensor, config: PipelineConfig) -> Loss:
         """Return a function that computes the total loss of a step, and each loss of each frame that it sees.
 
         Shape:
             ``source``: ``[N, 3, h, w]`` in [-1, 1]; ``m``: ``[N, 1, h, w]``; ``z``: ``[N, D]``.
         """
-        pack = self.pack
-        # F_{i→i+1} and F_{i+1→i}, as constants: by RAFT on x̂ at each step, or else once on the source
-        flow_of = partial(estimate_pairs, estimator=pack.flow)
-        flows = cache(lambda: flow_of if pack.flow.differentiable else flow_of(source))
-        lpips = load_perceptual(config.perceptual, pack.perceptual_folder)
-        background = BackgroundGuidance(source, 0 * m if config.hold_region else m, lpips)
-
-        def total_loss(context: GuidanceContext) -> tuple[Tensor, dict[str, Tensor]]:
-            T, t = context.num_timesteps, context.t
-            i, guided = context.guided or slice(None), context.only_guided()
-            # v_i = f_v(x̂_i · m_i), of several random views
-            v = RegionEmbeddings(pack.image_encoder, m[i], config.views)
-            L = {
-                # L_SG = d_cos(v_i, z_i)
-                "sound": SoundGuidance(v, z[i])(guided),
-                # L_DSG = d_cos(v_{i+1} − v_i, z_{i+1} − z_i)
-                "directional": DirectionalSoundGuidance(v, z[i], config.min_change)(guided),
-                # L_flow = L2(x̂_i, warp(x̂_{i+1}, F_{i→i+1})) + L2(x̂_{i+1}, warp(x̂_i, F_{i+1→i}))
-                "flow": FlowGuidance(context.pairs or flows())(context),
-                # L_back = (L1 + LPIPS)(x̂_i · (1 − m_i), x_i · (1 − m_i))
-                "background": background(context),
-                # (x̂_i − clamp(x̂_i, −1, 1))², from the authors' research code
-                "range": RangeGuidance()(context),
-            }
-            if config.flow_on_xstart and context.pairs:  # it acts in TemporalAids.descend_flow
-                L["flow"] = L["flow"].detach()
-            # The authors' code fades L_back in over the first half of the timesteps.
-            fade = min(1, 2 * (T - t) / T) if config.hold_region else 1
-            # L = λ_SG L_SG + λ_DSG L_DSG + (T − t)/T λ_flow L_flow + λ_back L_back
-            # The paper averages over the frames. With the sum, one set of weights suits any N.
-            total = (
-                config.lambda_sound * L["sound"].sum()
-                + config.lambda_directional * L["directional"].sum()
-                + config.lambda_flow * ((T - t) / T * L["flow"]).sum()
-                + config.lambda_background * fade * L["background"].sum()
-                + config.lambda_range * L["range"].sum()
-            )
-            return total, L
-
-        return total_loss
+        return SoundiniLoss(
+            source,
+            m,
+            z,
+            self.pack.image_encoder,
+            self.pack.flow,
+            lambda_sound=config.lambda_sound,
+            lambda_directional=config.lambda_directional,
+            lambda_flow=config.lambda_flow,
+            lambda_background=config.lambda_background,
+            lambda_range=config.lambda_range,
+            perceptual=load_perceptual(config.perceptual, self.pack.perceptual_folder),
+            views=config.views,
+            min_change=config.min_change,
+            hold_region=config.hold_region,
+            flow_of_source=not self.pack.flow.differentiable,
+            aids_descend_flow=config.flow_on_xstart,
+        )
 
     def encode_audio(
         self, audio: SoundLike, frames: int, *, sample_rate: int | None = None, fps: SupportsFloat
@@ -205,7 +171,7 @@ class SoundiniPipeline(BasePipeline):
 
 
 @torch.no_grad()
-def denoise(
+def denoise_stages(
     pipe: SoundiniPipeline,
     network: BatchedPrior,
     stages: Sequence[PipelineStage],
@@ -216,78 +182,42 @@ def denoise(
     seam: Seam,
     state: SamplingState | None = None,
 ) -> Iterator[SamplingStep]:
-    """Run the paper's loop at each size, from the beginning or from a state. An aid that is off returns what it is given."""
-    prior, schedule = pipe.pack.denoiser, pipe.pack.denoiser.schedule
-    T, gradients, own_gradients = schedule.num_timesteps, FiniteGradients(), FiniteGradients()
+    """Run the method's loop once for each stage, from the beginning or from a state. Each starts from the result of the last.
+
+    Raises:
+        NotFiniteError: the gradient of a loss has overflowed in every step.
+    """
+    gradients, total = (FiniteGradients(), FiniteGradients()), stages[-1].stop
     done, x = (state.index, state.x) if state else (0, None)
     for stage in (each for each in stages if each.stop > done):
-        begins = x is None or done <= stage.first
-        start, config = whole.resized(stage.size, x if begins else None), stage.config
-        source, m, z = start.source, binary(start.matte), start.timeline.targets
-        space = Space(prior, source, m)  # the frames, or their latents
-        aids = TemporalAids(stage, start.timeline, motion, seed, space.source, seam)
-        eps_theta = network.conditioned(start.timeline, source, m, config)
-        total_loss = pipe.prepare_loss(source, m, z, config)
-        own_terms = make_terms(terms, partial(describe_window, start, pipe.pack))
-
-        # x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε
-        eps = aids.noise(2 * stage.first)
-        if x is None or begins:
-            is_pure = config.strength == 1 and not stage.first
-            x = space.noised(start.frames, eps, stage.steps[0].t, is_pure=is_pure)
-        for i in range(max(done, stage.first), stage.stop):
-            step = stage.steps[i - stage.first]
-            t, abar = step.t, schedule.abar(step.t)
-            sigma = math.sqrt(1 - abar)
-            guided = aids.choose_guided(i, m)  # in the paper, all frames
-            gain = stage.gains[i - stage.first]  # in the paper, 1
-            with torch.set_grad_enabled(gain > 0):
-                x = x.detach().contiguous().requires_grad_()
-                # x̂ = (x_t − √(1 − ᾱ_t) ε_θ(x_t, t)) / √ᾱ_t
-                seen = x if stage.is_exact else x.detach()
-                output = eps_theta(seen, t, seed, None if own_terms else guided, seam.shared)
-                prediction = prior.interpret(x, t, output)
-                x_hat = aids.join_windows(prediction.pred_xstart, i)
-                gradient, losses, frames = torch.zeros_like(x), {}, None
-                if gain:
-                    frames = space.for_losses(x_hat)
-                    x_t = frames if prior.is_latent else x  # no frames belong to a noisy latent
-                    # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t
-                    x_in = sigma * frames + (1 - sigma) * x_t
-                    views = torch.Generator().manual_seed(stable_seed(seed, i + 1))
-                    context = GuidanceContext(
-                        x_t, frames, x_in, t, T, views, guided=guided, pairs=aids.pairs
-                    )
-                    loss, losses = total_loss(context)
-                    # ∇L with respect to x_t, through the U-Net
-                    gradient = gradients.of(loss, x, retain_graph=bool(own_terms))
-                    gradient = aids.share_gradient(gradient, guided, space.m, i)
-                    if own_terms:  # they act on each frame by itself
-                        loss, own_losses = weighted_sum(own_terms, context)
-                        gradient = gradient + own_gradients.of(loss, x)
-                        losses |= own_losses
-                    frames = frames.detach()
-                    del context, loss, x_in, x_t  # or a retained graph would outlive its step
-            x_hat = aids.descend_flow(x_hat.detach(), space.m, (T - t) / T)
-            textured = aids.smooth_clouds(aids.add_ripples(x_hat, i), i)
-            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ), or the same shift of the score in another kind of step
-            shift = _limited(-gain * gradient, space.m, config.limit / sigma)
-            prediction = replace(prediction, pred_xstart=textured, score_shift=shift)
-            noise, abar_next = partial(aids.noise, 2 * i + 1), schedule.abar(step.t_next)
-            x = take_step(config.step, x, prediction, abar, abar_next, noise, config.eta)
-            # x_{t−1} ← m · x_{t−1} + (1 − m) · the source at that noise level
-            x = space.restored(x, eps, step.t_next).contiguous()
-            losses = {name: each.detach().mean() for name, each in losses.items()}
-            preview = space.preview(x_hat, frames)
-            if i + 1 == stages[-1].stop:
-                x = own_gradients.vouch_for(gradients.vouch_for(x))
-            yield SamplingStep(i, stages[-1].stop, t, step.t_next, x, preview, losses)
-
-
-def _limited(shift: Tensor, m: Tensor, limit: float) -> Tensor:
-    """Scale down each frame whose root mean square within its mask exceeds a limit, unless that is 0."""
-    if not limit:
-        return shift
-    energy = (m * shift.square()).mean(1, keepdim=True).sum((2, 3), keepdim=True)
-    size = (energy / m.sum((2, 3), keepdim=True).clamp_min(1)).sqrt()
-    return shift * (limit / size.clamp_min(limit))
+        resumed = None if x is None or done <= stage.first else SamplingState(done - stage.first, x)
+        start, config = whole.resized(stage.size, None if resumed else x), stage.config
+        mask = binary(start.matte)
+        make_aids = partial(
+            StageAids,
+            stage=stage,
+            start=start,
+            network=network,
+            motion=motion,
+            seam=seam,
+            own_terms=make_terms(terms, partial(describe_window, start, pipe.pack)),
+            gradients=gradients,
+        )
+        steps = denoise(
+            pipe.pack.denoiser,
+            pipe.prepare_loss(start.source, mask, start.timeline.targets, config),
+            start.source,
+            mask,
+            [step.t for step in stage.steps],
+            method=config.step,
+            eta=config.eta,
+            seed=seed,
+            make_aids=make_aids,
+            state=resumed,
+        )
+        for step in steps:
+            x, index = step.x, stage.first + step.index
+            if index + 1 == total:
+                for each in gradients:
+                    each.check()
+            yield replace(step, index=index, total=total)

@@ -78,9 +78,9 @@ class Start:
 
     def ignited(self, heat: Tensor) -> Start:
         """Start the frames that burn from the glow of a field of heat."""
-        burns, reach = per_frame(self.timeline.burns, heat), ramp(heat, 0, 0.1)
-        frames = self.frames.lerp(self.source.lerp(kindle(heat, self.timeline), reach), burns)
-        return replace(self, frames=frames, matte=self.matte.lerp(reach, burns), heat=heat)
+        fire_share, reach = per_frame(self.timeline.fire_share, heat), ramp(heat, 0, 0.1)
+        frames = self.frames.lerp(self.source.lerp(kindle(heat, self.timeline), reach), fire_share)
+        return replace(self, frames=frames, matte=self.matte.lerp(reach, fire_share), heat=heat)
 
     def resized(self, size: tuple[int, int], coarse: Tensor | None) -> Start:
         """Return the start of a stage, given the result of the stage before if there is one."""
@@ -117,10 +117,10 @@ class Start:
         edited = torch.lerp(source, edited, self.matte)
         detail = detail_gain(edited, source)
         if self.heat is not None:
-            burns = per_frame(timeline.burns, source)
+            fire_share = per_frame(timeline.fire_share, source)
             burning, alpha = key_fire(sampled, source, self.heat, timeline)
-            edited = torch.lerp(edited, with_sparks(burning, self.heat, timeline), burns)
-            detail = torch.lerp(detail, 1 - alpha, burns)
+            edited = torch.lerp(edited, with_sparks(burning, self.heat, timeline), fire_share)
+            detail = torch.lerp(detail, 1 - alpha, fire_share)
         return edited, detail
 
     def grade(self, sampled: Tensor) -> Tensor:
@@ -179,7 +179,7 @@ def prepare_start(
             moved = torch.zeros(len(source), 2) if moved is None else moved
             frames = with_foam(start.frames, start.matte, timeline, seed, moved)
             start = replace(start, frames=frames, moved=moved)
-    if config.key_flames and timeline.burns.any():
+    if config.key_flames and timeline.fire_share.any():
         heat = heat_of(regions, timeline, seed, moves=config.natural_motion)[crop].to(source)
         start = start.ignited(heat)
     if timeline.flashes.any():

@@ -109,7 +109,8 @@ class Timeline:
         return TUNINGS[max(TUNINGS, key=lambda name: self.shares[name].sum())]
 
     @property
-    def burns(self) -> np.ndarray:
+    def fire_share(self) -> np.ndarray:
+        """The share of a fire or an explosion in each frame."""
         return self.shares["fire"] + self.shares["explosion"]
 
     @property
@@ -118,7 +119,7 @@ class Timeline:
         return np.interp(self.sound.force, (-1, 0, 1), _FLARE)
 
     @property
-    def burnt(self) -> np.ndarray:
+    def flame_seconds(self) -> np.ndarray:
         """The seconds for which flames have risen."""
         return self.sound.times + _FIRE_PACE * (self.sound.clock - self.sound.times)
 
@@ -132,7 +133,7 @@ class Timeline:
             sound = replace(sound, durations=np.append(gaps, gaps[-1]))
         return replace(self, sound=sound, shares=shares, **each)
 
-    def bare(self) -> Timeline:
+    def loop_inputs_only(self) -> Timeline:
         """Blank what only the start, a user's terms and compositing read, such as the loudness. The loop needs none of it."""
         blank = np.zeros(len(self.frames))
         blanks = {each.name: blank for each in fields(Dynamics)}

@@ -190,7 +190,7 @@ class PipelineSampler(SceneSampler):
             SoundiniPipeline(self.pack),
             BatchedPrior(self.pack.denoiser, recipe.compute.frames_at_once or count),
             self._stages((height, width), inputs.entry),
-            start if self.terms else replace(start, timeline=start.timeline.bare()),
+            start if self.terms else replace(start, timeline=start.timeline.loop_inputs_only()),
             inputs.pairs if self.config.follows_flow else None,
             recipe.seed,
             self.terms,

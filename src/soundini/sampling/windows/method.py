@@ -15,7 +15,7 @@ from soundini.method.terms import OwnTerm
 from soundini.paper.finite import not_finite
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.pipeline.memory import BatchedPrior
-from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise
+from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline, denoise_stages
 from soundini.paper.pipeline.retries import until_accepted
 from soundini.paper.pipeline.seam import Seam
 from soundini.paper.pipeline.stages import PipelineStage
@@ -24,7 +24,7 @@ from soundini.paper.pipeline.start import Start
 
 @dataclass(frozen=True)
 class Loop:
-    """All that :func:`~soundini.paper.pipeline.pipeline_soundini.denoise` is given for a window."""
+    """All that :func:`~soundini.paper.pipeline.pipeline_soundini.denoise_stages` is given for a window."""
 
     pipe: SoundiniPipeline
     network: BatchedPrior
@@ -37,7 +37,7 @@ class Loop:
 
     def run(self, state: SamplingState | None = None) -> Iterator[SamplingStep]:
         given = self.pipe, self.network, self.stages, self.start, self.motion
-        attempt = partial(denoise, *given, terms=self.terms)
+        attempt = partial(denoise_stages, *given, terms=self.terms)
         return until_accepted(attempt, self.seed, self.seam, state)
 
 

@@ -1,0 +1,59 @@
+"""The places at which a caller can help the loop."""
+
+import torch
+from torch import Tensor
+
+from soundini.base.seeds import stable_seed
+from soundini.method.context import GuidanceContext, Loss
+from soundini.method.noise import FrameNoise
+from soundini.method.space import Space
+
+
+class Aids:
+    """The paper's choice at each place where the loop asks for one. A subclass overrides those that it improves.
+
+    ``i`` counts the steps from 0, and ``t`` is the timestep. ``x`` and ``x_hat`` are latents if the prior samples those.
+    """
+
+    def __init__(self, space: Space, seed: int) -> None:
+        self.space, self.seed = space, seed
+
+    def noise(self, stream: int) -> Tensor:
+        """Draw the same noise for the same number. All frames share stream 0, from which sampling starts."""
+        like = self.space.source
+        frames = tuple(range(len(like)))
+        noise = FrameNoise(self.seed, frames, like.shape[1:], shares_start=True, device=like.device)
+        return noise(stream)
+
+    def start(self, eps: Tensor, t: int) -> Tensor:
+        """Return the noisy frames from which sampling starts."""
+        return self.space.prior.schedule.q_sample(self.space.source, eps, t)
+
+    def is_guided(self, i: int) -> bool:
+        return True
+
+    def run_prior(self, x: Tensor, t: int, i: int) -> Tensor:
+        return self.space.prior.output(x, t)
+
+    def before_losses(self, x_hat: Tensor, i: int) -> Tensor:
+        """Change the x̂ that the losses see. The gradient passes through this."""
+        return x_hat
+
+    def generator(self, i: int) -> torch.Generator:
+        """Seed the random views of a step."""
+        return torch.Generator().manual_seed(stable_seed(self.seed, i + 1))
+
+    def gradient(
+        self, loss: Loss, context: GuidanceContext, x: Tensor, i: int
+    ) -> tuple[Tensor, dict[str, Tensor]]:
+        """Return ∇L with respect to x_t, through the prior, and what the loss reports."""
+        total, losses = loss(context)
+        return torch.autograd.grad(total, x)[0], losses
+
+    def after_losses(self, x_hat: Tensor, t: int) -> Tensor:
+        """Change the x̂ that the preview shows and the step is taken towards."""
+        return x_hat
+
+    def before_step(self, x_hat: Tensor, i: int) -> Tensor:
+        """Change x̂ for the step alone."""
+        return x_hat

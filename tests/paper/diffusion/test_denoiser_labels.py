@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 import torch
 
+from soundini.method.schedule import NoiseSchedule
 from soundini.paper.diffusion.adm import AdmConfig, build_unet
 from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.pipeline.memory import BatchedPrior
 
 SCHEDULE = NoiseSchedule.from_diffusers({"num_train_timesteps": 1000, "beta_schedule": "linear"})
@@ -66,7 +66,7 @@ def test_an_unknown_class_is_refused(denoiser, label):
 def test_the_label_changes_the_prediction(denoiser, frames):
     zero, one = (denoiser.output(frames, 5, denoiser.class_labels(3, 5, n)) for n in (0, 1))
     assert not torch.allclose(zero, one)
-    assert denoiser(frames, 5).eps.isfinite().all()  # no labels: random ones
+    assert denoiser(frames, 5).pred_xstart.isfinite().all()  # no labels: random ones
 
 
 @pytest.mark.parametrize("is_guided", [False, True])

@@ -24,7 +24,7 @@ from soundini.hearing.table import read_table
 from soundini.jobs.job import Job
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.paper.diffusion.noise import gaussian
+from soundini.method.noise import gaussian
 from soundini.paper.packs.priors import load_denoiser
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.sampling import trial
@@ -270,4 +270,4 @@ def test_a_pixel_model_predicts_the_clean_frame_of_diffusers(tmp_path, predictio
     x = gaussian(0, 0, 0, (1, 3, 8, 8))
     theirs = scheduler.step(prior.output(x, 900), 900, x).pred_original_sample
     torch.testing.assert_close(prior(x, 900).pred_xstart, theirs, atol=1e-3, rtol=1e-3)
-    assert prior(x, 999).eps.isfinite().all()
+    assert prior(x, 999).pred_xstart.isfinite().all()

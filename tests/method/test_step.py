@@ -1,18 +1,11 @@
-import math
 from typing import get_args
 
 import pytest
 import torch
 
-from soundini.paper.diffusion.prior import Prediction
-from soundini.paper.diffusion.sampling import StepName, take_step
-from soundini.paper.diffusion.schedule import (
-    CLEAN,
-    NoiseSchedule,
-    Transition,
-    plan_transitions,
-    respace,
-)
+from soundini.method.prior import Prediction
+from soundini.method.schedule import CLEAN, NoiseSchedule, Transition, plan_transitions, respace
+from soundini.method.step import StepName, take_step
 
 METHODS = get_args(StepName)
 SCHEDULE = NoiseSchedule.from_diffusers({"num_train_timesteps": 1000, "beta_schedule": "linear"})
@@ -25,8 +18,7 @@ def run(method, plan, shift=None, noise=lambda: NOISE):
     x = X
     for step in plan:
         abar = SCHEDULE.abar(step.t)
-        eps = (x - math.sqrt(abar) * TARGET) / math.sqrt(1 - abar)
-        prediction = Prediction(eps, TARGET, score_shift=shift)
+        prediction = Prediction(TARGET, score_shift=shift)
         x = take_step(method, x, prediction, abar, SCHEDULE.abar(step.t_next), noise)
     return x
 

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.paper.diffusion.prior import Prediction
-from soundini.paper.diffusion.schedule import NoiseSchedule
+from soundini.method.prior import Prediction
+from soundini.method.schedule import NoiseSchedule
 
 BETAS = np.linspace(1e-4, 0.02, 1000)
 
@@ -42,7 +42,7 @@ def denoiser(schedule, network):
             abar = schedule.abar(t)
             eps, mix = (out[:, :3], out[:, 3:]) if learned else (out, None)
             xstart = (x - (1 - abar) ** 0.5 * eps) / abar**0.5
-            return Prediction(eps, xstart, mix, None if shift is None else shift(x, t))
+            return Prediction(xstart, mix, None if shift is None else shift(x, t))
 
         return denoise
 

@@ -1,0 +1,58 @@
+"""What a prior samples in place of frames: the frames themselves, or their latents."""
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+from torch.utils.checkpoint import checkpoint
+
+from soundini.method.filters import blurred
+from soundini.method.prior import Prior
+from soundini.method.schedule import CLEAN
+
+_UNCHECKED_BLUR = 1 / 16
+"""Blur of a preview that no safety checker has seen, as a share of its width."""
+
+
+class Space:
+    """The source and the masks, as a prior samples them. For a prior of pixels, nothing is converted.
+
+    Attributes:
+        mask: a latent's cell is edited if any of its pixels is.
+    """
+
+    def __init__(self, prior: Prior, source: Tensor, mask: Tensor) -> None:
+        self.prior, self._pixels = prior, (source, mask)
+        self.source, self.mask = prior.encode(source), mask
+        if prior.is_latent:
+            self.mask = F.adaptive_max_pool2d(mask, self.source.shape[-2:])
+
+    def for_losses(self, x_hat: Tensor) -> Tensor:
+        """Decode x̂. A decoder's activations are large, so the backward pass computes them again, frame by frame."""
+        if not self.prior.is_latent:
+            return x_hat
+        frames = (checkpoint(self.prior.sketch, x, use_reentrant=False) for x in x_hat.split(1))
+        return torch.cat([*frames])  # pyright: ignore[reportArgumentType]
+
+    def restored(self, x: Tensor, eps: Tensor, t: int) -> Tensor:
+        """Return m · x + (1 − m) · the source at the noise level of x. Clean latents become frames.
+
+        An inpainting model of latents sees the source, and restores it by itself until then.
+
+        Raises:
+            RefusedError: the safety checker refuses the frames.
+        """
+        prior = self.prior
+        if not (prior.is_latent and prior.sees_source):
+            x = self.mask * x + (1 - self.mask) * prior.schedule.q_sample(self.source, eps, t)
+        if t != CLEAN:
+            return x
+        frames, (source, mask) = prior.decode(x), self._pixels
+        prior.check(frames)
+        return torch.lerp(source, frames, mask) if prior.is_latent else frames
+
+    def preview(self, x_hat: Tensor, decoded: Tensor | None) -> Tensor:
+        """Return x̂ as frames that may be shown, given those that the losses have seen, if any."""
+        prior = self.prior
+        if prior.is_latent:
+            x_hat = prior.sketch(x_hat) if decoded is None else decoded
+        return blurred(x_hat, _UNCHECKED_BLUR * x_hat.shape[-1]) if prior.is_checked else x_hat

@@ -67,8 +67,8 @@ def test_code_pages_and_spreadsheets_are_refused_with_a_remedy(tmp_path):
     path.write_bytes("a: b\nc: é\n".encode("cp1252"))
     with pytest.raises(ValueError, match="line 2 is not in UTF-8; save the file as UTF-8"):
         read_yaml(path)
-    path.write_bytes(b"PK\x03\x04 and so on")
-    with pytest.raises(ValueError, match="save its table as CSV"):
+    path.write_bytes(b"PK\x03\x04\x14\0\0\0\x08\0\xa5\x90")
+    with pytest.raises(ValueError, match="a spreadsheet as CSV"):
         read_yaml(path)
 
 

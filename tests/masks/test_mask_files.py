@@ -117,7 +117,7 @@ def test_files_of_other_kinds_are_named(tmp_path):
     np.save(tmp_path / "names.npy", np.array(["a"]))
     np.save(tmp_path / "objects.npy", np.array([object()]), allow_pickle=True)
     (tmp_path / "broken.npy").write_bytes(b"\x93NUMPY\1")
-    (tmp_path / "drawing.svgz").write_bytes(b"\x1f\x8b" + bytes(50))
+    (tmp_path / "drawing.svgz").write_bytes(b"\x1f\x8b\x08" + bytes(50))
     np.save(tmp_path / "nan.npy", np.where(INSIDE, np.nan, 0))
     for name, words in {
         "names.npy": r"is an array \[1\]",

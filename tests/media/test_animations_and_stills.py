@@ -1,5 +1,7 @@
 """Animations, pictures without a container, still images, and files of other kinds, recognised by their content."""
 
+import io
+import zipfile
 from fractions import Fraction
 
 import av
@@ -64,10 +66,12 @@ def test_an_animated_webp_with_alpha(tmp_path):
         assert (np.stack([frame.alpha for frame in reader.frames()]) == discs).all()
 
 
-def test_an_animated_webp_that_broke_off(tmp_path):
+@pytest.mark.parametrize("kept", [0, 200])
+def test_an_animated_webp_that_broke_off(tmp_path, kept):
     path = save(tmp_path / "a.webp", duration=40, lossless=True)
-    path.write_bytes(path.read_bytes()[:-3000])
-    with pytest.raises(MediaError, match="copy or export the file again") as error:
+    content = path.read_bytes()
+    path.write_bytes(content[: content.rindex(b"ANMF") + kept])
+    with pytest.raises(MediaError, match="the end of the file is missing") as error:
         times(path)
     assert "\n" not in str(error.value)
 
@@ -97,9 +101,16 @@ def without_control_blocks(path, extension):
     return path
 
 
-@pytest.mark.parametrize("extension", [b"", b"\x21\xff\x0bNETSCAPE2.0\3\1\0\0\0"])
-def test_pictures_of_a_gif_that_have_no_time(tmp_path, extension):
-    path = without_control_blocks(save(tmp_path / "a.gif", duration=50), extension)
+def test_a_gif_that_begins_with_a_bare_picture_is_refused(tmp_path):
+    """FFmpeg would read only that picture."""
+    path = without_control_blocks(save(tmp_path / "a.gif", duration=50), b"")
+    with pytest.raises(MediaError, match="because its pictures have no times; remux it"):
+        Video(path)
+
+
+def test_pictures_of_a_gif_that_have_no_time(tmp_path):
+    loop = b"\x21\xff\x0bNETSCAPE2.0\3\1\0\0\0"
+    path = without_control_blocks(save(tmp_path / "a.gif", duration=50), loop)
     assert times(path) == [(pytest.approx(i / 10), pytest.approx(0.1)) for i in range(5)]
     assert len(Video(path)) == 5
 
@@ -127,14 +138,21 @@ def test_frames_without_a_time_come_before_those_that_have_one(tmp_path):
     assert begins == pytest.approx([i / 25 for i in range(20)], abs=0.002)
 
 
+def archive(name):
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w") as file:
+        file.writestr(zipfile.ZipInfo(name), bytes(60))
+    return content.getvalue()
+
+
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        (b"\n<!DOCTYPE html><html>404</html>", r"a web page \(HTML\); download the file itself"),
-        (b"version https://git-lfs.github.com/spec/v1\noid", "Git LFS; fetch the file itself"),
-        (b"PK\x03\x04" + bytes(60), "a ZIP archive"),
-        (b"\x80\x04\x95" + bytes(60), "a pickle of Python"),
-        (b"\x89HDF\r\n\x1a\n" + bytes(range(256)), "an HDF5 file"),
+        (b"<!DOCTYPE html><html>404</html>", r"a web page \(HTML\); download the file itself"),
+        (archive("a.mp4"), "an archive; unpack it first"),
+        (archive("a.npy"), "a file of data; save one array of it"),
+        (b"\x80\x04\x95" + bytes(60), "a file of data"),
+        (b"\x89HDF\r\n\x1a\n" + bytes(range(256)), "a file of data"),
         (b"\x1f\x8b\x08" + bytes(60), "gzip; unpack it first"),
         (b"%PDF-1.7\n", "a PDF document; for a mask, export it as PNG"),
         ("여기에 글".encode(), "plain text; name the file that you mean"),
@@ -142,13 +160,13 @@ def test_frames_without_a_time_come_before_those_that_have_one(tmp_path):
         (b"Dear Anna,\nthis is a letter.\n" * 50, "plain text"),
         ("Grüße aus Köln\r\n".encode("cp1252") * 50, "plain text"),
         ("Grüße aus Köln\r\n".encode("utf-16") * 50, "plain text"),
-        (b"1\n00:00:00,100 --> 00:00:00,900\nHello\n\n" * 9, "subtitles"),
-        (b"PK\x03\x04" + bytes(26) + b"[Content_Types].xml", "a document of an office program"),
-        (b"\xd0\xcf\x11\xe0" + bytes(600), "a document of an office program"),
+        (b"1\n00:00:00,100 --> 00:00:00,900\nHello\n\n" * 9, "plain text"),
+        (b"video,sound\n" + b"a.mp4,b.wav\n" * 50, "plain text"),
+        (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + bytes(600), "a document of an office program"),
         (b"Received: from a\nSubject: The video\n\nHello\n", "an e-mail"),
     ],
 )
-@pytest.mark.parametrize("name", ["a.mp4", "a"])
+@pytest.mark.parametrize("name", ["a.mp4", "a", "a.txt"])
 def test_files_of_other_kinds_are_named(tmp_path, content, words, name):
     (tmp_path / name).write_bytes(content)
     with pytest.raises(

@@ -100,30 +100,11 @@ def test_timecodes_that_drop_numbers(timecode, frames, later):
     assert timecode_after(timecode, frames, Fraction(30000, 1001)) == later
 
 
-@pytest.mark.parametrize("odd", ["tag", "chunks"])
-def test_wav_files_whose_data_begin_elsewhere(tmp_path, odd):
+def test_a_wav_that_begins_with_the_tag_of_an_mp3(tmp_path):
     path = make.write_sound(tmp_path / "a.wav", make.tone(0.3))
-    plain, content = load_sound(path).samples, path.read_bytes()
-    if odd == "tag":
-        content = b"ID3\x03\0\0\0\0\x02\x01" + bytes(257) + content
-    else:
-        extra = b"LIST" + (5).to_bytes(4, "little") + b"INFO1"
-        content = content[:12] + extra + extra + content[12:]
-    path.write_bytes(content)
+    plain = load_sound(path).samples
+    path.write_bytes(b"ID3\x03\0\0\0\0\x02\x01" + bytes(257) + path.read_bytes())
     assert np.array_equal(load_sound(path).samples, plain)
-
-
-@pytest.mark.parametrize(
-    ("name", "words"),
-    [
-        ("a.kra", "Krita; for a mask, export it as PNG"),
-        ("a.als", "Ableton Live; export its mix as WAV"),
-    ],
-)
-def test_projects_are_named_with_what_to_export(tmp_path, name, words):
-    (tmp_path / name).write_bytes(b"PK\x03\x04" + bytes(99))
-    with pytest.raises(MediaError, match=words):
-        load_sound(tmp_path / name)
 
 
 def test_the_effect_begins_with_the_sound():

@@ -1,4 +1,4 @@
-"""Files that were joined by their bytes: sounds go on at any rate and with any channels; films as far as players show them."""
+"""Files that were joined by their bytes are read to their end, or refused. None is cut short."""
 
 import itertools
 import wave
@@ -10,14 +10,14 @@ import pytest
 
 import media_factory as make
 import strange_media as strange
-from soundini.media.notes import left_out
-from soundini.media.rare import sound_parts
+from soundini.errors import MediaError
+from soundini.media.containers import BLOCK
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
-from thinning import crossed, extra
+from thinning import extra
 
-FORMS = [((1, 48000), (2, 48000)), ((2, 48000), (1, 24000)), ((1, 24000), (2, 48000))]
+JOINED = "because several files were joined by their bytes; remux it"
 
 
 def sine(hertz, channels, rate):
@@ -65,24 +65,39 @@ def pitch(sound, begin):
     return int(spectrum.argmax()) * 4
 
 
-@pytest.mark.long
-@pytest.mark.parametrize(("suffix", "forms"), crossed([".wav", ".flac", ".oga", ".opus"], FORMS))
-def test_sounds_go_on_at_any_rate_and_with_any_channels(tmp_path, suffix, forms):
-    parts = [
-        write(tmp_path / f"{i}{suffix}", sine(hertz, channels, rate), rate)
-        for i, (hertz, (channels, rate)) in enumerate(zip((400, 1000), forms, strict=True))
-    ]
-    path = strange.join(tmp_path / f"both{suffix}", *parts)
-    assert len(sound_parts(path)) == 2
-    assert len(sound_parts(parts[0])) == 1
-    sound = load_sound(path)
-    assert sound.samples.shape[0] == 2
+def joined_tones(folder, suffix, channels=1):
+    """A second in mono at 48 kHz, and then a higher one."""
+    first = write(folder / f"0{suffix}", sine(400, 1, 48000), 48000)
+    second = write(folder / f"1{suffix}", sine(1000, channels, 48000), 48000)
+    assert load_sound(first).duration == pytest.approx(1.0, abs=0.02)
+    return strange.join(folder / f"both{suffix}", first, second)
+
+
+@pytest.mark.parametrize("kind", ["wav", "flac", "oga", "aiff", "w64", "caf", "tta", "voc", "au"])
+def test_joined_sounds_are_refused(tmp_path, kind):
+    path = joined_tones(tmp_path, f".{kind}")
+    with pytest.raises(MediaError, match=JOINED):
+        load_sound(path, end=0.5, needed=0.5)
+
+
+@pytest.mark.parametrize("before", [1, 6, 11])
+def test_a_second_header_is_found_across_two_blocks(tmp_path, before):
+    path = make.write_sound(tmp_path / "a.wav", make.tone(0.1))
+    part = path.read_bytes()
+    path.write_bytes(part.ljust(BLOCK - before, b"\0") + part)
+    with pytest.raises(MediaError, match=JOINED):
+        load_sound(path)
+
+
+def test_a_chain_of_opus_goes_on(tmp_path):
+    sound = load_sound(joined_tones(tmp_path, ".opus"))
     assert sound.duration == pytest.approx(2.0, abs=0.05)
-    assert pitch(sound, 0.4) == 400
-    assert pitch(sound, 1.4) == 1000
-    late = load_sound(path, start=1.25, end=1.75)
-    assert late.duration == pytest.approx(0.5, abs=0.001)
-    assert pitch(late, 0.1) == 1000
+    assert [pitch(sound, 0.4), pitch(sound, 1.4)] == [400, 1000]
+
+
+def test_a_chain_of_opus_that_changes_its_channels_is_refused(tmp_path):
+    with pytest.raises(MediaError, match="remux it"):
+        load_sound(joined_tones(tmp_path, ".opus", channels=2))
 
 
 def film(path, seconds, flash, **options):
@@ -107,6 +122,15 @@ def clicks(path):
     return [float(t) for t, begin in zip(loud, begins, strict=True) if begin]
 
 
+def check_refused(parts, words=JOINED):
+    """Each part can be read, but not their join."""
+    assert [len(Video(part)) for part in parts] == [48, 48]
+    path = strange.join(parts[0].with_stem("both"), *parts)
+    for read in (Video, load_sound):
+        with pytest.raises(MediaError, match=words):
+            read(path)
+
+
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("suffix", "codec", "sound"),
@@ -116,8 +140,6 @@ def clicks(path):
         (".ts", "libx264", "aac"),
         (".mpg", "mpeg2video", "mp2"),
         (".avi", "mpeg4", "libmp3lame"),
-        extra(".flv", "flv1", "libmp3lame"),
-        (".flv", "libx264", "aac"),
         extra(".vob", "mpeg2video", "mp2"),
     ],
 )
@@ -134,8 +156,7 @@ def test_pictures_and_sound_go_on_together(tmp_path, suffix, codec, sound):
 
 
 @pytest.mark.parametrize("options", [{}, {"movflags": "frag_keyframe+empty_moov"}])
-def test_of_joined_mp4_the_first_is_read(tmp_path, options):
-    """Players show no more; FFmpeg would lay the sound of fragments beside other pictures."""
+def test_joined_mp4_is_refused(tmp_path, options):
     parts = []
     for i in range(2):
         whole = film(tmp_path / f"whole{i}.mp4", 2.0, 12, options={"g": "12"})
@@ -146,11 +167,7 @@ def test_of_joined_mp4_the_first_is_read(tmp_path, options):
                 if packet.size:
                     packet.stream = streams[packet.stream.index]
                     out.mux(packet)
-    path = strange.join(tmp_path / "both.mp4", *parts)
-    assert left_out(path) is not None
-    assert left_out(parts[0]) is None
-    assert flashes(path) == (48, [pytest.approx(0.5, abs=0.01)])
-    assert clicks(path) == [pytest.approx(0.5, abs=0.05)]
+    check_refused(parts)
 
 
 @pytest.mark.parametrize(("suffix", "codec"), [(".h264", "libx264"), (".m2v", "mpeg2video")])
@@ -166,48 +183,11 @@ def test_raw_pictures_go_on(tmp_path, suffix, codec):
     assert float(times[-1]) == pytest.approx(47 / 25, abs=0.02)
 
 
-def write_asf(path, flash, rate=44100):
-    """As film(), in Windows Media, whose sound has no 48 kHz at this rate of bits."""
-    with av.open(str(path), "w", format="asf") as out:
-        video = out.add_stream("wmv2", rate=24, options={"g": "12"})
-        video.codec_context.width = 96
-        video.codec_context.height = 64
-        video.codec_context.pix_fmt = "yuv420p"
-        sound = out.add_stream("wmav2", rate=rate, layout="mono")
-        sound.codec_context.bit_rate = 96000
-        for index in range(48):
-            level = 235 if index == flash else 60
-            frame = av.VideoFrame.from_ndarray(np.full((64, 96, 3), level, np.uint8), "rgb24")
-            frame.pts, frame.time_base = index, Fraction(1, 24)
-            out.mux(video.encode(frame))
-        out.mux(video.encode(None))
-        samples = np.zeros((1, 2 * rate), np.float32)
-        samples[0, round(flash / 24 * rate) :][:240] = 0.8
-        frame = av.AudioFrame.from_ndarray(samples, format="fltp", layout="mono")
-        frame.sample_rate, frame.pts = rate, 0
-        blocks = av.AudioResampler("fltp", "mono", rate, sound.codec_context.frame_size)
-        for part in (*blocks.resample(frame), *blocks.resample(None)):
-            out.mux(sound.encode(part))
-        out.mux(sound.encode(None))
-    return path
-
-
-def test_windows_media_goes_on(tmp_path):
-    parts = [write_asf(tmp_path / f"{i}.wmv", 12 + 24 * i) for i in range(2)]
-    path = strange.join(tmp_path / "both.wmv", *parts)
-    count, seen = flashes(path)
-    assert count == len(Video(path)) == 96
-    assert seen == pytest.approx([0.5, 3.5], abs=0.05)
-    assert clicks(path) == pytest.approx(seen, abs=0.06)
-    assert left_out(path) is None
-
-
-def test_a_note_reports_joined_windows_media_of_two_kinds(tmp_path):
-    """The second has streams that the first header does not know."""
-    parts = [write_asf(tmp_path / "0.wmv", 12), write_asf(tmp_path / "1.wmv", 12, 22050)]
-    path = strange.join(tmp_path / "both.wmv", *parts)
-    assert flashes(path)[0] == 48
-    assert "left out" in str(left_out(path))
+@pytest.mark.parametrize(
+    ("suffix", "codec"), [(".flv", "libx264"), (".nut", "libx264"), (".wmv", "wmv2")]
+)
+def test_other_joined_films_are_refused(tmp_path, suffix, codec):
+    check_refused([film(tmp_path / f"{i}{suffix}", 2.0, 12, codec=codec) for i in range(2)])
 
 
 def test_mxf_goes_on(tmp_path):
@@ -222,59 +202,22 @@ def test_mxf_goes_on(tmp_path):
     assert clicks(path) == pytest.approx(seen, abs=0.06)
 
 
-def test_of_joined_nut_the_first_is_read(tmp_path):
-    parts = [film(tmp_path / f"{i}.nut", 2.0, 12 + 24 * i, options={"g": "12"}) for i in range(2)]
-    path = strange.join(tmp_path / "both.nut", *parts)
-    assert flashes(path) == (48, [pytest.approx(0.5, abs=0.01)])
-    assert clicks(path) == [pytest.approx(0.5, abs=0.05)]
-    assert "left out" in str(left_out(path))
-    assert left_out(parts[0]) is None
+@pytest.mark.parametrize("codecs", [("aac", "mp2"), ("mp2", "aac"), ("aac", "ac3")])
+def test_a_broadcast_that_changes_the_codec_of_its_sound_is_refused(tmp_path, codecs):
+    parts = [film(tmp_path / f"{codec}.ts", 2.0, 12, audio_codec=codec) for codec in codecs]
+    with pytest.raises(MediaError, match=r"cannot be decoded past 2\.0.*remux it"):
+        load_sound(strange.join(tmp_path / "both.ts", *parts))
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(
-    ("codecs", "before"),
-    crossed(
-        [("aac", "mp2"), ("mp2", "aac"), ("aac", "ac3"), ("libmp3lame", "aac")], [b"", bytes(4)]
-    ),
-)
-def test_a_broadcast_changes_the_codec_of_its_sound(tmp_path, codecs, before):
-    """As it is, and as Blu-ray stores it, with four bytes before each packet."""
-    parts = [
-        film(tmp_path / f"{i}.ts", 2.0, 12 + 24 * i, options={"g": "12"}, audio_codec=codec)
-        for i, codec in enumerate(codecs)
-    ]
-    data = strange.join(tmp_path / "both.ts", *parts).read_bytes()
-    path = tmp_path / "both.m2ts"
-    packets = [before + data[at : at + 188] for at in range(0, len(data), 188)]
-    path.write_bytes(b"".join(packets))
-    assert flashes(path)[1] == pytest.approx([0.5, 3.5], abs=0.01)
-    assert clicks(path) == pytest.approx([0.5, 3.5], abs=0.05)
-
-
-@pytest.mark.parametrize("kind", ["aiff", "w64", "caf", "tta", "voc", "au"])
-def test_other_sounds_go_on(tmp_path, kind):
-    parts = [
-        write(tmp_path / f"{i}.{kind}", sine(hertz, 1, 48000), 48000)
-        for i, hertz in enumerate((400, 1000))
-    ]
-    path = strange.join(tmp_path / f"both.{kind}", *parts)
-    sound = load_sound(path)
-    assert sound.duration == pytest.approx(2.0, abs=0.02)
-    heard = [pitch(sound, at) for at in (0.4, 1.4)]
-    assert heard == pytest.approx([400, 1000], abs=10)  # VOC rounds the rate
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("suffix", [".ts", ".flv"])
-def test_a_sound_that_comes_with_the_second_part(tmp_path, suffix):
+def test_a_sound_that_comes_with_the_second_part(tmp_path):
     """Its times tell nothing: they begin as those of the first part do."""
     mute = [np.full((64, 96, 3), 60, np.uint8)] * 48
     parts = [
-        make.write_video(tmp_path / f"0{suffix}", mute, options={"g": "12"}),
-        film(tmp_path / f"1{suffix}", 2.0, 12, options={"g": "12"}),
+        make.write_video(tmp_path / "0.ts", mute, options={"g": "12"}),
+        film(tmp_path / "1.ts", 2.0, 12, options={"g": "12"}),
     ]
-    path = strange.join(tmp_path / f"both{suffix}", *parts)
+    path = strange.join(tmp_path / "both.ts", *parts)
     assert flashes(path) == (96, [pytest.approx(2.5, abs=0.01)])
     assert clicks(path) == [pytest.approx(2.5, abs=0.05)]
     with (
@@ -286,7 +229,7 @@ def test_a_sound_that_comes_with_the_second_part(tmp_path, suffix):
     assert clicks(tmp_path / "b.mp4") == [pytest.approx(2.5, abs=0.06)]
 
 
-def test_a_note_reports_a_broadcast_that_changes_its_streams(tmp_path):
+def test_a_broadcast_that_changes_its_streams_is_refused(tmp_path):
     one = film(tmp_path / "0.ts", 2.0, 12, options={"g": "12"})
     other = tmp_path / "1.ts"
     with (
@@ -298,6 +241,4 @@ def test_a_note_reports_a_broadcast_that_changes_its_streams(tmp_path):
             if packet.size:
                 packet.stream = streams[packet.stream.index]
                 out.mux(packet)
-    assert "left out" in str(left_out(strange.join(tmp_path / "both.ts", one, other)))
-    assert left_out(strange.join(tmp_path / "twice.ts", one, one)) is None
-    assert left_out(other) is None
+    check_refused([one, other], "its pictures continue in another stream; remux it")

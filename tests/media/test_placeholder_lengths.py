@@ -1,4 +1,4 @@
-"""Sounds of programs that wrote to a pipe: their headers hold no lengths, and they are read to their end."""
+"""Sounds whose headers hold no lengths, or wrong ones, are read to their end or refused. None is cut short."""
 
 import struct
 
@@ -21,7 +21,12 @@ def check(path):
     assert np.abs(sound.samples - TONE).max() < 1e-4
 
 
-@pytest.mark.parametrize("length", [0, 2**64 - 1, 2**63 - 1])
+def check_refused(path):
+    with pytest.raises(MediaError, match="because its header states a wrong length; remux it"):
+        load_sound(path)
+
+
+@pytest.mark.parametrize("length", [48000, 0, 1000, 2**64 - 1, 2**63 - 1])
 def test_rf64(tmp_path, length):
     data = SAMPLES.astype("<i2").tobytes()
     sizes = struct.pack("<QQQI", length, length, 0, 0)
@@ -30,10 +35,10 @@ def test_rf64(tmp_path, length):
         b"RF64\xff\xff\xff\xffWAVEds64" + struct.pack("<I", len(sizes)) + sizes
         + b"fmt " + struct.pack("<I", len(form)) + form + b"data\xff\xff\xff\xff" + data
     )  # fmt: skip
-    check(tmp_path / "a.wav")
+    (check if length == len(data) else check_refused)(tmp_path / "a.wav")
 
 
-@pytest.mark.parametrize("length", [0, 2**63 - 1, 2**64 - 1])
+@pytest.mark.parametrize("length", [0, 24 + 1600, 2**63 - 1, 2**64 - 1])
 def test_wave64(tmp_path, length):
     with av.open(str(tmp_path / "a.w64"), "w", format="w64") as out:
         stream = out.add_stream("pcm_s16le", rate=48000, layout="mono")
@@ -45,11 +50,11 @@ def test_wave64(tmp_path, length):
     at = content.index(b"data") + 16
     content[16:24] = content[at : at + 8] = struct.pack("<Q", length)
     (tmp_path / "b.w64").write_bytes(content)
-    check(tmp_path / "b.w64")
+    check_refused(tmp_path / "b.w64")
 
 
 @pytest.mark.parametrize("frames", [0, 24000])
-@pytest.mark.parametrize("length", [0, 8, 0x7FFFFFFF, 0xFFFFFFFF, 0x7F000008])
+@pytest.mark.parametrize("length", [0, 8, 1008, 0x7FFFFFFF, 0xFFFFFFFF, 0x7F000008])
 def test_aiff(tmp_path, frames, length):
     rate = struct.pack(">HQ", 0x400E, 48000 << 48)  # 80 bits: sign and exponent, fraction
     common = struct.pack(">HIH", 1, frames, 16) + rate
@@ -57,14 +62,14 @@ def test_aiff(tmp_path, frames, length):
         b"FORM" + struct.pack(">I", length) + b"AIFFCOMM" + struct.pack(">I", len(common)) + common
         + b"SSND" + struct.pack(">III", length, 0, 0) + SAMPLES.astype(">i2").tobytes()
     )  # fmt: skip
-    check(tmp_path / "a.aiff")
+    (check_refused if length < 48000 else check)(tmp_path / "a.aiff")
 
 
-@pytest.mark.parametrize("length", [0, 0xFFFFFFFF])
+@pytest.mark.parametrize("length", [0, 1000, 48000, 0xFFFFFFFF])
 def test_au(tmp_path, length):
     head = struct.pack(">4sIIIII", b".snd", 24, length, 3, 48000, 1)
     (tmp_path / "a.au").write_bytes(head + SAMPLES.astype(">i2").tobytes())
-    check(tmp_path / "a.au")
+    (check_refused if length < 48000 else check)(tmp_path / "a.au")
 
 
 @pytest.mark.parametrize("total", [0, 48000 * 60])
@@ -111,6 +116,12 @@ def with_data_length(path, source, length):
 @pytest.mark.parametrize("length", [2, 1000, 24000, 24001])
 def test_a_wav_that_states_too_little(tmp_path, length):
     whole = make.write_sound(tmp_path / "a.wav", TONE)
+    check_refused(with_data_length(tmp_path / "b.wav", whole, length))
+
+
+@pytest.mark.parametrize("length", [0, 0x7FFFFFFF])
+def test_a_wav_that_was_written_to_a_pipe(tmp_path, length):
+    whole = make.write_sound(tmp_path / "a.wav", TONE)
     check(with_data_length(tmp_path / "b.wav", whole, length))
 
 
@@ -129,33 +140,3 @@ def test_data_after_a_sound_is_ignored(tmp_path, after):
     path = make.write_sound(tmp_path / "a.wav", TONE)
     path.write_bytes(path.read_bytes() + after)
     check(path)
-
-
-def test_an_au_that_states_too_little(tmp_path):
-    (tmp_path / "a.au").write_bytes(
-        b".snd" + struct.pack(">IIIII", 24, 1000, 3, 48000, 1) + SAMPLES.astype(">i2").tobytes()
-    )
-    check(tmp_path / "a.au")
-
-
-def test_an_aiff_that_states_too_little(tmp_path):
-    rate = struct.pack(">HQ", 0x400E, 48000 << 48)
-    common = struct.pack(">HIH", 1, 500, 16) + rate
-    (tmp_path / "a.aiff").write_bytes(
-        b"FORM" + struct.pack(">I", 1100) + b"AIFFCOMM" + struct.pack(">I", len(common)) + common
-        + b"SSND" + struct.pack(">III", 1008, 0, 0) + SAMPLES.astype(">i2").tobytes()
-    )  # fmt: skip
-    check(tmp_path / "a.aiff")
-
-
-def test_a_wave64_that_states_too_little(tmp_path):
-    with av.open(str(tmp_path / "a.w64"), "w", format="w64") as out:
-        stream = out.add_stream("pcm_s16le", rate=48000, layout="mono")
-        frame = av.AudioFrame.from_ndarray(SAMPLES[None], format="s16", layout="mono")
-        frame.sample_rate, frame.pts = 48000, 0
-        out.mux(stream.encode(frame))
-    content = bytearray((tmp_path / "a.w64").read_bytes())
-    at = content.index(b"data") + 16
-    content[at : at + 8] = struct.pack("<Q", 24 + 1600)
-    (tmp_path / "b.w64").write_bytes(content)
-    check(tmp_path / "b.w64")

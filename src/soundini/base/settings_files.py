@@ -22,8 +22,6 @@ MAX_JSON = 16 * 2**20
 """Bytes. The record of an edit with 100,000 mask pictures is smaller."""
 MAX_YAML = 2**20
 """Bytes. People write YAML by hand, and its parser is slow."""
-_OFFICE_FILES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
-"""First bytes of the files of office programs, new and old."""
 _NUMBER = re.compile(r"[+-]?(\d{1,30}\.?\d{0,30}|\.\d{1,30})(e[+-]?\d{1,3})?%?", re.ASCII)
 _COMMA = re.compile(r"[+-]?(0?,\d+|[1-9]\d*,(?!\d{3}$)\d+)(e[+-]?\d{1,3})?%?", re.ASCII)
 """A number with a decimal comma. 1,234 is not one, because it may be a thousand."""
@@ -240,7 +238,7 @@ def _unquoted(cell: str) -> str:
 
 
 def read_text(path: Path, max_bytes: int = MAX_JSON) -> str:
-    r"""Read a text file of limited size, with lines that end in ``\n``.
+    r"""Read a file of limited size in UTF-8, UTF-16 or UTF-32, with lines that end in ``\n``.
 
     Raises:
         OSError: the file does not exist or cannot be opened.
@@ -256,19 +254,16 @@ def read_text(path: Path, max_bytes: int = MAX_JSON) -> str:
                 {"amount": max_bytes // 2**20},
             )
         )
-    return decode(path.read_bytes())
-
-
-def decode(data: bytes) -> str:
-    r"""Decode UTF-8, UTF-16 or UTF-32, and end all lines with ``\n``."""
-    if data.startswith(_OFFICE_FILES):
-        raise ValueError(Message("it is a document, not plain text; save its table as CSV (UTF-8)"))
+    data = path.read_bytes()
     try:
         text = data.decode(json.detect_encoding(data))
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         raise ValueError(
-            Message("line {line} is not in UTF-8; save the file as UTF-8", {"line": line})
+            Message(
+                "line {line} is not in UTF-8; save the file as UTF-8, and a spreadsheet as CSV (UTF-8)",
+                {"line": line},
+            )
         ) from None
     return text.replace("\r\n", "\n").replace("\r", "\n")
 

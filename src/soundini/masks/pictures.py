@@ -20,8 +20,14 @@ from soundini.media.containers import read_at
 from soundini.media.foreign import unsupported_kind
 from soundini.media.limits import MAX_PIXELS, check_frame_number
 from soundini.media.opening import check_readable, reason
-from soundini.media.pictures import decode_still, is_still_image, open_picture, pages, upright_size
-from soundini.media.rare import duration_ms
+from soundini.media.pictures import (
+    decode_still,
+    duration_ms,
+    is_still_image,
+    open_picture,
+    pages,
+    upright_size,
+)
 from soundini.media.video import alpha_of
 from soundini.media.video_info import Orientation
 

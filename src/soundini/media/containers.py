@@ -9,15 +9,13 @@ from soundini.media.file_cache import once_per_file
 
 ByteOrder = Literal["little", "big"]
 
-MAX_PARTS = 100_000
+_MAX_PARTS = 100_000
 """Boxes or chunks of a container that are examined at most."""
-UNKNOWN = 0x7F000000
+_UNKNOWN = 0x7F000000
 """32-bit lengths from here on are placeholders, written by programs that write to a pipe."""
 BLOCK = 1 << 20
 _LISTS = 8
 """Files whose lists of parts are kept, because these can be long."""
-BROADCAST = "mpegts"
-"""FFmpeg's name for MPEG transport streams, as broadcasts and cameras write them."""
 
 _LARGE = 0x3B000000
 _FEW = 8
@@ -26,19 +24,12 @@ ISO_BOXES = (b"ftyp", b"moov", b"mdat", b"free", b"skip", b"wide", b"styp", b"mo
 _EBML = b"\x1a\x45\xdf\xa3"
 _SEGMENT = 0x18538067
 _MAX_HEADER_BYTES = 1 << 26
-_CHUNKS = (
-    *(b"data", b"fmt ", b"LIST", b"fact", b"cue ", b"bext", b"iXML", b"id3 ", b"ID3 "),
-    *(b"SSND", b"COMM"),
-)
-"""Chunks that may follow an odd-sized one without the padding byte."""
 
 _SIZES = (188, 192, 204)
 """Bytes of a packet in a broadcast: plain, with a time before it, or with a checksum after it."""
-SYNC = 0x47
+_SYNC = 0x47
 """First byte of a packet in a broadcast."""
 _SYNCS = 5
-_TABLE_SEARCH_BYTES = 1 << 21
-"""Bytes before a packet in which its table of streams is searched. The table is repeated every half second."""
 _END_BYTES = 1 << 21
 """Bytes at each end of a broadcast in which pictures are searched."""
 _PICTURES = range(0xE0, 0xF0)
@@ -51,39 +42,19 @@ def read_at(path: Path, at: int, count: int) -> bytes:
 
 
 @once_per_file(_LISTS)
-def marks(path: Path, mark: bytes) -> tuple[int, ...]:
-    offsets: list[int] = []
-    with path.open("rb") as file:
-        before = b""
-        at = 0
-        while block := file.read(BLOCK):
-            data = before + block
-            found = data.find(mark)
-            while found >= 0:
-                offsets.append(at - len(before) + found)
-                found = data.find(mark, found + 1)
-            before = data[1 - len(mark) :]
-            at += len(block)
-    return tuple(offsets)
-
-
-@once_per_file(_LISTS)
 def chunks(path: Path, order: ByteOrder) -> tuple[tuple[bytes, int, int], ...]:
     """List the chunks of a file (EA IFF 85): name, position of the content, stated length."""
     found = []
     with path.open("rb") as file:
         at = 12
-        for _ in range(MAX_PARTS):
+        for _ in range(_MAX_PARTS):
             file.seek(at)
             head = file.read(8)
             if len(head) < 8:
                 break
             length = int.from_bytes(head[4:], order)
             found.append((head[:4], at + 8, length))
-            at += 8 + length
-            if length % 2:  # some programs leave out the padding byte
-                file.seek(at)
-                at += file.read(4) not in _CHUNKS
+            at += 8 + length + length % 2
     return tuple(found)
 
 
@@ -99,7 +70,7 @@ def boxes(path: Path) -> tuple[tuple[bytes, int, int], ...]:
     at = 0
     size = path.stat().st_size
     with path.open("rb") as file:
-        for _ in range(MAX_PARTS):
+        for _ in range(_MAX_PARTS):
             if at >= size:  # in a file of another kind, a length may be beyond any seek
                 break
             file.seek(at)
@@ -158,7 +129,7 @@ def riff_fraction(path: Path) -> float:
 
 
 def _is_placeholder(length: int, size: int) -> bool:
-    return length >= UNKNOWN or (length >= _LARGE and _FEW * size < length)
+    return length >= _UNKNOWN or (length >= _LARGE and _FEW * size < length)
 
 
 def _riff_end(path: Path, size: int, order: ByteOrder) -> int:
@@ -193,24 +164,11 @@ def _matroska_end(path: Path) -> int:
     return 0
 
 
-def table_before(path: Path, position: int) -> int:
-    """Find the last table of streams before a packet of a broadcast, which is a packet of stream 0.
-
-    Without a table, the position of the packet itself is returned. See ISO/IEC 13818-1, 2.4.4.3.
-    """
-    first = max(0, position - _TABLE_SEARCH_BYTES)
-    data = read_at(path, first, position - first + 3)
-    last = max(0, len(data) - 3)
-    for size in _SIZES:
-        offsets = range(last, -1, -size)
-        if all(data[at] == SYNC for at in offsets[:_SYNCS]):
-            table = (at for at in offsets if data[at] == SYNC and _stream(data, at) == 0)
-            return first + next(table, last)
-    return position
-
-
 def changes_stream(path: Path) -> bool:
     """Return whether the pictures of a broadcast continue under another stream number, which players do not follow."""
+    head = read_at(path, 0, 5)
+    if _SYNC not in (*head[:1], *head[4:]):
+        return False
     first = next(_pictures(read_at(path, 0, _END_BYTES)), None)
     if first is None:
         return False
@@ -224,14 +182,14 @@ def _pictures(data: bytes) -> Iterator[int]:
     for size in _SIZES:
         for start in range(min(size, len(data))):
             syncs = range(start, start + _SYNCS * size, size)
-            if all(at < len(data) and data[at] == SYNC for at in syncs):
+            if all(at < len(data) and data[at] == _SYNC for at in syncs):
                 packets = range(start, len(data) - size + 1, size)
                 yield from (_stream(data, at) for at in packets if _begins_picture(data, at))
                 return
 
 
 def _begins_picture(data: bytes, at: int) -> bool:
-    if data[at] != SYNC or not data[at + 1] & 0x40:
+    if data[at] != _SYNC or not data[at + 1] & 0x40:
         return False
     begin = at + 4 + (1 + data[at + 4] if data[at + 3] & 0x20 else 0)
     is_unit = data[begin : begin + 3] == b"\0\0\1"

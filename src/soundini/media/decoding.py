@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from copy import copy
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -18,7 +18,7 @@ from av.audio.stream import AudioStream
 from av.container import InputContainer
 
 from soundini.errors import MediaError, Option
-from soundini.media.containers import BROADCAST, is_cut_off, table_before
+from soundini.media.containers import is_cut_off
 from soundini.media.file_cache import once_per_file
 from soundini.media.limits import MAX_SAMPLE_RATE, IdleTimeout
 from soundini.media.opening import (
@@ -27,13 +27,11 @@ from soundini.media.opening import (
     frames_of,
     is_default,
     open_input,
-    open_part,
     packets_of,
     reason,
 )
 from soundini.media.packets import RESTART, clock_restarts
 from soundini.media.pyav import as_fraction
-from soundini.media.rare import PatchedFile, sound_parts
 
 AUDIBLE_PEAK = 10 ** (-80 / 20)
 GAP = Fraction(1, 20)
@@ -69,7 +67,7 @@ class SoundBlock:
     Attributes:
         samples: ``float32 [1 or 2, n]``.
         begin: time of the first sample, in seconds from the first picture, or from the first sample if there are no pictures.
-        follows: whether it continues the previous block without a gap, at the same rate, in the same codec and channels.
+        follows: whether it continues the previous block without a gap, at the same rate and with the same channels.
         moved: whether its time differs from its timestamps, because the clock has started again before it.
     """
 
@@ -233,7 +231,6 @@ def _no_sound(path: Path) -> MediaError:
 
 
 def _decoded(path: Path, track: int) -> Iterator[SoundBlock]:
-    """Decode a track. Joined files are decoded one after the other."""
     with open_input(path) as container:
         index = choose_track(path, track)
         if index is None:
@@ -243,29 +240,7 @@ def _decoded(path: Path, track: int) -> Iterator[SoundBlock]:
             raise MediaError(
                 "{file}: its audio codec is not known; convert it to wav first", file=path
             )
-        parts = sound_parts(path) if find_video(container) is None else []
-        if len(parts) < 2:
-            yield from _timed_blocks(container, stream, path)
-            return
-    shift = Fraction(0)
-    before = None
-    for begin, end in parts:
-        with PatchedFile(path, [(begin, end)]) as part:
-            try:
-                container = open_part(path, part)
-            except (av.error.FFmpegError, ValueError) as error:
-                raise MediaError(
-                    "{file}: consists of {count} joined files, and one of them cannot be read ({why}); copy or export it again",
-                    file=path,
-                    count=len(parts),
-                    why=reason(error),
-                ) from None
-            with container:
-                for found in _timed_blocks(container, container.streams.audio[0], path):
-                    block = replace(found, begin=found.begin + shift)
-                    yield replace(block, follows=before is not None and _continues(before, block))
-                    before = block
-        shift = shift if before is None else before.end
+        yield from _timed_blocks(container, stream, path)
 
 
 def _timed_blocks(
@@ -277,11 +252,10 @@ def _timed_blocks(
         clock.skip_restarts(_first_position(path, stream.index))
     before: SoundBlock | None = None
     mixer = _Mixer()
-    codec: str | None = None
     ends = _stated_ends(container, stream)
     stated = next(ends, None)
     (frames,) = tee(_frames(container, stream, path), 1)
-    for frame, name in frames:
+    for frame in frames:
         if not 0 < frame.sample_rate <= MAX_SAMPLE_RATE:
             raise MediaError(
                 "{file}: its sound has {rate} samples a second, and 1 to {most} are supported; convert it to wav first",
@@ -305,9 +279,8 @@ def _timed_blocks(
         if samples.shape[1] == 0:
             continue
         block = SoundBlock(samples, frame.sample_rate, begin, False, clock.moved)
-        follows = before is not None and _continues(before, block) and name == codec
+        follows = before is not None and _continues(before, block)
         before = replace(block, follows=follows)
-        codec = name
         yield before
 
 
@@ -358,7 +331,7 @@ class _Clock:
             self._shift = passed[-1].shift if passed else self._shift
 
     def start_of(
-        self, frame: AudioFrame, due: Fraction | None, after: Iterator[tuple[AudioFrame, str]]
+        self, frame: AudioFrame, due: Fraction | None, after: Iterator[AudioFrame]
     ) -> Fraction:
         """Return the time at which a frame begins.
 
@@ -412,13 +385,13 @@ def picture_start(path: Path) -> Fraction | None:
         return None if video.start_time is None else video.start_time * base
 
 
-def _is_missing(gap: Fraction, frame: AudioFrame, after: Iterator[tuple[AudioFrame, str]]) -> bool:
+def _is_missing(gap: Fraction, frame: AudioFrame, after: Iterator[AudioFrame]) -> bool:
     """Return whether whole frames are missing: the gap is a multiple of a frame, and the next frame is as late."""
     length = Fraction(frame.samples, frame.sample_rate)
     count = round(gap / length) if length >= _MIN_FRAME else 0
     if count <= 0 or abs(gap - count * length) > _ROUNDING:
         return False
-    coming, _ = next(after, (None, ""))
+    coming = next(after, None)
     if coming is None or coming.pts is None or frame.pts is None:
         return False
     step = (coming.pts - frame.pts) * as_fraction(frame.time_base)
@@ -435,80 +408,35 @@ def _first_position(path: Path, index: int) -> int:
     return 0
 
 
-def _frames(
-    container: InputContainer, stream: AudioStream, path: Path
-) -> Iterator[tuple[AudioFrame, str]]:
-    """Decode a track into frames, each with the name of its codec.
-
-    A few packets that cannot be decoded, as in joined files, become a gap if sound follows. If a broadcast changes its codec,
-    decoding continues in the new one.
-    """
+def _frames(container: InputContainer, stream: AudioStream, path: Path) -> Iterator[AudioFrame]:
+    """Decode a track. A few packets that cannot be decoded, as in joined files, become a gap if sound follows."""
     seconds = Fraction(0)
-    begin = 0
-    with ExitStack() as opened:
-        while True:
-            idle = IdleTimeout(path)
-            codec = stream.codec_context.name
-            # errors in a row, each with the position of its packet
-            failed: list[tuple[av.error.FFmpegError, int | None]] = []
+    idle = IdleTimeout(path)
+    failed: list[av.error.FFmpegError] = []  # in a row
+    try:
+        for packet in packets_of(container, stream):
+            idle.check()
             try:
-                for packet in packets_of(container, stream):
-                    idle.check()
-                    try:
-                        frames = packet.decode()
-                    except av.error.FFmpegError as error:
-                        failed.append((error, packet.pos))
-                        if len(failed) > _MAX_FAILED_PACKETS:
-                            break
-                        continue
-                    for frame in frames:
-                        failed.clear()
-                        yield frame, codec
-                        idle.renew()
-                        seconds += Fraction(frame.samples, max(1, frame.sample_rate))
+                frames = packet.decode()
             except av.error.FFmpegError as error:
-                failed.append((error, None))
-            if not failed:
-                return
-            found = None
-            _, position = failed[0]
-            if container.format.name == BROADCAST and position is not None:
-                found = _reopened(path, begin, begin + position, stream)
-            if found is None:
-                raise MediaError(
-                    "{file}: its sound cannot be decoded past {seconds:.2f} s ({why}); copy or export it "
-                    "again",
-                    file=path,
-                    seconds=float(seconds),
-                    why=reason(failed[-1][0]),
-                )
-            begin, container, stream = found
-            opened.enter_context(container)
-
-
-def _reopened(
-    path: Path, begin: int, position: int, stream: AudioStream
-) -> tuple[int, InputContainer, AudioStream] | None:
-    """Open a broadcast again where decoding failed, or at the table of streams before that.
-
-    Returns:
-        The position, the container and the stream, or None if the codec is the same: then the packets are damaged.
-    """
-    size = path.stat().st_size
-    for at in (table_before(path, position), position):
-        if not begin < at < size:
-            continue
-        try:
-            container = open_part(path, PatchedFile(path, [(at, size)]))
-        except av.error.FFmpegError, ValueError:
-            continue
-        sounds = container.streams.audio
-        same = next((s for s in sounds if s.id == stream.id), next(iter(sounds), None))
-        context = None if same is None else same.codec_context
-        if same is not None and context is not None and context.name != stream.codec_context.name:
-            return at, container, same
-        container.close()
-    return None
+                failed.append(error)
+                if len(failed) > _MAX_FAILED_PACKETS:
+                    break
+                continue
+            for frame in frames:
+                failed.clear()
+                yield frame
+                idle.renew()
+                seconds += Fraction(frame.samples, max(1, frame.sample_rate))
+    except av.error.FFmpegError as error:
+        failed.append(error)
+    if failed:
+        raise MediaError(
+            "{file}: its sound cannot be decoded past {seconds:.2f} s ({why}); copy or export it again, or remux it",
+            file=path,
+            seconds=float(seconds),
+            why=reason(failed[-1]),
+        )
 
 
 class _Mixer:

@@ -10,7 +10,6 @@ from av.video.format import VideoFormat
 from soundini.errors import MediaError, Message
 from soundini.media.containers import header
 from soundini.media.opening import contents_of
-from soundini.media.rare import has_unread_rest
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, read_info
 from soundini.media.writer import timecode_of
@@ -39,13 +38,7 @@ def input_notes(path: Path, *, pictures: bool = True) -> tuple[Message, ...]:
     Args:
         pictures: False if only the sound of the file is used.
     """
-    notes = _video_notes(path) if pictures else ()
-    rest = Message(
-        "{file}: holds another film or sound after its end, which players do not play, and which is left out; "
-        "join files with an editor, not by their bytes",
-        {"file": path},
-    )
-    return (*((rest,) if has_unread_rest(path) else ()), *notes)
+    return tuple(_video_notes(path)) if pictures else ()
 
 
 def _video_notes(path: Path) -> Iterator[Message]:

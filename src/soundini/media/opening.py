@@ -1,6 +1,5 @@
 """Opens media files. Errors say in one line what is wrong and what to do."""
 
-import io
 import re
 import stat
 from collections.abc import Iterator, Mapping
@@ -17,11 +16,11 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from soundini.errors import MediaError
+from soundini.media.broken import refuse_broken
 from soundini.media.containers import ISO_BOXES, is_cut_off, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import unsupported_kind
 from soundini.media.pyav import drop_illegible
-from soundini.media.rare import repaired
 
 _TEXT = "tty"
 """FFmpeg's name for text that it draws as pictures."""
@@ -53,13 +52,13 @@ def check_readable(path: Path) -> None:
 
 
 def open_input(path: Path) -> InputContainer:
-    """Open a local video, sound or image file, repaired if necessary. Network addresses are never opened."""
+    """Open a local video, sound or image file. Network addresses are never opened."""
     check_readable(path)
     try:
-        # FFmpeg would wait for a live playlist. A suffix may say more than the first bytes.
-        if kind := unsupported_kind(path, by_signature=True):
-            raise unsupported_kind(path) or kind
-        container = open_part(path, repaired(path))
+        if kind := unsupported_kind(path, before_opening=True):
+            raise kind
+        refuse_broken(path)
+        container = _open(path)
         known = any(stream.codec_context for stream in container.streams)
         if not known and container.format.name.startswith("mov") and is_cut_off(path):
             container.close()
@@ -135,16 +134,11 @@ def _contents(container: InputContainer) -> Contents:
     )
 
 
-def open_part(path: Path, part: io.RawIOBase | io.BytesIO | None) -> InputContainer:
-    """Open a file, or its repaired form. Errors are FFmpeg's."""
+def _open(path: Path) -> InputContainer:
     # Logging can deadlock: the decoder waits for Python, which closes the decoder. Other libraries may have enabled it.
     av.logging.set_level(None)
     # A playlist can contain addresses. The whitelist restricts FFmpeg to local files.
-    container = av.open(
-        f"file:{path}" if part is None else part,
-        "r",
-        options={"protocol_whitelist": "file"},
-    )
+    container = av.open(f"file:{path}", "r", options={"protocol_whitelist": "file"})
     for tagged in (container, *container.streams):
         drop_illegible(tagged.metadata)
     return container

@@ -59,6 +59,12 @@ def open_picture(path: Path) -> Iterator[Image.Image]:
             yield image
 
 
+def duration_ms(picture: Image.Image) -> float:
+    """Return how long browsers show a picture of an animation: for 100 ms if it states 10 ms or less."""
+    stated = float(picture.info.get("duration", 0))
+    return stated if stated > 10 else 100.0
+
+
 def is_raw(path: Path) -> bool:
     """Return whether a file is a raw photograph, of which decoders find only the preview or the samples of the sensor."""
     head = read_at(path, 0, 16)

@@ -1,9 +1,11 @@
 import os
 import sys
+from unittest.mock import Mock
 
 import pytest
 
 import media_factory as make
+from soundini.batch import run
 from soundini.batch.run import find_clashes
 from soundini.errors import ConfigError
 from soundini.scene import store
@@ -14,6 +16,27 @@ STREET = {"video": "clips/street.mp4"}
 
 def tree(folder):
     return sorted(p.relative_to(folder) for p in folder.rglob("*"))
+
+
+def test_rows_that_differ_only_in_their_outputs_share_a_check(batch, checked, folder, monkeypatch):
+    preparing = Mock(wraps=run.preparing_edit)
+    monkeypatch.setattr(run, "preparing_edit", preparing)
+    (folder / "taken.recipe.json").mkdir()
+    settings = [
+        {"name": "a", "sound": "self", "gain": 8},
+        {"name": "new/b", "sound": "self", "gain": 8, "layer": "mov"},
+        {"name": "taken", "sound": "self", "gain": 8},
+        {"name": "short", "end": 3},
+        *({"name": name, "sound": "none.wav"} for name in "cd"),
+    ]
+    _, (first, second, taken, short, *missing) = checked(batch(**STREET, rows=settings))
+    assert preparing.call_count == 3
+    assert (first.frames, second.frames, short.frames) == (7, 7, 3)
+    assert (second.plan, second.doubts) == (first.plan, first.doubts)
+    assert (first.edit.output, first.edit.layer) == (folder / "a.mp4", None)
+    assert (second.edit.output, second.edit.layer) == (folder / "new/b.mp4", folder / "new/b.mov")
+    assert "is a folder" in taken.problem
+    assert ["none.wav: no such file" in row.problem for row in missing] == [True, True]
 
 
 @pytest.mark.long

@@ -152,7 +152,8 @@ def read_batch(path: Path, place: Place | None = None) -> BatchPlan:
     folder, settings = _read_file(path)
     place = Place(path.parent) if place is None else place
     output = place.output_folder(folder)
-    edits = itertools.chain.from_iterable(_rows(*row, place, output) for row in settings)
+    known: dict[str, list[_Base]] = {}
+    edits = itertools.chain.from_iterable(_rows(*row, place, output, known) for row in settings)
     rows = tuple(
         replace(row, number=n) for n, row in enumerate(itertools.islice(edits, MAX_EDITS + 1), 1)
     )
@@ -299,14 +300,20 @@ def _normalized(keys: Mapping[str, Any], model: type[SoundSettings]) -> dict[str
     return keys
 
 
-def _rows(where: str, settings: RowSettings | Message, place: Place, output: Path) -> Iterator[Row]:
+def _rows(
+    where: str,
+    settings: RowSettings | Message,
+    place: Place,
+    output: Path,
+    known: dict[str, list[_Base]],
+) -> Iterator[Row]:
     if isinstance(settings, Message):
         yield Row("", where, problem=settings)
         return
     try:
         videos = _videos(settings, place)
         driver = _driver(settings, place)
-        bases = [_base(text, settings, place) for text in settings.recipe or [""]]
+        bases = _bases(settings, place, known)
     except (ConfigError, ModelError) as error:
         yield Row("", where, problem=error.message)
         return
@@ -375,6 +382,15 @@ class _Base(NamedTuple):
     fields: dict[str, Any]
     instant: dict[str, Any] | None
     sounds: list[_Sound]
+
+
+def _bases(settings: RowSettings, place: Place, known: dict[str, list[_Base]]) -> list[_Base]:
+    """Return a base for each recipe of a row. They are kept in ``known`` for rows with another video or name."""
+    keys = sorted(settings.model_fields_set - {"video", "name"})
+    given = repr([(key, getattr(settings, key)) for key in keys])
+    if given not in known:
+        known[given] = [_base(text, settings, place) for text in settings.recipe or [""]]
+    return known[given]
 
 
 def _base(text: str, settings: RowSettings, place: Place) -> _Base:

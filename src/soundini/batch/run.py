@@ -10,6 +10,7 @@ from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import NamedTuple
 
 from soundini import __version__
 from soundini.base.files import file_hash, make_folder_of, sync_folder, write_error, writing
@@ -18,7 +19,8 @@ from soundini.batch.events import Begun, Lost
 from soundini.batch.file import BatchPlan
 from soundini.batch.place import Place, refuse_links
 from soundini.batch.row import Outcome, Row
-from soundini.editing.files import preparing_edit
+from soundini.batch.shared import Shared
+from soundini.editing.files import check_new_folder, check_outputs, preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
@@ -62,7 +64,7 @@ class LocalBatch:
         """Check every row by itself and against all others. Nothing is left on disk.
 
         Unless a row is done already, its video is read to the end, its masks are made, its sound is classified and its windows
-        are planned.
+        are planned. Rows that differ only in what they write share that work.
 
         Args:
             force: whether rows may replace files that soundini did not write.
@@ -99,7 +101,8 @@ class LocalBatch:
                 yield row, event
 
     def _check(self, rows: Sequence[Row]) -> Iterator[Row]:
-        return (check_row(row, self.batch.place, self._models, self.jobs) for row in rows)
+        checker = RowChecker(self._models)
+        return (checker.check(row, self.batch.place, self.jobs) for row in rows)
 
     def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent]]:
         for row in rows:
@@ -162,41 +165,73 @@ def _comparable(path: Path) -> str:
     return os.path.normcase(path)
 
 
-def check_row(row: Row, place: Place, models: ModelCache, jobs: Path) -> Row:
-    """Check a row by itself, and return it with its way, and its problem, its earlier result or its number of frames."""
-    request, is_plain = row.edit, row.instant is not None
+class _Preview(NamedTuple):
+    """What the check finds out about an edit. :class:`soundini.batch.row.Row` describes the fields."""
 
-    def find(request: EditRequest) -> Outcome | None:
-        found = _find_finished(request, models, is_plain=is_plain)
-        return None if row.again and found and found.warnings else found
+    frames: int
+    mattes: str
+    seconds: float
+    plan: tuple[str, ...]
+    doubts: tuple[Message, ...]
 
-    try:
-        for path in request.written:
-            refuse_links(path, place.root)
-        place.fetch(*_read_by(request))
-        place.fetch(*request.written, missing_ok=True)
-        row = _in_its_way(row, jobs)
-        finished = find(row.edit)
-        if row.refusal and not (finished and finished.warnings):
-            return replace(row, problem=row.refusal)
-        request = row.edit if finished else choose_ways(row.edit, any_models=row.any_models)
-        if request != row.edit:
-            row, finished = replace(row, request=request), find(request)
-        if finished:
-            return replace(row, finished=finished)
+
+class RowChecker:
+    """Checks the rows of one batch, whose inputs do not change meanwhile."""
+
+    def __init__(self, models: ModelCache) -> None:
+        self._models = models
+        self._ways = Shared(choose_ways)
+        self._previews = Shared(self._preview)
+
+    def check(self, row: Row, place: Place, jobs: Path) -> Row:
+        """Check a row by itself, and return it with its way, and its problem, its earlier result or its number of frames."""
+        request, is_plain = row.edit, row.instant is not None
+
+        def find(request: EditRequest) -> Outcome | None:
+            found = _find_finished(request, self._models, is_plain=is_plain)
+            return None if row.again and found and found.warnings else found
+
+        try:
+            for path in request.written:
+                refuse_links(path, place.root)
+            place.fetch(*_read_by(request))
+            place.fetch(*request.written, missing_ok=True)
+            row = _in_its_way(row, jobs)
+            finished = find(row.edit)
+            if row.refusal and not (finished and finished.warnings):
+                return replace(row, problem=row.refusal)
+            request = row.edit if finished else self._in_chosen_ways(row)
+            if request != row.edit:
+                row, finished = replace(row, request=request), find(request)
+            if finished:
+                return replace(row, finished=finished)
+            if request.output.parent.is_dir():
+                check_outputs(request)
+            else:
+                check_new_folder(request.output)
+            return replace(row, **self._previews(request)._asdict())
+        except SoundiniError as error:
+            return replace(row, problem=error.message)
+        except OSError as error:
+            return replace(row, problem=write_error(request.output, error).message)
+
+    def _in_chosen_ways(self, row: Row) -> EditRequest:
+        chosen = self._ways(row.edit, any_models=row.any_models)
+        return chosen.model_copy(update={"output": row.edit.output, "layer": row.edit.layer})
+
+    def _preview(self, request: EditRequest) -> _Preview:
         if request.models == SMALL_PACK:
             require_method()
-        checking = preparing_edit(request, models.open(request), new_folder=True)
+        checking = preparing_edit(request, self._models.open(request), new_folder=True)
         with closing(finish(checking)) as edit:
-            frames, mattes = len(edit.frames), edit.request.recipe.mattes
             planned = (n for n, one in enumerate(edit.passes) if one.follows_plan)
-            plan = tuple(line for n in planned for line in edit.plan_lines(n))
-            row = replace(row, plan=plan, doubts=edit.warnings)
-        return replace(row, frames=frames, mattes=mattes, seconds=Overview.guess_seconds(request))
-    except SoundiniError as error:
-        return replace(row, problem=error.message)
-    except OSError as error:
-        return replace(row, problem=write_error(request.output, error).message)
+            return _Preview(
+                frames=len(edit.frames),
+                mattes=edit.request.recipe.mattes,
+                seconds=Overview.guess_seconds(request),
+                plan=tuple(line for n in planned for line in edit.plan_lines(n)),
+                doubts=edit.warnings,
+            )
 
 
 def _in_its_way(row: Row, jobs: Path) -> Row:

@@ -188,6 +188,7 @@ def _foretell(rows: Sequence[Row], *, may_offer: bool) -> bool:
 
     Rows that have an output count as finished.
     """
+    from soundini.batch.shared import Shared
     from soundini.cli.fetching import offer_method
     from soundini.cli.job import is_slow, print_wait
     from soundini.editing.overview import Overview
@@ -200,7 +201,7 @@ def _foretell(rows: Sequence[Row], *, may_offer: bool) -> bool:
     if not slow or (needs_clip and DEFAULT.here(offer_method if may_offer else None).fallback):
         return False
     try:
-        guesses = [Overview.guess_seconds(request) for request in slow]
+        guesses = list(map(Shared(Overview.guess_seconds), slow))
     except SoundiniError:  # the check fetches the files, or says what is wrong
         return False
     print_wait(sum(guesses), is_all=all(guesses))

@@ -21,7 +21,7 @@ from soundini.batch.events import Lost
 from soundini.batch.file import BatchPlan
 from soundini.batch.place import Place, RemotePlace, refuse_links
 from soundini.batch.row import Outcome, Row
-from soundini.batch.run import LocalBatch, RowEvent, attempt, check_row, job_of
+from soundini.batch.run import LocalBatch, RowChecker, RowEvent, attempt, job_of
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, Message, Option
 from soundini.events import EditEvent, FitStepDone, FrameDone, MasksReady, StepDone
@@ -137,6 +137,7 @@ class Worker:
         self._threads = threads
         self._version = version
         self._models = ModelCache()
+        self._checker = RowChecker(self._models)
         self._uses_gpu = uses_gpu
         self._plan: MasksReady | None = None
         self._only_draws = False
@@ -179,7 +180,7 @@ class Worker:
         place = RemotePlace(self._url) if self._url else Place(self._root)
         row, jobs = _moved(row, self._root, place.root), self._jobs or jobs_folder()
         if kind == "check":
-            return _moved(check_row(row, place, self._models, jobs), place.root, self._root)
+            return _moved(self._checker.check(row, place, jobs), place.root, self._root)
         request, mattes = row.edit, row.mattes
         if mattes and (mattes == "fine") != has_large_parser():  # another machine checked it
             request = request.with_recipes([one.replace(mattes=mattes) for one in request.recipes])

@@ -98,7 +98,7 @@ def test_masks_that_never_end_are_refused(tmp_path):
 def test_masks_are_not_given_to_readers_that_start_programs(tmp_path):
     Image.fromarray(np.zeros((32, 48), np.uint8)).save(tmp_path / "a.eps")
     (tmp_path / "mask.png").write_bytes((tmp_path / "a.eps").read_bytes())
-    with pytest.raises(MediaError, match=r"a drawing \(PostScript\); for a mask, export it as PNG"):
+    with pytest.raises(MediaError, match="a drawing; for a mask, export it as PNG"):
         Masks(tmp_path / "mask.png", (32, 48))
 
 

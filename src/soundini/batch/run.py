@@ -13,14 +13,22 @@ from pathlib import Path
 from typing import NamedTuple
 
 from soundini import __version__
-from soundini.base.files import file_hash, make_folder_of, sync_folder, write_error, writing
+from soundini.base.files import (
+    check_target,
+    check_writable,
+    file_hash,
+    make_folder_of,
+    sync_folder,
+    write_error,
+    writing,
+)
 from soundini.base.generators import finish, map_events
 from soundini.batch.events import Begun, Lost
 from soundini.batch.file import BatchPlan
 from soundini.batch.place import Place, refuse_links
 from soundini.batch.row import Outcome, Row
 from soundini.batch.shared import Shared
-from soundini.editing.files import check_new_folder, check_outputs, preparing_edit
+from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.overview import Overview
 from soundini.editing.source import open_source
@@ -29,7 +37,7 @@ from soundini.errors import ConfigError, Message, NewerFormatError, Option, Soun
 from soundini.events import EditEvent, FileDone
 from soundini.jobs.job import JOB_PATIENCE, Job, delete_job, jobs_folder
 from soundini.jobs.listing import JobStatus
-from soundini.media.layer import layer_files
+from soundini.media.layer import check_layer, layer_files
 from soundini.migration.records import FORMAT, dropped_notes
 from soundini.models.store import SMALL_PACK
 from soundini.request.default import DEFAULT, require_method
@@ -205,10 +213,7 @@ class RowChecker:
                 row, finished = replace(row, request=request), find(request)
             if finished:
                 return replace(row, finished=finished)
-            if request.output.parent.is_dir():
-                check_outputs(request)
-            else:
-                check_new_folder(request.output)
+            _check_outputs(request)
             return replace(row, **self._previews(request)._asdict())
         except SoundiniError as error:
             return replace(row, problem=error.message)
@@ -232,6 +237,18 @@ class RowChecker:
                 plan=tuple(line for n in planned for line in edit.plan_lines(n)),
                 doubts=edit.warnings,
             )
+
+
+def _check_outputs(request: EditRequest) -> None:
+    """Check that the files of a row can be written. Their folder may be missing, because it is created before the edit."""
+    output = request.output
+    folder = next(parent for parent in output.parents if parent.exists())
+    if folder == output.parent:
+        check_target(output, request.inputs)
+        check_target(sidecar_path(output), request.inputs)
+        if request.layer is not None:
+            check_layer(request.layer, request.inputs)
+    check_writable(folder / output.name)
 
 
 def _in_its_way(row: Row, jobs: Path) -> Row:

@@ -1,12 +1,14 @@
 """Names files that are not a video, a sound or an image, and says what to do with them."""
 
+from contextlib import suppress
 from pathlib import Path
 
 import puremagic
 
 from soundini.errors import MediaError, Message
-from soundini.media.file_cache import once_per_file
+from soundini.media.containers import read_at
 
+_HEAD = 512
 _ARRAYS = Message("save one array of it as .npy, or a picture as PNG")
 _PICTURE = Message("for a mask, export it as PNG")
 _UNPACK = Message("unpack it first, or export its content from the program that made it")
@@ -47,27 +49,29 @@ _KINDS = {
 }
 
 
-def unsupported_kind(path: Path, *, before_opening: bool = False) -> MediaError | None:
-    """Return the error for a readable file of a kind that is not supported, or None if its kind is unknown.
+def refuse_foreign(path: Path) -> None:
+    """Refuse a file that FFmpeg must not try, by its first bytes.
 
-    Args:
-        before_opening: whether only those kinds count that FFmpeg must not try.
+    Raises:
+        MediaError: it is such a file.
     """
-    known = (_REFUSED_AT_ONCE if before_opening else _KINDS).get(_type_of(path))
-    if known is None:
-        return None
+    with suppress(puremagic.PureError):
+        if known := _REFUSED_AT_ONCE.get(puremagic.from_string(read_at(path, 0, _HEAD))):
+            raise unsupported_kind(path) or _error(path, *known)
+
+
+def unsupported_kind(path: Path) -> MediaError | None:
+    """Return the error for a readable file of a kind that is not supported, or None if its kind is unknown."""
+    with suppress(puremagic.PureError, ValueError):  # an empty file is a ValueError
+        if known := _KINDS.get(puremagic.from_file(path)):
+            return _error(path, *known)
+    return None
+
+
+def _error(path: Path, what: Message, remedy: Message) -> MediaError:
     return MediaError(
         "{file}: is not a video, sound or image file, but {what}; {remedy}",
         file=path,
-        what=known[0],
-        remedy=known[1],
+        what=what,
+        remedy=remedy,
     )
-
-
-@once_per_file()
-def _type_of(path: Path) -> str:
-    """Return the usual suffix of a file's type, or nothing if that is unknown."""
-    try:
-        return puremagic.from_file(path)
-    except puremagic.PureError, ValueError:  # an empty file is a ValueError
-        return ""

@@ -19,7 +19,7 @@ from soundini.errors import MediaError
 from soundini.media.broken import refuse_broken
 from soundini.media.containers import ISO_BOXES, is_cut_off, read_at
 from soundini.media.file_cache import once_per_file
-from soundini.media.foreign import unsupported_kind
+from soundini.media.foreign import refuse_foreign, unsupported_kind
 from soundini.media.pyav import drop_illegible
 
 _TEXT = "tty"
@@ -55,8 +55,7 @@ def open_input(path: Path) -> InputContainer:
     """Open a local video, sound or image file. Network addresses are never opened."""
     check_readable(path)
     try:
-        if kind := unsupported_kind(path, before_opening=True):
-            raise kind
+        refuse_foreign(path)
         refuse_broken(path)
         container = _open(path)
         known = any(stream.codec_context for stream in container.streams)

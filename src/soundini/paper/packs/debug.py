@@ -2,10 +2,10 @@
 
 import torch
 import torch.nn.functional as F
+from diffusers import UNet2DModel
 from torch import nn
 
 from soundini.models.pack import DEBUG_CLASSES
-from soundini.paper.diffusion.adm import unet_class
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.flow.dis import DISFlow
@@ -46,7 +46,7 @@ def debug_pack(device: torch.device | str = "cpu", seed: int = 0) -> ModelPack:
     """Make a pack of random weights from a seed."""
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(seed)
-        unet = unet_class()(
+        unet = UNet2DModel(
             sample_size=32,
             in_channels=12,
             out_channels=12,

@@ -10,7 +10,7 @@ from torch import nn
 from soundini.base.settings_files import read_json
 from soundini.models.hub import SLIM_UNET, variant_in
 from soundini.paper.arithmetic import pick_memory_format
-from soundini.paper.diffusion.adm import TIMESTEP_KEY, WEIGHTS_FILE, load_unet, unet_class
+from soundini.paper.diffusion.adm import TIMESTEP_KEY, WEIGHTS_FILE, load_unet
 from soundini.paper.diffusion.denoiser import (
     ConditionEmbedding,
     UNetDenoiser,
@@ -103,20 +103,22 @@ def _check_settings(settings: Any) -> None:
 
 
 def _load_unet(folder: Path, settings: Mapping[str, Any], layout: torch.memory_format) -> nn.Module:
+    from diffusers import UNet2DModel
+
     try:
         return _copied(load_unet(folder), layout)
     except OSError, RuntimeError:
         if TIMESTEP_KEY in settings:  # an ADM U-Net, which diffusers may not be able to build
             raise
     # the weights are in several files or in half precision, or use the layer names of early checkpoints
-    unet = unet_class().from_pretrained(
+    unet = UNet2DModel.from_pretrained(
         folder,
         variant=variant_in(folder),
         use_safetensors=True,
         torch_dtype=torch.float32,
         low_cpu_mem_usage=False,
     )
-    if not isinstance(unet, unet_class()):
+    if not isinstance(unet, UNet2DModel):
         raise ValueError("it is not a UNet2DModel")
     return unet
 

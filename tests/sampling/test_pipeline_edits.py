@@ -1498,11 +1498,24 @@ def test_an_edit_arrives_and_leaves_in_half_a_second(on_lawn, prepare, said, mas
     assert shares[:4].max() == shares[36:].max() == 0
 
 
+@pytest.mark.parametrize("followed", ["off", "loudness"])
 @pytest.mark.parametrize(("said", "frames"), [("sea", 16), ("0s:sea,2.5s:cricket", 28)])
-def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare, said, frames):
-    change = change_of(prepare([view()] * frames, said, {}, sound__envelope="0s:0,1.5s:1"))
+def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare, said, frames, followed):
+    ramp = f"{followed}*0s:0,1.5s:1"
+    change = change_of(prepare([view()] * frames, said, {}, sound__envelope=ramp))
     shares = np.abs(change).mean((1, 2, 3))
     np.testing.assert_allclose(shares[:12] / shares[15], np.arange(12) / 12, atol=0.2)
+
+
+@pytest.mark.parametrize("followed", ["loudness", "onset", "beat"])
+def test_a_ramp_on_any_driver_is_timed_by_the_seconds_of_the_sound(prepare, sound, followed):
+    noise = np.random.default_rng(0).normal(0, 0.1, (1, 64_000)).astype(np.float32)
+    make.write_sound(sound, noise * np.exp(-(np.arange(64_000, dtype="f") % 6400) / 1600), 16_000)
+    settings = {"sound__envelope": f"{followed}*1s:0,3s:1", "sound__offset": -0.5}
+    with prepare([STILL] * 24, sound__release=1, **settings) as edit:
+        arrived = edit.passes[0].sampler.arrived
+    ramp = np.interp(0.5 + (np.arange(24) + 0.5) / 8, (1, 3), (0, 1))
+    np.testing.assert_allclose(arrived, ramp, atol=0.05)
 
 
 @pytest.mark.parametrize(("seconds", "steepest"), [(0, (0.7, 1.2)), (0.25, (0.2, 0.5))])

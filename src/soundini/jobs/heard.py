@@ -20,7 +20,9 @@ from soundini.soundtrack.push import Push
 from soundini.soundtrack.stems import Stem
 
 _CLASSES = ("predicted_effects", "predicted_classes", "chosen_effects", "chosen_classes")
-_CURVES = tuple(x.name for x in fields(Dynamics) if x.name not in ("look", "flowing", "push"))
+_CURVES = tuple(
+    x.name for x in fields(Dynamics) if x.name not in ("look", "flowing", "push", "curve")
+)
 _TABLE, _LOOKS = TypeAdapter(dict[str, SoundClass]), TypeAdapter(list[SoundClass | Look])
 _STAGINGS = TypeAdapter(list[list[Staging]])
 _FLOWING = TypeAdapter(list[Flowing])
@@ -124,7 +126,8 @@ def _restored(one: Pass, arrays: dict[str, np.ndarray], facts: dict[str, Any]) -
         return replace(one, sampler=replace(one.sampler, embeds=embeds))
     looks = _LOOKS.validate_python(facts["looks"])
     _restore_stagings(one, _staged(looks), _STAGINGS.validate_python(facts["stagings"]))
-    dynamics = Dynamics(
+    dynamics = replace(
+        one.scene_sampler.dynamics,
         **{name: arrays[name] for name in _CURVES},
         look=np.fromiter(looks, object)[arrays["look"]],
         flowing=np.fromiter(_FLOWING.validate_python(facts["flowing"]), object),

@@ -313,16 +313,18 @@ class AlignedSound:
 
     def shaped(self, strength: np.ndarray) -> np.ndarray:
         """Apply what the user has asked for to a strength: the beat, a curve, added points, and its time in the film."""
-        followed, curve = parse_envelope(self.config.envelope)
-        if followed == "beat":
-            strength = self._pulsed(strength)
-        if curve:
+        strength = self.with_curve(self._pulsed(strength) if self.follows_beat else strength)
+        return strength * presence(self.during, self.times, 0, self.config.transition)
+
+    def with_curve(self, strength: np.ndarray) -> np.ndarray:
+        """Multiply a strength by the curve of ``sound.envelope``, and add ``sound.envelope_points``."""
+        if curve := parse_envelope(self.config.envelope)[1]:
             at, value = np.array(curve).T
             strength = strength * np.interp(self.moments, at, value).astype(np.float32)
         if points := parse_points(self.config.envelope_points):
             added = np.interp(self.moments, *zip(*points, strict=True), left=0, right=0)
             strength = np.clip(strength + added, 0, 1).astype(np.float32)
-        return strength * presence(self.during, self.times, 0, self.config.transition)
+        return strength
 
     def _along_frames(self, sound: Sound) -> Sound:
         config, offset = self.config, self._offset(sound)

@@ -22,6 +22,7 @@ from soundini.soundtrack.strikes import (
     hit_ages,
     lingering,
     without_attack,
+    without_flicker,
 )
 
 LEAST_RISE = 0.2
@@ -65,6 +66,7 @@ class Dynamics:
         smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
         flowing: the :class:`~soundini.hearing.looks.Flowing` of a surface.
         push: None where the sound moves nothing: without our aids, and in jobs that began without it.
+        curve: the user's curve, from 0 to 1, if the envelope has one.
     """
 
     times: np.ndarray
@@ -79,6 +81,7 @@ class Dynamics:
     smoke: np.ndarray
     flowing: np.ndarray
     push: Push | None = None
+    curve: np.ndarray | None = None
 
     @classmethod
     def of(
@@ -134,6 +137,7 @@ class Dynamics:
             smoke,
             np.fromiter(shown.flowing(push.clock if push else starts, speed), object),
             push,
+            _curve_of(driver),
         )
 
     def __getitem__(self, rows: slice | list[int]) -> Dynamics:
@@ -160,6 +164,12 @@ class Dynamics:
     def clock(self) -> np.ndarray:
         """The seconds for which the picture has moved."""
         return self.push.clock if self.push else self.times
+
+
+def _curve_of(driver: AlignedSound) -> np.ndarray | None:
+    if not parse_envelope(driver.config.envelope)[1]:
+        return None
+    return without_flicker(driver.with_curve(np.ones(len(driver.times))).clip(0, 1), driver.times)
 
 
 def striking_effects(shown: ShownLooks) -> list[Trigger]:
@@ -210,10 +220,14 @@ def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.nda
     Args:
         is_stem: whether it comes and goes with its passages, so that its loudness does not count here.
     """
-    followed, curve = parse_envelope(config.envelope)
-    if curve and followed == "off":
+    times, curve = dynamics.times, dynamics.curve
+    if curve is None:
+        curve = np.ones_like(dynamics.held)
+    elif parse_envelope(config.envelope)[0] == "off":
         return dynamics.held
-    times, there = dynamics.times, np.minimum(dynamics.held / FULL_FROM, 1)
+    # The sound arrives as it would without the curve. Where that is nearly 0, the level does not tell how loud the sound is.
+    level = np.divide(dynamics.held, curve, out=np.ones_like(curve), where=curve > FULL_FROM)
+    there = np.minimum(level / FULL_FROM, 1)
     if is_stem:
         spans = parse_during(config.during) or [(0.0, np.inf)]
         there = np.any([(begin <= times) & (times < end) for begin, end in spans], 0) * 1.0
@@ -227,7 +241,7 @@ def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.nda
         come = limit_rise(there[rows], times[rows], seconds)
         come = np.where(has_struck[rows].cumsum(), there[rows], come)  # or a bolt would be faint
         arrived[rows] = _limit_fall(come, times[rows], seconds)
-    return arrived.clip(0, 1)
+    return curve * arrived.clip(0, 1)
 
 
 def limit_rise(values: np.ndarray, times: np.ndarray, seconds: float) -> np.ndarray:

@@ -118,6 +118,15 @@ def test_thunder_that_rolls_on_over_a_night_is_heard():
     assert passages_of(waveform)[:2] == ["night", "thunderstorm"]
 
 
+@pytest.mark.parametrize("effect", ["thunderstorm", "explosion", "fireworks"])
+def test_only_thunder_is_heard_over_crickets_that_have_just_ended(effect):
+    bang = SYNTHETIC[effect](3.0, hits=[0.0]).samples[0]
+    waveform = np.concatenate([part("night", 3), np.zeros(RATE // 10), 0.1 * bang / bang.std()])
+    assert passages_of(waveform)[:2] == ["night", effect]
+    beneath = embedded_ear().also_heard(waveform, np.array([3.5]))
+    assert beneath.any() == (effect == "thunderstorm")
+
+
 @pytest.mark.long
 def test_a_long_sound_needs_hardly_more_memory_than_a_short_one():
     peaks, ear = [], Ear()

@@ -119,6 +119,12 @@ def _thunders(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
     return totals.get(STORM[1], 0) > max(_FAINTEST_THUNDER, *(totals.get(x, 0) for x in BANGS))
 
 
+def _thunders_by_night(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
+    """Return whether thunder follows crickets. Their night goes on even if they fall silent."""
+    is_night = kinds.likeliest(_ambience(windows, first, stop).shares) == "night"
+    return is_night and _thunders(windows, first, stop, kinds)
+
+
 def _is_unnamed(sound: Span, kinds: Kinds) -> bool:
     is_other = ~np.isin(kinds.names, (*_MASKED, *BANGS))
     return kinds.totals(sound.shares)[is_other].max() < _NAMED
@@ -158,7 +164,8 @@ def _bursts(windows: Windows, kinds: Kinds) -> Iterator[tuple[int, int]]:
         wave = after if is_early else slice(max(0, first - _AROUND // 2), first)
         floor = np.quantile(decibels[wave], 0.15, 0)
         later = decibels[first:end], decibels[end : end + _BEFORE]
-        if all((floor - np.median(x, 0)).clip(0).mean() < _DIP for x in later if len(x)):
+        goes_on = all((floor - np.median(x, 0)).clip(0).mean() < _DIP for x in later if len(x))
+        if goes_on or (not is_early and _thunders_by_night(windows, first, end, kinds)):
             yield first, (stop := end)
 
 

@@ -50,7 +50,7 @@ def test_a_change_takes_as_long_as_it_does_in_the_sound(seconds):
 
 def test_a_soft_passage_is_raised_with_its_swell_but_noise_is_not():
     gains = np.array([1, 1, 0.05, 0.1, 0.01, 0.01]).repeat(RATE)
-    raised = levelled(sound_of(gains * HISS), (2, 4), 0.05, 30).samples.reshape(6, 4, -1)
+    raised = levelled(sound_of(gains * HISS), (2, 4), 0.05, [30] * 3).samples.reshape(6, 4, -1)
     assert raised[:, 1].std(1) / 0.05 == pytest.approx([1, 1, 0.5, 1, 0.01, 0.01], rel=0.06)
 
 

@@ -2,6 +2,7 @@
 
 import numpy as np
 
+from soundini.hearing.ambience import is_ambience
 from soundini.hearing.table import Kinds
 from soundini.hearing.windows import STEP, Span, Windows
 
@@ -43,13 +44,15 @@ def cues_of_change(windows: Windows, kinds: Kinds, before: Span, after: Span) ->
 
     ``likeness`` compares their features, ``overlap`` their guesses and ``balance`` their lengths. ``jump`` is how the shape of
     the spectrum changes at the border, and ``unrest`` how it varies anyway. ``pause`` counts the bels by which one is quieter,
-    beyond the first.
+    beyond the first. Crickets are no pause, however quiet they are.
     """
     old, new = windows.decibels[before.steps][-_FAR:], windows.decibels[after.steps][:_FAR]
     lengths = np.minimum([before.seconds, after.seconds], 8)
     jump = new[:_NEAR].mean(0) - old[-_NEAR:].mean(0)
     louder = np.log10((10 ** (new / 10)).mean() / (10 ** (old / 10)).mean())
     one, two = kinds.totals(before.shares), kinds.totals(after.shares)
+    quieter = (before if louder > 0 else after).shares
+    is_night = kinds.likeliest(quieter) == "night" and is_ambience(quieter, kinds)
     return {
         "constant": 1.0,
         "likeness": float(before.features @ after.features),
@@ -57,7 +60,7 @@ def cues_of_change(windows: Windows, kinds: Kinds, before: Span, after: Span) ->
         "balance": np.log(lengths.min() / lengths.max()),
         "jump": np.log1p(jump.std()),
         "unrest": np.log1p(max(old.std(0).mean(), new.std(0).mean())),
-        "pause": max(0, abs(louder) - 1),
+        "pause": 0 if is_night else max(0, abs(louder) - 1),
     }
 
 

@@ -42,11 +42,13 @@ def full_level(sound: Sound) -> Level:
     return meter.level()
 
 
-def levelled(sound: Sound, borders: Sequence[float], reference: float, range_db: float) -> Sound:
-    """Raise each passage between some seconds to a full level. One that lies more than a range below it is only noise."""
+def levelled(
+    sound: Sound, borders: Sequence[float], reference: float, ranges_db: Sequence[float]
+) -> Sound:
+    """Raise each passage between some seconds to a full level. One that lies more than its range below it is only noise."""
     samples, margin = sound.samples.copy(), round(_BLEED * sound.sample_rate)
     ends = [-margin, *(round(x * sound.sample_rate) for x in borders), samples.shape[1] + margin]
-    for first, stop in pairwise(ends):
+    for (first, stop), range_db in zip(pairwise(ends), ranges_db, strict=True):
         inner = samples[:, first + margin : max(0, stop - margin)]
         own = full_level(Sound(inner, sound.sample_rate)).reference if inner.size else 0
         if reference * 10 ** (-range_db / 20) < own < reference:

@@ -8,6 +8,8 @@ HOP = 512
 """Samples from one level to the next."""
 MOMENT = 0.4
 """Seconds over which loudness is averaged, as "momentary" in EBU R 128. The crackles of a fire merge into one sound."""
+SILENT_BELOW = 30.0
+"""Decibels below the full level at which a sound has not begun."""
 _REFERENCE_PERCENTILE = 95
 _LOUDEST_ABOVE = 2.0
 """The loudest moment counts as at most this factor above the full level. 99 of 100 recordings stay below it anyway. Without
@@ -33,7 +35,7 @@ class Level:
         punch: how percussive it is: the sum of the sudden rises of its level in a second, as a multiple of its mean level.
         depth: fraction of its power that is deep bass, below about 50 Hz.
         begins: second at which it first reaches half of its full level.
-        silence: seconds before it first comes within 30 dB of that level.
+        silence: seconds before it first comes within :data:`SILENT_BELOW` decibels of that level.
     """
 
     peak: float
@@ -81,7 +83,7 @@ class LevelMeter:
         reference = max(usual, float(levels.max()) / _LOUDEST_ABOVE)
         begins, silence = (
             int((levels >= share * reference).argmax()) * HOP / self.sample_rate
-            for share in (0.5, 0.032)
+            for share in (0.5, 10 ** (-SILENT_BELOW / 20))
         )
         return Level(hops.peak, reference, loudest, hops.punch, hops.depth, begins, silence)
 

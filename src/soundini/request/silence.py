@@ -5,18 +5,26 @@ from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 
+import numpy as np
+
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_envelope
 from soundini.errors import MediaError, Message, Option
+from soundini.hearing.ambience import FAINTER, is_ambience
+from soundini.hearing.ear import embedded_ear
+from soundini.hearing.table import Kinds
+from soundini.hearing.windows import STEP
 from soundini.media.file_cache import once_per_file
 from soundini.media.loudness import full_level
-from soundini.media.meter import Level
+from soundini.media.meter import HOP, MOMENT, SILENT_BELOW, HopStatistics, Level
 from soundini.media.opening import contents_of
-from soundini.media.sound import load_sound
+from soundini.media.sound import Sound, load_sound, resample
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 
 _LONG_SILENCE, _LEAD_IN = 1.0, 0.2
 """An opening silence longer than the first, in seconds, is cut down to the second. A bang needs a moment before it."""
+_LONGEST_AMBIENCE = 60.0
+"""Seconds at the end of a quiet opening in which an ambience is looked for."""
 _SAME_LENGTH = 0.25
 """Seconds by which the length of a recording may differ from that of a video for which it was cut."""
 
@@ -34,7 +42,7 @@ def skipped_silence(request: EditRequest, video_seconds: float) -> float:
         return 0.0
     if abs((contents_of(path).seconds or 0) - video_seconds) < _SAME_LENGTH:
         return 0.0
-    silence = level_of(path, config.track, config.part).silence
+    silence = _opening_silence(path, config.track, config.part)
     return round(silence - _LEAD_IN, 1) if silence > _LONG_SILENCE else 0.0
 
 
@@ -55,6 +63,33 @@ def keeping_silence(request: EditRequest) -> EditRequest:
         return alone.recipe
 
     return request.with_recipes([*map(kept, request.each)])
+
+
+@once_per_file()
+def _opening_silence(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> float:
+    """Return the seconds before a recording is loud, or before a faint ambience that leads up to that."""
+    level = level_of(path, track, part)
+    if level.silence <= _LONG_SILENCE:
+        return level.silence
+    start = max(0.0, level.silence - _LONGEST_AMBIENCE)
+    opening = load_sound(path, start=start, end=level.silence, track=track, part=part)
+    return start + _before_ambience(opening, level.reference)
+
+
+def _before_ambience(opening: Sound, reference: float) -> float:
+    """Return the seconds before the ear recognises an audible ambience, or all of them."""
+    levels = HopStatistics.of(opening.samples, opening.sample_rate).rms(MOMENT)
+    is_audible = levels >= reference * 10 ** (-(SILENT_BELOW + FAINTER) / 20)
+    audible = np.flatnonzero(is_audible) * HOP / opening.sample_rate
+    if not len(audible) or opening.duration - audible[0] < _LONG_SILENCE:
+        return opening.duration
+    ear = embedded_ear()
+    tags = ear.tag_waveform(resample(opening.mono(), ear.sample_rate).samples[0])
+    for each in ear.divide(tags).passages:
+        own = audible[(audible >= each.first * STEP) & (audible < each.stop * STEP)]
+        if len(own) and is_ambience(each.shares, Kinds.of(ear.table)):
+            return float(own[0])
+    return opening.duration
 
 
 @once_per_file()

@@ -12,6 +12,7 @@ from soundini.config.pointing import parse_during, parse_times
 from soundini.config.sound import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_points
 from soundini.errors import UnheardError
+from soundini.hearing.ambience import FAINTER
 from soundini.hearing.bands import apply_gains
 from soundini.hearing.ear import embedded_ear
 from soundini.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
@@ -115,6 +116,7 @@ class AlignedSound:
         shows_hits: whether the user has chosen an effect with hits. Then no bang is taken for a bump on the microphone.
         after_silence: whether its beginning is an onset.
         borders: seconds between passages that each have their own range of loudness.
+        ambiences: the numbers of those passages that are clearly no noise, and so count even if they are faint.
         unchanged: the seconds of passages that change nothing. No picture lingers into them.
     """
 
@@ -127,6 +129,7 @@ class AlignedSound:
     shows_hits: bool = False
     after_silence: bool = True
     borders: tuple[float, ...] = ()
+    ambiences: tuple[int, ...] = ()
     unchanged: tuple[Span, ...] = ()
 
     @cached_property
@@ -356,9 +359,9 @@ class AlignedSound:
             driving = in_band(heard, *band)
             reference = max(full_level(in_band(full, *band)).reference, FAINT_BAND * reference)
         elif self.borders:
-            driving = levelled(
-                driving, self.borders, config.gain * reference, config.envelope_range
-            )
+            numbers = range(len(self.borders) + 1)
+            ranges = [config.envelope_range + FAINTER * (n in self.ambiences) for n in numbers]
+            driving = levelled(driving, self.borders, config.gain * reference, ranges)
         followed = parse_envelope(config.envelope)[0]
         return heard, envelope(
             driving,

@@ -10,9 +10,10 @@ from itertools import pairwise
 
 import numpy as np
 
+from soundini.hearing.ambience import is_ambience
 from soundini.hearing.events import BANGS
 from soundini.hearing.looks import is_sky, lies
-from soundini.hearing.table import Look, SoundClass
+from soundini.hearing.table import Kinds, Look, SoundClass
 from soundini.soundtrack.changes import QUICKEST, time_change
 from soundini.soundtrack.deciding import runs_of
 from soundini.soundtrack.dynamics import STRIKING, Dynamics
@@ -63,11 +64,21 @@ class _Run:
 
 def with_own_ranges(track: SoundTrack) -> SoundTrack:
     """Measure the loudness of each passage against its own full level, so that a soft one shows beside a loud one."""
-    borders = tuple(each.begin for each in passages(track)[1:])
+    found = passages(track)
+    borders = tuple(each.begin for each in found[1:])
     if not borders or track.aligned.config.passages != "all":
         return track
-    aligned = replace(track.aligned, borders=borders)
+    ambiences = tuple(n for n, each in enumerate(found) if _is_ambience(each.track))
+    aligned = replace(track.aligned, borders=borders, ambiences=ambiences)
     return replace(track, aligned=aligned, strength=aligned.strength()[1])
+
+
+def _is_ambience(track: SoundTrack) -> bool:
+    if not track.table:
+        return False
+    heard = track.predicted_classes
+    kinds = Kinds(tuple(track.table[name].kind for name in heard.names))
+    return is_ambience(heard.shares.mean(0), kinds)
 
 
 def with_drawn_knocks(track: SoundTrack) -> SoundTrack:

@@ -1,0 +1,63 @@
+"""Which quiet openings of a recording are skipped, and what the others show."""
+
+import numpy as np
+import pytest
+
+import media_factory as make
+from soundini.config.sound import SoundConfig
+from soundini.hearing.ear import embedded_ear
+from soundini.media.sound import load_sound
+from soundini.media.synthetic.synthetic import SYNTHETIC
+from soundini.request.edit import EditRequest
+from soundini.request.silence import skipped_silence
+from soundini.soundtrack.hearing import hear
+from soundini.soundtrack.passages import passages
+from soundini.soundtrack.stems import with_own_ranges
+
+THUNDER = SYNTHETIC["thunderstorm"](3.0, hits=[0.0])
+RATE = THUNDER.sample_rate
+
+
+def faint(name, decibels=32):
+    """Return three seconds whose mean level lies some decibels below that of the thunder."""
+    samples = np.random.default_rng(0).normal(size=3 * RATE)
+    if name == "hum":
+        samples += 4 * np.sin(2 * np.pi * 50 * np.arange(3 * RATE) / RATE)
+    elif name != "hiss":
+        samples = SYNTHETIC[name](3.0).samples[0]
+    return samples / samples.std() * THUNDER.samples.std() * 10 ** (-decibels / 20)
+
+
+@pytest.fixture
+def before_thunder(tmp_path):
+    def write(*parts):
+        samples = np.concatenate([*parts, THUNDER.samples[0]], dtype=np.float32)
+        return make.write_sound(tmp_path / "mix.wav", samples[None], RATE)
+
+    return write
+
+
+def skipped(path):
+    return skipped_silence(EditRequest(video="a.mp4", sound=str(path), output="b.mp4"), 20)
+
+
+@pytest.mark.parametrize(("name", "decibels"), [("hiss", 32), ("hum", 32), ("night", 60)])
+def test_noise_and_what_cannot_be_heard_are_skipped(before_thunder, name, decibels):
+    assert skipped(before_thunder(faint(name, decibels))) == pytest.approx(2.7, abs=0.15)
+
+
+@pytest.mark.parametrize("name", ["night", "birds"])
+def test_only_the_silence_before_a_faint_ambience_is_skipped(before_thunder, name):
+    assert skipped(before_thunder(faint(name))) == 0
+    assert skipped(before_thunder(np.zeros(2 * RATE), faint(name))) == pytest.approx(1.8, abs=0.4)
+
+
+def test_faint_crickets_before_thunder_show_a_night_and_hiss_shows_nothing(before_thunder):
+    def heard(name):
+        sound = load_sound(before_thunder(faint(name)))
+        return with_own_ranges(hear(sound, embedded_ear(), SoundConfig()))
+
+    night, storm = passages(heard("night"))
+    assert (night.effect, storm.effect) == ("night", "thunderstorm")
+    assert np.median(night.track.strength) > 0.7
+    assert not heard("hiss").strength[:10].any()

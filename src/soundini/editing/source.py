@@ -2,18 +2,15 @@
 
 import math
 from collections.abc import Iterator
-from fractions import Fraction
 from pathlib import Path
 
 from soundini.config.pointing import parse_during, parse_times
 from soundini.config.written import parse_moment
 from soundini.editing.sounds import driver_config
-from soundini.media.file_cache import once_per_file
-from soundini.media.loudness import full_level
 from soundini.media.photograph import FRAME_RATE, Photograph, is_photograph
-from soundini.media.sound import load_sound
 from soundini.media.video import Video
 from soundini.request.edit import SELF, EditRequest
+from soundini.request.silence import level_of
 from soundini.soundtrack.timeline import plays_of
 
 SILENT_SECONDS = 5
@@ -61,21 +58,12 @@ def _ends(request: EditRequest, part_start: float) -> Iterator[tuple[float, bool
     sounds = [(request.sound, config), (request.driven_by, driver_config(request))]
     for number, (name, own) in enumerate(each for each in sounds if each[0]):
         path = request.video if name == SELF else Path(name or "")
-        seconds, loudest = _measured(path, own.track, own.part)
-        plays = plays_of(own, part_start, lambda n: n / FRAME_RATE, lambda at=loudest: at)
-        yield plays[-1][0] + seconds, number > 0 or not config.loop
+        level = level_of(path, own.track, own.part)
+        plays = plays_of(own, part_start, lambda n: n / FRAME_RATE, lambda at=level.loudest: at)
+        yield plays[-1][0] + level.seconds, number > 0 or not config.loop
     if not (request.sound or request.driven_by):
         usual = (times[-1][0] if times else part_start) + SILENT_SECONDS
         hits = parse_times(config.times)
         yield usual, False
         if hits:
             yield max(usual, hits[-1] + AFTER_LAST_HIT), True
-
-
-@once_per_file()
-def _measured(
-    path: Path, track: int, part: tuple[Fraction, Fraction | None]
-) -> tuple[float, float]:
-    """Return the length of a sound, and the second of its loudest moment."""
-    sound = load_sound(path, track=track, part=part)
-    return sound.duration, full_level(sound).loudest

@@ -36,6 +36,7 @@ class Level:
         depth: fraction of its power that is deep bass, below about 50 Hz.
         begins: second at which it first reaches half of its full level.
         silence: seconds before it first comes within :data:`SILENT_BELOW` decibels of that level.
+        seconds: its length.
     """
 
     peak: float
@@ -45,6 +46,7 @@ class Level:
     depth: float = 0.0
     begins: float = 0.0
     silence: float = 0.0
+    seconds: float = 0.0
 
 
 class LevelMeter:
@@ -52,11 +54,13 @@ class LevelMeter:
 
     def __init__(self, sample_rate: int) -> None:
         self.sample_rate = sample_rate
+        self._count = 0
         self._rest: np.ndarray | None = None
         self._parts: list[np.ndarray] = []
 
     def add(self, samples: np.ndarray) -> None:
         """Add samples, ``float32 [C, n]``. The number of channels may change at any time."""
+        self._count += samples.shape[1]
         if self._rest is not None and len(self._rest) != len(samples):
             self._parts.append(_statistics(self._rest[:, None]))
             self._rest = None
@@ -85,7 +89,10 @@ class LevelMeter:
             int((levels >= share * reference).argmax()) * HOP / self.sample_rate
             for share in (0.5, 10 ** (-SILENT_BELOW / 20))
         )
-        return Level(hops.peak, reference, loudest, hops.punch, hops.depth, begins, silence)
+        seconds = self._count / self.sample_rate
+        return Level(
+            hops.peak, reference, loudest, hops.punch, hops.depth, begins, silence, seconds
+        )
 
 
 class HopStatistics:

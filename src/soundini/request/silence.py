@@ -94,4 +94,5 @@ def _before_ambience(opening: Sound, reference: float) -> float:
 
 @once_per_file()
 def level_of(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> Level:
+    """Measure a recording of any length without keeping its samples."""
     return full_level(load_sound(path, end=0.0, track=track, part=part))

@@ -6,6 +6,7 @@ from contextlib import closing
 from dataclasses import replace
 from functools import partial, partialmethod
 from itertools import pairwise
+from pkgutil import resolve_name
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -57,6 +58,7 @@ from soundini.jobs.window_files import WindowFiles
 from soundini.kit.scene import Moment, Scene
 from soundini.media.sound import load_sound
 from soundini.media.synthetic import demo_clip
+from soundini.media.synthetic.sounds import surf
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.further import RangeGuidance
@@ -854,10 +856,10 @@ def test_clip_guides_in_the_arithmetic_of_the_prior(prepare, monkeypatch, dtype)
 def test_the_wait_is_said_before_masks_that_the_plan_needs(
     on_lawn, sound, tmp_path, monkeypatch, capsys, option, waits
 ):
-    def stop(*_, is_rough=False):
+    def stop(*_, is_rough=False, sounds):
         if not is_rough:
             raise KeyboardInterrupt
-        return prepare(*_, is_rough=True)
+        return prepare(*_, is_rough=True, sounds=sounds)
 
     prepare = job.prepare
     monkeypatch.setattr(job, "prepare", stop)
@@ -867,6 +869,25 @@ def test_the_wait_is_said_before_masks_that_the_plan_needs(
     assert main(["edit", *map(str, asked), *option, "-o", str(tmp_path / "out.mp4")]) == 130
     printed = capsys.readouterr().out
     assert ("sea →" in printed, "all takes about" in printed) == (waits, waits)
+
+
+def test_a_plain_edit_loads_hears_and_looks_once(on_lawn, sound, tmp_path, monkeypatch):
+    make.write_sound(sound, surf(3.0, seed=181).samples, 44_100)  # which no other test has heard
+    video = make.write_video(tmp_path / "in.mp4", [view()] * 3, fps=30)
+    stages = {}
+    for name in (
+        "request.silence.load_sound",
+        "editing.sounds.load_sound",
+        "hearing.ear._spectrogram",
+        "hearing.passages.find_events",
+        "soundtrack.hearing.choose_classes",
+        "scene.footage.CameraPath",
+    ):
+        stages[name] = Mock(wraps=resolve_name(f"soundini.{name}"))
+        monkeypatch.setattr(f"soundini.{name}", stages[name])
+    asked = video, "-s", sound, "--mattes", "quick", "-o", tmp_path / "out.mp4"
+    assert main(["edit", *map(str, asked)]) == 0
+    assert {name: each.call_count for name, each in stages.items()} == dict.fromkeys(stages, 1)
 
 
 def test_water_follows_the_ground_between_the_frames_by_which_it_is_planned(on_lawn, prepare):

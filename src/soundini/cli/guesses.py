@@ -1,6 +1,7 @@
 """Say what a sound is heard as before minutes are spent on sampling it, and ask where the ear is unsure."""
 
 import sys
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from soundini.cli.options import print_warning, shown
@@ -10,14 +11,20 @@ from soundini.models.store import SMALL_PACK
 from soundini.request.edit import SELF, EditRequest
 
 if TYPE_CHECKING:
+    from soundini.editing.sounds import LoadedSound
     from soundini.soundtrack.hearing import SoundTrack
     from soundini.soundtrack.passages import Passage
 
 
-def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message]]:
-    """Print what each sampled sound is heard as. Return the request with the user's answers, and the doubts that were told."""
+def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], list[LoadedSound]]:
+    """Print what each sampled sound is heard as.
+
+    Returns:
+        The request with the user's answers, the doubts that were told, and the sounds as they were heard. Those are left
+        out if the user has corrected a guess, because that changes how a sound is measured.
+    """
     if request.models != SMALL_PACK:
-        return request, []
+        return request, [], []
     from soundini.editing.models import load_listener
     from soundini.editing.overview import Overview
     from soundini.soundtrack.hearing import hear, listen
@@ -26,8 +33,10 @@ def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message]]:
     from soundini.soundtrack.stems import with_own_ranges
 
     told, recipes = [], list(request.recipes)
-    sounds = zip(request.each, Overview.of(request).sounds(), strict=True)
-    for number, (alone, (sound, _)) in enumerate(sounds):
+    overview = Overview.of(request)
+    loaded = overview.load()
+    for number, alone in enumerate(request.each):
+        sound = loaded[number].along(overview.edges)
         recipe, name = alone.recipe, f"{alone.sound_path}: " * bool(request.also)
         quiet = None if alone.driven_by else quiet_opening(sound, is_own=alone.sound == SELF)
         if quiet:
@@ -38,6 +47,7 @@ def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message]]:
             continue
         listener = load_listener(EMBEDDED, request.listener)
         track = listen(sound, listener)
+        loaded[number] = replace(loaded[number], track=track)
         track = with_own_ranges(track) if recipe.samples_frames else track
         if sound.sound and not track.strength.any():  # name what comes later
             track = hear(sound.sound, listener, recipe.sound)
@@ -49,7 +59,7 @@ def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message]]:
                 print_warning(f"{name}{shown(doubt)}")
         else:
             recipes[number] = recipe.replace(sound__heard_as=answers)
-    return request.with_recipes(recipes), told
+    return request.with_recipes(recipes), told, loaded if recipes == [*request.recipes] else []
 
 
 def _ask(track: SoundTrack) -> str | None:

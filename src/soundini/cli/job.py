@@ -39,6 +39,7 @@ from soundini.request.paths import sidecar_path
 if TYPE_CHECKING:
     from soundini.editing.edit import FileEdit
     from soundini.editing.passes import Pass
+    from soundini.editing.sounds import LoadedSound
     from soundini.jobs.job import Job
     from soundini.models.pack import Pack
 
@@ -81,14 +82,15 @@ def prepare(
     excerpt: range | None = None,
     *,
     is_rough: bool = False,
+    sounds: Sequence[LoadedSound] = (),
 ) -> FileEdit:
-    """Check the inputs, load the models unless they are given, and show the progress."""
+    """Check the inputs, load the models and the sounds unless they are given, and show the progress."""
     with shown_preparation(console) as show:
         from soundini.editing.files import preparing_edit
         from soundini.editing.inputs import Reading
 
-        work = preparing_edit(request, pack, reading=Reading(excerpt, is_rough=is_rough))
-        return finish(work, show)
+        reading = Reading(excerpt, is_rough=is_rough, sounds=sounds)
+        return finish(preparing_edit(request, pack, reading=reading), show)
 
 
 def do_edit(
@@ -122,7 +124,7 @@ def do_edit(
         keep_other_files(request.written, request.inputs)
     request = announce(request)
     _set_up_heap(request)
-    request, doubts = with_guesses(request)
+    request, doubts, sounds = with_guesses(request)
     from soundini.editing.files import run_edit
     from soundini.editing.overview import Overview
     from soundini.editing.source import open_source
@@ -131,8 +133,8 @@ def do_edit(
     if not force:
         keep_earlier_layer(request, open_source)
     if is_slow(request):
-        print_wait(Overview.guess_seconds(request))
-    edit = prepare(request, console, _foretell(request, console))
+        print_wait(Overview.guess_seconds(request, sounds))
+    edit = prepare(request, console, _foretell(request, console, sounds), sounds=sounds)
     with closing(edit):
         times = [float(time) for time in edit.times[:-1]]
         for path, one in zip(curves, edit.passes, strict=False):
@@ -145,13 +147,16 @@ def do_edit(
             return _work(job, edit, console, preview, doubts)
 
 
-def _foretell(request: EditRequest, console: Console) -> Pack | None:
+def _foretell(request: EditRequest, console: Console, sounds: Sequence[LoadedSound]) -> Pack | None:
     """Print a rough plan and the wait, if the real plan has to wait for masks. Return the models, if they were loaded."""
     from soundini.editing.cost import rough_seconds
     from soundini.scene.objects.following import load_network
 
     if any(map(_waits_for_masks, request.each)) and load_network():
-        with suppress(MaskError), closing(prepare(request, console, is_rough=True)) as edit:
+        with (
+            suppress(MaskError),
+            closing(prepare(request, console, is_rough=True, sounds=sounds)) as edit,
+        ):
             for number in (n for n, one in enumerate(edit.passes) if one.follows_plan):
                 print_passages(edit.plan_lines(number))
             seconds = rough_seconds(edit, is_rough=True)

@@ -32,6 +32,7 @@ from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import planning
 from soundini.editing.models import load_with_objects
+from soundini.editing.sounds import LoadedSound
 from soundini.editing.source import open_source
 from soundini.editing.warnings import warnings_of
 from soundini.editing.way import choose_ways
@@ -303,7 +304,9 @@ class SoundEditor:
             warnings.warn(str(fallback), EditWarning, stacklevel=2)
         pack = self._pack_for(request)
         notes: list[Message] = []
-        work = planning(request, clip, [(placed, None)], lambda: pack, notes, self.terms, array)
+        work = planning(
+            request, clip, [LoadedSound(placed)], lambda: pack, notes, self.terms, array
+        )
         request, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
         for note in warnings_of([planned], request, notes):
             warnings.warn(str(note), EditWarning, stacklevel=2)

@@ -6,7 +6,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import cache, partial
-from itertools import islice
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -17,12 +16,12 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.edited_frames import find_edited
 from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import RegionSource, has_world, only_burns
-from soundini.editing.sounds import load_sounds, sound_notes
+from soundini.editing.sounds import LoadedSound, load_sounds, sound_notes, span_of
 from soundini.editing.source import open_source
 from soundini.editing.stems import choosing_stems, dividing, has_stems, heard_in_stems
 from soundini.editing.warnings import misses
 from soundini.effects.registry import all_effects, find_effect
-from soundini.errors import MediaError, Message, SoundiniError
+from soundini.errors import Message, SoundiniError
 from soundini.events import MaskMade
 from soundini.hearing.looks import lies
 from soundini.hearing.table import read_table
@@ -46,11 +45,10 @@ from soundini.request.part import FootageKey, key_of
 from soundini.request.paths import keyed_path
 from soundini.request.unread import refuse_unread
 from soundini.scene.fine_mattes import FineMattes
-from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
+from soundini.scene.footage import Footage, footage_reader, moments_of
 from soundini.scene.objects.followed import follow_figures
 from soundini.scene.objects.following import lacks_library, load_network
 from soundini.scene.tracking import FLOW_SIDE
-from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.deciding import meanings
 from soundini.soundtrack.hearing import SoundTrack
@@ -76,6 +74,7 @@ class Reading:
         is_rough: see :class:`~soundini.masks.clip.ClipToMask`.
         is_whole: whether all frames get their exact masks at once, also where no sound is heard: for an edit that will be
             planned again with other sounds.
+        sounds: those of the whole part, if they are loaded already.
     """
 
     excerpt: range | None = None
@@ -83,6 +82,7 @@ class Reading:
     known: MutableMapping[FootageKey, Footage] = field(default_factory=dict)
     is_rough: bool = False
     is_whole: bool = False
+    sounds: Sequence[LoadedSound] = ()
 
 
 def check_names(request: EditRequest, clip: ClipToMask) -> None:
@@ -123,13 +123,13 @@ def reading_edit(
     load = cache(load)
     with open_source(request) as reader:
         key = key_of(reader, request.start, request.end)
-        span = whole = _span(request, reader, *key[1:])
+        span = whole = span_of(request, reader, *key[1:])
         if reading.excerpt is not None:
-            span = _span(request, reader, reading.excerpt.start, reading.excerpt.stop)
+            span = span_of(request, reader, reading.excerpt.start, reading.excerpt.stop)
         clip = clip_of(request, reader, reading)
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
-        sounds = [load_sounds(alone, reader, whole[0], span) for alone in request.each]
+        sounds = reading.sounds or [load_sounds(x, reader, whole[0], span) for x in request.each]
         notes += (note for alone in request.each for note in sound_notes(alone, reader.info))
         check_names(request, clip)
         footage = reading.known[key[0], clip.first, clip.stop] = yield from clip.reading()
@@ -154,7 +154,7 @@ def reading_edit(
 def planning(
     request: EditRequest,
     clip: ClipToMask,
-    sounds: Sequence[tuple[PlacedSound, PlacedSound | None]],
+    sounds: Sequence[LoadedSound],
     load: Callable[[], Pack],
     notes: list[Message],
     terms: tuple[OwnTerm, ...] = (),
@@ -166,7 +166,6 @@ def planning(
     """Choose the mattes, make the masks of each sound, and plan its pass. The frames are those of a file or of an array.
 
     Args:
-        sounds: each sound, and the one that drives it.
         array: masks in place of those of the request.
         decided: what a job holds about each sound. That sound is not heard again, and keeps its region.
         is_whole: see :class:`Reading`.
@@ -179,38 +178,36 @@ def planning(
     def pack() -> Pack:
         return load().with_sound_encoder(request.recipe.joint.sound_encoder)
 
-    @cache
-    def hear(number: int) -> SoundTrack:
-        alone, times = request.each[number], clip.reader.read(FLOW_SIDE).times
-        with _naming_sound(alone, request):
-            sound = sounds[number][0].along(*moments_of(times))
-            track = track_of(load(), alone.recipe, sound, decided[number])
-        return heard_in_stems(track, alone.recipe)
-
     check_names(request, clip)
     # Holding the network keeps it loaded for all that is followed.
     network = load_network(request.recipe.compute.device)
     footage, covers_ground = (yield from clip.reading()), False
+    tracks: list[SoundTrack] = []
+    for alone, sound, stored in zip(request.each, sounds, decided, strict=True):
+        with _naming_sound(alone, request):
+            track = track_of(load(), alone.recipe, sound.along(footage.times), stored, sound.track)
+        tracks.append(heard_in_stems(track, alone.recipe))
     if with_mattes(request, [], covers_ground=True).recipe.mattes == "fine":
-        covers_ground = any(_covers_ground(x, partial(hear, i)) for i, x in enumerate(request.each))
+        covers_ground = any(map(_covers_ground, request.each, tracks, strict=True))
     if request.recipe.samples_frames or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
     request = with_mattes(request, notes, covers_ground=covers_ground)
     is_edited, has_site = np.zeros(len(footage.frames), bool), False
-    for i, (alone, (_, driver)) in enumerate(zip(request.each, sounds, strict=True)):
+    drivers = [each.driver for each in sounds]
+    for alone, track, driver in zip(request.each, tracks, drivers, strict=True):
         with _naming_sound(alone, request):
-            driving = driver.along(*moments_of(footage.times)) if driver else hear(i).aligned
-            is_edited |= find_edited(alone, load(), hear(i), driving)
-        has_site |= any(effect.spot for effect in _effects(alone, hear(i)))
+            driving = driver.along(*moments_of(footage.times)) if driver else track.aligned
+            is_edited |= find_edited(alone, load(), track, driving)
+        has_site |= any(effect.spot for effect in _effects(alone, track))
     if not is_whole:
         clip.reader.footage = footage.only_where(is_edited)
     if is_edited.any():
         notes += [_WITHOUT_SAM] * (_follows_figures(request) and lacks_library())
         are_worlds = all(
-            alone.mask.whole_frame and has_world(pack, alone.recipe, partial(hear, i))
+            alone.mask.whole_frame and has_world(pack, alone.recipe, partial(tracks.__getitem__, i))
             for i, alone in enumerate(request.each)
         )
-        has_ground = covers_ground or any(_lies(hear(i)) for i in range(len(sounds)))
+        has_ground = covers_ground or any(map(_lies, tracks))
         yield from _refining(
             request, clip, with_things=has_site, with_boards=has_ground, has_cast=are_worlds
         )
@@ -219,16 +216,17 @@ def planning(
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}
     own = (each.mask for each in (request, *request.also))
-    for i, (alone, asked, (_, driver)) in enumerate(zip(request.each, own, sounds, strict=True)):
-        recipe, stored = alone.recipe, decided[i]
+    for i, (alone, asked, driver) in enumerate(zip(request.each, own, drivers, strict=True)):
+        recipe, track, stored = alone.recipe, tracks[i], decided[i]
+        heard = partial(tracks.__getitem__, i)
         inherited = [text for text in alone.mask.keep if text not in asked.keep]
-        burns = only_burns(alone, pack, partial(hear, i))
+        burns = only_burns(alone, pack, heard)
         may_sketch = recipe.samples_frames and not is_whole
         maker = MaskMaker(clip, recipe, notes, resolved, not burns, may_sketch)
         regions = RegionSource(maker, _in_excerpt(alone, clip), pack, array, inherited)
-        suited = stored.regions if stored else (yield from regions.choosing(partial(hear, i)))
+        suited = stored.regions if stored else (yield from regions.choosing(heard))
         region = yield from regions.reading(suited)
-        track, footage = hear(i), clip.reader.read(FLOW_SIDE)
+        footage = clip.reader.read(FLOW_SIDE)
         with _naming_sound(alone, request):
             one = plan_pass(pack(), recipe, footage, region, track, driver, terms=terms)
         if has_stems(recipe):
@@ -303,11 +301,11 @@ def clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask:
     )
 
 
-def _covers_ground(request: EditRequest, hear: Callable[[], SoundTrack]) -> bool:
+def _covers_ground(request: EditRequest, track: SoundTrack) -> bool:
     """Return whether a sound brings a drawn sea or the like."""
     if request.models != EMBEDDED and way_of(request.recipe, request.models) != "effect":
         return False
-    return any("ground" in effect.needs for effect in _effects(request, hear()))
+    return any("ground" in effect.needs for effect in _effects(request, track))
 
 
 def _lies(track: SoundTrack) -> bool:
@@ -353,25 +351,6 @@ def _refining(
 
 def _follows_figures(request: EditRequest) -> bool:
     return any(x.recipe.effect.figures == "followed" and not x.mask.object for x in request.each)
-
-
-def _span(request: EditRequest, reader: Video, first: int, stop: int | None) -> tuple[float, float]:
-    """Return when the part begins and ends, in seconds."""
-    times: list[Fraction] = []
-    try:
-        for time in islice(reader.times(), first, None if stop is None else stop + 1):
-            times.append(time)
-    except MediaError:  # the frame after the part is only read for its time, and may be damaged
-        if stop is None or len(times) < stop - first:
-            raise
-    if not times:
-        raise no_frame(request.video, request.start)
-    begin = float(times[0])
-    end = float(times[-1])
-    if stop is None or len(times) <= stop - first:  # to the end of the last frame
-        end += float(1 / reader.info.frame_rate)
-        end = max(end, float(reader.info.duration or 0)) if stop is None else end
-    return begin, end
 
 
 def _video_notes(request: EditRequest, info: VideoInfo) -> Iterator[Message]:

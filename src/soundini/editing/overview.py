@@ -16,7 +16,7 @@ from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
 from soundini.editing.plan import PlannedPassage, foresee
 from soundini.editing.regions import looks_of, suited_regions
-from soundini.editing.sounds import load_sounds
+from soundini.editing.sounds import LoadedSound, load_sounds, span_of
 from soundini.editing.source import open_source
 from soundini.editing.stems import heard_in_stems
 from soundini.hearing.looks import blazes
@@ -24,7 +24,7 @@ from soundini.models.pack import Pack
 from soundini.models.store import SMALL_PACK
 from soundini.request.edit import EditRequest, is_sampled
 from soundini.request.mattes import with_mattes
-from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
+from soundini.request.part import QUICK_FRAMES, is_quick_to_read, key_of, part_bounds
 from soundini.request.paths import keyed_path
 from soundini.request.unread import without_unread
 from soundini.sampling.windows.plan import stride_at
@@ -68,14 +68,16 @@ class Overview:
         with open_source(request) as reader:
             info = reader.info
             first, stop = part_bounds(reader, request.start, request.end)
-            times = [float(time) for time in islice(reader.times(), first, stop)]
-        end = (times[-1] if times else 0) + float(1 / info.frame_rate)
+            times = list(islice(reader.times(), first, stop))
+        end = (times[-1] if times else 0) + 1 / info.frame_rate
         is_quick = info.is_photograph or is_quick_to_read(len(times), info.width, info.height)
         frames = range(first, first + len(times))
-        return cls(request, frames, np.array([*times, end]), info.width * info.height, is_quick)
+        return cls(
+            request, frames, np.array([*times, end], float), info.width * info.height, is_quick
+        )
 
     @staticmethod
-    def guess_seconds(request: EditRequest) -> float:
+    def guess_seconds(request: EditRequest, loaded: Sequence[LoadedSound] = ()) -> float:
         """Guess the time of the paper's method on the CPU, before any picture is decoded or a model is loaded.
 
         It is 0 for other ways, and for other models than ``paper-small``, of which only a timed step tells.
@@ -90,7 +92,7 @@ class Overview:
         megapixels = overview.pixels / 1e6
         work += len(overview.frames) * CODING_SECONDS * megapixels
         for recipe, strength in compress(
-            zip(request.recipes, overview.strengths(), strict=True), is_method
+            zip(request.recipes, overview.strengths(loaded), strict=True), is_method
         ):
             effort = recipe.sampling.steps / usual.sampling.steps
             effort *= (recipe.region.size / usual.region.size) ** 2
@@ -108,14 +110,17 @@ class Overview:
             # Which settings are read is known only once the ways are chosen.
             check_names(without_unread(request, ()), clip_of(request, reader, Reading()))
 
-    def sounds(self) -> list[tuple[AlignedSound, AlignedSound]]:
-        """Return each sound along the frames, and the one that drives it."""
-        middles, span = moments_of(self.edges)
-        with open_source(self.request) as reader:
-            loaded = [load_sounds(alone, reader, span[0], span) for alone in self.request.each]
-        return [
-            (s.along(middles, span), (driver or s).along(middles, span)) for s, driver in loaded
-        ]
+    def load(self) -> list[LoadedSound]:
+        """Load the sounds exactly as the edit of the whole part would, so that it can take them over."""
+        request = self.request
+        with open_source(request) as reader:
+            span = span_of(request, reader, *key_of(reader, request.start, request.end)[1:])
+            return [load_sounds(alone, reader, span[0], span) for alone in request.each]
+
+    def sounds(self, loaded: Sequence[LoadedSound] = ()) -> list[tuple[AlignedSound, AlignedSound]]:
+        """Return each sound along the frames, and the one that drives it. They are loaded unless they are given."""
+        pairs = ((each.along(self.edges), each.driver) for each in loaded or self.load())
+        return [(x, driver.along(*moments_of(self.edges)) if driver else x) for x, driver in pairs]
 
     def regions(self, pack: Pack) -> tuple[str, ...]:
         """Name the region that the first sound gets in each frame if it has none. This alone reads the pictures."""
@@ -162,9 +167,10 @@ class Overview:
     def _hear(self, pack: Pack) -> SoundTrack:
         return track_of(pack, self.request.recipe, self.sounds()[0][0])
 
-    def strengths(self) -> list[np.ndarray]:
+    def strengths(self, loaded: Sequence[LoadedSound] = ()) -> list[np.ndarray]:
         """Return the strength of each sound at each frame. This needs no models."""
-        return [np.maximum(each.strength()[1], least_strength(each)) for _, each in self.sounds()]
+        drivers = (driver for _, driver in self.sounds(loaded))
+        return [np.maximum(each.strength()[1], least_strength(each)) for each in drivers]
 
     def around(self, shown: range) -> range | None:
         """Return the frames to read for a preview of some, or None for all.

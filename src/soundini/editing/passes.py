@@ -495,12 +495,17 @@ def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
 
 
 def track_of(
-    pack: Pack, recipe: Recipe, sound: AlignedSound, decided: Decided | None = None
+    pack: Pack,
+    recipe: Recipe,
+    sound: AlignedSound,
+    decided: Decided | None = None,
+    heard: SoundTrack | None = None,
 ) -> SoundTrack:
     """Listen to a sound. The effect, the kind of sound or the text of the recipe count before what is heard, in this order.
 
     Args:
         decided: what a job heard when it began, which takes the place of listening.
+        heard: what the ear has just heard, which does so too if it is of the same aligned sound.
     """
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
@@ -511,7 +516,12 @@ def track_of(
         if recipe.guidance.words and pack.is_described:  # words replace what is heard
             return listen(sound, None)
         raise ConfigError("name a sound, or an effect with {option}", option=Option("effect.name"))
-    track = decided.along(sound) if decided else _listen_with(pack, recipe, sound)
+    if decided:
+        track = decided.along(sound)
+    elif heard and heard.aligned is sound:
+        track = heard
+    else:
+        track = _listen_with(pack, recipe, sound)
     return replace(track, strength=track.strength * _followed(track))
 
 

@@ -11,15 +11,11 @@ from soundini.base.resize import shrink
 from soundini.drawing.draw import region_size
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, plan_pass, track_of
-from soundini.editing.sounds import load_sounds
+from soundini.editing.sounds import LoadedSound, load_sounds
 from soundini.media.photograph import open_again
 from soundini.models.pack import Pack
 from soundini.placement.region import Region
 from soundini.request.edit import EditRequest
-from soundini.scene.footage import moments_of
-from soundini.soundtrack.align import PlacedSound
-
-_Sounds = tuple[PlacedSound, PlacedSound | None]
 
 
 class ReadEdit:
@@ -27,16 +23,16 @@ class ReadEdit:
 
     def __init__(self, edit: FileEdit) -> None:
         self._edit = edit
-        self._sounds: dict[int, tuple[object, _Sounds]] = {}
+        self._sounds: dict[int, tuple[object, LoadedSound]] = {}
 
     def planned(self, request: EditRequest, pack: Pack) -> FileEdit:
         """Plan a request with the same part and the same masks. The result need not be closed."""
         passes = []
         for number, (alone, before) in enumerate(zip(request.each, self._edit.passes, strict=True)):
-            sound, driver = self._load(number, alone)
-            track = track_of(pack, alone.recipe, sound.along(*moments_of(before.footage.times)))
+            sound = self._load(number, alone)
+            track = track_of(pack, alone.recipe, sound.along(before.footage.times))
             passes.append(
-                plan_pass(pack, alone.recipe, before.footage, before.region, track, driver)
+                plan_pass(pack, alone.recipe, before.footage, before.region, track, sound.driver)
             )
         return replace(self._edit, request=request, pack=pack, passes=tuple(passes), spools=())
 
@@ -45,7 +41,7 @@ class ReadEdit:
         """Return the same passes over frames of a smaller height and width."""
         return tuple(_shrunk(one, size) for one in passes)
 
-    def _load(self, number: int, request: EditRequest) -> _Sounds:
+    def _load(self, number: int, request: EditRequest) -> LoadedSound:
         """Load the sounds of a pass, unless they are those that it had last."""
         key = request.sound, request.driven_by, request.recipe.sound
         if number not in self._sounds or self._sounds[number][0] != key:

@@ -1,10 +1,13 @@
 """Load the sounds of an edit, and place them on the clock of its video."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from fractions import Fraction
 from functools import partial
 from itertools import islice
 from pathlib import Path
+
+import numpy as np
 
 from soundini.config.sound import SoundConfig
 from soundini.errors import MediaError, Message, Option
@@ -18,7 +21,9 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.silence import level_of, note_of_silence, skipped_silence
-from soundini.soundtrack.align import PlacedSound
+from soundini.scene.footage import moments_of, no_frame
+from soundini.soundtrack.align import AlignedSound, PlacedSound
+from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.timeline import Span, plays_of
 
 LONGEST_WINDOW = 10
@@ -27,9 +32,53 @@ SAME_LENGTH = 0.05
 """Seconds by which the lengths of two tracks of one recording may differ."""
 
 
-def load_sounds(
-    request: EditRequest, reader: Video, part_start: float, span: tuple[float, float]
-) -> tuple[PlacedSound, PlacedSound | None]:
+@dataclass(frozen=True, eq=False)
+class LoadedSound:
+    """One sound of an edit. The stage that loads or hears it hands it to the next.
+
+    Args:
+        driver: another sound that sets its strength.
+        track: what the ear has heard before the video was decoded, if it has listened.
+    """
+
+    placed: PlacedSound
+    driver: PlacedSound | None = None
+    track: SoundTrack | None = None
+
+    def along(self, edges: Sequence[Fraction] | np.ndarray) -> AlignedSound:
+        """Align it with some frames. It stays as it was heard, unless they have other times than their packets stated.
+
+        Args:
+            edges: second of the video at which each begins, and the end of the last.
+        """
+        aligned = self.placed.along(*moments_of(edges))
+        if self.track is None:
+            return aligned
+        heard = self.track.aligned
+        is_same = heard.began == aligned.began and np.array_equal(heard.times, aligned.times)
+        return heard if is_same else aligned
+
+
+def span_of(request: EditRequest, reader: Video, first: int, stop: int | None) -> Span:
+    """Return when the part begins and ends, in seconds."""
+    times: list[Fraction] = []
+    try:
+        for time in islice(reader.times(), first, None if stop is None else stop + 1):
+            times.append(time)
+    except MediaError:  # the frame after the part is only read for its time, and may be damaged
+        if stop is None or len(times) < stop - first:
+            raise
+    if not times:
+        raise no_frame(request.video, request.start)
+    begin = float(times[0])
+    end = float(times[-1])
+    if stop is None or len(times) <= stop - first:  # to the end of the last frame
+        end += float(1 / reader.info.frame_rate)
+        end = max(end, float(reader.info.duration or 0)) if stop is None else end
+    return begin, end
+
+
+def load_sounds(request: EditRequest, reader: Video, part_start: float, span: Span) -> LoadedSound:
     """Load the sound of a request, and the one that drives its strength, if any.
 
     The video's own sound stays with its pictures. Another driver starts where the sound starts. If both have the same length,
@@ -44,11 +93,12 @@ def load_sounds(
     window = LONGEST_WINDOW if request.recipe.effect.name else CONTEXT_SECONDS
     sound = _load(request.sound, config, reader, plays, span, window)
     if request.driven_by is None:
-        return sound, None
+        return LoadedSound(sound)
     config = driver_config(request)
     if request.driven_by == SELF or request.sound in (SELF, NO_SOUND):
         plays = _plays(request.driven_by, config, reader, part_start)
-    return sound, _load(request.driven_by, config, reader, plays, span, LONGEST_WINDOW)
+    driver = _load(request.driven_by, config, reader, plays, span, LONGEST_WINDOW)
+    return LoadedSound(sound, driver)
 
 
 def driver_config(request: EditRequest) -> SoundConfig:

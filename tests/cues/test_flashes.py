@@ -27,7 +27,7 @@ from soundini.media.sound import Sound
 from soundini.placement.placement import Placements
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
-from soundini.soundtrack.strikes import without_flicker
+from soundini.soundtrack.onsets import without_flicker
 from thinning import extra
 
 FRAMES = 32

@@ -17,7 +17,7 @@ from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.pipeline.sound import hear_audio, make_timeline
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import listen
-from soundini.soundtrack.strikes import find_hits
+from soundini.soundtrack.onsets import find_onsets
 from soundini_lab.field import RATE, mixed, normalised, with_wind
 
 pytestmark = pytest.mark.long
@@ -71,8 +71,8 @@ def test_a_name_does_not_overrule_what_sounds_like_thunder():
 
 def test_bumps_are_no_hits_unless_the_sound_is_said_to_have_hits():
     rain, storm = (along(bumped(shower(6.0)), heard_as=said) for said in ("", "thunderstorm"))
-    assert not (find_hits(rain, rain.times, 0) > 1).any()
-    assert (find_hits(storm, storm.times, 0) > 1).any()
+    assert not (find_onsets(rain, rain.times, 0) > 1).any()
+    assert (find_onsets(storm, storm.times, 0) > 1).any()
 
 
 def test_an_effect_with_hits_follows_every_bang():

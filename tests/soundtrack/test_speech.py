@@ -11,8 +11,8 @@ from soundini.media.loudness import full_level
 from soundini.media.sound import Sound, Stretch, resample
 from soundini.media.synthetic.sounds import crackle, shower
 from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.onsets import find_onsets
 from soundini.soundtrack.speech import speech_gains
-from soundini.soundtrack.strikes import find_hits
 from voices import RATE, talked_over, voice
 
 pytestmark = pytest.mark.long
@@ -50,8 +50,8 @@ def test_rain_that_swells_under_a_voice_is_followed():
 
 def test_words_are_no_hits(rain):
     held, followed = along(rain), along(rain, speech="followed")
-    assert (find_hits(followed, followed.times, 0) > 1).any()
-    assert not (find_hits(held, held.times, 0) > 1).any()
+    assert (find_onsets(followed, followed.times, 0) > 1).any()
+    assert not (find_onsets(held, held.times, 0) > 1).any()
 
 
 def test_the_voice_stays_in_the_sound_that_is_heard(rain):

@@ -81,7 +81,7 @@ def cues_of(names, shares, *, first=0, strength=None, sound=None, pictures=None,
         loudness = sound, strength
 
     driver = Given(
-        sound, recipe.sound, (np.arange(count) + 0.5) / RATE, count / RATE, shows_hits=True
+        sound, recipe.sound, (np.arange(count) + 0.5) / RATE, count / RATE, shows_onsets=True
     )
     return write_cues(Placements(footage(count, first, pictures), recipe), classes, driver, recipe)
 

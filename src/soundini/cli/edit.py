@@ -219,7 +219,7 @@ def _warn_of_places(edit: FileEdit) -> None:
 
 def choose(edit: FileEdit, wanted: int) -> list[int]:
     """Choose frames with a mask: spread over the part, or the one where the sound's loudest moment is best seen."""
-    from soundini.soundtrack.strikes import least_strength
+    from soundini.soundtrack.onsets import least_strength
 
     covered = [i for i, b in enumerate(edit.passes[0].region.bounds) if b is not None]
     if wanted > 1:

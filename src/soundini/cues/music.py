@@ -12,11 +12,11 @@ from soundini.kit.music import LONG_AGO, Music
 from soundini.media.loudness import full_level, strongest
 from soundini.media.meter import Level
 from soundini.soundtrack.align import CLEAR_BEAT, AlignedSound
+from soundini.soundtrack.onsets import FLASH_GAP, least_strength
 from soundini.soundtrack.piece import Piece
-from soundini.soundtrack.strikes import FLASH_GAP, least_strength
 
 ON_BEAT = 0.07
-"""Seconds within which a kick and a beat are one hit."""
+"""Seconds within which a kick and a beat are one onset."""
 BEAT_FORCE = 0.45
 """Force of a beat without a kick. The first of a bar has more."""
 BAR_FORCE = 0.75
@@ -28,7 +28,7 @@ ENERGY_SECONDS = 1.5
 ENERGY_DB = (-14.0, -2.0)
 """Levels of no energy and of all."""
 NUMBERS_A_SECOND = 8
-"""Hits and bars are numbered by their time, so that an excerpt of an edit has the same numbers."""
+"""Onsets and bars are numbered by their time, so that an excerpt of an edit has the same numbers."""
 
 
 def music_along(
@@ -51,8 +51,8 @@ def music_along(
         last = np.searchsorted(events, middles, "right")
         return last, np.minimum(starts - shown[last], LONG_AGO)
 
-    hits, forces = music_hits(driver, recipe)
-    hit, age = last_of(hits)
+    onsets, forces = music_onsets(driver, recipe)
+    latest, age = last_of(onsets)
     bars = _bars(piece, middles[0], middles[-1])
     bar = np.searchsorted(bars, middles, "right") - 1
     phase = (middles - bars[bar]) / np.diff(bars)[bar]
@@ -61,9 +61,9 @@ def music_along(
     loudness = piece.decibels(middles - ENERGY_SECONDS / 2, middles + ENERGY_SECONDS / 2)
     level = Level(1.0, 1.0) if driver.sound is None else full_level(driver.sound)
     columns = {
-        "hit": _numbers(np.array([0, *hits]))[hit],
+        "hit": _numbers(np.array([0, *onsets]))[latest],
         "age": age,
-        "force": np.array([0, *forces])[hit],
+        "force": np.array([0, *forces])[latest],
         "bar": _numbers(bars)[bar],
         "bar_before": _numbers(bars)[bar - 1],
         "phase": phase,
@@ -80,10 +80,10 @@ def music_along(
     return np.column_stack(np.broadcast_arrays(*(columns[field.name] for field in fields(Music))))
 
 
-def music_hits(driver: AlignedSound, recipe: Recipe) -> tuple[np.ndarray, np.ndarray]:
-    """Return the seconds of the sound at which music hits, and the forces. A given hit is as hard as one that is heard there."""
+def music_onsets(driver: AlignedSound, recipe: Recipe) -> tuple[np.ndarray, np.ndarray]:
+    """Return the seconds of the onsets of music, and their forces. A given onset is as hard as one that is heard there."""
     gap = FLASH_GAP * recipe.effect.limit_flashes
-    heard, forces = _hits(driver.piece, driver.config.every, gap)
+    heard, forces = _kicks_and_beats(driver.piece, driver.config.every, gap)
     if driver.given_times is None:
         return heard, forces
     given = driver.given_times - driver.config.offset
@@ -91,11 +91,11 @@ def music_hits(driver: AlignedSound, recipe: Recipe) -> tuple[np.ndarray, np.nda
     return given, np.array([*forces, 1.0])[_nearest(heard, given)]
 
 
-def _only_at(driver: AlignedSound, hits: np.ndarray) -> Piece:
-    """Return the piece with only those bars and drops along the frames that begin with one of some hits."""
+def _only_at(driver: AlignedSound, onsets: np.ndarray) -> Piece:
+    """Return the piece with only those bars and drops along the frames that begin with one of some onsets."""
     piece = driver.piece
     seconds = piece.beats + driver.config.offset
-    kept = (_nearest(hits, seconds) >= 0) | (seconds < 0) | (seconds >= driver.duration)
+    kept = (_nearest(onsets, seconds) >= 0) | (seconds < 0) | (seconds >= driver.duration)
     drops = np.intersect1d(piece.drops, piece.beats[kept])
     return replace(piece, clarity=piece.clarity * kept, drops=drops)
 
@@ -110,7 +110,7 @@ def _numbers(seconds: np.ndarray) -> np.ndarray:
     return np.floor(NUMBERS_A_SECOND * seconds)
 
 
-def _hits(piece: Piece, every: int, gap: float) -> tuple[np.ndarray, np.ndarray]:
+def _kicks_and_beats(piece: Piece, every: int, gap: float) -> tuple[np.ndarray, np.ndarray]:
     """Return the times and forces of the strongest kicks and beats that are a gap apart. The first beats of bars come first."""
     first = piece.counts == 0
     kick = np.zeros(len(piece.beats))

@@ -23,7 +23,7 @@ from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import Classes
-from soundini.soundtrack.strikes import earlier_strikes, strikes_along
+from soundini.soundtrack.onsets import earlier_onsets, strength_and_onsets
 
 SMALLEST_SHARE = 0.1
 """Probability of a class below which it has no effect."""
@@ -53,12 +53,12 @@ class Cues:
         positions: how far each effect has moved (right, down), in region heights, ``[T, C, 2]``.
         onsets: frame of the video with the last onset of the sound, or the first frame. Only effects that strike have onsets.
         strikes: number of the bolt or burst, by that frame and its picture. So two clips get different ones.
-        ages: seconds since the strike.
+        ages: seconds since that onset.
         decay: strength as a fraction of the highest since that frame.
         music: what the music does, ``[T, K]``; without columns if no effect needs that.
         camera: shift of the scene since the first frame of its shot (right, down), in heights of the stage, ``[T, 2]``.
         camera_since_onset: the same since the last onset.
-        earlier: see :func:`soundini.soundtrack.strikes.earlier_strikes`.
+        earlier: see :func:`soundini.soundtrack.onsets.earlier_onsets`.
         stages: see :meth:`stage`.
         tones: colours of a monochrome film from black to white, ``[T, TONES, 3]``; 0 for a film in colour.
         hidden: whether a flash or something else spoils the frame.
@@ -163,7 +163,7 @@ def write_cues(
     Args:
         classes: what the sound is at each frame.
         driver: the sound that says how strong effects are, and when they strike.
-        striking: effects that are sampled in place of being drawn. The sheet has their hits.
+        striking: effects that are sampled in place of being drawn. The sheet has their onsets.
     """
     footage = placements.footage
     names, shares = shown_classes(classes, recipe.sound.typical)
@@ -171,7 +171,7 @@ def write_cues(
     edges = np.array(footage.times, float)
     times = edges[:-1]
     lingers = [all_effects()[name].lingers if name in all_effects() else 0 for name in names]
-    strength, onsets, struck = strikes_along(
+    strength, onsets, onset_seconds = strength_and_onsets(
         driver, times, [*effects, *striking], recipe, shares @ np.array(lingers)
     )
     velocities, positions = _motion(names, times, recipe.sampling.drift)
@@ -194,12 +194,12 @@ def write_cues(
         positions=positions,
         onsets=frames[onsets],
         strikes=numbers[onsets],
-        ages=times - struck,
+        ages=times - onset_seconds,
         decay=_decay(strength, onsets),
         music=music_along(driver, times, effects, recipe),
         camera=moved,
         camera_since_onset=moved - moved[np.maximum(begins, onsets)],
-        earlier=earlier_strikes(onsets, numbers, times, struck, moved, begins, strength),
+        earlier=earlier_onsets(onsets, numbers, times, onset_seconds, moved, begins, strength),
         layouts=layouts,
         **_of_shots(shots, footage.camera.pixel_aspect),
     )

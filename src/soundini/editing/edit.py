@@ -32,7 +32,7 @@ from soundini.scene.large_parser import LargeParser
 from soundini.scene.objects.followed import FollowedMattes
 from soundini.scene.objects.outlined import OutlinedMattes, pending_objects
 from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.strikes import without_attack
+from soundini.soundtrack.onsets import without_attack
 
 
 def run_passes(

@@ -9,8 +9,8 @@ from soundini.request.edit import EditRequest, way_of
 from soundini.soundtrack.align import UNSEEN, AlignedSound
 from soundini.soundtrack.dynamics import LINGERS
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.onsets import LINGERING_FADE, least_strength
 from soundini.soundtrack.showing import beside_speech
-from soundini.soundtrack.strikes import LINGERING_FADE, least_strength
 from soundini.soundtrack.timeline import FADE, presence
 
 
@@ -19,7 +19,7 @@ def find_edited(
 ) -> np.ndarray:
     """Return whether one sound may change each frame. It errs towards yes, and a lower amount gives the same answer."""
     recipe, times = request.recipe, driver.times
-    loudness = driver.shaped(driver.with_claps(driver.loudness[1]))
+    loudness = driver.shaped(driver.with_brief_onsets(driver.loudness[1]))
     is_heard = np.maximum(loudness, least_strength(driver)) * max(1, recipe.effect.amount) >= UNSEEN
     classes = track.chosen_effects
     ignores_talk = pack.is_described or way_of(recipe, request.models) == "effect"

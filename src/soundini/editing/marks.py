@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from soundini.config.pointing import DETECTED, parse_place
-from soundini.cues.hits import hits_along
+from soundini.cues.onsets import onsets_along
 from soundini.editing.edit import FileEdit
 from soundini.errors import ConfigError
 from soundini.soundtrack.align import AlignedSound
@@ -66,7 +66,7 @@ def markers_of(edit: FileEdit, sound: int = 0) -> Markers | None:
     effects = one.effects
 
     def found(driver: AlignedSound) -> tuple[float, ...]:
-        hits = hits_along(driver, one.cues.times, effects, one.recipe)
+        hits = onsets_along(driver, one.cues.times, effects, one.recipe)
         return () if hits is None else tuple(hits.round(DIGITS).tolist())
 
     if not one.follows_times:

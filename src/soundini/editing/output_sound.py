@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from soundini.cues.hits import hits_along
+from soundini.cues.onsets import onsets_along
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.editing.sounds import SAME_LENGTH, are_one_recording
@@ -17,7 +17,7 @@ from soundini.media.synthetic.synthetic import SYNTHETIC, sound_of
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.ducking import ducked, talk_of
-from soundini.soundtrack.strikes import least_strength
+from soundini.soundtrack.onsets import least_strength
 
 IN_STEP = 1e-3
 """Seconds by which a sound may be moved and still be in its place."""
@@ -150,7 +150,7 @@ def _synthetic(one: Pass) -> Sound | None:
     if one.track.sound is not None or not effects or effects[0].name not in SYNTHETIC:
         return None
     driver = one.driver
-    hits = hits_along(driver, one.cues.times, effects, one.recipe)
+    hits = onsets_along(driver, one.cues.times, effects, one.recipe)
     own = [] if hits is None else (hits - driver.began).tolist()
     sound = sound_of(effects[0].name, driver.duration, own, one.recipe.seed)
     times = np.arange(sound.samples.shape[1]) / sound.sample_rate

@@ -32,7 +32,7 @@ from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack, choose_classes
-from soundini.soundtrack.strikes import as_sampled, least_strength, scaled_strength
+from soundini.soundtrack.onsets import as_sampled, least_strength, scaled_strength
 
 LEAD = 3.0
 """Seconds that are read before a frame, for what moves on or dies away."""

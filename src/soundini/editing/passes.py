@@ -13,7 +13,7 @@ from soundini.compositing.compositor import composited
 from soundini.compositing.stream import Frame, Stream
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
-from soundini.cues.hits import fades_along
+from soundini.cues.onsets import fades_along
 from soundini.cues.sheet import Cues, write_cues
 from soundini.cues.wind import with_wind
 from soundini.drawing.draw import Drawing, region_size, velocities_of
@@ -52,9 +52,9 @@ from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.decided import Decided
 from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, listen
 from soundini.soundtrack.names import described_kind
+from soundini.soundtrack.onsets import as_sampled
 from soundini.soundtrack.passages import times_of
 from soundini.soundtrack.showing import beside_speech, without_lingering
-from soundini.soundtrack.strikes import as_sampled
 from soundini.soundtrack.timeline import presence
 
 if TYPE_CHECKING:
@@ -509,7 +509,7 @@ def track_of(
     """
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
-        track = listen(replace(sound, shows_hits=find_effect(name).has_hits), None)
+        track = listen(replace(sound, shows_onsets=find_effect(name).has_hits), None)
         meant = Classes((name,), np.ones((len(sound.times), 1), np.float32))
         return replace(track, chosen_effects=meant, is_labelled=True)
     if sound.sound is None:

@@ -10,7 +10,7 @@ from soundini.compositing.film import keeps_tones
 from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_during, parse_place
 from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe
-from soundini.cues.hits import hits_along
+from soundini.cues.onsets import onsets_along
 from soundini.editing.overlay import note_drawn
 from soundini.editing.passes import SHORTER_BY, Pass
 from soundini.effects.registry import all_effects
@@ -338,7 +338,7 @@ def misses(one: Pass) -> Iterator[Message]:
             "the recording has one hit, which is not heard at each of the times; {option} plays it there",
             {"option": Option("sound.loudest_at", AT_TIMES)},
         )
-    used = hits_along(one.driver, cues.times, one.effects, one.recipe)
+    used = onsets_along(one.driver, cues.times, one.effects, one.recipe)
     if used is not None and len(used) < inside and one.recipe.effect.limit_flashes:
         yield Message(
             "{option}: times that follow another too soon are left out, because fast flashes can cause seizures; "

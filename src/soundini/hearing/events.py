@@ -152,13 +152,13 @@ def _bursts(windows: Windows, kinds: Kinds) -> Iterator[tuple[int, int]]:
         if not _RISE[0] < rise < _RISE[1] or power[onset] < _OVER * usual:
             continue
         end = _end_of(power, first, _OVER * usual)
-        is_clap = (
+        is_brief = (
             end is not None
             and _stands_out(windows, first, end)
             and power[onset : onset + _LEAD + 1].max() >= _PEAK * power[first:end].max()
         )
         end = end or min(first + _LONGEST, len(power))
-        if not is_clap and (is_early or not _thunders(windows, first, end, kinds)):
+        if not is_brief and (is_early or not _thunders(windows, first, end, kinds)):
             continue
         # Surf ebbs, so its floor is that of a whole wave.
         wave = after if is_early else slice(max(0, first - _AROUND // 2), first)

@@ -23,7 +23,7 @@ TREATMENTS = (
     *("fire", "explosion", "thunderstorm", "water", "puddles", "drops", "underwater"),
     *("still", "soft", "drawn", "other"),
 )
-"""How a picture is sampled and composited. The first three take the sites and the hits of the effects with their names.
+"""How a picture is sampled and composited. The first three take the sites and the onsets of the effects with their names.
 
 Only the pipeline tells the last four apart. Flowers and stones are ``still``, and clouds and mist are ``soft``. What it cannot
 sample is ``drawn`` by the effect of its row.

@@ -16,8 +16,8 @@ from soundini.soundtrack.dynamics import (
     limit_rise,
     may_linger,
 )
+from soundini.soundtrack.onsets import onset_ages
 from soundini.soundtrack.push import Push
-from soundini.soundtrack.strikes import hit_ages
 
 _TURNING = 0.8
 """Seconds in which one material turns into the next."""
@@ -81,7 +81,7 @@ class MaterialCourse:
             speed * cues.times,
             strength,
             cover,
-            hit_ages(driver, cues.times),
+            onset_ages(driver, cues.times),
         )
 
     def __getitem__(self, rows: slice | list[int]) -> MaterialCourse:

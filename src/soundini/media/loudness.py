@@ -154,7 +154,7 @@ def onset_times(sound: Sound, *, after_silence: bool = True) -> list[float]:
     return found
 
 
-def hit_levels(sound: Sound, onsets: Sequence[float], reference: float) -> np.ndarray:
+def onset_levels(sound: Sound, onsets: Sequence[float], reference: float) -> np.ndarray:
     """Return the highest brief level after each onset, in decibels above a reference. Over a :data:`MOMENT`, a clap is quiet."""
     levels = HopStatistics.of(sound.samples, sound.sample_rate).rms(_CLAP)
     spans = np.add.outer(onsets, (0, _ONSET_GAP)) * sound.sample_rate / HOP

@@ -23,8 +23,8 @@ from soundini.media.loudness import (
     ONSET_LEAD,
     envelope,
     full_level,
-    hit_levels,
     levelled,
+    onset_levels,
     onset_times,
 )
 from soundini.media.meter import MOMENT
@@ -47,9 +47,9 @@ MUSIC_BLOCK = 60
 CLEAR_BEAT = 0.5
 """Clarity from which a beat counts."""
 GIVEN_STRENGTH = 0.7
-"""Strength that a hit has at least if the user puts it somewhere, so that it shows in silence."""
+"""Strength that an onset has at least if the user puts it somewhere, so that it shows in silence."""
 UNDERRATED = 0.8
-"""Share of the strength that a hit is due, below which its loudness does not do."""
+"""Share of the strength that an onset is due, below which its loudness does not do."""
 
 
 class Loader(Protocol):
@@ -113,7 +113,7 @@ class AlignedSound:
         config: its settings. The offset, like ``times``, counts from the start of the first frame.
         duration: seconds until the end of the last frame.
         began: second of the video at which the first frame begins.
-        shows_hits: whether the user has chosen an effect with hits. Then no bang is taken for a bump on the microphone.
+        shows_onsets: whether the user has chosen an effect with onsets. Then no bang is taken for a bump on the microphone.
         after_silence: whether its beginning is an onset.
         borders: seconds between passages that each have their own range of loudness.
         ambiences: the numbers of those passages that are clearly no noise, and so count even if they are faint.
@@ -126,7 +126,7 @@ class AlignedSound:
     duration: float
     load: Loader | None = None
     began: float = 0.0
-    shows_hits: bool = False
+    shows_onsets: bool = False
     after_silence: bool = True
     borders: tuple[float, ...] = ()
     ambiences: tuple[int, ...] = ()
@@ -134,7 +134,7 @@ class AlignedSound:
 
     @cached_property
     def given_times(self) -> np.ndarray | None:
-        """``sound.times`` in seconds like ``times``, or None if hits are detected."""
+        """``sound.times`` in seconds like ``times``, or None if onsets are detected."""
         given = parse_times(self.config.times)
         return None if given is None else np.array(given) - self.began
 
@@ -219,7 +219,7 @@ class AlignedSound:
 
     @property
     def without_noise(self) -> Sound | None:
-        """The sound along the frames in which hits are found. Speech and microphone noise over it are turned down."""
+        """The sound along the frames in which onsets are found. Speech and microphone noise over it are turned down."""
         if self._ducked is None:
             return self.loudness[0]
         return self._within_its_time(self._along_frames(self._ducked))
@@ -237,7 +237,7 @@ class AlignedSound:
         waveform = resample(self._context().mono(), Tagger.sample_rate).samples[0]
         ear = embedded_ear()
         of_speech, said = speech_gains(ear, waveform), self.config.heard_as
-        if self.shows_hits:
+        if self.shows_onsets:
             return of_speech, MicrophoneNoise()
         named = named_classes(said or self.called, all_triggers())
         noise = find_microphone_noise(ear, waveform, named, is_said=bool(said), of_speech=of_speech)
@@ -292,21 +292,21 @@ class AlignedSound:
         config = self.config.model_copy(update={"offset": 0.0, "loop": False})
         return replace(self, config=config, times=self.moments, duration=self.sound.duration)
 
-    def with_claps(self, loudness: np.ndarray) -> np.ndarray:
-        """Raise a loudness at hits that are too short to count in it, such as claps between words."""
+    def with_brief_onsets(self, loudness: np.ndarray) -> np.ndarray:
+        """Raise a loudness at onsets that are too short to count in it, such as claps between words."""
         heard, config = self.without_noise, self.config
         if self.sound is None or heard is None or config.band or self.given_times is not None:
             return loudness
         level, onsets = full_level(self._ducked or self.sound), onset_times(heard)
-        decibels = hit_levels(heard, onsets, level.reference / level.peak)
+        decibels = onset_levels(heard, onsets, level.reference / level.peak)
         due = np.clip(1 + decibels / config.envelope_range, 0, 1) ** config.envelope_curve
         raised = loudness.copy()
         for onset, strength in zip(onsets, np.minimum(due, GIVEN_STRENGTH), strict=True):
-            hit = onset + ONSET_LEAD
+            begins = onset + ONSET_LEAD
             ages = np.array([0, MOMENT, -np.log(UNSEEN) * config.release])
-            first, stop, end = np.searchsorted(self.times, hit + ages)
+            first, stop, end = np.searchsorted(self.times, begins + ages)
             if loudness[first:stop].max(initial=0) < strength * UNDERRATED:
-                left = np.exp((hit - self.times[first:end]) / max(config.release, 1e-3))
+                left = np.exp((begins - self.times[first:end]) / max(config.release, 1e-3))
                 raised[first:end] = np.maximum(raised[first:end], strength * left)
         return raised
 

@@ -1,4 +1,4 @@
-"""How sampled frames follow a sound through time: its loudness, its hits, and the motion of what it shows."""
+"""How sampled frames follow a sound through time: its loudness, its onsets, and the motion of what it shows."""
 
 from dataclasses import dataclass, replace
 
@@ -14,22 +14,22 @@ from soundini.hearing.looks import ShownLooks, normalised, treatments_of
 from soundini.hearing.triggers import Trigger, builtin_triggers
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.push import Push
-from soundini.soundtrack.strikes import (
+from soundini.soundtrack.onsets import (
+    AGE_BEFORE_FIRST_ONSET,
     FAINT,
     FULL_AFTER,
-    NOT_YET,
-    hit_ages,
     lingering,
+    onset_ages,
     without_attack,
     without_flicker,
 )
+from soundini.soundtrack.push import Push
 
 LEAST_RISE = 0.2
 RISE_TIME = 0.3
 """Of a sound that does not strike, an onset counts if the strength rises so much in so many seconds. Crackles do not."""
 COOLING = (0.1, 1.1)
-"""Seconds after a hit between which an explosion turns to smoke, while the sound is at about half of its peak."""
+"""Seconds after an onset between which an explosion turns to smoke, while the sound is at about half of its peak."""
 BRIEF_ATTACK = 0.05
 """Seconds in which the envelope of the pipeline rises. Looking further ahead would flatten a swell."""
 LINGERS = 1.5
@@ -47,7 +47,7 @@ FORESIGHT = 1.5
 LASTING = ("still", "soft")
 """Pictures that do not follow quick changes of the loudness."""
 STRIKING = ("explosion", "thunderstorm")
-"""Pictures that take the hits of their effects."""
+"""Pictures that take the onsets of their effects."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -58,10 +58,10 @@ class Dynamics:
         times: second of the video at which a frame begins, and ``durations`` the seconds that it lasts.
         look: its :class:`~soundini.hearing.table.Look`, which is a row of the table unless words replace the sound.
         heard: the frame in which that was heard. In a pause, it is an earlier one.
-        level: the strength, in [0, 1]. At a hit, and at the beginning, it takes no time to rise.
+        level: the strength, in [0, 1]. At an onset, and at the beginning, it takes no time to rise.
         held: the same, held through pauses.
-        is_hit: whether a hit falls into a frame.
-        age: seconds since the last hit, or since the sound began.
+        is_hit: whether an onset falls into a frame. Jobs store it under this name.
+        age: seconds since the last onset, or since the sound began.
         peak: the highest level since then.
         smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
         flowing: the :class:`~soundini.hearing.looks.Flowing` of a surface.
@@ -100,30 +100,33 @@ class Dynamics:
 
         Args:
             edges: the times of the frames, and the end of the last.
-            ages: seconds since the last strike of the :func:`striking_effects`, or None to find hits as in any other sound.
-            attack: seconds by which the level looks ahead at the beginning, and at a hit of a sound that does not strike.
+            ages: seconds since the last onset of the :func:`striking_effects`, or None to find onsets as in any other sound.
+            attack: seconds by which the level looks ahead at the beginning, and at an onset of a sound that does not strike.
         """
         shown, times = shown[heard], edges[:-1]
         starts, treatments = times - times[0], treatments_of(shown.by_frame)
         ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
         peaks = np.array([strength[i:end].max() for i, end in enumerate(ends)])
-        is_hit = np.diff(hit_ages(driver, times), prepend=0) < 0
+        is_onset = np.diff(onset_ages(driver, times), prepend=0) < 0
         if driver.given_times is None and not driver.follows_beat:
-            is_hit &= peaks - np.interp(starts - RISE_TIME, starts, strength) >= LEAST_RISE
+            is_onset &= peaks - np.interp(starts - RISE_TIME, starts, strength) >= LEAST_RISE
         first = int(np.argmax(strength > FAINT))
-        is_hit[first] |= 0 < starts[first] <= FULL_AFTER  # too early for an onset
+        is_onset[first] |= 0 < starts[first] <= FULL_AFTER  # too early to be detected
         strikes = np.isin(treatments, STRIKING) & (ages is not None)
         ages = np.zeros(len(starts)) if ages is None else ages
-        is_hit = np.where(strikes, np.diff(ages, prepend=0) < 0, is_hit)
+        is_onset = np.where(strikes, np.diff(ages, prepend=0) < 0, is_onset)
         level = without_attack(
-            strength, times, np.flatnonzero(is_hit).tolist(), np.where(strikes, FULL_AFTER, attack)
+            strength,
+            times,
+            np.flatnonzero(is_onset).tolist(),
+            np.where(strikes, FULL_AFTER, attack),
         )
-        level *= (ages < NOT_YET) | (treatments != "explosion")
+        level *= (ages < AGE_BEFORE_FIRST_ONSET) | (treatments != "explosion")
         held = held_strength(level, times, driver)
-        held = _gathering(held, is_hit & (treatments == "thunderstorm"), driver)
-        begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)
+        held = _gathering(held, is_onset & (treatments == "thunderstorm"), driver)
+        begins = is_onset | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)
         spans = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
-        age, peak, smoke = np.concatenate([_since_hit(*span) for span in spans], 1)
+        age, peak, smoke = np.concatenate([_since_onset(*span) for span in spans], 1)
         return cls(
             times,
             np.diff(edges),
@@ -131,7 +134,7 @@ class Dynamics:
             heard,
             level,
             held,
-            is_hit,
+            is_onset,
             np.where(strikes, ages, age),
             peak,
             smoke,
@@ -182,13 +185,13 @@ def wait_for_bangs(shown: ShownLooks, heard: np.ndarray, ages: np.ndarray) -> np
     for first, stop in runs(treatments_of(shown.by_frame[heard]) == "explosion"):
         bang = next((row for row in range(first, stop) if ages[row] < ages[row - 1]), stop)
         is_due = bang < stop and ages[bang - 1] - ages[first] < min(FORESIGHT, ages[first])
-        if first and (is_due or ages[first] >= NOT_YET):
+        if first and (is_due or ages[first] >= AGE_BEFORE_FIRST_ONSET):
             heard[first:bang] = heard[first - 1]
     return heard
 
 
-def _since_hit(times: np.ndarray, level: np.ndarray) -> np.ndarray:
-    """Return the age, the peak and the smoke of the frames from one hit to the next."""
+def _since_onset(times: np.ndarray, level: np.ndarray) -> np.ndarray:
+    """Return the age, the peak and the smoke of the frames from one onset to the next."""
     peak = np.maximum.accumulate(level)
     cooled = np.cumsum(np.diff(times, prepend=times[0]) * (1.6 - level / np.maximum(peak, 1e-3)))
     return np.array([times - times[0], peak, smoothstep(cooled, *COOLING)])
@@ -231,7 +234,7 @@ def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.nda
     if is_stem:
         spans = parse_during(config.during) or [(0.0, np.inf)]
         there = np.any([(begin <= times) & (times < end) for begin, end in spans], 0) * 1.0
-    has_struck = np.isin(treatments_of(dynamics.look), STRIKING) & dynamics.is_hit
+    has_begun = np.isin(treatments_of(dynamics.look), STRIKING) & dynamics.is_hit
     arrived = np.zeros(len(times))
     for first, stop in runs(there > 0):
         rows = slice(max(0, first - 1), stop + 1)
@@ -239,7 +242,7 @@ def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.nda
         if first and stop < len(times):  # a short one is still shown in full
             seconds = min(seconds, (times[stop] - times[first]) / 3)
         come = limit_rise(there[rows], times[rows], seconds)
-        come = np.where(has_struck[rows].cumsum(), there[rows], come)  # or a bolt would be faint
+        come = np.where(has_begun[rows].cumsum(), there[rows], come)  # or a bolt would be faint
         arrived[rows] = _limit_fall(come, times[rows], seconds)
     return curve * arrived.clip(0, 1)
 

@@ -14,7 +14,13 @@ from soundini.media.loudness import ONSET_LEAD, attack_release, onset_times, str
 from soundini.media.meter import HOP, HopStatistics
 from soundini.media.sound import Sound, in_band
 from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.strikes import FLASH_GAP, FULL_AFTER, NOT_YET, find_hits, without_flicker
+from soundini.soundtrack.onsets import (
+    AGE_BEFORE_FIRST_ONSET,
+    FLASH_GAP,
+    FULL_AFTER,
+    find_onsets,
+    without_flicker,
+)
 
 PACE = 2.25
 """Factor on the speed of a picture at the hardest push. At the softest, it is as many times slower."""
@@ -66,8 +72,8 @@ class Push:
         elif driver.config.envelope_points:
             force = 2.0 * (strength - 1)
         if driver.given_times is not None or driver.follows_beat:
-            hits = find_hits(driver, times - times[0], FLASH_GAP)
-            onsets = _recent(driver.began + hits, np.ones(len(hits)), driver.began + driver.times)
+            seconds = driver.began + find_onsets(driver, times - times[0], FLASH_GAP)
+            onsets = _recent(seconds, np.ones(len(seconds)), driver.began + driver.times)
         force = force.clip(-1, 1)
         if curve or followed != "loudness" or driver.config.envelope_points:
             force = _unhurried(force, times)
@@ -107,14 +113,14 @@ def _measure(driver: AlignedSound) -> tuple[np.ndarray, np.ndarray]:
     force = (beyond - beyond.clip(-_STEADY, _STEADY)) / (swing - _STEADY)
     force = _unhurried(attack_release(force.clip(-1, 1), HOP / rate, _ATTACK, _RELEASE), seconds)
 
-    hits = begin + ONSET_LEAD + np.array(onset_times(sound, after_silence=False))
-    levels = np.interp(hits + FULL_AFTER / 2, seconds, decibels - high)
-    kept = strongest(hits, levels, FLASH_GAP)
+    onsets = begin + ONSET_LEAD + np.array(onset_times(sound, after_silence=False))
+    levels = np.interp(onsets + FULL_AFTER / 2, seconds, decibels - high)
+    kept = strongest(onsets, levels, FLASH_GAP)
     forces = (1 + levels[kept] / _SOFTER).clip(_FAINTEST, 1)
     moments = driver.moments
     has_ended = np.clip((moments - seconds[-1]) / (2 * _RELEASE), 0, 1)
     force = np.interp(moments, seconds, force)
-    return force - has_ended * (force + 1), _recent(hits[kept], forces, moments)
+    return force - has_ended * (force + 1), _recent(onsets[kept], forces, moments)
 
 
 def _unhurried(force: np.ndarray, seconds: np.ndarray) -> np.ndarray:
@@ -131,9 +137,10 @@ def _soft_and_loud(decibels: np.ndarray, seconds: np.ndarray) -> tuple[np.ndarra
     return np.interp(seconds, knots, low), np.interp(seconds, knots, high)
 
 
-def _recent(hits: np.ndarray, forces: np.ndarray, moments: np.ndarray) -> np.ndarray:
+def _recent(onsets: np.ndarray, forces: np.ndarray, moments: np.ndarray) -> np.ndarray:
     """Return :attr:`Push.onsets`. Where there are too few, their force is 0."""
-    latest = (hits.searchsorted(moments, "right")[:, None] - np.arange(RECENT)).clip(0)
-    seconds, forces = np.append(-NOT_YET, hits)[latest], np.append(0, forces)[latest]
-    ages = np.where(latest > 0, moments[:, None] - seconds, NOT_YET)
+    latest = (onsets.searchsorted(moments, "right")[:, None] - np.arange(RECENT)).clip(0)
+    seconds = np.append(-AGE_BEFORE_FIRST_ONSET, onsets)[latest]
+    forces = np.append(0, forces)[latest]
+    ages = np.where(latest > 0, moments[:, None] - seconds, AGE_BEFORE_FIRST_ONSET)
     return np.stack([ages, forces, np.abs(100 * seconds).round()], 2)

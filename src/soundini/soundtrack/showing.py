@@ -9,8 +9,8 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.soundtrack.align import UNSEEN, AlignedSound
 from soundini.soundtrack.dynamics import LINGERS, held_strength
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.onsets import FAINT, least_strength
 from soundini.soundtrack.passages import SMOKE, Passage, passages, times_of
-from soundini.soundtrack.strikes import FAINT, least_strength
 from soundini.soundtrack.timeline import Span, presence
 
 

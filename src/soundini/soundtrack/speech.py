@@ -13,7 +13,7 @@ LASTING = (
     *("fire", "rain", "thunderstorm", "sea", "river", "gust", "underwater"),
     *("smoke", "quake", "applause", SAMPLED),
 )
-"""Effects of sounds that go on between words. Hits are as short as words, and a singer is part of the music."""
+"""Effects of sounds that go on between words. Bangs are as short as words, and a singer is part of the music."""
 LASTING_SHARE = 0.25
 """Fraction of a recording that must be of such sounds. Otherwise the voice is what was recorded."""
 WORD_STEPS = 53

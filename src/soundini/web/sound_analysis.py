@@ -18,9 +18,9 @@ from soundini.media.sound import Sound, load_sound
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.ducking import Talk, duck_curve, talk_of
 from soundini.soundtrack.hearing import is_drawn, listen
+from soundini.soundtrack.onsets import without_attack
 from soundini.soundtrack.opening import quiet_opening
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts
-from soundini.soundtrack.strikes import without_attack
 from soundini.soundtrack.timeline import plays_of
 from soundini.web.views import Heard
 

@@ -24,9 +24,9 @@ from soundini.soundtrack.dynamics import (
     wait_for_bangs,
 )
 from soundini.soundtrack.hearing import SoundTrack, listen
+from soundini.soundtrack.onsets import AGE_BEFORE_FIRST_ONSET, strength_and_onsets, without_attack
 from soundini.soundtrack.push import Push
 from soundini.soundtrack.stems import with_own_ranges
-from soundini.soundtrack.strikes import NOT_YET, strikes_along, without_attack
 
 _PRESET = load_preset(PIPELINE)
 _LOUD = 0.7
@@ -75,8 +75,8 @@ def make_timeline(
         effects = striking_effects(shown[heard])
         is_quiet = bool(effects) and without_attack(strength, times)[0] < _LOUD
         driver = replace(track.aligned, after_silence=False) if is_quiet else track.aligned
-        strength, onsets, struck = strikes_along(driver, times, effects, _PRESET, 0 * times)
-        ages = times - struck + NOT_YET * (is_quiet and onsets.any()) * (onsets == 0)
+        strength, onsets, struck = strength_and_onsets(driver, times, effects, _PRESET, 0 * times)
+        ages = times - struck + AGE_BEFORE_FIRST_ONSET * (is_quiet and onsets.any()) * (onsets == 0)
         heard, push = wait_for_bangs(shown, heard, ages), Push.of(track.aligned, times)
     sound = Dynamics.of(
         shown, heard, track.aligned, edges, strength, ages, 1, BRIEF_ATTACK, push

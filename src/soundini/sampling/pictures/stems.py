@@ -13,8 +13,8 @@ from soundini.sampling.windows.scene_sampler import SceneSampler
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.changes import QUICKEST
 from soundini.soundtrack.dynamics import BRIEF_ATTACK, LASTING, STRIKING, Dynamics, may_linger
+from soundini.soundtrack.onsets import AGE_BEFORE_FIRST_ONSET, FLASH_GAP
 from soundini.soundtrack.stems import Stem
-from soundini.soundtrack.strikes import FLASH_GAP, NOT_YET
 from soundini.soundtrack.timeline import presence
 
 _OPENING = 0.5
@@ -46,7 +46,7 @@ def _own_ages(cues: Cues, strikes: np.ndarray, driver: AlignedSound) -> np.ndarr
     """Return the seconds since the last hit within some frames. A passage without one near its beginning strikes there."""
     times = cues.times
     is_hit = strikes & (np.diff(cues.ages, prepend=np.inf) < 0)
-    struck = np.where(is_hit, times - cues.ages, times[0] - NOT_YET)
+    struck = np.where(is_hit, times - cues.ages, times[0] - AGE_BEFORE_FIRST_ONSET)
     for first, _ in runs(strikes):
         may_strike = driver.given_times is None or cues.ages[first] < FLASH_GAP
         if may_strike and not is_hit[first : times.searchsorted(times[first] + FLASH_GAP)].any():

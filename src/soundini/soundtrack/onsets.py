@@ -1,4 +1,4 @@
-"""When effects strike, and how strong they are. Both are limited so that no effect flashes more than three times a second."""
+"""The onsets of a sound, and how strong effects are. Both are limited so that none flashes more than three times a second."""
 
 from collections.abc import Iterator, Sequence
 
@@ -17,7 +17,7 @@ RIPPLE = 0.05
 """Swing of the strength that is too small for a flash, as a fraction of its height."""
 PAUSE = 2 * FLASH_GAP
 """Seconds of a dip through which an effect that flashes by itself keeps its strength, or the dip would be one more flash."""
-EARLIER_STRIKES = 7
+EARLIER_ONSETS = 7
 """Number of onsets before the last one that an effect can still show."""
 LINGERING_FADE = 1.0
 """Seconds in which an effect fades once it has lingered."""
@@ -27,23 +27,23 @@ FULL_AFTER = 0.15
 """Seconds after an onset at which the strength tells how loud it is."""
 GIVEN_HOLD = 0.6
 GIVEN_FADE = 0.4
-"""Seconds for which a hit that the user gave keeps its least strength, and in which that then falls to a third."""
+"""Seconds for which an onset that the user gave keeps its least strength, and in which that then falls to a third."""
 FIRST_AGE = 1 / 24
-"""Most seconds that a strike is old in the first frame that shows it. At a low frame rate, its flash would be over."""
-NOT_YET = 60.0
-"""Age of the strike before the first one that the user gave, in seconds. Nothing is left of it."""
+"""Most seconds that an onset is old in the first frame that shows it. At a low frame rate, its flash would be over."""
+AGE_BEFORE_FIRST_ONSET = 60.0
+"""Age of the onset before the first one that the user gave, in seconds. Nothing is left of it."""
 ROUNDING = 0.05
-"""Seconds by which strikes that are a gap apart may come closer when they are rounded to frames."""
+"""Seconds by which onsets that are a gap apart may come closer when they are rounded to frames."""
 
 
-def strikes_along(
+def strength_and_onsets(
     driver: AlignedSound,
     times: np.ndarray,
     effects: Sequence[Trigger],
     recipe: Recipe,
     lingers: np.ndarray,
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Return the strength of each frame, the frame that holds the last onset before it, or 0, and the second of that strike.
+    """Return the strength of each frame, the frame that holds the last onset before it, or 0, and the second of that onset.
 
     Args:
         lingers: seconds for which the loudness of each frame is held. What the user has asked for is applied after that.
@@ -54,65 +54,68 @@ def strikes_along(
     loudness = driver.loudness[1]
     if driver.follows_loudness:
         if any(effect.strikes for effect in effects):
-            loudness = driver.with_claps(loudness)
+            loudness = driver.with_brief_onsets(loudness)
         loudness = lingering(np.maximum(loudness, least), times, lingers)
     envelope = np.maximum(driver.shaped(loudness), least)
-    if not pulses:  # a hit at the beginning of its time is not faded
+    if not pulses:  # an onset at the beginning of its time is not faded
         envelope = np.minimum(envelope, driver.presence)
     strength = scaled_strength(envelope, recipe)
     if recipe.effect.limit_flashes:
         strength = without_flicker(strength, starts, PAUSE * pulses)
-    onsets = strike_times(driver, starts, effects, recipe)
+    onsets = effect_onsets(driver, starts, effects, recipe)
     holding = np.searchsorted(starts, onsets, "right") - 1
     passed = np.searchsorted(onsets, starts, "right")
     last = np.array([0, *holding])[passed].clip(0)
-    struck = np.maximum(times[last], times[np.searchsorted(passed, passed)] - FIRST_AGE)
-    # The frame that holds a first, sudden onset is already loud, and would show the smoke of a strike in the first frame.
+    onset_seconds = np.maximum(times[last], times[np.searchsorted(passed, passed)] - FIRST_AGE)
+    # The frame that holds a first, sudden onset is already loud, and would show the smoke of an onset in the first frame.
     before = strength[starts < min(onsets, default=0) - FULL_AFTER]
     is_sudden = before.size > 0 and not before.any()
     waits = is_sudden or (driver.given_times is not None and 0 not in holding)
-    return strength, last, struck - NOT_YET * (waits and pulses) * (passed == 0)
+    before_first = AGE_BEFORE_FIRST_ONSET * (waits and pulses) * (passed == 0)
+    return strength, last, onset_seconds - before_first
 
 
-def strike_times(
+def effect_onsets(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Trigger], recipe: Recipe
 ) -> np.ndarray:
     """Return the seconds at which effects strike. They count from the first frame, as the starts of frames in ``times`` do."""
     gaps = [max(effect.strike_gap, FLASH_GAP) for effect in effects if effect.strikes]
     if not gaps:
         return np.zeros(0)
-    return find_hits(driver, times, max(gaps) * recipe.effect.limit_flashes)
+    return find_onsets(driver, times, max(gaps) * recipe.effect.limit_flashes)
 
 
-def hit_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
-    """Return the seconds from the last hit to each frame, for what shows hits without being an effect."""
+def onset_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
+    """Return the seconds from the last onset to each frame, for what shows onsets without being an effect."""
     starts = times - times[0]
-    hits = find_hits(driver, starts, FLASH_GAP)
+    onsets = find_onsets(driver, starts, FLASH_GAP)
     if driver.given_times is None and not driver.follows_beat:
-        hits = hits[hits > FULL_AFTER]  # a sound that goes on when the part begins is no hit
-    return starts - np.array([-NOT_YET, *hits])[np.searchsorted(hits, starts, "right")]
+        # A sound that goes on when the part begins has no onset there.
+        onsets = onsets[onsets > FULL_AFTER]
+    passed = np.searchsorted(onsets, starts, "right")
+    return starts - np.array([-AGE_BEFORE_FIRST_ONSET, *onsets])[passed]
 
 
 def without_attack(
     strength: np.ndarray,
     times: np.ndarray,
-    hits: Sequence[int] = (),
+    onsets: Sequence[int] = (),
     attack: np.ndarray | float = FULL_AFTER,
 ) -> np.ndarray:
-    """Return a strength that takes no time to rise at the beginning and in the frames ``hits``, as sampling shows it."""
+    """Return a strength that takes no time to rise at the beginning and in the frames ``onsets``, as sampling shows it."""
     starts = times - times[0]
     ends = np.searchsorted(starts, starts + attack, "right")
     level = strength.copy()
-    for hit in (0, *hits):
-        for row in hit + np.flatnonzero(strength[hit : ends[hit]] > FAINT):
+    for onset in (0, *onsets):
+        for row in onset + np.flatnonzero(strength[onset : ends[onset]] > FAINT):
             level[row] = strength[row : ends[row]].max()
     return level
 
 
-def find_hits(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
-    """Return the seconds of the hits that every way follows, at least a gap apart: the user's, the beats, or the onsets."""
+def find_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
+    """Return the seconds of the onsets that every way follows, at least a gap apart: those given, the beats, or those heard."""
     if (given := driver.given_times) is None:
-        return _onsets(driver, times, gap)
+        return _heard_onsets(driver, times, gap)
     given = given[(given > -SAME_TIME) & (given < driver.duration)]
     holding = times[np.searchsorted(times, given + SAME_TIME, "right") - 1]
     given = np.where(given - holding < SAME_TIME, holding, given)
@@ -120,9 +123,9 @@ def find_hits(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray
 
 
 def least_strength(driver: AlignedSound) -> np.ndarray:
-    """Return the strength that shows the hits of ``sound.times`` in each frame, however quiet the sound is."""
-    hits = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
-    ages = driver.times - hits[np.searchsorted(hits, driver.times, "right") - 1]
+    """Return the strength that shows the onsets of ``sound.times`` in each frame, however quiet the sound is."""
+    onsets = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
+    ages = driver.times - onsets[np.searchsorted(onsets, driver.times, "right") - 1]
     left = np.exp(-np.maximum(ages - GIVEN_HOLD, 0) / GIVEN_FADE)
     there = presence(driver.during, driver.times, 0, driver.config.transition)
     return (GIVEN_STRENGTH * left).astype(np.float32) * there
@@ -139,38 +142,40 @@ def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> n
     return held
 
 
-def earlier_strikes(
+def earlier_onsets(
     onsets: np.ndarray,
     numbers: np.ndarray,
     times: np.ndarray,
-    struck: np.ndarray,
+    onset_seconds: np.ndarray,
     moved: np.ndarray,
     begins: np.ndarray,
     strength: np.ndarray,
 ) -> np.ndarray:
-    """Describe the strikes before the last: ``[T, EARLIER_STRIKES, 6]``.
+    """Describe the onsets before the last: ``[T, EARLIER_ONSETS, 6]``.
 
     Each has its number, which is -1 where there is none, its age, the camera's shift since, its highest strength and its last.
 
     Args:
-        numbers: of a strike in each frame.
-        struck: second of the last strike at each frame.
+        numbers: of an onset in each frame.
+        onset_seconds: second of the last onset at each frame.
         moved: the camera's shift since ``begins``, the first frame of each frame's shot.
     """
     starts, shown, latest = np.unique(onsets, return_index=True, return_inverse=True)
     strengths = np.column_stack(
         [np.maximum.reduceat(strength, shown), strength[np.roll(shown, -1) - 1]]
     )
-    strikes = []
-    for back in range(EARLIER_STRIKES, 0, -1):
+    described = []
+    for back in range(EARLIER_ONSETS, 0, -1):
         earlier = np.maximum(latest - back, 0)
         rows = starts[earlier]
         number = np.where(latest >= back, numbers[rows], -1)
         shift = moved - moved[np.maximum(begins, rows)]
-        strikes.append(
-            np.column_stack([number, times - struck[shown[earlier]], shift, strengths[earlier]])
+        described.append(
+            np.column_stack(
+                [number, times - onset_seconds[shown[earlier]], shift, strengths[earlier]]
+            )
         )
-    return np.stack(strikes, 1)
+    return np.stack(described, 1)
 
 
 def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
@@ -226,7 +231,7 @@ def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
     yield top, bottom, bottom if next_top is None else next_top
 
 
-def _onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
+def _heard_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
     """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up.
 
     Within a gap, the loudest onset remains, or the beat that counts most in its bar. Without a sound, an effect strikes

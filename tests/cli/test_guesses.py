@@ -31,9 +31,9 @@ def ask(tmp_path, monkeypatch, capsys):
         monkeypatch.setattr("builtins.input", lambda _: left.pop(0))
         for stream in (sys.stdin, sys.stdout):
             monkeypatch.setattr(stream, "isatty", lambda: is_terminal, raising=False)
-        answered, _, sounds = with_guesses(request)
+        answered, _, reading = with_guesses(request)
         assert not left
-        assert bool(sounds) == (answered == request)
+        assert bool(reading) == (answered == request)
         return answered.recipe.sound.heard_as, "".join(capsys.readouterr())
 
     return call

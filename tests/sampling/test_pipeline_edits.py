@@ -856,10 +856,10 @@ def test_clip_guides_in_the_arithmetic_of_the_prior(prepare, monkeypatch, dtype)
 def test_the_wait_is_said_before_masks_that_the_plan_needs(
     on_lawn, sound, tmp_path, monkeypatch, capsys, option, waits
 ):
-    def stop(*_, is_rough=False, sounds):
+    def stop(*_, is_rough=False, heard):
         if not is_rough:
             raise KeyboardInterrupt
-        return prepare(*_, is_rough=True, sounds=sounds)
+        return prepare(*_, is_rough=True, heard=heard)
 
     prepare = job.prepare
     monkeypatch.setattr(job, "prepare", stop)

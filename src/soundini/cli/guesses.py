@@ -11,20 +11,21 @@ from soundini.models.store import SMALL_PACK
 from soundini.request.edit import SELF, EditRequest
 
 if TYPE_CHECKING:
-    from soundini.editing.sounds import LoadedSound
+    from soundini.editing.inputs import Reading
     from soundini.soundtrack.hearing import SoundTrack
     from soundini.soundtrack.passages import Passage
 
 
-def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], list[LoadedSound]]:
+def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], Reading | None]:
     """Print what each sampled sound is heard as.
 
     Returns:
-        The request with the user's answers, the doubts that were told, and the sounds as they were heard. Those are left
-        out if the user has corrected a guess, because that changes how a sound is measured.
+        The request with the user's answers, the doubts that were told, and a reading with the sounds as they were heard.
+        There is none if the user has corrected a guess, because that changes how a sound is measured.
     """
     if request.models != SMALL_PACK:
-        return request, [], []
+        return request, [], None
+    from soundini.editing.inputs import Reading
     from soundini.editing.models import load_listener
     from soundini.editing.overview import Overview
     from soundini.soundtrack.hearing import hear, listen
@@ -59,7 +60,8 @@ def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], list
                 print_warning(f"{name}{shown(doubt)}")
         else:
             recipes[number] = recipe.replace(sound__heard_as=answers)
-    return request.with_recipes(recipes), told, loaded if recipes == [*request.recipes] else []
+    reading = Reading(sounds=loaded) if recipes == [*request.recipes] else None
+    return request.with_recipes(recipes), told, reading
 
 
 def _ask(track: SoundTrack) -> str | None:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -38,8 +39,8 @@ from soundini.request.paths import sidecar_path
 
 if TYPE_CHECKING:
     from soundini.editing.edit import FileEdit
+    from soundini.editing.inputs import Reading
     from soundini.editing.passes import Pass
-    from soundini.editing.sounds import LoadedSound
     from soundini.jobs.job import Job
     from soundini.models.pack import Pack
 
@@ -82,14 +83,14 @@ def prepare(
     excerpt: range | None = None,
     *,
     is_rough: bool = False,
-    sounds: Sequence[LoadedSound] = (),
+    heard: Reading | None = None,
 ) -> FileEdit:
     """Check the inputs, load the models and the sounds unless they are given, and show the progress."""
     with shown_preparation(console) as show:
         from soundini.editing.files import preparing_edit
         from soundini.editing.inputs import Reading
 
-        reading = Reading(excerpt, is_rough=is_rough, sounds=sounds)
+        reading = replace(heard or Reading(), excerpt=excerpt, is_rough=is_rough)
         return finish(preparing_edit(request, pack, reading=reading), show)
 
 
@@ -124,7 +125,7 @@ def do_edit(
         keep_other_files(request.written, request.inputs)
     request = announce(request)
     _set_up_heap(request)
-    request, doubts, sounds = with_guesses(request)
+    request, doubts, heard = with_guesses(request)
     from soundini.editing.files import run_edit
     from soundini.editing.overview import Overview
     from soundini.editing.source import open_source
@@ -133,8 +134,8 @@ def do_edit(
     if not force:
         keep_earlier_layer(request, open_source)
     if is_slow(request):
-        print_wait(Overview.guess_seconds(request, sounds))
-    edit = prepare(request, console, _foretell(request, console, sounds), sounds=sounds)
+        print_wait(Overview.guess_seconds(request, heard.sounds if heard else ()))
+    edit = prepare(request, console, _foretell(request, console, heard), heard=heard)
     with closing(edit):
         times = [float(time) for time in edit.times[:-1]]
         for path, one in zip(curves, edit.passes, strict=False):
@@ -147,7 +148,7 @@ def do_edit(
             return _work(job, edit, console, preview, doubts)
 
 
-def _foretell(request: EditRequest, console: Console, sounds: Sequence[LoadedSound]) -> Pack | None:
+def _foretell(request: EditRequest, console: Console, heard: Reading | None) -> Pack | None:
     """Print a rough plan and the wait, if the real plan has to wait for masks. Return the models, if they were loaded."""
     from soundini.editing.cost import rough_seconds
     from soundini.scene.objects.following import load_network
@@ -155,7 +156,7 @@ def _foretell(request: EditRequest, console: Console, sounds: Sequence[LoadedSou
     if any(map(_waits_for_masks, request.each)) and load_network():
         with (
             suppress(MaskError),
-            closing(prepare(request, console, is_rough=True, sounds=sounds)) as edit,
+            closing(prepare(request, console, is_rough=True, heard=heard)) as edit,
         ):
             for number in (n for n, one in enumerate(edit.passes) if one.follows_plan):
                 print_passages(edit.plan_lines(number))

@@ -9,7 +9,7 @@ from soundini.hearing.ear import embedded_ear
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.request.edit import EditRequest
-from soundini.request.silence import skipped_silence
+from soundini.request.silence import keeping_silence, skipped_silence
 from soundini.soundtrack.hearing import hear
 from soundini.soundtrack.passages import passages
 from soundini.soundtrack.stems import with_own_ranges
@@ -50,6 +50,12 @@ def test_noise_and_what_cannot_be_heard_are_skipped(before_thunder, name, decibe
 def test_only_the_silence_before_a_faint_ambience_is_skipped(before_thunder, name):
     assert skipped(before_thunder(faint(name))) == 0
     assert skipped(before_thunder(np.zeros(2 * RATE), faint(name))) == pytest.approx(1.8, abs=0.4)
+
+
+def test_an_ambience_is_skipped_if_the_video_would_end_before_anything_shows(before_thunder):
+    request = EditRequest(video="a.mp4", sound=str(before_thunder(faint("night"))), output="b.mp4")
+    assert skipped_silence(request, 2) == pytest.approx(2.7, abs=0.15)
+    assert skipped_silence(keeping_silence(request), 2) == 0
 
 
 def test_faint_crickets_before_thunder_show_a_night_and_hiss_shows_nothing(before_thunder):

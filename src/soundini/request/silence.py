@@ -1,6 +1,5 @@
 """Decide how much of the silence with which a recording opens is skipped."""
 
-import math
 from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
@@ -33,6 +32,7 @@ def skipped_silence(request: EditRequest, video_seconds: float) -> float:
     """Return the seconds by which the sound of a request starts before its edit.
 
     That is 0 for the video's own sound, for one as long as the video, and for one that the user has placed or given a curve.
+    A faint ambience counts as silence only if the video would end before anything louder.
     """
     if request.sound in (SELF, NO_SOUND) or request.driven_by:
         return 0.0
@@ -42,7 +42,10 @@ def skipped_silence(request: EditRequest, video_seconds: float) -> float:
         return 0.0
     if abs((contents_of(path).seconds or 0) - video_seconds) < _SAME_LENGTH:
         return 0.0
-    silence = _opening_silence(path, config.track, config.part)
+    silence = level_of(path, config.track, config.part).silence
+    if silence > _LONG_SILENCE:
+        ambience = _ambience_begins(path, config.track, config.part)
+        silence = ambience if silence - ambience + _LEAD_IN < video_seconds else silence
     return round(silence - _LEAD_IN, 1) if silence > _LONG_SILENCE else 0.0
 
 
@@ -58,7 +61,7 @@ def keeping_silence(request: EditRequest) -> EditRequest:
 
     def kept(alone: EditRequest) -> Recipe:
         with suppress(MediaError):  # whoever edits says what is wrong
-            if skipped_silence(alone, math.inf):
+            if skipped_silence(alone, 0.0):  # the shortest video skips the most
                 return alone.recipe.replace(sound__begin="0s")
         return alone.recipe
 
@@ -66,11 +69,9 @@ def keeping_silence(request: EditRequest) -> EditRequest:
 
 
 @once_per_file()
-def _opening_silence(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> float:
-    """Return the seconds before a recording is loud, or before a faint ambience that leads up to that."""
+def _ambience_begins(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> float:
+    """Return the second at which a faint ambience begins in the quiet opening of a recording, or else the end of that."""
     level = level_of(path, track, part)
-    if level.silence <= _LONG_SILENCE:
-        return level.silence
     start = max(0.0, level.silence - _LONGEST_AMBIENCE)
     opening = load_sound(path, start=start, end=level.silence, track=track, part=part)
     return start + _before_ambience(opening, level.reference)

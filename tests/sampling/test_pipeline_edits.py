@@ -6,6 +6,7 @@ from contextlib import closing
 from dataclasses import replace
 from functools import partial, partialmethod
 from itertools import pairwise
+from pkgutil import resolve_name
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -57,6 +58,7 @@ from soundini.jobs.window_files import WindowFiles
 from soundini.kit.scene import Moment, Scene
 from soundini.media.sound import load_sound
 from soundini.media.synthetic import demo_clip
+from soundini.media.synthetic.sounds import surf
 from soundini.method.flow import FlowPairs
 from soundini.method.losses import RangeGuidance
 from soundini.method.step import SamplingStep
@@ -854,10 +856,10 @@ def test_clip_guides_in_the_arithmetic_of_the_prior(prepare, monkeypatch, dtype)
 def test_the_wait_is_said_before_masks_that_the_plan_needs(
     on_lawn, sound, tmp_path, monkeypatch, capsys, option, waits
 ):
-    def stop(*_, is_rough=False):
+    def stop(*_, is_rough=False, heard):
         if not is_rough:
             raise KeyboardInterrupt
-        return prepare(*_, is_rough=True)
+        return prepare(*_, is_rough=True, heard=heard)
 
     prepare = job.prepare
     monkeypatch.setattr(job, "prepare", stop)
@@ -867,6 +869,25 @@ def test_the_wait_is_said_before_masks_that_the_plan_needs(
     assert main(["edit", *map(str, asked), *option, "-o", str(tmp_path / "out.mp4")]) == 130
     printed = capsys.readouterr().out
     assert ("sea →" in printed, "all takes about" in printed) == (waits, waits)
+
+
+def test_a_plain_edit_loads_hears_and_looks_once(on_lawn, sound, tmp_path, monkeypatch):
+    make.write_sound(sound, surf(3.0, seed=181).samples, 44_100)  # which no other test has heard
+    video = make.write_video(tmp_path / "in.mp4", [view()] * 3, fps=30)
+    stages = {}
+    for name in (
+        "request.silence.load_sound",
+        "editing.sounds.load_sound",
+        "hearing.ear._spectrogram",
+        "hearing.passages.find_events",
+        "soundtrack.hearing.choose_classes",
+        "scene.footage.CameraPath",
+    ):
+        stages[name] = Mock(wraps=resolve_name(f"soundini.{name}"))
+        monkeypatch.setattr(f"soundini.{name}", stages[name])
+    asked = video, "-s", sound, "--mattes", "quick", "-o", tmp_path / "out.mp4"
+    assert main(["edit", *map(str, asked)]) == 0
+    assert {name: each.call_count for name, each in stages.items()} == dict.fromkeys(stages, 1)
 
 
 def test_water_follows_the_ground_between_the_frames_by_which_it_is_planned(on_lawn, prepare):
@@ -1498,11 +1519,24 @@ def test_an_edit_arrives_and_leaves_in_half_a_second(on_lawn, prepare, said, mas
     assert shares[:4].max() == shares[36:].max() == 0
 
 
+@pytest.mark.parametrize("followed", ["off", "loudness"])
 @pytest.mark.parametrize(("said", "frames"), [("sea", 16), ("0s:sea,2.5s:cricket", 28)])
-def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare, said, frames):
-    change = change_of(prepare([view()] * frames, said, {}, sound__envelope="0s:0,1.5s:1"))
+def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare, said, frames, followed):
+    ramp = f"{followed}*0s:0,1.5s:1"
+    change = change_of(prepare([view()] * frames, said, {}, sound__envelope=ramp))
     shares = np.abs(change).mean((1, 2, 3))
     np.testing.assert_allclose(shares[:12] / shares[15], np.arange(12) / 12, atol=0.2)
+
+
+@pytest.mark.parametrize("followed", ["loudness", "onset", "beat"])
+def test_a_ramp_on_any_driver_is_timed_by_the_seconds_of_the_sound(prepare, sound, followed):
+    noise = np.random.default_rng(0).normal(0, 0.1, (1, 64_000)).astype(np.float32)
+    make.write_sound(sound, noise * np.exp(-(np.arange(64_000, dtype="f") % 6400) / 1600), 16_000)
+    settings = {"sound__envelope": f"{followed}*1s:0,3s:1", "sound__offset": -0.5}
+    with prepare([STILL] * 24, sound__release=1, **settings) as edit:
+        arrived = edit.passes[0].sampler.arrived
+    ramp = np.interp(0.5 + (np.arange(24) + 0.5) / 8, (1, 3), (0, 1))
+    np.testing.assert_allclose(arrived, ramp, atol=0.05)
 
 
 @pytest.mark.parametrize(("seconds", "steepest"), [(0, (0.7, 1.2)), (0.25, (0.2, 0.5))])

@@ -8,6 +8,8 @@ HOP = 512
 """Samples from one level to the next."""
 MOMENT = 0.4
 """Seconds over which loudness is averaged, as "momentary" in EBU R 128. The crackles of a fire merge into one sound."""
+SILENT_BELOW = 30.0
+"""Decibels below the full level at which a sound has not begun."""
 _REFERENCE_PERCENTILE = 95
 _LOUDEST_ABOVE = 2.0
 """The loudest moment counts as at most this factor above the full level. 99 of 100 recordings stay below it anyway. Without
@@ -33,7 +35,8 @@ class Level:
         punch: how percussive it is: the sum of the sudden rises of its level in a second, as a multiple of its mean level.
         depth: fraction of its power that is deep bass, below about 50 Hz.
         begins: second at which it first reaches half of its full level.
-        silence: seconds before it first comes within 30 dB of that level.
+        silence: seconds before it first comes within :data:`SILENT_BELOW` decibels of that level.
+        seconds: its length.
     """
 
     peak: float
@@ -43,6 +46,7 @@ class Level:
     depth: float = 0.0
     begins: float = 0.0
     silence: float = 0.0
+    seconds: float = 0.0
 
 
 class LevelMeter:
@@ -50,11 +54,13 @@ class LevelMeter:
 
     def __init__(self, sample_rate: int) -> None:
         self.sample_rate = sample_rate
+        self._count = 0
         self._rest: np.ndarray | None = None
         self._parts: list[np.ndarray] = []
 
     def add(self, samples: np.ndarray) -> None:
         """Add samples, ``float32 [C, n]``. The number of channels may change at any time."""
+        self._count += samples.shape[1]
         if self._rest is not None and len(self._rest) != len(samples):
             self._parts.append(_statistics(self._rest[:, None]))
             self._rest = None
@@ -81,9 +87,12 @@ class LevelMeter:
         reference = max(usual, float(levels.max()) / _LOUDEST_ABOVE)
         begins, silence = (
             int((levels >= share * reference).argmax()) * HOP / self.sample_rate
-            for share in (0.5, 0.032)
+            for share in (0.5, 10 ** (-SILENT_BELOW / 20))
         )
-        return Level(hops.peak, reference, loudest, hops.punch, hops.depth, begins, silence)
+        seconds = self._count / self.sample_rate
+        return Level(
+            hops.peak, reference, loudest, hops.punch, hops.depth, begins, silence, seconds
+        )
 
 
 class HopStatistics:

@@ -15,7 +15,7 @@ from soundini.errors import MediaError
 from soundini.masks.masks import Masks
 from soundini.media.color import ColorTags
 from soundini.media.layer import layer, layer_notes, writing_pictures
-from soundini.media.notes import input_notes, left_out
+from soundini.media.notes import left_out
 from soundini.media.sound import Sound, load_sound
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat
@@ -139,7 +139,6 @@ def test_a_second_lens_is_reported(tmp_path):
             out.mux(stream.encode(None))
     path = (tmp_path / "a.mp4").rename(tmp_path / "GS010001.360")
     assert "holds 2 films side by side, and only one is edited" in str(left_out(path))
-    assert input_notes(path, pictures=False) == ()
 
 
 def test_transparency_is_reported(tmp_path):

@@ -14,8 +14,6 @@ from typing import NamedTuple
 
 from soundini import __version__
 from soundini.base.files import (
-    check_target,
-    check_writable,
     file_hash,
     make_folder_of,
     sync_folder,
@@ -37,12 +35,13 @@ from soundini.errors import ConfigError, Message, NewerFormatError, Option, Soun
 from soundini.events import EditEvent, FileDone
 from soundini.jobs.job import JOB_PATIENCE, Job, delete_job, jobs_folder
 from soundini.jobs.listing import JobStatus
-from soundini.media.layer import check_layer, layer_files
+from soundini.media.layer import layer_files
 from soundini.migration.records import FORMAT, dropped_notes
 from soundini.models.store import SMALL_PACK
 from soundini.request.default import DEFAULT, require_method
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.mattes import with_mattes
+from soundini.request.outputs import check_outputs
 from soundini.request.own_files import keep_other_files
 from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import is_record_of, sidecar_path
@@ -213,7 +212,7 @@ class RowChecker:
                 row, finished = replace(row, request=request), find(request)
             if finished:
                 return replace(row, finished=finished)
-            _check_outputs(request)
+            check_outputs(request, new_folder=True)
             return replace(row, **self._previews(request)._asdict())
         except SoundiniError as error:
             return replace(row, problem=error.message)
@@ -237,18 +236,6 @@ class RowChecker:
                 plan=tuple(line for n in planned for line in edit.plan_lines(n)),
                 doubts=edit.warnings,
             )
-
-
-def _check_outputs(request: EditRequest) -> None:
-    """Check that the files of a row can be written. Their folder may be missing, because it is created before the edit."""
-    output = request.output
-    folder = next(parent for parent in output.parents if parent.exists())
-    if folder == output.parent:
-        check_target(output, request.inputs)
-        check_target(sidecar_path(output), request.inputs)
-        if request.layer is not None:
-            check_layer(request.layer, request.inputs)
-    check_writable(folder / output.name)
 
 
 def _in_its_way(row: Row, jobs: Path) -> Row:

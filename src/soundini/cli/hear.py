@@ -58,7 +58,6 @@ class Hear:
         if self.plot is not None:
             check_picture(self.plot, self.sounds, force=self.force)
         from soundini.editing.models import load_listener
-        from soundini.media.notes import input_notes
         from soundini.media.sound import load_sound, require_audible
         from soundini.soundtrack.hearing import hear
         from soundini.soundtrack.passages import sound_doubts
@@ -79,8 +78,6 @@ class Hear:
                 require_audible(sound, path)
                 heard = hear(sound, listener, config)
                 print(_json_line(path, heard) if self.json else _table(path, heard), flush=True)
-                for note in input_notes(path, pictures=False):
-                    print(f"warning: {shown(note)}", file=sys.stderr)
                 for doubt in sound_doubts(heard):
                     print(f"warning: {path}: {shown(doubt)}", file=sys.stderr)
                 if self.plot is not None:

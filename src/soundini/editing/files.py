@@ -5,12 +5,11 @@ from collections import deque
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import asdict, replace
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from soundini.base.files import PartialFile, check_output, check_target, file_hash
+from soundini.base.files import file_hash
 from soundini.base.generators import finish
 from soundini.editing.cost import fit_to_memory
 from soundini.editing.edit import FileEdit
@@ -19,14 +18,14 @@ from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import WrittenSound, written_sound
 from soundini.errors import Message, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
-from soundini.media.layer import check_layer, layer, layer_notes, writing_pictures
+from soundini.media.layer import layer, layer_notes, writing_pictures
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter
 from soundini.models.config import SLIM_FILE
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
-from soundini.request.paths import sidecar_path
+from soundini.request.outputs import check_outputs
 from soundini.request.record import Record, hash_inputs
 from soundini.sampling.windows.store import WindowStore
 from soundini.soundtrack.decided import Decided
@@ -65,10 +64,7 @@ def preparing_edit(
         new_folder: whether the folder of the output may be missing, because it is created before the edit runs.
         decided: what a job holds about each of its sounds.
     """
-    if new_folder and not request.output.parent.is_dir():
-        check_new_folder(request.output)
-    else:
-        check_outputs(request)
+    check_outputs(request, new_folder=new_folder)
 
     def load() -> Pack:
         return pack if pack is not None and suffices(pack, request) else load_models(request)
@@ -79,22 +75,6 @@ def preparing_edit(
     with on_failure(edit.close):
         passes = tuple(map(fit_to_memory, edit.passes))
     return replace(edit, passes=passes, request=request.with_recipes([p.recipe for p in passes]))
-
-
-def check_outputs(request: EditRequest) -> None:
-    """Check that the video, the layer and the record can be written, before any work is done."""
-    if request.has_film:
-        check_output(request.output, request.inputs)
-    if request.layer is not None:
-        check_layer(request.layer, request.inputs)
-    check_target(sidecar_path(request.output), request.inputs)
-
-
-def check_new_folder(output: Path) -> None:
-    """Check that the missing folder of an output can be created."""
-    existing = next(parent for parent in output.parent.parents if parent.exists())
-    with PartialFile(existing / output.name):
-        pass
 
 
 def run_edit(

@@ -5,7 +5,7 @@ from collections.abc import Callable, Generator, Iterator, MutableMapping, Seque
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from functools import cache, partial
+from functools import cache
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -204,8 +204,8 @@ def planning(
     if is_edited.any():
         notes += [_WITHOUT_SAM] * (_follows_figures(request) and lacks_library())
         are_worlds = all(
-            alone.mask.whole_frame and has_world(pack, alone.recipe, partial(tracks.__getitem__, i))
-            for i, alone in enumerate(request.each)
+            alone.mask.whole_frame and has_world(pack, alone.recipe, track)
+            for alone, track in zip(request.each, tracks, strict=True)
         )
         has_ground = covers_ground or any(map(_lies, tracks))
         yield from _refining(
@@ -216,15 +216,16 @@ def planning(
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}
     own = (each.mask for each in (request, *request.also))
-    for i, (alone, asked, driver) in enumerate(zip(request.each, own, drivers, strict=True)):
-        recipe, track, stored = alone.recipe, tracks[i], decided[i]
-        heard = partial(tracks.__getitem__, i)
+    for alone, asked, track, driver, stored in zip(
+        request.each, own, tracks, drivers, decided, strict=True
+    ):
+        recipe = alone.recipe
         inherited = [text for text in alone.mask.keep if text not in asked.keep]
-        burns = only_burns(alone, pack, heard)
+        burns = only_burns(alone, pack, track)
         may_sketch = recipe.samples_frames and not is_whole
         maker = MaskMaker(clip, recipe, notes, resolved, not burns, may_sketch)
         regions = RegionSource(maker, _in_excerpt(alone, clip), pack, array, inherited)
-        suited = stored.regions if stored else (yield from regions.choosing(heard))
+        suited = stored.regions if stored else (yield from regions.choosing(track))
         region = yield from regions.reading(suited)
         footage = clip.reader.read(FLOW_SIDE)
         with _naming_sound(alone, request):

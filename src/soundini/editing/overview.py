@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from itertools import compress, islice
 
 import numpy as np
@@ -128,7 +127,7 @@ class Overview:
         with open_source(request) as reader:
             bounds = part_bounds(reader, request.start, request.end)
             source = footage_reader(reader.info, *bounds, request.models)
-        return suited_regions(pack, request.recipe, partial(self._hear, pack), source).by_frame
+        return suited_regions(pack, request.recipe, self._hear(pack), source).by_frame
 
     def plan(
         self, pack: Pack, footage: Footage | None, zone: Sequence[str] = ()

@@ -74,18 +74,16 @@ class RegionSource:
     array: np.ndarray | None
     inherited: Sequence[str]
 
-    def choosing(
-        self, hear: Callable[[], SoundTrack]
-    ) -> Generator[MaskMade, None, tuple[str, ...]]:
+    def choosing(self, track: SoundTrack) -> Generator[MaskMade, None, tuple[str, ...]]:
         """Name the parts that suit a sound in each frame, unless the user has given a region."""
         maker, request = self.maker, self.request
         if request.whole_frame:
             frames = maker.clip.reader.read(FLOW_SIDE).frames
-            return (WORLD,) * len(frames) * has_world(self.load, maker.recipe, hear)
+            return (WORLD,) * len(frames) * has_world(self.load, maker.recipe, track)
         if self.array is not None or request.has_region:
             return ()
         kept = yield from maker.resolving(request.keep, "keep")
-        return suited_regions(self.load(), maker.recipe, hear, maker.clip.reader, kept).by_frame
+        return suited_regions(self.load(), maker.recipe, track, maker.clip.reader, kept).by_frame
 
     def reading(self, by_frame: tuple[str, ...]) -> Generator[MaskMade, None, Region]:
         """Make the masks, and keep them on disk. Stop iterating to cancel."""
@@ -150,18 +148,18 @@ def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]
     return united
 
 
-def has_world(load: Callable[[], Pack], recipe: Recipe, hear: Callable[[], SoundTrack]) -> bool:
+def has_world(load: Callable[[], Pack], recipe: Recipe, track: SoundTrack) -> bool:
     """Return whether a sound would make a world of a whole frame."""
     if not (makes_worlds(recipe) and load().has_prior and load().is_described):
         return False
-    shown = looks_of(hear(), load(), recipe.guidance.words).by_frame
-    return not as_only_drawn(hear(), recipe) and any(map(can_be_world, shown))
+    shown = looks_of(track, load(), recipe.guidance.words).by_frame
+    return not as_only_drawn(track, recipe) and any(map(can_be_world, shown))
 
 
 def suited_regions(
     pack: Pack,
     recipe: Recipe,
-    hear: Callable[[], SoundTrack],
+    track: SoundTrack,
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
 ) -> SuitedRegions:
@@ -169,7 +167,6 @@ def suited_regions(
     is_drawn = recipe.effect.name or recipe.method == "drawn"
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
         return SuitedRegions()
-    track = hear()
     shown = looks_of(track, pack, recipe.guidance.words) if pack.has_prior else None
     return regions_for(shown, track, recipe, reader, kept)
 
@@ -219,15 +216,13 @@ def regions_for(
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
 
 
-def only_burns(
-    request: EditRequest, load: Callable[[], Pack], hear: Callable[[], SoundTrack]
-) -> bool:
+def only_burns(request: EditRequest, load: Callable[[], Pack], track: SoundTrack) -> bool:
     """Return whether the pipeline shows nothing but flames, which stand on the ground and do not cover it."""
     recipe = request.recipe
     is_free = recipe.samples_frames and recipe.region.fill == "auto"
     if not is_free or request.mask.has_region or recipe.guidance.words:
         return False
-    if not (load().has_prior and (track := hear()).table):
+    if not (load().has_prior and track.table):
         return False
     shown = looks_of(track, load(), "").by_frame
     return all(blazes(look) for look in shown if look.kind != NO_EFFECT)

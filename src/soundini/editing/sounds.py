@@ -14,7 +14,6 @@ from soundini.errors import MediaError, Message, Option
 from soundini.hearing.tagger import CONTEXT_SECONDS
 from soundini.media.decoding import choose_track, describe_tracks
 from soundini.media.limits import SOUND_SECONDS
-from soundini.media.notes import input_notes
 from soundini.media.opening import contents_of
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
@@ -174,8 +173,6 @@ def sound_notes(request: EditRequest, video: VideoInfo) -> Iterator[Message]:
     """Say which of several sound tracks is used, if the user did not choose one, and how a sound is cut."""
     if request.sound == NO_SOUND:
         return
-    if request.sound != SELF:
-        yield from input_notes(request.sound_path, pictures=False)
     if skipped := _skipped(request, video):
         yield note_of_silence(request.sound_path, skipped)
     config = request.recipe.sound

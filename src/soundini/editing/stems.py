@@ -2,7 +2,6 @@
 
 from collections.abc import Generator
 from dataclasses import replace
-from functools import partial
 
 import numpy as np
 
@@ -40,7 +39,7 @@ def choosing_stems(one: Pass, regions: RegionSource) -> Generator[MaskMade, None
     stems = sorted(find_stems(one.track, dynamics), key=lambda x: -x.presence @ one.cues.strength)
     placed: list[PlacedStem] = []
     for stem in stems:
-        alone = partial(one.track.at, dynamics.heard[stem.nearest].tolist())
+        alone = one.track.at(dynamics.heard[stem.nearest].tolist())
         placed.append((stem, (yield from regions.choosing(alone))))
     return placed
 

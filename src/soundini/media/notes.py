@@ -30,15 +30,12 @@ def left_out(path: Path) -> Message | None:
     return Message("{notes}", {"notes": notes})
 
 
-def input_notes(path: Path, *, pictures: bool = True) -> tuple[Message, ...]:
-    """Describe in one line each what an edit drops or converts of a video or a sound file.
+def input_notes(path: Path) -> tuple[Message, ...]:
+    """Describe in one line each what an edit drops or converts of a video.
 
     Sound tracks and chapters are not mentioned, because :class:`soundini.media.writer.VideoWriter` keeps them.
-
-    Args:
-        pictures: False if only the sound of the file is used.
     """
-    return tuple(_video_notes(path)) if pictures else ()
+    return tuple(_video_notes(path))
 
 
 def _video_notes(path: Path) -> Iterator[Message]:

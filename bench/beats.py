@@ -24,8 +24,8 @@ import numpy as np
 
 from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound, load_sound, resample
-from soundini.soundtrack.align import CLEAR_BEAT, PlacedSound
-from soundini.soundtrack.piece import Piece
+from soundini.sound.track.align import CLEAR_BEAT, PlacedSound
+from soundini.sound.track.piece import Piece
 
 FRAME = 1 / 24
 LOOPED_SECONDS = 20

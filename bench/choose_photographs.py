@@ -16,7 +16,7 @@ import numpy as np
 import torch
 from PIL import Image
 
-from soundini.paper.packs.pack import ModelPack
+from soundini.models.packs.pack import ModelPack
 from soundini.sampling.packs import load_pack
 from soundini_lab.data import COLUMNS, Row, group_of, read_manifest
 

@@ -12,10 +12,10 @@ from itertools import pairwise
 import numpy as np
 
 from soundini.base.boxes import bounds
+from soundini.base.optical_flow import estimate_flow
 from soundini.base.resize import shrink
 from soundini.media.video import Video
 from soundini.scene.figures import pieces
-from soundini.scene.flow import estimate_flow
 from soundini.scene.mattes import matte_source
 from soundini.scene.parts import FOREGROUND, total_share
 

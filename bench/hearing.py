@@ -25,15 +25,15 @@ from measuring import old_and_new
 from tyro.conf import Positional
 
 from soundini.config.sound import SoundConfig
-from soundini.hearing.ear import embedded_ear
-from soundini.hearing.events import BANGS
-from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.mel import MelConfig, mel_spectrogram
-from soundini.hearing.spectra import RATE
-from soundini.hearing.table import SAMPLED, read_table
-from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
-from soundini.soundtrack.hearing import SoundTrack, hear
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.events import BANGS
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.mel import MelConfig, mel_spectrogram
+from soundini.sound.hearing.spectra import RATE
+from soundini.sound.hearing.table import SAMPLED, read_table
+from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.track.hearing import SoundTrack, hear
 from soundini_lab.ear.copies import ESC_FOLD, TEXTURES, labelled
 from soundini_lab.ear.corpus import Recording
 from soundini_lab.ear.labels import same_picture

@@ -1,4 +1,4 @@
-"""Fit the weights by which `soundini/hearing/borders.py` tells a change of sound from a change of guess.
+"""Fit the weights by which `soundini/sound/hearing/borders.py` tells a change of sound from a change of guess.
 
     python bench/hearing_borders.py RUN DATA
 
@@ -14,11 +14,11 @@ import tyro
 from tyro.conf import Positional
 
 from soundini.base.dnn import sigmoid
-from soundini.hearing.borders import cues_of_change, evidence_of_change, may_change
-from soundini.hearing.ear import embedded_ear
-from soundini.hearing.passages import propose_passages, with_one_storm
-from soundini.hearing.table import Kinds, read_table
-from soundini.hearing.windows import STEP, Windows
+from soundini.sound.hearing.borders import cues_of_change, evidence_of_change, may_change
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.passages import propose_passages, with_one_storm
+from soundini.sound.hearing.table import Kinds, read_table
+from soundini.sound.hearing.windows import STEP, Windows
 from soundini_lab.ear.copies import labelled
 from soundini_lab.ear.corpus import Recording
 from soundini_lab.ear.splices import splices

@@ -19,7 +19,7 @@ import numpy as np
 import torch
 
 from soundini.base.resize import fit_within, shrink
-from soundini.paper.perceptual.distances import imagenet_classifier
+from soundini.models.perceptual import imagenet_classifier
 from soundini.scene.parser import load_parser
 from soundini.scene.parts import FOREGROUND, PARTS
 from soundini_lab.scenes import NO_FIGURE, UNKNOWN

@@ -20,9 +20,9 @@ import soundini
 from soundini import SoundEditor, load_preset
 from soundini.base.resize import fit_within
 from soundini.config.presets import override
-from soundini.hearing.listener import NO_EFFECT
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
+from soundini.sound.hearing.listener import NO_EFFECT
 from soundini_lab.data import CLASSES
 
 STREET = "01_dog.mp4"

@@ -19,11 +19,11 @@ from torch import Tensor
 from tyro.conf import Positional
 
 from soundini import load_preset
-from soundini.materials.texture import CHROMA, DEVIATIONS, ZERO, cells, tint_of
 from soundini.method.flow import FlowPairs
 from soundini.method.terms import WindowInputs
+from soundini.models.packs.pack import ModelPack
 from soundini.models.ready import ReadyMaterial, ready_material, ready_materials
-from soundini.paper.packs.pack import ModelPack
+from soundini.rendering.materials.texture import CHROMA, DEVIATIONS, ZERO, cells, tint_of
 from soundini.sampling.packs import load_pack
 from soundini.sampling.textures import latent as sampling
 from soundini.sampling.textures.prior import MaterialDecoder

@@ -14,9 +14,9 @@ import torch.nn.functional as F
 from PIL import Image
 from safetensors.torch import load_file, save_file
 
-from soundini.paper.joint.looks import MEAN_PHOTOGRAPH
-from soundini.paper.joint.paper import ClipTowers
-from soundini.paper.packs.pack import clip_file
+from soundini.models.joint.looks import MEAN_PHOTOGRAPH
+from soundini.models.joint.paper import ClipTowers
+from soundini.models.packs.pack import clip_file
 
 PER_LABEL = 16
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.cli import main as soundini
+from soundini.main import main as soundini
 
 FLOOR = 5
 FRAMES = 30

@@ -20,12 +20,12 @@ import torch
 from soundini.base.files import HOME_VARIABLE
 from soundini.base.memory import FREE_FRACTION
 from soundini.config.presets import load_preset, override
+from soundini.models.packs.pack import ModelPack
 from soundini.models.store import entries
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.footprint import Footprint, footprint
-from soundini.paper.pipeline.memory import most_frames
 from soundini.sampling.packs import load_pack
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.footprint import Footprint, footprint
+from soundini.sampling.pipeline.memory import most_frames
 
 PACK = "paper-256"
 FASTEST = ("compute.chunk=0", "compute.checkpoint=false", "compute.offload=false")

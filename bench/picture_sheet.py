@@ -14,8 +14,8 @@ from PIL import ExifTags, Image, ImageOps
 
 from soundini import SoundEditor, load_preset
 from soundini.events import StepDone
-from soundini.hearing.looks import blazes
-from soundini.hearing.pictures import Picture, table_pictures
+from soundini.sound.hearing.looks import blazes
+from soundini.sound.hearing.pictures import Picture, table_pictures
 from soundini.web.picture_sheet import COLUMNS, SHEET, SIDE, fingerprint
 
 RECIPE = load_preset("pipeline").replace(mattes="quick", effect__figures="parsed")

@@ -20,13 +20,13 @@ from PIL import Image, ImageDraw, ImageOps
 from tyro.conf import Positional, arg
 
 from soundini import Sound, SoundiniPipeline, load_preset
-from soundini.hearing.ear import embedded_ear
 from soundini.media.loudness import peaks
 from soundini.media.output_sound import AAC_OPTIONS
 from soundini.media.sound import load_sound, resample
 from soundini.media.synthetic.sounds import RATE, write_wav
-from soundini.soundtrack.hearing import hear
-from soundini.soundtrack.passages import Passage, passages
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.track.hearing import hear
+from soundini.sound.track.passages import Passage, passages
 from soundini_lab.claim_edits import WITHOUT
 
 CHERRIES, COFFEE = "cherries_30_320x180.mp4", "04_coffee.mp4"

@@ -14,10 +14,10 @@ import tyro
 from tyro.conf import Positional
 
 from soundini import Sound, SoundiniPipeline
-from soundini.hearing.table import read_table
-from soundini.paper.joint.phrases import embed_phrases
-from soundini.paper.pipeline.sound import hear_audio
-from soundini.paper.pipeline.targets import embed_moments
+from soundini.models.joint.phrases import embed_phrases
+from soundini.sampling.pipeline.sound import hear_audio
+from soundini.sampling.pipeline.targets import embed_moments
+from soundini.sound.hearing.table import read_table
 from soundini_lab.ear.labels import same_picture
 from soundini_lab.field import RATE
 from soundini_lab.sound_views import loudest, read_waveform

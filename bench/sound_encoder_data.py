@@ -14,10 +14,10 @@ import numpy as np
 import tyro
 from tyro.conf import Positional
 
-from soundini.hearing.said import short_name
-from soundini.hearing.table import read_table
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import write_wav
+from soundini.sound.hearing.said import short_name
+from soundini.sound.hearing.table import read_table
 from soundini_lab.data import read_manifest
 from soundini_lab.ear.copies import labelled
 from soundini_lab.ear.corpus import KIND_CLASS

@@ -14,9 +14,9 @@ from looks import JUGGLER, Looks
 from tyro.conf import Positional, arg
 
 from soundini import SoundEditor
+from soundini.editing.request.edit import preset_for
 from soundini.media.video import Video
 from soundini.models.ready import READY_PACK, ready_materials
-from soundini.request.edit import preset_for
 from soundini.scene.objects.following import load_network
 
 FRAME = 40

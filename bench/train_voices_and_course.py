@@ -10,8 +10,8 @@ from pathlib import Path
 import tyro
 from tyro.conf import Positional
 
-from soundini.hearing.course import COURSE_FILE
-from soundini.hearing.voices import VOICES_FILE
+from soundini.sound.hearing.course import COURSE_FILE
+from soundini.sound.hearing.voices import VOICES_FILE
 from soundini_lab.ear.copies import of_split
 from soundini_lab.ear.course import train_course
 from soundini_lab.ear.voices import train_voices

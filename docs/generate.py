@@ -17,11 +17,11 @@ from unittest.mock import Mock, patch
 import griffe
 from fastapi.openapi.utils import get_openapi
 
-from soundini.cli.main import parse
 from soundini.config.help import describe, grouped_settings, values_of
 from soundini.config.presets import load_preset, setting
-from soundini.drawing.catalog import catalog
-from soundini.paper.pipeline.config import PipelineConfig
+from soundini.main import parse
+from soundini.rendering.drawing.catalog import catalog
+from soundini.sampling.pipeline.config import PipelineConfig
 from soundini.web.api import make_router
 
 ROOT = Path(__file__).parents[1]

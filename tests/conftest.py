@@ -11,7 +11,7 @@ import torch
 from tyro._parsers import ParserSpecification
 
 from parse_cache import remember_parses
-from soundini.cli.main import DESCRIPTION
+from soundini.main import DESCRIPTION
 from soundini.media.sound import Sound
 from soundini.sampling.packs import load_pack
 
@@ -181,7 +181,7 @@ def home(homes, monkeypatch):
 @pytest.fixture(autouse=True)
 def samples_of_its_own(request, monkeypatch):
     """Keep tests that share a home from finding each other's samples in its store."""
-    monkeypatch.setattr("soundini.paper.stored.__version__", request.node.nodeid)
+    monkeypatch.setattr("soundini.models.stored.__version__", request.node.nodeid)
 
 
 @pytest.fixture(scope="session")

@@ -15,18 +15,14 @@ from raised_messages import syntax_of
 SOURCE = Path(soundini.__file__).parent
 LAB = SOURCE.with_name("soundini_lab")
 PAGE = Path(__file__).parents[1] / "ARCHITECTURE.md"
-TOP = {"cli", "__init__", "__main__"}
-"""What may import everything, and what everything may import."""
+TOP = {"main", "__init__", "__main__"}
+"""What may import everything."""
 MODULES = PAGE.read_text().partition("| may import |")[2].partition("\n\n")[0]
 ROWS = re.findall(r"^\| (`.+?`) \| .+ \| (.+?) \|$", MODULES, re.MULTILINE)
 BASE = {"errors", "events", "base"}
 """What every package may import."""
-DOORS = {
-    ("sampling/windows/dispatch.py", "soundini.baselines.methods"),
-}
-"""The only imports against the table: where a package loads what is built on it, once that is asked for."""
-BORDER_NAMES = {"editing": 20}
-"""Most names of a package that other packages import, without the laboratory."""
+MOST_EDITING_NAMES = 20
+"""Names of the files directly in ``editing/`` that code outside them may import, without the laboratory."""
 
 
 @functools.cache
@@ -46,8 +42,6 @@ def table():
     allowed = {}
     packages = [re.findall(r"`(\w+)/?`", names) for names, _ in ROWS]
     for names, (_, may) in zip(packages, ROWS, strict=True):
-        if may == "everything":
-            continue
         known = set(chain.from_iterable(packages))
         listed = set() if may == "nothing of ours" else set(re.findall(r"\w+", may))
         if may == "all of the above":
@@ -85,19 +79,20 @@ def imported(tree):
                 yield node.module
 
 
-def without_doors(path, tree):
-    file = path.relative_to(SOURCE).as_posix()
-    return [name for name in imported(tree) if (file, name) not in DOORS]
+def named(tree):
+    """Modules of ours that a file could load by a string."""
+    texts = (x.value for x in ast.walk(tree) if isinstance(x, ast.Constant))
+    return [x for x in texts if isinstance(x, str) and re.fullmatch(r"soundini(\.\w+){2,}", x)]
 
 
 def strays(path, tree):
-    names = without_doors(path, tree)
+    names = [*imported(tree), *named(tree)]
     packages = {name.split(".")[1] for name in names if name.startswith("soundini.")}
     return sorted(packages - ALLOWED[package_of(path)] - BASE - {package_of(path), "__version__"})
 
 
 def test_imports_follow_the_table():
-    assert {package_of(path) for path in trees()} - TOP == ALLOWED.keys() - TOP
+    assert {package_of(path) for path in trees()} - TOP == ALLOWED.keys()
     found = {
         str(path.relative_to(SOURCE)): strays(path, tree)
         for path, tree in trees().items()
@@ -112,18 +107,17 @@ def test_imports_follow_the_table():
         "from soundini import web",
         "import soundini.web.app",
         "from soundini.web.app import create_app",
+        "def later():\n    from soundini.web import app",
+        "import_module('soundini.web.app')",
     ],
 )
 def test_every_kind_of_import_is_seen(line):
     assert strays(SOURCE / "scene" / "parser.py", ast.parse(line)) == ["web"]
 
 
-def test_packages_form_no_circle():
-    left = {name: set(may) for name, may in ALLOWED.items()}
-    while ready := [name for name, may in left.items() if not may & left.keys()]:
-        for name in ready:
-            del left[name]
-    assert left == {}
+def test_no_package_may_import_one_that_follows_it():
+    order = [*ALLOWED]
+    assert [x for n, x in enumerate(order) if ALLOWED[x] - {*order[:n]}] == []
 
 
 def folder_of(module):
@@ -143,7 +137,7 @@ def test_folders_form_no_circle():
     arrows = {}
     for path, tree in trees().items():
         here = ".".join(("soundini", *path.relative_to(SOURCE).with_suffix("").parts))
-        names = without_doors(path, tree)
+        names = imported(tree)
         there = {folder_of(name) for name in names if re.match(r"soundini\.[a-z]", name)}
         arrows.setdefault(folder_of(here), set()).update(there - {folder_of(here)})
     graphlib.TopologicalSorter(arrows).prepare()
@@ -186,21 +180,11 @@ def reached_from(folder):
     return chains
 
 
-def test_the_method_reaches_nothing_that_is_built_on_it_or_beside_it():
-    apart = {
-        "effects",
-        "kit",
-        "compositing",
-        "drawing",
-        "materials",
-        "cues",
-        "placement",
-        "editing",
-    }
-    apart |= {"baselines", "sampling", "jobs"}
-    chains = reached_from("paper")
-    chains |= reached_from("soundtrack")
-    assert [way for path, way in chains.items() if package_of(path) in apart] == []
+def test_the_pipeline_reaches_nothing_that_draws_or_is_built_on_it():
+    folders = "effects", "kit", "rendering", "editing", "sampling/methods", "sampling/windows"
+    chains = reached_from("sampling/pipeline")
+    apart = {path for folder in folders for path in (SOURCE / folder).rglob("*.py")}
+    assert [way for path, way in chains.items() if path in apart] == []
 
 
 def test_only_the_loop_and_new_materials_take_steps():
@@ -216,12 +200,12 @@ def test_only_the_loop_and_new_materials_take_steps():
 
 def test_one_folder_is_called_pipeline():
     assert {path.parent for path in trees() if path.parent.name == "pipeline"} == {
-        SOURCE / "paper/pipeline"
+        SOURCE / "sampling/pipeline"
     }
 
 
 def test_the_loop_and_the_losses_are_short():
-    assert lines([SOURCE / "paper/pipeline/pipeline_soundini.py"]) <= 300
+    assert lines([SOURCE / "sampling/pipeline/pipeline_soundini.py"]) <= 300
     assert lines([SOURCE / "method/loop.py"]) <= 100
     assert lines([SOURCE / "method/losses.py"]) <= 150
     assert lines((SOURCE / "method").rglob("*.py")) < 3000
@@ -237,7 +221,7 @@ def test_the_method_names_nothing_of_ours_but_the_base():
 def test_only_the_migration_knows_earlier_releases():
     words = r"[Rr]eleases? (up to )?\d|\"0\.\d+\.\"|[Oo]lder (release|job|recipe|pack)|[Ee]arlier release"
     found = [path for path in all_trees() if re.search(words, path.read_text("utf-8"))]
-    assert {path.parent for path in found} == {SOURCE / "migration"}
+    assert {path.parent for path in found} == {SOURCE / "config/migration"}
 
 
 def scripts():
@@ -253,34 +237,31 @@ def test_the_scripts_of_the_page_form_no_circle_and_are_all_used():
 
 
 def test_the_product_does_without_the_laboratory():
-    """Only the entry point knows its commands, and only once the product is imported."""
+    """Only the entry point knows its commands."""
     found = {
         (path.relative_to(SOURCE).as_posix(), name)
         for path, tree in trees().items()
         for name in imported(tree)
         if name.startswith("soundini_lab")
     }
-    assert found == {("cli/main.py", "soundini_lab.commands")}
-    at_once = [n for n in trees()[SOURCE / "cli/main.py"].body if isinstance(n, ast.ImportFrom)]
-    assert "soundini_lab.commands" not in imported(ast.Module(at_once, []))
+    assert found == {("main.py", "soundini_lab.commands")}
 
 
 def lines(paths):
     return sum(len(path.read_text().splitlines()) for path in paths)
 
 
-@pytest.mark.parametrize(("package", "most"), BORDER_NAMES.items())
-def test_few_names_cross_a_border(package, most):
+def test_few_names_of_editing_are_used_outside_it():
+    own = {f"soundini.editing.{path.stem}" for path in (SOURCE / "editing").glob("*.py")}
     used = {
         alias.name
         for path, tree in trees().items()
-        if package_of(path) != package
+        if path.parent != SOURCE / "editing" and package_of(path) != "__init__"
         for node in nodes(tree)
-        if isinstance(node, ast.ImportFrom)
-        and (node.module or "").startswith(f"soundini.{package}")
+        if isinstance(node, ast.ImportFrom) and node.module in own
         for alias in node.names
     }
-    assert len(used) <= most, sorted(used)
+    assert len(used) <= MOST_EDITING_NAMES, sorted(used)
 
 
 def test_files_hold_one_concept():

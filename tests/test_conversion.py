@@ -9,7 +9,7 @@ from PIL import Image
 from scipy.io import wavfile
 
 from soundini import SoundiniError
-from soundini.conversion import GivenFrames, as_mask, as_rate, as_sound
+from soundini.sampling.pipeline.conversion import GivenFrames, as_mask, as_rate, as_sound
 
 RGB = np.random.default_rng(0).integers(256, size=(2, 6, 8, 3), dtype=np.uint8)
 PLANES = torch.from_numpy(RGB).permute(0, 3, 1, 2)

@@ -180,7 +180,7 @@ def test_the_light_installation_reports(light: Environment, command: str, word: 
 @pytest.mark.long
 def test_the_light_installation_can_fetch_only_what_it_runs(light: Environment) -> None:
     assert "pip install" in light.run("soundini", "weights", "fetch", "objects", "--yes", code=2)
-    code = "from soundini.checkpoints.fetching import plan_fetch as p; print(p(['recommended']))"
+    code = "from soundini.models.checkpoints.fetching import plan_fetch as p; print(p(['recommended']))"
     planned = light.run("python", "-c", code)
     assert "name='dinov2_small'" in planned
     assert "name='objects'" not in planned

@@ -13,7 +13,7 @@ from soundini.cli.options import shown
 from soundini.errors import ConfigError, MediaError, Message, Option, message_of, shell_command
 
 OPTION = re.compile(r"(?<![\w-])--[a-z]")
-FRONT_ENDS = ("cli", "web")
+FRONT_ENDS = ("main.py", "cli", "web")
 
 
 def test_an_error_holds_its_sentence_and_its_values():

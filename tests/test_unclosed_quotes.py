@@ -2,8 +2,8 @@
 
 import pytest
 
-from soundini.batch.file import read_batch
 from soundini.config.written import with_curve
+from soundini.editing.batch.file import read_batch
 from soundini.errors import SoundiniError
 from soundini_lab.data import read_manifest
 from soundini_lab.ear.sources import read_sources

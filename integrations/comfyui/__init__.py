@@ -25,10 +25,10 @@ from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, UNETS
-from soundini.request.default import Asked
-from soundini.request.edit import MaskRequest
-from soundini.request.mattes import has_large_parser, with_mattes
-from soundini.request.starting import PLAIN_PRESETS
+from soundini.editing.request.default import Asked
+from soundini.editing.request.edit import MaskRequest
+from soundini.editing.request.mattes import has_large_parser, with_mattes
+from soundini.editing.request.starting import PLAIN_PRESETS
 from soundini.scene.objects.following import load_network
 
 _STRENGTH = (

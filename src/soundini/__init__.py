@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from soundini.config.presets import load_preset
     from soundini.config.recipe import Recipe
     from soundini.editing.editor import EditResult, SoundEditor, edit_file
-    from soundini.masks.parts import masks_of_parts
+    from soundini.editing.marks import Handle, Markers, handle_of, markers_of
     from soundini.media.layer import layer
     from soundini.media.sound import Sound, load_sound
     from soundini.method.context import GuidanceContext, GuidanceTerm
@@ -18,7 +18,14 @@ if TYPE_CHECKING:
     from soundini.method.prior import Prior
     from soundini.method.terms import WeightedTerm, WindowInputs
     from soundini.method.total_loss import SoundiniLoss
-    from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
+    from soundini.models.joint.protocol import JointSpace
+    from soundini.models.packs.pack import ModelPack
+    from soundini.sampling.packs import load_pack
+    from soundini.sampling.pipeline.pipeline_soundini import (
+        SoundiniPipeline,
+        SoundiniPipelineOutput,
+    )
+    from soundini.scene.masks.parts import masks_of_parts
 
 __version__ = "0.38.0"
 
@@ -27,20 +34,28 @@ _LAZY = {
     "EmbedsImages": "soundini.method.encoder",
     "GuidanceContext": "soundini.method.context",
     "GuidanceTerm": "soundini.method.context",
+    "Handle": "soundini.editing.marks",
+    "JointSpace": "soundini.models.joint.protocol",
+    "Markers": "soundini.editing.marks",
+    "ModelPack": "soundini.models.packs.pack",
     "Prior": "soundini.method.prior",
     "Recipe": "soundini.config.recipe",
     "Sound": "soundini.media.sound",
     "SoundEditor": "soundini.editing.editor",
     "SoundiniLoss": "soundini.method.total_loss",
-    "SoundiniPipeline": "soundini.paper.pipeline.pipeline_soundini",
+    "SoundiniPipeline": "soundini.sampling.pipeline.pipeline_soundini",
+    "SoundiniPipelineOutput": "soundini.sampling.pipeline.pipeline_soundini",
     "WeightedTerm": "soundini.method.terms",
     "WindowInputs": "soundini.method.terms",
     "denoise": "soundini.method.loop",
     "edit_file": "soundini.editing.editor",
+    "handle_of": "soundini.editing.marks",
     "layer": "soundini.media.layer",
+    "load_pack": "soundini.sampling.packs",
     "load_preset": "soundini.config.presets",
     "load_sound": "soundini.media.sound",
-    "masks_of_parts": "soundini.masks.parts",
+    "markers_of": "soundini.editing.marks",
+    "masks_of_parts": "soundini.scene.masks.parts",
 }
 
 __all__ = [
@@ -49,9 +64,13 @@ __all__ = [
     "EmbedsImages",
     "GuidanceContext",
     "GuidanceTerm",
+    "Handle",
+    "JointSpace",
+    "Markers",
     "MaskError",
     "MediaError",
     "ModelError",
+    "ModelPack",
     "Prior",
     "Recipe",
     "Sound",
@@ -59,14 +78,18 @@ __all__ = [
     "SoundiniError",
     "SoundiniLoss",
     "SoundiniPipeline",
+    "SoundiniPipelineOutput",
     "WeightedTerm",
     "WindowInputs",
     "__version__",
     "denoise",
     "edit_file",
+    "handle_of",
     "layer",
+    "load_pack",
     "load_preset",
     "load_sound",
+    "markers_of",
     "masks_of_parts",
 ]
 

@@ -2,7 +2,7 @@
 
 import sys
 
-from soundini.cli import main
+from soundini.main import main
 
 if __name__ == "__main__":
     sys.exit(main())

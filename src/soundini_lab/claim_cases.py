@@ -15,12 +15,12 @@ from PIL import Image
 from soundini.base.files import file_hash, is_of_system
 from soundini.base.resize import fit_within, shrink
 from soundini.errors import MediaError
-from soundini.masks.clip import NothingFoundError
-from soundini.masks.parts import masks_of_parts
 from soundini.media.sound import load_sound, require_audible, resample
 from soundini.media.synthetic import FILE, demo_clip
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
+from soundini.scene.masks.clip import NothingFoundError
+from soundini.scene.masks.parts import masks_of_parts
 from soundini_lab.data import SOUND_CLASS, SUFFIXES
 
 Course = Literal["steady", "swelling", "pushing", "changing", "pair", "whole", "other"]

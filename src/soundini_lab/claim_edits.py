@@ -15,15 +15,15 @@ import torch
 from soundini import __version__
 from soundini.config.recipe import Recipe
 from soundini.method.step import SamplingStep
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.inputs import MaskedVideo, draw_seed, read_audio
-from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
-from soundini.paper.pipeline.sound import hear_audio, make_timeline
-from soundini.paper.pipeline.stages import with_steps_for
-from soundini.paper.pipeline.timeline import Timeline
-from soundini.paper.pipeline.tunings import TUNINGS
-from soundini.sampling.windows.dispatch import method_of
-from soundini.sampling.windows.method import Loop, check_steps
+from soundini.sampling.methods.dispatch import method_of
+from soundini.sampling.methods.method import Loop, check_steps
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.inputs import MaskedVideo, draw_seed, read_audio
+from soundini.sampling.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.sampling.pipeline.sound import hear_audio, make_timeline
+from soundini.sampling.pipeline.stages import with_steps_for
+from soundini.sampling.pipeline.timeline import Timeline
+from soundini.sampling.pipeline.tunings import TUNINGS
 from soundini_lab.claim_cases import RATE, Case, Course, read_film
 from soundini_lab.features import region_crops
 from soundini_lab.judge import OTHER_SENTENCES, SENTENCES, Judge

@@ -14,8 +14,8 @@ from PIL import Image
 from soundini.base.files import is_of_system, write_whole
 from soundini.base.settings_files import check_quotes
 from soundini.errors import MediaError, SoundiniError
-from soundini.hearing.listener import NO_EFFECT
 from soundini.media.sound import load_sound
+from soundini.sound.hearing.listener import NO_EFFECT
 from soundini_lab.recipes import SlimRecipe, VqganRecipe, load_train_recipe
 
 CLASSES = (

@@ -7,8 +7,8 @@ from torch import Tensor, nn
 
 from soundini.base.boxes import Box, bounds, roi_box
 from soundini.errors import MaskError
-from soundini.paper.geometry import to_model
-from soundini.paper.perceptual.distances import imagenet_classifier
+from soundini.models.geometry import to_model
+from soundini.models.perceptual import imagenet_classifier
 
 SIZE = 160
 """Side in pixels of the network's input."""

@@ -4,7 +4,7 @@ import av
 import numpy as np
 import soxr
 
-from soundini.hearing.spectra import RATE
+from soundini.sound.hearing.spectra import RATE
 
 _WIND_RATE = 4410
 

@@ -10,7 +10,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.errors import ConfigError, ModelError
-from soundini.paper.state_files import first_line, read_state, without_weights
+from soundini.models.state_files import first_line, read_state, without_weights
 from soundini_lab.data import CLASSES
 from soundini_lab.features import region_crops, resize_square
 

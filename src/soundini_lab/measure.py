@@ -15,27 +15,27 @@ from pydantic import TypeAdapter
 from torch import Tensor
 
 from soundini.base.generators import finish
-from soundini.drawing.change import rank_correlation
 from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import reading_edit
+from soundini.editing.request.edit import EditRequest
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
 from soundini.media.video import Video
 from soundini.method.flow import estimate_pairs
 from soundini.models.compute import pick_device
 from soundini.models.config import EMBEDDED
+from soundini.models.flow.dis import DISFlow
+from soundini.models.joint.protocol import EmbedsText
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
+from soundini.models.packs.networks import load_encoders
+from soundini.models.packs.pack import Encoders, clip_file, load_clip
+from soundini.models.perceptual import load_perceptual
 from soundini.models.ready import READY_PACK
 from soundini.models.store import CLIP, LAPTOP_PACKS, converted_file
-from soundini.paper.flow.dis import DISFlow
-from soundini.paper.joint.protocol import EmbedsText
-from soundini.paper.packs.networks import load_encoders
-from soundini.paper.packs.pack import Encoders, clip_file, load_clip
-from soundini.paper.perceptual.distances import load_perceptual
-from soundini.paper.pipeline.targets import embed_track
-from soundini.request.edit import EditRequest
+from soundini.rendering.drawing.change import rank_correlation
+from soundini.sampling.pipeline.targets import embed_track
 from soundini.sampling.windows.coherence import WarpSums, warp_sums
-from soundini.soundtrack.hearing import SoundTrack, is_drawn
+from soundini.sound.track.hearing import SoundTrack, is_drawn
 from soundini_lab.data import CLASSES
 from soundini_lab.features import PooledFeatures, region_crops
 from soundini_lab.judge import SENTENCES, Judge, class_columns

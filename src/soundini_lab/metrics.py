@@ -11,7 +11,7 @@ from torch import Tensor, nn
 from torchvision.ops import FrozenBatchNorm2d
 
 from soundini.errors import ConfigError
-from soundini.paper.state_files import without_weights
+from soundini.models.state_files import without_weights
 
 
 class FidelityMeter:
@@ -197,7 +197,7 @@ class I3D(nn.Module):
 
     Parameters have the names of pytorch-i3d's ``rgb_imagenet.pt``. Convolutions and pools use TensorFlow's "same" padding. The
     features of a clip are its logits, averaged over time, as in FVD (Unterthiner et al. 2018, arXiv 1812.01717).
-    :func:`soundini.checkpoints.formats.read_i3d` loads the weights.
+    :func:`soundini.models.checkpoints.formats.read_i3d` loads the weights.
     """
 
     def __init__(self) -> None:

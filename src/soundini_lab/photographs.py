@@ -10,7 +10,7 @@ from PIL import Image
 from torch import Tensor
 
 from soundini.base.boxes import Box
-from soundini.paper.geometry import to_model
+from soundini.models.geometry import to_model
 from soundini_lab.data import IMAGE_SHARES, Side, read_manifest, sides
 from soundini_lab.features import resize_square
 

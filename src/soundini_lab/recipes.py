@@ -41,7 +41,7 @@ class CropRecipe(TrainRecipe):
     """Settings of trainings on crops of labelled pictures."""
 
     dtype: Literal["auto", "float32", "bfloat16"] = "auto"
-    """Arithmetic, see :func:`soundini.paper.arithmetic.pick_dtype`. Weights and optimiser state are always float32."""
+    """Arithmetic, see :func:`soundini.models.arithmetic.pick_dtype`. Weights and optimiser state are always float32."""
     weights: dict[str, float] = Field(default_factory=dict)
     """Relative frequency of each picture label."""
     steps: int = Field(default=1000, ge=1)

@@ -6,8 +6,8 @@ from pathlib import PurePosixPath
 
 import numpy as np
 
-from soundini.hearing.listener import NO_EFFECT
-from soundini.paper.joint.pooling import step_levels
+from soundini.models.joint.pooling import step_levels
+from soundini.sound.hearing.listener import NO_EFFECT
 from soundini_lab.data import SOUND_CLASS
 
 _WRONG_NAMES: dict[str, dict[str, str | None]] = {
@@ -36,7 +36,7 @@ _SECOND_CLASSES = {
 """For each label, possible second classes with a regular expression for the name of the recording."""
 
 _RAIN_BAND = 3
-"""Band from 3.3 to 6.4 kHz in :func:`soundini.paper.joint.pooling.step_levels`, in which rain is steady and thunder is not."""
+"""Band from 3.3 to 6.4 kHz in :func:`soundini.models.joint.pooling.step_levels`, in which rain is steady and thunder is not."""
 
 _RAIN_DB = -46.0
 """Level of the quiet moments in this band, relative to the loudest moment, from which a recording of thunder also has rain.

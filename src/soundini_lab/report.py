@@ -14,7 +14,7 @@ from PIL import Image, ImageDraw
 from PIL.PngImagePlugin import PngInfo
 
 from soundini.errors import ConfigError
-from soundini.masks.shapes import overlay
+from soundini.scene.masks.shapes import overlay
 from soundini_lab.runs import machine, write
 
 Rows = Sequence[tuple[str, Sequence[np.ndarray]]]

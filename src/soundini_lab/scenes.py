@@ -14,12 +14,12 @@ from torch import Tensor, nn
 from torch.func import functional_call
 
 from soundini.errors import MediaError
-from soundini.paper.perceptual.distances import (
+from soundini.models.perceptual import (
     SCALE_CHANNELS,
     EfficientNetFeatures,
     imagenet_classifier,
 )
-from soundini.paper.state_files import load_weights, naming, read_state
+from soundini.models.state_files import load_weights, naming, read_state
 from soundini.scene.parser import WEIGHTS_FILE
 from soundini.scene.parts import FOREGROUND, PARTS
 from soundini_lab.loop import Trainer, TrainEvent, adamw, lr_factor

@@ -15,9 +15,9 @@ from soundini.errors import ConfigError, MediaError
 from soundini.method.schedule import NoiseSchedule
 from soundini.models.config import PACK_FILE
 from soundini.models.hub import SLIM_UNET
-from soundini.paper.diffusion.adm import WEIGHTS_FILE
-from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
-from soundini.paper.state_files import loading, read_state
+from soundini.models.priors.adm import WEIGHTS_FILE
+from soundini.models.priors.slim import SlimDenoiser, SlimUNet
+from soundini.models.state_files import loading, read_state
 from soundini_lab.loop import Trainer, TrainEvent, Workers, lr_factor, write_half
 from soundini_lab.muon import Muon
 from soundini_lab.photographs import LabelledImages

@@ -23,8 +23,8 @@ from soundini.errors import MediaError
 from soundini.events import PicturesSeen
 from soundini.media.photograph import open_pictures
 from soundini.media.sound import load_sound, require_audible, resample
-from soundini.paper.joint.paper import ClipTowers, SwinSoundEncoder
-from soundini.paper.joint.spectrogram import PAPER_MEL, WINDOW_COLUMNS, decibel_image, mel_power
+from soundini.models.joint.paper import ClipTowers, SwinSoundEncoder
+from soundini.models.joint.spectrogram import PAPER_MEL, WINDOW_COLUMNS, decibel_image, mel_power
 from soundini_lab.loop import Trainer, TrainEvent, Workers, write_tensors
 from soundini_lab.recipes import SoundEncoderRecipe
 

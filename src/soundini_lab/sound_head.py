@@ -13,11 +13,11 @@ from torch import Tensor
 
 from soundini.base.seeds import stable_seed
 from soundini.errors import ConfigError
-from soundini.hearing.ear import embedded_ear
-from soundini.paper.joint.head import SoundHead
-from soundini.paper.joint.looks import Looks
-from soundini.paper.joint.paper import ClipTowers
-from soundini.paper.joint.phrases import embed_phrases
+from soundini.models.joint.head import SoundHead
+from soundini.models.joint.looks import Looks
+from soundini.models.joint.paper import ClipTowers
+from soundini.models.joint.phrases import embed_phrases
+from soundini.sound.hearing.ear import embedded_ear
 from soundini_lab.loop import Trainer, TrainEvent, adamw, lr_factor
 from soundini_lab.recipes import SoundHeadRecipe
 from soundini_lab.sound_encoder import BATCH, clip_image, info_nce, middle_frame

@@ -8,9 +8,9 @@ import torch
 from torch import Tensor
 
 from soundini.base.files import file_hash
-from soundini.hearing.ear import embedded_ear
 from soundini.media.sound import load_sound, require_audible, resample
-from soundini.paper.state_files import read_state
+from soundini.models.state_files import read_state
+from soundini.sound.hearing.ear import embedded_ear
 from soundini_lab.field import RATE, as_by_phone
 from soundini_lab.loop import write_tensors
 

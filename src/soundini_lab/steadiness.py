@@ -6,8 +6,8 @@ from itertools import pairwise
 import cv2
 import numpy as np
 
+from soundini.base.optical_flow import estimate_flow
 from soundini.base.pixels import flow_ends, grey, read
-from soundini.scene.flow import estimate_flow
 
 _RIM = 9
 _DETAIL = 4

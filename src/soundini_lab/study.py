@@ -15,8 +15,8 @@ from soundini import __version__
 from soundini.base.files import write_whole
 from soundini.base.settings_files import read_json
 from soundini.config.section import Section
+from soundini.editing.request.paths import sidecar_path
 from soundini.errors import ConfigError, Message
-from soundini.request.paths import sidecar_path
 from soundini_lab.metrics import bootstrap_interval
 from soundini_lab.report import data_url, render
 from soundini_lab.suite import EDITED_FILE, HASH_LENGTH, Suite, plan_jobs

@@ -20,18 +20,18 @@ from soundini.config.section import Section
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import making_masks
 from soundini.editing.models import ModelCache, weight_hashes
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.editing.request.unread import refuse_unread
 from soundini.errors import ConfigError, Option
 from soundini.events import EditDone, SeamFigures
 from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
+from soundini.models.arithmetic import pick_dtype
 from soundini.models.compute import pick_device
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.store import SMALL_PACK
-from soundini.paper.arithmetic import pick_dtype
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
-from soundini.request.unread import refuse_unread
 from soundini_lab.judge import TURNS, Judge, class_columns
 from soundini_lab.measure import EditMeasures, find_clip, measure_edit
 from soundini_lab.peak_memory import watch_memory

@@ -10,7 +10,8 @@ from torch import Tensor, nn
 from torch.func import functional_call
 
 from soundini.base.files import write_whole
-from soundini.baselines.vqgan import (
+from soundini.models.perceptual import ImageNetDistance
+from soundini.models.vqgan import (
     CONFIG_FILE,
     VQGAN,
     WEIGHTS_FILE,
@@ -21,7 +22,6 @@ from soundini.baselines.vqgan import (
     build_vqgan,
     config_text,
 )
-from soundini.paper.perceptual.distances import ImageNetDistance
 from soundini_lab.loop import (
     CheckpointSaved,
     SamplesReady,

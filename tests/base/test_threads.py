@@ -11,8 +11,8 @@ import media_factory as make
 from soundini import SoundEditor, load_preset
 from soundini.base.threads import one_thread
 from soundini.config.recipe import Recipe
-from soundini.drawing.draw import Drawing
 from soundini.media.video import Video
+from soundini.rendering.drawing.draw import Drawing
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.events import FitStepDone, FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
-from soundini.sampling.windows.dispatch import method_of
+from soundini.sampling.methods.dispatch import method_of
 
 QUICK = override(
     Recipe(),

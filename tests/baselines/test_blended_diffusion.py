@@ -2,10 +2,10 @@ import pytest
 import torch
 
 from paper_factory import loop_of, random_frames
-from soundini.baselines.blended_diffusion import best_of
 from soundini.config.presets import load_preset, override
 from soundini.method.step import SamplingStep
-from soundini.sampling.windows.dispatch import method_of
+from soundini.sampling.methods.blended_diffusion import best_of
+from soundini.sampling.methods.dispatch import method_of
 
 STEPS, FRAMES = 3, 4
 

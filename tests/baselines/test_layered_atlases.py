@@ -4,7 +4,8 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini.baselines.layered_atlases import (
+from soundini.method.flow import FlowPairs
+from soundini.sampling.methods.layered_atlases import (
     AtlasPicture,
     AtlasPositions,
     ClipPoints,
@@ -20,7 +21,6 @@ from soundini.baselines.layered_atlases import (
     rigidity,
     sparsity,
 )
-from soundini.method.flow import FlowPairs
 
 FRAMES, HEIGHT, WIDTH = 5, 24, 32
 MOTION = (1, 2)  # rows, columns

@@ -10,7 +10,6 @@ import media_factory as make
 from cue_factory import track_of
 from paper_factory import loop_of, random_frames
 from soundini import WeightedTerm, edit_file
-from soundini.baselines.methods import METHODS
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.editing.editor import SoundEditor
@@ -18,9 +17,10 @@ from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.paper.packs.debug import debug_pack
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.sampling.windows.dispatch import applied, method_of
+from soundini.models.packs.debug import debug_pack
+from soundini.sampling.methods.baselines import METHODS
+from soundini.sampling.methods.dispatch import applied, method_of
+from soundini.sampling.pipeline.config import PipelineConfig
 
 SAMPLED = ["soundini", *METHODS]
 RATE = 16000

@@ -6,14 +6,14 @@ import pytest
 import torch
 from safetensors.torch import save_file
 
-from soundini.baselines.vqgan import (
+from soundini.errors import ModelError
+from soundini.models.vqgan import (
     OFFICIAL,
     VQGANConfig,
     build_vqgan,
     config_text,
     load_vqgan,
 )
-from soundini.errors import ModelError
 
 PLAIN = VQGANConfig(
     ch=16,

@@ -3,7 +3,8 @@
 import pytest
 import torch
 
-from soundini.baselines.vqgan import VQGANConfig, build_vqgan, optimise_codes
+from soundini.models.vqgan import VQGANConfig, build_vqgan
+from soundini.sampling.methods.vqgan_clip import optimise_codes
 
 CONFIG = VQGANConfig(
     ch=8,
@@ -78,7 +79,7 @@ def test_the_loss_falls_and_the_frame_turns_red(vqgan):
 
 def test_a_frame_starts_from_the_one_before(vqgan, monkeypatch):
     """Two different scenes: after a tiny step, the second frame still looks like the first."""
-    monkeypatch.setattr("soundini.baselines.vqgan._STEP", 1e-6)
+    monkeypatch.setattr("soundini.sampling.methods.vqgan_clip._STEP", 1e-6)
     (first, second), (alone,) = (
         edit(vqgan, source, mask=torch.ones(SIZE), iterations=1)[-1].x
         for source in (scenes(0, 5), scenes(5))

@@ -6,9 +6,9 @@ import pytest
 import yaml
 
 import media_factory as make
-from soundini.batch.file import read_batch
-from soundini.batch.place import Place
-from soundini.batch.run import LocalBatch
+from soundini.editing.batch.file import read_batch
+from soundini.editing.batch.place import Place
+from soundini.editing.batch.run import LocalBatch
 from soundini.editing.models import ModelCache
 
 QUICK = ["sampling.steps=3", "region.size=32", "window.frames=4"]

@@ -5,10 +5,10 @@ from unittest.mock import Mock
 import pytest
 
 import media_factory as make
-from soundini.batch import run
-from soundini.batch.run import find_clashes
+from soundini.base import store
+from soundini.editing.batch import run
+from soundini.editing.batch.run import find_clashes
 from soundini.errors import ConfigError
-from soundini.scene import store
 from thinning import crossed
 
 STREET = {"video": "clips/street.mp4"}

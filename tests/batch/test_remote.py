@@ -3,7 +3,7 @@ import pytest
 from fsspec.asyn import AsyncFileSystem
 from fsspec.implementations.memory import MemoryFileSystem
 
-from soundini.batch.place import RemotePlace
+from soundini.editing.batch.place import RemotePlace
 from soundini.errors import ConfigError, MediaError
 
 

@@ -3,13 +3,13 @@ import os
 
 import pytest
 
-from soundini.batch.file import FileSettings, read_batch
 from soundini.cli import options
 from soundini.config import short_names
 from soundini.config.presets import load_preset
+from soundini.editing.batch.file import FileSettings, read_batch
+from soundini.editing.request.edit import preset_for
+from soundini.editing.request.record import Record
 from soundini.errors import ConfigError
-from soundini.request.edit import preset_for
-from soundini.request.record import Record
 
 from .conftest import SHARED
 
@@ -192,7 +192,7 @@ def test_every_key_is_described():
 
 
 def test_a_product_without_end_is_refused(batch, monkeypatch):
-    monkeypatch.setattr("soundini.batch.file.MAX_EDITS", 3)
+    monkeypatch.setattr("soundini.editing.batch.file.MAX_EDITS", 3)
     with pytest.raises(ConfigError, match="more than 3 edits"):
         batch(video="clips/*.mp4", sound=["fire.wav", "rain.wav"])
 

@@ -8,15 +8,15 @@ import pytest
 
 import effect_plugin
 import media_factory as make
-from soundini.batch.place import Place
-from soundini.batch.row import Outcome
-from soundini.batch.run import Begun, LocalBatch, Manifest, job_of
+from soundini.editing.batch.place import Place
+from soundini.editing.batch.row import Outcome
+from soundini.editing.batch.run import Begun, LocalBatch, Manifest, job_of
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.jobs.job import Job, jobs_folder
+from soundini.editing.jobs.record import read_record
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError
 from soundini.events import FrameDone, StepDone
-from soundini.jobs.job import Job, jobs_folder
-from soundini.jobs.record import read_record
 
 pytestmark = pytest.mark.long
 
@@ -112,7 +112,7 @@ def test_what_is_done_is_skipped_until_something_of_it_changes(
         make.write_sound(folder / "fire.wav", noise)
 
     def harm_weights():
-        for module in ("batch.run", "jobs.job"):
+        for module in ("editing.batch.run", "editing.jobs.job"):
             monkeypatch.setattr(
                 f"soundini.{module}.weight_hashes",
                 lambda *_: {"unet/model.safetensors": "0" * 64},
@@ -208,7 +208,7 @@ def test_stopped_row_that_is_another_now_begins_anew(
     batch, do, models, folder, tmp_path, change, monkeypatch
 ):
     stop_after(batch(**VIDEO), models, 4)
-    monkeypatch.setattr("soundini.paper.stored.__version__", "later")  # forget the stored samples
+    monkeypatch.setattr("soundini.models.stored.__version__", "later")  # forget the stored samples
     made = batch(**VIDEO, **({"start": 1} if change == "settings" else {}))
     job = job_folder(outputs(made)[0])
     if change == "input":

@@ -5,12 +5,12 @@ from contextlib import closing
 
 import pytest
 
-from soundini.batch.row import Outcome
-from soundini.batch.run import job_of
-from soundini.cli import main
+from soundini.editing.batch.row import Outcome
+from soundini.editing.batch.run import job_of
+from soundini.editing.jobs.job import jobs_folder
+from soundini.editing.jobs.record import RECORD
 from soundini.events import FrameDone
-from soundini.jobs.job import jobs_folder
-from soundini.jobs.record import RECORD
+from soundini.main import main
 
 
 def contents(folder):

@@ -7,7 +7,7 @@ import pytest
 
 import media_factory as make
 from small_judge import measure_with_small_networks
-from soundini.cli import main
+from soundini.main import main
 
 SUITE = """
 clips: [{clip: one.mp4, box: "24,12,40,40"}]

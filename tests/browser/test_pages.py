@@ -2,7 +2,7 @@
 
 import json
 
-from soundini.cli import main
+from soundini.main import main
 
 PLAYABLE = """() => [...document.querySelectorAll("video")].every(v => v.readyState >= 2 && v.error === null)"""
 DRAWN = """() => [...document.images].every(i => i.complete && i.naturalWidth > 100)"""

@@ -9,9 +9,9 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini.config.presets import load_preset
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.record import Record
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.record import Record
 from web_visitor import BEYOND, DRAFT, LONG, SCREENS, STROKE, TINY
 
 TYPED = "sound.gain=0.9"

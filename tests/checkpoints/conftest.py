@@ -8,10 +8,10 @@ import torch
 
 from soundini.base.files import HOME_VARIABLE
 from soundini.base.generators import finish
-from soundini.checkpoints.fetching import fetching, plan_fetch
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import find_format
 from soundini.models import store
+from soundini.models.checkpoints.fetching import fetching, plan_fetch
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import find_format
 from soundini.models.downloading import AddressFailed
 from soundini.models.store import Source, find_entry
 from weights_mirror import running, skip_pauses

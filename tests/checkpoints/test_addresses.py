@@ -6,11 +6,11 @@ from dataclasses import replace
 import pytest
 import safetensors.torch
 
-from soundini.checkpoints.fetching import fetching, plan_fetch
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import find_format
 from soundini.errors import ModelError
 from soundini.models import store
+from soundini.models.checkpoints.fetching import fetching, plan_fetch
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import find_format
 from soundini.models.store import Source, downloads_folder
 
 from .conftest import (

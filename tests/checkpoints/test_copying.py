@@ -5,9 +5,9 @@ import pytest
 from safetensors.numpy import load_file, save_file
 
 from soundini.base.files import file_hash
-from soundini.checkpoints import copying
-from soundini.cli import main
+from soundini.main import main
 from soundini.models import store
+from soundini.models.checkpoints import copying
 
 
 @pytest.fixture

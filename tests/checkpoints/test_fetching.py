@@ -4,10 +4,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from soundini.checkpoints.fetching import fetching, plan_fetch
-from soundini.checkpoints.importing import Imported
 from soundini.errors import ModelError, SoundiniError
 from soundini.models import store
+from soundini.models.checkpoints.fetching import fetching, plan_fetch
+from soundini.models.checkpoints.importing import Imported
 from soundini.models.store import downloads_folder, models_folder
 
 from .conftest import FILE, NAME, fetch, is_imported_from, source_of

@@ -7,9 +7,9 @@ from safetensors.torch import save_file
 from torch import nn
 
 import torchscript
-from soundini.checkpoints.files import layout_of
-from soundini.checkpoints.formats import read_i3d
 from soundini.errors import ModelError
+from soundini.models.checkpoints.files import layout_of
+from soundini.models.checkpoints.formats import read_i3d
 from soundini_lab.metrics import I3D
 
 

@@ -7,15 +7,16 @@ import torch
 from safetensors.torch import load_file, save_file
 
 from soundini.base.files import file_hash
-from soundini.checkpoints import formats as formats_module
-from soundini.checkpoints.formats import guided_format, guided_layout, guided_to_diffusers
-from soundini.checkpoints.importing import (
+from soundini.errors import ModelError
+from soundini.method.schedule import NoiseSchedule
+from soundini.models.checkpoints import formats as formats_module
+from soundini.models.checkpoints.formats import guided_format, guided_layout, guided_to_diffusers
+from soundini.models.checkpoints.importing import (
     checkpoints_in,
     import_checkpoint,
     make_random,
 )
-from soundini.errors import ModelError
-from soundini.method.schedule import NoiseSchedule
+from soundini.models.priors.adm import AdmConfig, load_unet
 from soundini.models.store import (
     converted_file,
     downloads_folder,
@@ -24,7 +25,6 @@ from soundini.models.store import (
     paper_weights,
     ready_weights,
 )
-from soundini.paper.diffusion.adm import AdmConfig, load_unet
 
 CONFIG = AdmConfig((32, 64), (1,), model_channels=64, num_classes=5, sample_size=32)
 FORMATS = (guided_format("guided_256_uncond", CONFIG),)

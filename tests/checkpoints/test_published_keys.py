@@ -4,12 +4,12 @@ import pytest
 import torch
 from torchvision.models.optical_flow import raft_large
 
-from soundini.checkpoints.files import layout_of
-from soundini.checkpoints.formats import FORMATS, find_format, recognise
-from soundini.checkpoints.importing import import_checkpoint
 from soundini.errors import ModelError
-from soundini.paper.flow.raft import RAFTFlow
-from soundini.paper.perceptual.distances import load_perceptual
+from soundini.models.checkpoints.files import layout_of
+from soundini.models.checkpoints.formats import FORMATS, find_format, recognise
+from soundini.models.checkpoints.importing import import_checkpoint
+from soundini.models.flow.raft import RAFTFlow
+from soundini.models.perceptual import load_perceptual
 
 PUBLISHED = {
     "guided_256_uncond": "guided_256_uncond",

@@ -3,9 +3,9 @@ import torch
 from safetensors import safe_open
 from safetensors.torch import load_file
 
-from soundini.checkpoints.files import random_tensors, write_random, write_safetensors
-from soundini.checkpoints.importing import make_random
 from soundini.errors import ModelError
+from soundini.models.checkpoints.files import random_tensors, write_random, write_safetensors
+from soundini.models.checkpoints.importing import make_random
 
 LAYOUT = {
     "conv.weight": (64, 32, 3, 3),

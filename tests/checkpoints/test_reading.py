@@ -12,9 +12,9 @@ from torch import nn
 
 import torchscript
 from soundini.base.files import file_hash
-from soundini.checkpoints.files import is_torchscript, read_checkpoint, read_torchscript
 from soundini.errors import ModelError
 from soundini.models import store
+from soundini.models.checkpoints.files import is_torchscript, read_checkpoint, read_torchscript
 
 
 class _Hostile:

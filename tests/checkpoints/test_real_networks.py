@@ -16,13 +16,17 @@ from safetensors.torch import load_file
 import media_factory as make
 from soundini import SoundEditor, SoundiniPipeline, edit_file, load_preset
 from soundini.base.files import file_hash
-from soundini.checkpoints.importing import import_checkpoint
 from soundini.editing.files import prepare_edit
 from soundini.editing.models import weight_hashes
+from soundini.editing.request.edit import EditRequest
 from soundini.errors import ConfigError
 from soundini.media.synthetic import START, demo_clip
 from soundini.media.synthetic.sounds import crackle, shower, surf
 from soundini.media.video import Video
+from soundini.models.checkpoints.importing import import_checkpoint
+from soundini.models.joint.palette import Palette
+from soundini.models.joint.paper import ClipTowers
+from soundini.models.perceptual import load_perceptual
 from soundini.models.store import (
     OWN_SOUND_ENCODER,
     SOUND_HEAD,
@@ -31,10 +35,6 @@ from soundini.models.store import (
     mismatch,
     models_folder,
 )
-from soundini.paper.joint.palette import Palette
-from soundini.paper.joint.paper import ClipTowers
-from soundini.paper.perceptual.distances import load_perceptual
-from soundini.request.edit import EditRequest
 from thinning import extra
 
 pytestmark = [

@@ -3,8 +3,8 @@ import re
 from pathlib import Path
 
 from soundini.base.files import home_folder
-from soundini.checkpoints.formats import FORMATS, find_format
 from soundini.models import store
+from soundini.models.checkpoints.formats import FORMATS, find_format
 from soundini.models.store import PACKS, SOUND_ENCODERS, entries, find_entry, models_folder
 
 

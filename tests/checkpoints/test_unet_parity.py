@@ -8,8 +8,8 @@ import pytest
 import torch
 from safetensors.torch import save_file
 
-from soundini.checkpoints.formats import guided_layout, guided_to_diffusers
-from soundini.paper.diffusion.adm import WEIGHTS_FILE, AdmConfig, build_unet, load_unet
+from soundini.models.checkpoints.formats import guided_layout, guided_to_diffusers
+from soundini.models.priors.adm import WEIGHTS_FILE, AdmConfig, build_unet, load_unet
 from thinning import crossed
 
 _SPEC = importlib.util.spec_from_file_location(

@@ -9,21 +9,21 @@ import pytest
 import torch
 from safetensors.torch import save_file
 
-from soundini.baselines.methods import vqgan_folder, vqgan_weights
-from soundini.baselines.vqgan import (
+from soundini.errors import ModelError
+from soundini.models.checkpoints.files import read_checkpoint
+from soundini.models.checkpoints.formats import recognise, vqgan_format
+from soundini.models.checkpoints.importing import import_checkpoint
+from soundini.models.config import embedded_folder
+from soundini.models.packs.debug import debug_pack
+from soundini.models.store import models_folder
+from soundini.models.vqgan import (
     OFFICIAL,
     VQGANConfig,
     build_vqgan,
     config_text,
     load_vqgan,
 )
-from soundini.checkpoints.files import read_checkpoint
-from soundini.checkpoints.formats import recognise, vqgan_format
-from soundini.checkpoints.importing import import_checkpoint
-from soundini.errors import ModelError
-from soundini.models.config import embedded_folder
-from soundini.models.store import models_folder
-from soundini.paper.packs.debug import debug_pack
+from soundini.sampling.methods.baselines import vqgan_folder, vqgan_weights
 
 TINY = VQGANConfig(32, (1, 2), 1, (16,), 32, 8, 24, resolution=32)
 FORMATS = (vqgan_format("vqgan_tiny", TINY),)

@@ -10,9 +10,8 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.cli import main
-from soundini.cli.main import parse
 from soundini.editing.files import prepare_edit
+from soundini.main import main, parse
 
 BOX = "24,12,40,40"
 SUITE = f"""

@@ -169,9 +169,9 @@ def test_memory(edit, monkeypatch):
             "[enforce fail] DefaultCPUAllocator: not enough memory: you tried to allocate"
         )
 
-    monkeypatch.setattr("soundini.sampling.windows.method.denoise_stages", hungry)
+    monkeypatch.setattr("soundini.sampling.methods.method.denoise_stages", hungry)
     assert_refused(edit(), "compute.chunk", "window.frames", "region.size")
-    monkeypatch.setattr("soundini.sampling.windows.method.denoise_stages", lambda *_, **__: [][1])
+    monkeypatch.setattr("soundini.sampling.methods.method.denoise_stages", lambda *_, **__: [][1])
     with pytest.raises(IndexError):
         edit()
 

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 import media_factory as make
+from soundini.editing.jobs.job import Job
 from soundini.errors import MediaError
-from soundini.jobs.job import Job
-from soundini.sampling.windows.method import denoise_stages
+from soundini.sampling.methods.method import denoise_stages
 
 from .conftest import assert_refused, start
 
@@ -146,7 +146,7 @@ def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(
             yield step
 
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.sampling.windows.method.denoise_stages", interrupted)
+        patch.setattr("soundini.sampling.methods.method.denoise_stages", interrupted)
         code, out, err = run(*command)
     assert code == 130
     assert err == f"soundini: stopped; go on with: soundini batch {folder / 'jobs.yaml'}\n"
@@ -202,7 +202,7 @@ def test_example_of_the_page_works(run, folder, tmp_path):
 
 
 def test_page_tells_of_every_key():
-    from soundini.batch.file import FileSettings
+    from soundini.editing.batch.file import FileSettings
 
     table = PAGE.read_text().split("## The file")[1].split("## What happens")[0]
     told_of = set(re.findall(r"`(\w+)[`:]", table))

@@ -7,7 +7,7 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini.editing import inputs
-from soundini.soundtrack.passages import Passage
+from soundini.sound.track.passages import Passage
 
 from .conftest import assert_refused
 
@@ -61,7 +61,7 @@ def test_only_an_exact_dry_run_follows_with_the_network(
 ):
     paper_factory.import_tiny_clip(home)
     clip = make.write_video(tmp_path / "field.mp4", [make.field()] * 4)
-    for module in ("scene.objects.followed", "masks.objects"):
+    for module in ("scene.objects.followed", "scene.masks.objects"):
         monkeypatch.setattr(f"soundini.{module}.load_network", Mock(side_effect=KeyboardInterrupt))
     monkeypatch.setattr(inputs, "FineMattes", Mock(side_effect=AssertionError))
     asked = "edit", clip, "-s", sound, "-o", out, *PIPELINE, *region, "--dry-run"

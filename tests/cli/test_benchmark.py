@@ -6,9 +6,9 @@ import pytest
 
 import media_factory as make
 from small_judge import SmallClip, measure_with_small_networks
-from soundini.cli import main
 from soundini.errors import ModelError
-from soundini.paper.perceptual.distances import imagenet_classifier
+from soundini.main import main
+from soundini.models.perceptual import imagenet_classifier
 
 from .conftest import BOX, SUITE, assert_refused, rows, write_suite
 

@@ -4,8 +4,8 @@ import pytest
 import torch
 
 import paper_factory
-from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.slim import SlimDenoiser
+from soundini.models.priors.denoiser import UNetDenoiser
+from soundini.models.priors.slim import SlimDenoiser
 
 from .conftest import assert_refused
 

@@ -2,10 +2,10 @@ import re
 
 import pytest
 
-from soundini.cli.main import parse
 from soundini.config.help import describe
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names, walk_settings
+from soundini.main import parse
 
 from .conftest import assert_refused, start
 
@@ -30,7 +30,7 @@ def test_installed_command():
     from importlib.metadata import entry_points
 
     (script,) = entry_points(group="console_scripts", name="soundini")
-    assert script.value == "soundini.cli:main"
+    assert script.value == "soundini.main:main"
 
 
 @pytest.mark.parametrize("command", ["edit", "preview"])

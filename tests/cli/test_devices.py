@@ -7,9 +7,9 @@ import torch
 
 import media_factory as make
 from soundini.cli import doctor
+from soundini.models.priors.denoiser import UNetDenoiser
+from soundini.models.priors.slim import SlimDenoiser
 from soundini.models.store import OBJECTS, converted_file
-from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.slim import SlimDenoiser
 from soundini.scene.objects.following import ObjectNetwork, load_network
 from soundini.web.form import EditForm
 from soundini.web.service import EditService

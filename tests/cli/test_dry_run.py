@@ -14,7 +14,7 @@ EXCERPT_FRAMES = 25
 
 @pytest.fixture
 def long_video(tmp_path, monkeypatch):
-    monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 30)
+    monkeypatch.setattr("soundini.editing.request.part.QUICK_FRAMES", 30)
     monkeypatch.setattr("soundini.editing.overview.EXCERPT_FRAMES", EXCERPT_FRAMES)
     return make.write_video(tmp_path / "long.mp4", FRAMES, fps=8)
 

@@ -10,7 +10,7 @@ import media_factory as make
 from soundini.cli import progress
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.paper.pipeline.footprint import Footprint
+from soundini.sampling.pipeline.footprint import Footprint
 
 from .conftest import QUICK, RAIN, assert_refused
 

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from soundini.editing.request.record import Record
 from soundini.effects.registry import all_effects
-from soundini.request.record import Record
 
 from .conftest import assert_refused
 

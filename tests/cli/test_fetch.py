@@ -11,12 +11,12 @@ import pytest
 import torch
 
 import paper_factory
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import vipant_format
 from soundini.models import store
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import vipant_format
+from soundini.models.packs import networks
+from soundini.models.packs.networks import load_encoders
 from soundini.models.store import Source
-from soundini.paper.packs import networks
-from soundini.paper.packs.networks import load_encoders
 from weights_mirror import running, skip_pauses
 
 from .conftest import assert_refused

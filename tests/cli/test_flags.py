@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from soundini.batch.file import FileSettings
 from soundini.cli.flags import running, typed
-from soundini.cli.main import Command
 from soundini.cli.options import FLAG_OF, shown
 from soundini.cli.repeated import _ONCE, refuse_repeated
+from soundini.editing.batch.file import FileSettings
+from soundini.editing.request.edit import MaskRequest
 from soundini.errors import ConfigError, Message, Option
-from soundini.request.edit import MaskRequest
+from soundini.main import Command
 from soundini_lab.commands import LabCommand
 
 from .conftest import assert_refused

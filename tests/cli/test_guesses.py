@@ -8,9 +8,9 @@ import pytest
 import media_factory as make
 from soundini import load_preset
 from soundini.cli.guesses import with_guesses
+from soundini.editing.request.edit import EditRequest
 from soundini.media.synthetic.sounds import crackle, surf
-from soundini.request.edit import EditRequest
-from soundini.soundtrack.passages import Passage
+from soundini.sound.track.passages import Passage
 
 
 @pytest.fixture

@@ -75,7 +75,7 @@ assert (pipe(video[[0] * 4], sound, mask, fps=5, num_inference_steps=1).frames !
 """
 SAM = """
 import numpy as np
-from soundini.scene.objects.network import Sam, empty_model
+from soundini.models.sam import Sam, empty_model
 
 sam = Sam(empty_model(), "gpu")
 seen = sam.encode(np.zeros((64, 64, 3), np.uint8), 64)
@@ -85,8 +85,8 @@ assert np.isfinite(sam.propose(seen, [], [memory])[0].logits).all()
 WITH_SAM = """
 import threading
 from unittest.mock import patch
-from soundini.cli import main
-from soundini.scene.objects.network import Sam
+from soundini.main import main
+from soundini.models.sam import Sam
 
 used, tensor = set(), Sam._tensor
 
@@ -156,7 +156,7 @@ def test_a_whole_edit_is_that_of_the_cpu(
     for setting in (*settings, f"sampling.steps={6 if heard else 2}"):
         asked += ["--set", setting]
     words = [*map(str, asked), "--device", "gpu", "-o", str(tmp_path / "gpu.mp4")]
-    run_there(f"from soundini.cli import main; assert main({words}) == 0", home)
+    run_there(f"from soundini.main import main; assert main({words}) == 0", home)
     assert run(*asked, "--device", "cpu", "-o", tmp_path / "cpu.mp4")[0] == 0
     on_gpu, on_cpu = frames_of(tmp_path / "gpu.mp4"), frames_of(tmp_path / "cpu.mp4")
     assert make.psnr(on_gpu, on_cpu) > 50

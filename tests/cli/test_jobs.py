@@ -29,7 +29,7 @@ def fail(*_arguments, **_settings):
 def interrupted(edit, monkeypatch):
     """The name of a job that ended without memory."""
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.sampling.windows.method.denoise_stages", fail)
+        patch.setattr("soundini.sampling.methods.method.denoise_stages", fail)
         code, _, err = edit(*WINDOWS)
     assert_refused((code, "", err), "the memory is full", "go on with: soundini resume out-")
     return name_in(err)

@@ -6,10 +6,10 @@ import pytest
 
 import media_factory as make
 from small_judge import SmallClip, measure_with_small_networks
-from soundini.cli import main
 from soundini.errors import ModelError
+from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, write_wav
-from soundini.paper.perceptual.distances import imagenet_classifier
+from soundini.models.perceptual import imagenet_classifier
 
 from .conftest import BOX, QUICK, assert_refused, write_noise
 
@@ -146,7 +146,7 @@ def test_a_sampled_edit_is_measured_without_its_prior_and_also_without_clip(
         patch.setenv("SOUNDINI_HOME", str(installed))
         words = [word for setting in few for word in ("--set", setting)]
         assert run("edit", video, "-s", sound, "-o", out, "--preset", "pipeline", *words)[0] == 0
-        patch.setattr("soundini.paper.packs.networks.load_denoiser", refused)
+        patch.setattr("soundini.models.packs.networks.load_denoiser", refused)
         printed, with_clip = measured()
     assert "joint space" in printed
     printed, without = measured()

@@ -9,10 +9,10 @@ from PIL import Image
 
 import media_factory as make
 from soundini import SoundEditor, edit_file
+from soundini.base import store
 from soundini.base.threads import thread_count
+from soundini.editing.request.record import Record
 from soundini.media.video import Video
-from soundini.request.record import Record
-from soundini.scene import store
 from soundini.scene.objects import following
 from thinning import extra
 
@@ -154,7 +154,7 @@ def test_printed_and_estimated_times_include_following(run, ball, out, monkeypat
     for module in ("editing.files", "editing.cost"):
         monkeypatch.setattr(f"soundini.{module}.time", clock)
     monkeypatch.setattr("soundini.editing.overview.EXCERPT_FRAMES", 3)
-    monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 1)
+    monkeypatch.setattr("soundini.editing.request.part.QUICK_FRAMES", 1)
     asked = "edit", ball, "--effect", "rain", "--object", "50,48", "--end", 6, "-o", out
     asked += "--method", "drawn"
     assert "seconds     60.0" in run(*asked)[1]

@@ -9,8 +9,8 @@ import pytest
 import media_factory as make
 from soundini.config.presets import override
 from soundini.editing.overview import Overview
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.record import Record
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.record import Record
 
 from .conftest import QUICK, assert_refused, write_noise
 
@@ -152,7 +152,7 @@ def test_a_preview_reads_only_what_is_around_the_loudest_moment(lecture, monkeyp
     from soundini.editing.files import prepare_edit, preparing_edit
     from soundini.editing.inputs import Reading
 
-    monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 100)
+    monkeypatch.setattr("soundini.editing.request.part.QUICK_FRAMES", 100)
     request = lecture("sound.at=10s")
     (excerpt,) = Overview.of(request).around_loudest(1)
     with closing(finish(preparing_edit(request, reading=Reading(excerpt)))) as edit:

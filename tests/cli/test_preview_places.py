@@ -9,8 +9,8 @@ from PIL import Image
 
 import media_factory as make
 from soundini.editing.files import prepare_edit
+from soundini.editing.request.edit import EditRequest, preset_for
 from soundini.events import FrameDone
-from soundini.request.edit import EditRequest, preset_for
 
 pytestmark = pytest.mark.long
 
@@ -36,7 +36,7 @@ def pan(tmp_path_factory, shared_home):
     ("quick_frames", "flags", "same"), [(900, [], True), (10, ["--exact"], True), (10, [], False)]
 )
 def test_a_fire_late_in_a_long_pan(run, pan, tmp_path, monkeypatch, quick_frames, flags, same):
-    monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", quick_frames)
+    monkeypatch.setattr("soundini.editing.request.part.QUICK_FRAMES", quick_frames)
     video, sound, edited = pan
     strip = tmp_path / "strip.png"
     code, out, err = run("preview", video, "-s", sound, "--heard-as", "fire", "-o", strip, *flags)

@@ -7,11 +7,11 @@ import pytest
 from PIL import Image
 
 import media_factory as make
-from soundini.hearing.table import read_table
 from soundini.media.synthetic.sounds import shower, write_wav
 from soundini.media.video import Video
 from soundini.models.ready import FOLDER, find_ready, ready_materials, ready_names
 from soundini.scene.parts import PARTS
+from soundini.sound.hearing.table import read_table
 
 from .conftest import assert_refused
 

@@ -3,8 +3,8 @@
 import pytest
 
 from soundini.base.settings_files import parse_json, parse_yaml
-from soundini.batch.file import read_batch
 from soundini.cli.repeated import overridden
+from soundini.editing.batch.file import read_batch
 
 from .conftest import assert_refused
 

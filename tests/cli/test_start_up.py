@@ -13,7 +13,7 @@ NEVER = {"torchvision", "timm", "scipy", "torch._dynamo"}
 """An edit by the preset `fast` needs none of them."""
 SCRIPT = f"""
 import sys
-from soundini.cli import main
+from soundini.main import main
 code = 0
 for words in " ".join(sys.argv[1:]).split(" then "):
     code = code or main(words.split())

@@ -42,7 +42,7 @@ def test_fvd_is_measured_with_weights_of_i3d(benchmark, folder, monkeypatch):
     """Only the last layer computes here; tests/lab/test_i3d.py runs the whole network."""
     from safetensors.torch import save_file
 
-    from soundini.checkpoints.files import layout_of
+    from soundini.models.checkpoints.files import layout_of
     from soundini_lab.metrics import I3D
 
     def last_layer(network, clip):

@@ -42,7 +42,7 @@ def test_it_takes_the_models_of_the_papers_method(run, video, sound, out, instal
 def test_the_same_command_writes_the_same_file(edit, out, tmp_path, monkeypatch):
     again = tmp_path / "again.mp4"
     for path in (out, again):
-        monkeypatch.setattr("soundini.paper.stored.__version__", path.name)  # no stored samples
+        monkeypatch.setattr("soundini.models.stored.__version__", path.name)  # no stored samples
         code, told, err = edit(*FEW, "--end", "2", output=path)
         assert (code, err) == (0, "")
         assert "step 3/3" in told

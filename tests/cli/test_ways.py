@@ -12,14 +12,14 @@ import paper_factory
 from soundini import ModelError, SoundEditor, edit_file, load_preset
 from soundini.editing.files import prepare_edit
 from soundini.editing.output_sound import written_sound
-from soundini.hearing.table import read_table
+from soundini.editing.request.edit import _LIGHT_PRESETS
+from soundini.editing.request.record import Record
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import RATE, crackle, shower, write_wav
 from soundini.media.video import Video
-from soundini.request.edit import _LIGHT_PRESETS
-from soundini.request.record import Record
 from soundini.scene.camera import CameraPath
+from soundini.sound.hearing.table import read_table
 
 from .conftest import assert_refused
 
@@ -214,6 +214,6 @@ def test_without_clip_what_can_be_drawn_is_drawn(run, fire_then_patter, moss, ou
 
 
 def test_a_light_installation_says_what_it_heard(run, video, patter, moss, out, monkeypatch):
-    monkeypatch.setattr("soundini.request.default.find_spec", lambda _: None)
+    monkeypatch.setattr("soundini.editing.request.default.find_spec", lambda _: None)
     result = run("edit", video, "-s", patter, *moss, "-o", out)
     assert_refused(result, "heard as Rain", "--effect, which needs no download", "pip install")

@@ -13,8 +13,8 @@ import paper_factory
 from soundini.base.files import HOME_VARIABLE
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names
+from soundini.models.packs import networks
 from soundini.models.store import SOUND_ENCODERS, entries, find_entry, inventory
-from soundini.paper.packs import networks
 from soundini.sampling.cost import forecast
 
 from .conftest import assert_refused

@@ -3,7 +3,7 @@ import os
 import pytest
 
 from optional_ray import import_ray
-from soundini.batch.cluster.connection import QUIET
+from soundini.editing.batch.cluster.connection import QUIET
 
 NODE = {
     "num_cpus": 1,

@@ -6,10 +6,9 @@ from types import SimpleNamespace
 import pytest
 
 from optional_ray import import_ray
-from soundini.batch.cluster import connection
-from soundini.batch.file import read_batch
-from soundini.cli import main
-from soundini.cli.main import parse
+from soundini.editing.batch.cluster import connection
+from soundini.editing.batch.file import read_batch
+from soundini.main import main, parse
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ from pathlib import Path
 import tyro
 import yaml
 
-from soundini.cli.main import Command
+from soundini.main import Command
 
 ROOT = Path(__file__).parents[2]
 MANIFEST = ROOT / "deploy" / "kuberay.yaml"

@@ -17,13 +17,13 @@ from optional_ray import import_ray
 ray = import_ray()
 
 from soundini import __version__
-from soundini.batch.cluster.connection import WorkerNeeds
-from soundini.batch.cluster.pool import _cause
-from soundini.batch.cluster.run import JOBS, ClusterBatch, Worker
-from soundini.batch.file import read_batch
-from soundini.batch.place import Place, RemotePlace
-from soundini.batch.row import Outcome
-from soundini.batch.run import Begun, LocalBatch, Lost
+from soundini.editing.batch.cluster.connection import WorkerNeeds
+from soundini.editing.batch.cluster.pool import _cause
+from soundini.editing.batch.cluster.run import JOBS, ClusterBatch, Worker
+from soundini.editing.batch.file import read_batch
+from soundini.editing.batch.place import Place, RemotePlace
+from soundini.editing.batch.row import Outcome
+from soundini.editing.batch.run import Begun, LocalBatch, Lost
 from soundini.errors import ConfigError
 from soundini.events import FrameDone, MasksReady, StepDone
 

@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 
 from soundini.base.pixels import blur
-from soundini.compositing.feet import Feet
-from soundini.compositing.sprites import _in_front
 from soundini.kit.mirror import SPACING, mirror_image
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, covered
-from soundini.placement.sites import Site
+from soundini.rendering.compositing.feet import Feet
+from soundini.rendering.compositing.sprites import _in_front
+from soundini.rendering.placement.sites import Site
 from soundini.scene.figures import THING, Figure
 from soundini.scene.framing import Framing
 from soundini.scene.layers import Layers

@@ -1,7 +1,7 @@
 import numpy as np
 
-from soundini.compositing.layers import add_layer
 from soundini.kit.testing import sample_scene
+from soundini.rendering.compositing.layers import add_layer
 
 
 def test_a_fire_behind_a_figure_lights_its_surroundings_and_hardly_its_face():

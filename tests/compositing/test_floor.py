@@ -3,7 +3,7 @@
 import numpy as np
 
 import media_factory as make
-from soundini.compositing.floor import Floor
+from soundini.rendering.compositing.floor import Floor
 
 SIZE = 90, 160
 PLANE = np.diag([1 / 80, 1 / 80, 1])

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from soundini.compositing.foam import add_foam
+from soundini.rendering.compositing.foam import add_foam
 
 
 def test_foam_lies_at_the_waterline_and_not_below_an_arm_or_in_open_water():

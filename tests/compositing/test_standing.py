@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from soundini.compositing.standing import Stander, dry_alpha, mirror_images, shade_of
+from soundini.rendering.compositing.standing import Stander, dry_alpha, mirror_images, shade_of
 from soundini.scene.figures import Figure
 
 SIZE = 200, 160

@@ -9,9 +9,6 @@ from pydantic import Field
 
 from cue_factory import RATE, footage, frame_of, steady
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import write_cues
-from soundini.drawing.draw import Drawing
-from soundini.drawing.settings import effect_settings
 from soundini.effects import registry
 from soundini.kit import Settings, effect
 from soundini.kit.scene import Moment
@@ -24,10 +21,13 @@ from soundini.kit.testing import (
     sample_scene,
 )
 from soundini.media.sound import Sound
-from soundini.placement.placement import Placements
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.hearing import Classes
-from soundini.soundtrack.onsets import without_flicker
+from soundini.rendering.cues.sheet import write_cues
+from soundini.rendering.drawing.draw import Drawing
+from soundini.rendering.drawing.settings import effect_settings
+from soundini.rendering.placement.placement import Placements
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.hearing import Classes
+from soundini.sound.track.onsets import without_flicker
 from thinning import extra
 
 FRAMES = 32
@@ -102,7 +102,7 @@ def whiteout(scene, canvas):
 
 
 def test_a_plug_in_is_limited_until_the_limit_is_lifted(monkeypatch):
-    monkeypatch.setattr("soundini.cues.sheet.all_effects", lambda: {"whiteout": whiteout})
+    monkeypatch.setattr("soundini.rendering.cues.sheet.all_effects", lambda: {"whiteout": whiteout})
     assert 2 <= flashes("whiteout", drums(), sound__envelope="onset") <= 3
     assert flashes("whiteout", drums(), sound__envelope="onset", effect__limit_flashes=False) >= 5
 
@@ -114,7 +114,7 @@ def blinker(scene, canvas):
 
 
 def test_an_own_clock_is_limited_too_and_only_where_it_flashes(monkeypatch):
-    monkeypatch.setattr("soundini.cues.sheet.all_effects", lambda: {"blinker": blinker})
+    monkeypatch.setattr("soundini.rendering.cues.sheet.all_effects", lambda: {"blinker": blinker})
     assert flashes("blinker", drums(), sound__envelope="off", effect__limit_flashes=False) >= 5
     frames = drawn("blinker", drums(), sound__envelope="off")
     assert 2 <= flashes_a_second(frames, RATE) <= 3

@@ -7,14 +7,14 @@ import pytest
 
 from cue_factory import RATE, footage
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import write_cues
 from soundini.kit.music import Music
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound, Stretch, resample
 from soundini.media.synthetic.music import TEMPO, music
-from soundini.placement.placement import Placements
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.hearing import Classes
+from soundini.rendering.cues.sheet import write_cues
+from soundini.rendering.placement.placement import Placements
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.hearing import Classes
 from thinning import extra
 
 pytestmark = pytest.mark.long

@@ -10,7 +10,7 @@ from cue_factory import RATE, cues_of, footage, layouts_of, steady
 from soundini.config.recipe import Recipe
 from soundini.effects.registry import builtin_effects
 from soundini.media.sound import Sound
-from soundini.placement.placement import Placement
+from soundini.rendering.placement.placement import Placement
 
 
 def claps(*moments, rate=8000):

@@ -5,9 +5,9 @@ import pytest
 
 from cue_factory import Parser, footage, track_of
 from soundini.config.recipe import Recipe
-from soundini.cues.wind import with_wind
+from soundini.rendering.cues.wind import with_wind
 from soundini.scene.parts import PARTS
-from soundini.soundtrack.hearing import Classes
+from soundini.sound.track.hearing import Classes
 
 SNOW = (225, 230, 240)
 GRASS = (70, 130, 50)

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.cli import main
+from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
 from soundini.media.video import Video
 from soundini.sampling.packs import load_pack
@@ -108,7 +108,7 @@ def stopped_job(place, home, monkeypatch, capfd):
     folder = home / "jobs" / "burning-3f9a"
     folder.parent.mkdir()
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.sampling.windows.method.denoise_stages", fail)
+        patch.setattr("soundini.sampling.methods.method.denoise_stages", fail)
         words = "edit street.mp4 --sound fire.wav --mask mask.png -o stopped.mp4 --end 4 --models debug --job"
         assert main([*words.split(), str(folder), *TINY]) == 2
     assert f"soundini resume {folder.name}" in capfd.readouterr().err

@@ -9,7 +9,7 @@ import paper_factory
 from soundini import SoundiniPipeline, WeightedTerm
 from soundini.cli.demo import write_examples
 from soundini.media.synthetic.sounds import crackle, write_wav
-from soundini.paper.pipeline import config
+from soundini.sampling.pipeline import config
 
 from .pages import ROOT, blocks_of
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 SOURCE = Path(__file__).parents[2] / "src/soundini"
-LEAST_LINKS = {"method": 20, "paper": 20, "sampling": 20}
+LEAST_LINKS = {"method": 20, "sampling/pipeline": 20, "sampling": 20}
 pytestmark = pytest.mark.parametrize("package", LEAST_LINKS)
 
 

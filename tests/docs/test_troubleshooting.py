@@ -9,10 +9,10 @@ import pytest
 from markdown_it import MarkdownIt
 
 import media_factory as make
-from soundini.cli import main
-from soundini.hearing.table import read_table
+from soundini.main import main
 from soundini.media.synthetic.sounds import shower, write_wav
-from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.models.priors.denoiser import UNetDenoiser
+from soundini.sound.hearing.table import read_table
 
 from .pages import ROOT
 
@@ -88,7 +88,7 @@ def errors(media, tmp_path_factory):
         patch.setenv("SOUNDINI_HOME", str(tmp_path_factory.mktemp("home")))
         found = {name: error_of(arguments) for name, arguments in COMMANDS.items()}
         with pytest.MonkeyPatch.context() as sampling:
-            sampling.setattr("soundini.sampling.windows.method.denoise_stages", run_out_of_memory)
+            sampling.setattr("soundini.sampling.methods.method.denoise_stages", run_out_of_memory)
             found["memory"] = error_of(edit())
         with pytest.MonkeyPatch.context() as network:
             network.setattr(UNetDenoiser, "output", lambda _, x, *__, **___: x * np.nan)

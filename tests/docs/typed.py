@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from soundini.cli.main import parse
+from soundini.main import parse
 
 from .pages import ROOT
 

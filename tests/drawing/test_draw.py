@@ -7,11 +7,11 @@ import pytest
 from cue_factory import frame_of, steady
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
-from soundini.drawing.draw import Drawing
-from soundini.drawing.settings import effect_settings
 from soundini.errors import ConfigError
 from soundini.media.sound import Sound
 from soundini.models.pack import embedded_pack
+from soundini.rendering.drawing.draw import Drawing
+from soundini.rendering.drawing.settings import effect_settings
 from thinning import crossed
 
 pytestmark = pytest.mark.long

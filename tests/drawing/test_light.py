@@ -7,13 +7,13 @@ import pytest
 
 from cue_factory import cues_of, frame_of, steady
 from soundini import load_preset
-from soundini.drawing.draw import Drawing
-from soundini.drawing.settings import effect_settings
 from soundini.effects.registry import builtin_effects
 from soundini.errors import ConfigError
 from soundini.kit import effect
 from soundini.kit.compose import Composition, Take
 from soundini.kit.testing import SIZE, sample_scene
+from soundini.rendering.drawing.draw import Drawing
+from soundini.rendering.drawing.settings import effect_settings
 from thinning import crossed
 
 pytestmark = pytest.mark.long

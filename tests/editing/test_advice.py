@@ -11,18 +11,18 @@ import pytest
 import media_factory as make
 from raised_messages import raised
 from soundini.base.generators import finish
-from soundini.cli.main import parse
 from soundini.cli.options import shown
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
+from soundini.editing.request.edit import way_of
 from soundini.editing.warnings import overruled
 from soundini.errors import Message
-from soundini.hearing.tagger import Tagger
+from soundini.main import parse
 from soundini.media.sound import Sound
 from soundini.media.synthetic import hits
 from soundini.media.synthetic.sounds import shower, write_wav
 from soundini.models.store import PACKS
-from soundini.request.edit import way_of
+from soundini.sound.hearing.tagger import Tagger
 from soundini_lab.field import RATE, mixed, normalised, with_wind
 
 HEARD = {
@@ -109,9 +109,9 @@ def media(tmp_path_factory):
 def warnings_of(media, monkeypatch):
     """Plan an edit and return its warnings. One that needs CLIP is only decided, and only that of the heap of guesses runs."""
     monkeypatch.chdir(media)
-    monkeypatch.setattr("soundini.request.default.converted_file", lambda _: media / "clip")
-    monkeypatch.setattr("soundini.paper.packs.pack.clip_file", Mock())
-    monkeypatch.setattr("soundini.paper.packs.pack.load_clip", Mock())
+    monkeypatch.setattr("soundini.editing.request.default.converted_file", lambda _: media / "clip")
+    monkeypatch.setattr("soundini.models.packs.pack.clip_file", Mock())
+    monkeypatch.setattr("soundini.models.packs.pack.load_clip", Mock())
     monkeypatch.setattr("soundini.editing.passes.described_kind", lambda *_: "")
     monkeypatch.setattr("torch.backends.mps.is_available", lambda: True)
     reading = Reading()

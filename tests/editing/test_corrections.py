@@ -10,13 +10,12 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor, load_preset
-from soundini.cli import main
-from soundini.cli.main import parse
 from soundini.editing.files import prepare_edit
+from soundini.editing.masks import requested
+from soundini.editing.request.edit import EditRequest, preset_for
+from soundini.editing.request.record import Record
 from soundini.errors import MaskError
-from soundini.masks import requested
-from soundini.request.edit import EditRequest, preset_for
-from soundini.request.record import Record
+from soundini.main import main, parse
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
 from strange_masks import masks_of

@@ -18,17 +18,17 @@ import torch
 
 import media_factory as make
 from soundini import Recipe, SoundEditor, SoundiniError, edit_file, load_preset
-from soundini.batch.file import read_batch
-from soundini.batch.run import LocalBatch
-from soundini.cli import main
 from soundini.config.presets import differing
 from soundini.editing.arguments import EditWarning
+from soundini.editing.batch.file import read_batch
+from soundini.editing.batch.run import LocalBatch
 from soundini.editing.overview import Overview
+from soundini.editing.request.edit import EditRequest, way_of
+from soundini.editing.request.record import Record
 from soundini.events import FrameDone
+from soundini.main import main
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import shower, write_wav
-from soundini.request.edit import EditRequest, way_of
-from soundini.request.record import Record
 
 pytestmark = pytest.mark.long
 
@@ -167,8 +167,8 @@ def test_what_is_instant_imports_no_torch():
         ["edit", *flags(x), "-o", "a.mp4"] for x in (*asked, {"effect": "snow"}, {"text": "gold"})
     ]
     script = f"""
-import sys, numpy, soundini, soundini.cli
-assert not any(map(soundini.cli.main, {[*lines, ["batch", "rows.json"]]}))
+import sys, numpy, soundini, soundini.main
+assert not any(map(soundini.main.main, {[*lines, ["batch", "rows.json"]]}))
 soundini.edit_file("in.mp4", "rain.wav", "b.mp4", preset="fast")
 soundini.SoundEditor.from_pretrained()(numpy.zeros((2, 32, 32, 3), "uint8"), "rain.wav", recipe="fast")
 assert "torch" not in sys.modules
@@ -191,7 +191,7 @@ def test_without_clip_it_is_drawn_and_says_so_first(planned, entrance, capsys, c
 
 
 def test_without_torch_the_first_line_names_both_commands(planned, monkeypatch, capsys):
-    monkeypatch.setattr("soundini.request.default.find_spec", lambda _: None)
+    monkeypatch.setattr("soundini.editing.request.default.find_spec", lambda _: None)
     assert planned(by_edit).way == DRAWN
     first = capsys.readouterr().out.splitlines()[0]
     assert first.endswith('pip install ".[paper]" && soundini weights fetch recommended')

@@ -18,17 +18,17 @@ from soundini import (
     load_preset,
     load_sound,
 )
-from soundini.cli import main
 from soundini.config.presets import override, recipe_from
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.request.edit import EditRequest, is_sampled, preset_for
 from soundini.effects import registry
 from soundini.events import EditDone, FrameDone, StepDone
-from soundini.hearing import triggers
 from soundini.kit import effect
+from soundini.main import main
 from soundini.media.sound import Sound
-from soundini.paper.packs.networks import load_encoders
-from soundini.paper.packs.pack import ModelPack
-from soundini.request.edit import EditRequest, is_sampled, preset_for
+from soundini.models.packs.networks import load_encoders
+from soundini.models.packs.pack import ModelPack
+from soundini.sound.hearing import triggers
 
 RATE = 22050
 
@@ -151,7 +151,7 @@ class Light(PathFinder):
 sys.meta_path[sys.meta_path.index(PathFinder)] = Light
 import numpy as np
 from soundini import SoundEditor
-from soundini.cli import main
+from soundini.main import main
 
 asked = ["in.mp4", "--sound", "self", "--heard-as", "fire", "--region", "background"]
 assert main(["edit", *asked, "-o", "out.mp4", "--layer", "layer"]) == 0

@@ -9,10 +9,10 @@ from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed
 from soundini.config.presets import override
 from soundini.editing.files import prepare_edit
-from soundini.jobs.heard import read_decided
-from soundini.jobs.job import Job
+from soundini.editing.jobs.heard import read_decided
+from soundini.editing.jobs.job import Job
+from soundini.editing.request.edit import EditRequest, preset_for
 from soundini.media.synthetic.sounds import shower
-from soundini.request.edit import EditRequest, preset_for
 from voices import RATE, talked_over
 
 pytestmark = pytest.mark.long

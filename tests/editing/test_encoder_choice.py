@@ -3,11 +3,11 @@
 import pytest
 
 from soundini import load_preset
-from soundini.checkpoints.fetching import plan_fetch
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.encoder import with_encoder
+from soundini.editing.request.starting import carried_over
+from soundini.models.checkpoints.fetching import plan_fetch
 from soundini.models.store import CLIP, OWN_SOUND_ENCODER, SOUND_HEAD
-from soundini.request.edit import EditRequest
-from soundini.request.encoder import with_encoder
-from soundini.request.starting import carried_over
 
 
 def ask(preset="pipeline", models="paper-small", **settings):

@@ -14,8 +14,8 @@ from starlette.testclient import TestClient
 
 import media_factory as make
 from soundini import SoundEditor, edit_file
-from soundini.cli import main
 from soundini.editing import inputs
+from soundini.main import main
 from soundini.media.video import Video
 from soundini.web.app import make_app
 from soundini.web.service import EditService

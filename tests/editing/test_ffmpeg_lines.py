@@ -13,9 +13,9 @@ import pytest
 import media_factory as make
 from soundini.config.presets import load_preset
 from soundini.editing.files import prepare_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.errors import MediaError
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, MaskRequest
 
 needs_ffmpeg = pytest.mark.skipif(shutil.which("ffmpeg") is None, reason="there is no ffmpeg here")
 NAMES = ["a.mp4", "-my 'film'; echo $HOME.mp4"]

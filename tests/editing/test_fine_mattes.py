@@ -8,10 +8,10 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor, edit_file, load_preset
-from soundini.cli import main
 from soundini.editing import inputs
+from soundini.editing.request.record import Record
+from soundini.main import main
 from soundini.models.store import LARGE_PARSER, converted_file
-from soundini.request.record import Record
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.parts import PARTS
 

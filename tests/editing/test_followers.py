@@ -7,10 +7,10 @@ import pytest
 
 import media_factory as make
 from soundini import ModelError, SoundEditor
+from soundini.base import store
 from soundini.base.installed import fitting_library
-from soundini.cli import main
+from soundini.main import main
 from soundini.media.video_info import read_info
-from soundini.scene import store
 from soundini.scene.footage import footage_reader
 from soundini.web.objects import Objects
 
@@ -41,7 +41,7 @@ def test_other_mattes_than_recorded_are_noticed(video, tmp_path, capsys):
 
 def test_the_device_of_the_editor_reaches_the_network(monkeypatch):
     devices = []
-    monkeypatch.setattr("soundini.masks.objects.load_network", devices.append)
+    monkeypatch.setattr("soundini.scene.masks.objects.load_network", devices.append)
     with pytest.warns(UserWarning, match="roughly"):
         SoundEditor.from_pretrained(device="cpu")(FRAMES, effect="fire", object=(48, 32))
     assert devices == ["cpu"]

@@ -11,17 +11,17 @@ import pytest
 import media_factory as make
 from cue_factory import cues_of, footage, path_of, turned
 from soundini import SoundEditor
-from soundini.compositing.compositor import composited
-from soundini.compositing.stream import Frame
 from soundini.config.presets import load_preset, override
-from soundini.drawing.draw import Drawing
-from soundini.drawing.settings import effect_settings
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.effects import registry
 from soundini.events import FrameDone
 from soundini.kit import effect
 from soundini.media.sound import Sound, load_sound
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.rendering.compositing.compositor import composited
+from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.drawing.draw import Drawing
+from soundini.rendering.drawing.settings import effect_settings
 from soundini.scene.footage import seen_along
 from soundini.scene.picture import WHOLE, monochrome_tones, within
 from thinning import extra
@@ -44,7 +44,7 @@ def spots(monkeypatch):
             middle = round(column * width), height // 2
             cv2.circle(canvas.picture, middle, height // 8, (1, 0, 0), -1)
 
-    monkeypatch.setattr("soundini.hearing.triggers._registered", {})
+    monkeypatch.setattr("soundini.sound.hearing.triggers._registered", {})
     registry.register(draw)
 
 

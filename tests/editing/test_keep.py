@@ -9,12 +9,12 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor, edit_file, load_preset
-from soundini.batch.file import read_batch
-from soundini.cli import main
-from soundini.compositing.compositor import _behind
+from soundini.editing.batch.file import read_batch
 from soundini.editing.files import prepare_edit
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.record import Record
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.record import Record
+from soundini.main import main
+from soundini.rendering.compositing.compositor import _behind
 from strange_masks import masks_of
 
 SIZE = (96, 160)

@@ -10,12 +10,12 @@ import media_factory as make
 from soundini import MaskError, ModelError, SoundEditor, edit_file, load_preset
 from soundini.base.boxes import bounds
 from soundini.effects import registry
-from soundini.hearing import triggers
 from soundini.kit import effect
 from soundini.models.config import embedded_folder
 from soundini.scene.parser import WEIGHTS_FILE, SceneParser
 from soundini.scene.parts import PARTS
 from soundini.scene.stock import Stock
+from soundini.sound.hearing import triggers
 
 pytestmark = pytest.mark.long
 
@@ -46,7 +46,7 @@ def seen():
 
 
 def test_a_second_effect_sees_the_scene_as_it_does_alone(video, seen, monkeypatch):
-    monkeypatch.setattr("soundini.drawing.draw.thread_count", lambda: 1)
+    monkeypatch.setattr("soundini.rendering.drawing.draw.thread_count", lambda: 1)
     stocks = []
     filmed = Stock.filmed
     monkeypatch.setattr(Stock, "filmed", lambda s, *a: stocks.append(s) or filmed(s, *a))

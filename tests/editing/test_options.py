@@ -14,9 +14,9 @@ from soundini.config.presets import override
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.editing.files import prepare_edit
 from soundini.editing.models import ModelCache
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.errors import Option
 from soundini.events import FrameDone
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.scene.parser import SceneParser
 from thinning import extra
 

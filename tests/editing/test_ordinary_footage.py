@@ -9,8 +9,8 @@ import pytest
 import paper_factory
 from lawn import WIDTH, parse_by_colour, view, with_person
 from soundini import SoundEditor, load_preset
+from soundini.editing.request.edit import preset_for
 from soundini.media.sound import Sound
-from soundini.request.edit import preset_for
 from soundini.scene.parser import SceneParser
 from thinning import extra
 

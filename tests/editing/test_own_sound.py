@@ -9,9 +9,9 @@ import media_factory as make
 import strange_media as strange
 from soundini.config.presets import load_preset, override
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.errors import MediaError
 from soundini.media.sound import load_sound
-from soundini.request.edit import EditRequest, MaskRequest
 from thinning import extra
 
 pytestmark = pytest.mark.long

@@ -12,8 +12,8 @@ from starlette.testclient import TestClient
 import media_factory as make
 import phone
 from soundini import edit_file, load_preset
-from soundini.cli import main
 from soundini.config.presets import override
+from soundini.main import main
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
 from soundini.web.app import make_app

@@ -11,13 +11,13 @@ from soundini import SoundiniError, edit_file, load_preset
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, preparing_edit
 from soundini.editing.inputs import Reading
+from soundini.editing.jobs.job import Job
+from soundini.editing.request.edit import AddedSound, EditRequest, MaskRequest
 from soundini.editing.source import open_source
 from soundini.events import FrameDone
-from soundini.jobs.job import Job
 from soundini.media import photograph
 from soundini.media.photograph import Photograph, is_photograph
 from soundini.media.video import Video
-from soundini.request.edit import AddedSound, EditRequest, MaskRequest
 
 PICTURE = make.field()[::2, ::2]
 FIRE = load_preset("fast").replace(effect__name="fire")

@@ -7,16 +7,16 @@ import media_factory as make
 from cue_factory import RATE, footage, layouts_of, turned
 from soundini import Recipe, SoundEditor, SoundiniError, edit_file, load_preset
 from soundini.base.generators import finish
-from soundini.batch.file import read_batch
+from soundini.editing.batch.file import read_batch
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.marks import handle_of, markers_of
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.record import read_request
 from soundini.effects.registry import builtin_effects
 from soundini.events import FrameDone
 from soundini.kit.music import Music
-from soundini.placement.sites import point_in_frame
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.record import read_request
+from soundini.rendering.placement.sites import point_in_frame
 from soundini.scene.camera import CameraPath
 from soundini.scene.mattes import ParsedMattes
 

@@ -10,7 +10,7 @@ import pytest
 import media_factory as make
 import phone
 from soundini.base.files import write_error
-from soundini.cli import main
+from soundini.main import main
 from soundini.media.output_sound import limited
 from soundini.media.sound import load_sound
 from soundini.media.video import Video

@@ -7,8 +7,8 @@ import media_factory as make
 from soundini.base.generators import finish, map_events
 from soundini.config.presets import load_preset, override
 from soundini.editing.files import preparing_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.events import MaskMade
-from soundini.request.edit import EditRequest, MaskRequest
 
 
 @pytest.fixture

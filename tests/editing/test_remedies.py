@@ -11,9 +11,9 @@ import media_factory as make
 import strange_media as strange
 from soundini.config.presets import load_preset, override
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.errors import SoundiniError
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, MaskRequest
 
 pytestmark = pytest.mark.long
 

@@ -7,16 +7,16 @@ import pytest
 
 import media_factory as make
 from soundini import edit_file
+from soundini.base import store
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.jobs.job import Job
+from soundini.editing.request.edit import EditRequest, preset_for
+from soundini.editing.request.record import Record
 from soundini.errors import ConfigError
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
-from soundini.jobs.job import Job
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, preset_for
-from soundini.request.record import Record
-from soundini.scene import store
 
 pytestmark = pytest.mark.long
 

@@ -9,10 +9,10 @@ import media_factory as make
 from soundini.config.presets import load_preset, override
 from soundini.editing.editor import SoundEditor
 from soundini.editing.files import prepare_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.errors import ConfigError, MediaError
 from soundini.events import FrameDone
 from soundini.media.sound import Sound, load_sound
-from soundini.request.edit import EditRequest, MaskRequest
 from thinning import crossed, extra
 
 pytestmark = pytest.mark.long

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.cli import main
+from soundini.main import main
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
 from thinning import extra

@@ -11,8 +11,8 @@ import torch.nn.functional as F
 import media_factory as make
 from soundini import load_preset
 from soundini.editing.files import prepare_edit
-from soundini.request.edit import EditRequest, recipe_of_next_sound
-from soundini.soundtrack.names import described_kind
+from soundini.editing.request.edit import EditRequest, recipe_of_next_sound
+from soundini.sound.track.names import described_kind
 
 
 class SharedWords:
@@ -33,8 +33,8 @@ class SharedWords:
 @pytest.fixture
 def prepared(tmp_path, monkeypatch):
     """Prepare an edit of a clip by a crackling, with the given text and settings."""
-    monkeypatch.setattr("soundini.paper.packs.pack.clip_file", lambda: None)
-    monkeypatch.setattr("soundini.paper.packs.pack.load_clip", lambda _: SharedWords())
+    monkeypatch.setattr("soundini.models.packs.pack.clip_file", lambda: None)
+    monkeypatch.setattr("soundini.models.packs.pack.load_clip", lambda _: SharedWords())
     noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 24_000)).astype(np.float32)
     video = make.write_video(tmp_path / "in.mp4", 3)
     sound = make.write_sound(tmp_path / "rain.wav", noise)

@@ -8,16 +8,16 @@ import pytest
 
 import media_factory as make
 from soundini import ConfigError, SoundEditor, edit_file, load_preset, load_sound
-from soundini.cli import main
 from soundini.config.pointing import parse_during
 from soundini.editing.files import prepare_edit
 from soundini.editing.output_sound import written_sound
+from soundini.editing.request.edit import AddedSound, EditRequest
+from soundini.main import main
 from soundini.media.loudness import onset_times
 from soundini.media.sound import Sound, fit_sound
 from soundini.media.synthetic import hits, sounds
 from soundini.media.synthetic.music import music
 from soundini.media.video import Video
-from soundini.request.edit import AddedSound, EditRequest
 from thinning import crossed
 
 FAST = load_preset("fast")

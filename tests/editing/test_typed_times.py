@@ -7,10 +7,10 @@ import pytest
 
 import media_factory as make
 from soundini import MaskError, SoundEditor, load_preset
-from soundini.batch.file import read_batch
 from soundini.config.pointing import doubtful_comma, parse_during, parse_times
+from soundini.editing.batch.file import read_batch
 from soundini.editing.files import prepare_edit
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.edit import EditRequest, MaskRequest
 
 pytestmark = pytest.mark.long
 

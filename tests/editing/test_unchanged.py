@@ -5,7 +5,7 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor
-from soundini.cli.main import main
+from soundini.main import main
 
 pytestmark = pytest.mark.long
 SAID = "has changed no frame"

@@ -8,12 +8,12 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor, load_preset
-from soundini.cli import main
 from soundini.config.presets import preset_names
+from soundini.editing.request.edit import EditRequest, preset_for
+from soundini.editing.request.unread import refuse_unread
 from soundini.errors import ConfigError
+from soundini.main import main
 from soundini.models.store import PACKS
-from soundini.request.edit import EditRequest, preset_for
-from soundini.request.unread import refuse_unread
 
 DRAWN, PAINTED = "--preset fast --heard-as rain", "--text gold --models materials"
 NEW, PAPER = "--text moss --models paper-cpu", "--preset pipeline"

@@ -9,16 +9,16 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor, SoundiniError, edit_file, load_preset
-from soundini.batch.file import read_batch
-from soundini.cli.main import parse
 from soundini.cli.options import shown
 from soundini.cli.ways import print_way
 from soundini.config.presets import differing
+from soundini.editing.batch.file import read_batch
+from soundini.editing.request.edit import way_of
+from soundini.editing.request.record import Record
 from soundini.editing.way import choose_ways
-from soundini.hearing.table import read_table
+from soundini.main import parse
 from soundini.media.synthetic.sounds import shower, write_wav
-from soundini.request.edit import way_of
-from soundini.request.record import Record
+from soundini.sound.hearing.table import read_table
 from soundini.web.edit_requests import edit_request
 from soundini.web.form import EditForm, recipe_of
 from soundini.web.limits import OWN_MACHINE
@@ -41,7 +41,7 @@ def media(tmp_path_factory):
 @pytest.fixture(autouse=True)
 def place(media, monkeypatch):
     monkeypatch.chdir(media)
-    monkeypatch.setattr("soundini.request.default.converted_file", lambda _: media / "clip")
+    monkeypatch.setattr("soundini.editing.request.default.converted_file", lambda _: media / "clip")
 
 
 @cache
@@ -291,7 +291,9 @@ def test_what_cannot_be_done_is_refused_and_the_advice_works(flags, advice, foll
 
 
 def test_without_clip_a_description_is_refused_and_a_ready_material_is_not(media, monkeypatch):
-    monkeypatch.setattr("soundini.request.default.converted_file", lambda _: media / "absent")
+    monkeypatch.setattr(
+        "soundini.editing.request.default.converted_file", lambda _: media / "absent"
+    )
     for flags in ("--text jade", "--text gold --and -s take.wav --heard-as frog"):
         with pytest.raises(SoundiniError, match="weights fetch recommended"):
             by_flags(flags)

@@ -9,7 +9,7 @@ from soundini.effects.registry import builtin_effects
 from soundini.effects.siren import MOST_TURNS
 from soundini.kit.scene import Moment
 from soundini.kit.testing import sample_scene
-from soundini.soundtrack.onsets import lingering
+from soundini.sound.track.onsets import lingering
 
 SKY = np.s_[:85, 75:255]
 HOUSE = np.s_[34:96, 2:66]

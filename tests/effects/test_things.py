@@ -5,12 +5,12 @@ import pytest
 
 from cue_factory import steady
 from soundini.base.boxes import Box
-from soundini.drawing.draw import velocities_of
 from soundini.effects.registry import builtin_effects
 from soundini.kit import Thing, effect
 from soundini.kit.compose import Composition, Take
 from soundini.kit.scene import Moment
 from soundini.kit.testing import SIZE, sample_scene
+from soundini.rendering.drawing.draw import velocities_of
 from soundini.scene.footage import Seen
 from soundini.scene.mattes import Mattes
 

@@ -11,19 +11,19 @@ import torch.nn.functional as F
 from safetensors.torch import load_file, save_file
 
 from soundini.errors import ModelError
-from soundini.paper.joint.embedded import (
+from soundini.models.joint.embedded import (
     EmbeddedJointSpace,
     ImageTower,
     ResidualSoundNetwork,
     SoundHead,
     SoundNetwork,
 )
-from soundini.paper.joint.protocol import (
+from soundini.models.joint.protocol import (
     JointSpace,
     KnowsSoundClasses,
     NamesSounds,
 )
-from soundini.paper.joint.spectrogram import log_power, mel_power
+from soundini.models.joint.spectrogram import log_power, mel_power
 
 CLASSES = (
     "explosion",

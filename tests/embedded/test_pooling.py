@@ -1,7 +1,7 @@
 import numpy as np
 from numpy.testing import assert_allclose
 
-from soundini.paper.joint.pooling import (
+from soundini.models.joint.pooling import (
     STRIDE,
     TEXTURE_BANDS,
     SoundSteps,

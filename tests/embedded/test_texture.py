@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from soundini.paper.joint.pooling import TEXTURE_BANDS, TEXTURE_FEATURES, sound_texture
+from soundini.models.joint.pooling import TEXTURE_BANDS, TEXTURE_FEATURES, sound_texture
 
 
 def noise(columns=400, number=0):

@@ -9,17 +9,16 @@ from pathlib import Path
 import yaml
 from mutation import mutate, mutate_settings, odd_texts, odd_things
 
-from soundini.checkpoints.files import read_checkpoint, read_note
-from soundini.checkpoints.formats import recognise
-from soundini.cli import main
-from soundini.cli.main import run_command
 from soundini.cli.options import ClipOptions, EditOptions, MaskOptions, RecipeOptions
 from soundini.config.presets import override
 from soundini.editing.files import prepare_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.editing.request.record import Record
+from soundini.main import main, run_command
+from soundini.models.checkpoints.files import read_checkpoint, read_note
+from soundini.models.checkpoints.formats import recognise
 from soundini.models.config import read_config
-from soundini.paper.packs.priors import load_denoiser
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
-from soundini.request.record import Record
+from soundini.models.packs.priors import load_denoiser
 from soundini.sampling.packs import load_pack
 from soundini_lab.recipes import SlimRecipe, load_train_recipe
 from soundini_lab.suite import load_suite

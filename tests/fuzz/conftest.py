@@ -3,7 +3,7 @@
 import pytest
 
 import media_factory as make
-from soundini.cli import main
+from soundini.main import main
 
 BOX = "8,8,16,16"
 

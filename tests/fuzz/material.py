@@ -13,9 +13,9 @@ import media_factory as make
 import torchscript
 from soundini.config.presets import override
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.jobs.job import Job
-from soundini.paper.packs.debug import debug_pack
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.editing.jobs.job import Job
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.models.packs.debug import debug_pack
 
 SIZE = (32, 48)
 QUICK = ("sampling.steps=2", "region.size=32", "window.frames=4", "sound.envelope=off")

@@ -7,14 +7,14 @@ import numpy as np
 import pytest
 
 from soundini.base.sealed import read_sealed, write_sealed
-from soundini.cli import main
 from soundini.editing.files import prepare_edit
+from soundini.editing.jobs.job import Job
+from soundini.editing.jobs.listing import list_jobs
+from soundini.editing.jobs.log import LOG, LOSSES, JobLog, last_step
+from soundini.editing.jobs.window_files import WINDOWS, WindowFiles
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.errors import ConfigError, MediaError
-from soundini.jobs.job import Job
-from soundini.jobs.listing import list_jobs
-from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
-from soundini.jobs.window_files import WINDOWS, WindowFiles
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.main import main
 
 from .conftest import BOX
 

@@ -11,13 +11,13 @@ import media_factory as make
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.files import prepare_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.part import part_bounds
 from soundini.errors import ConfigError, MaskError, MediaError, SoundiniError
-from soundini.masks.masks import Masks
-from soundini.masks.shapes import dilate, feather, shape_mask
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.part import part_bounds
+from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.shapes import dilate, feather, shape_mask
 
 from .conftest import BOX
 

@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from soundini.checkpoints.files import read_checkpoint
 from soundini.errors import ModelError
 from soundini.method.schedule import NoiseSchedule
+from soundini.models.checkpoints.files import read_checkpoint
 from soundini.models.config import read_config
-from soundini.paper.packs.priors import load_denoiser
+from soundini.models.packs.priors import load_denoiser
 
 
 @pytest.mark.parametrize("content", ["[]", '{"name": 1}', "[" * 100_000, "null"])

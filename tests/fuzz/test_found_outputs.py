@@ -6,8 +6,8 @@ import pytest
 
 import media_factory as make
 from soundini.base.files import check_output
-from soundini.cli import main
 from soundini.errors import MediaError
+from soundini.main import main
 
 from .conftest import BOX, edit
 

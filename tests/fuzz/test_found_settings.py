@@ -9,10 +9,10 @@ import media_factory as make
 from soundini.base.settings_files import read_json, read_yaml
 from soundini.config.presets import override, recipe_from
 from soundini.config.recipe import Recipe
+from soundini.editing.request.paths import keyed_path
+from soundini.editing.request.record import read_request
 from soundini.errors import ConfigError
-from soundini.masks.masks import Masks
-from soundini.request.paths import keyed_path
-from soundini.request.record import read_request
+from soundini.scene.masks.masks import Masks
 from soundini_lab.suite import load_suite
 
 from .conftest import edit

@@ -22,13 +22,13 @@ from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
 from soundini.editing.files import prepare_edit
+from soundini.editing.jobs.record import read_record
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.part import part_bounds
+from soundini.editing.request.paths import keyed_path
+from soundini.editing.request.record import read_request
 from soundini.errors import SoundiniError
-from soundini.jobs.record import read_record
-from soundini.masks.shapes import shape_mask
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.part import part_bounds
-from soundini.request.paths import keyed_path
-from soundini.request.record import read_request
+from soundini.scene.masks.shapes import shape_mask
 
 CASES = int(os.environ.get("SOUNDINI_FUZZ_CASES", "1000")) // 10
 SEED = int(os.environ.get("SOUNDINI_FUZZ_FIRST", "0"))

@@ -10,15 +10,15 @@ from numpy.testing import assert_allclose
 
 from soundini.config.sound import SoundConfig
 from soundini.errors import ModelError
-from soundini.hearing.ear import EAR_FILE, Ear, embedded_ear
-from soundini.hearing.events import _bursts
-from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.spectra import RATE
-from soundini.hearing.windows import Windows
 from soundini.media.sound import Sound, resample
 from soundini.media.synthetic.sounds import bubbles, crackle, shower, surf, thunder
 from soundini.media.synthetic.synthetic import SYNTHETIC
-from soundini.soundtrack.hearing import hear
+from soundini.sound.hearing.ear import EAR_FILE, Ear, embedded_ear
+from soundini.sound.hearing.events import _bursts
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.spectra import RATE
+from soundini.sound.hearing.windows import Windows
+from soundini.sound.track.hearing import hear
 
 
 def hiss(samples):
@@ -97,7 +97,7 @@ def test_the_middle_of_a_crossfade_is_no_new_sound():
 def test_a_chirp_before_a_bang_is_not_taken_for_its_beginning(monkeypatch):
     spectra = np.ones((160, 20))
     spectra[50:57, 10], spectra[60:72] = 150, 200
-    monkeypatch.setattr("soundini.hearing.events._thunders", lambda *_: False)
+    monkeypatch.setattr("soundini.sound.hearing.events._thunders", lambda *_: False)
     ((first, _),) = _bursts(Windows(*[np.zeros(1)] * 5, spectra, np.ones((800, 80))), None)
     assert first == pytest.approx(60, abs=2)
 
@@ -162,7 +162,7 @@ def test_rain_is_a_thunderstorm_around_a_clap_and_rain_far_from_it():
 
 def test_a_long_sound_is_processed_in_parts_that_fit_together(monkeypatch):
     whole = embedded_ear().tag_waveform(hiss(200_000))
-    monkeypatch.setattr("soundini.hearing.ear._CHUNK_COLUMNS", 100)
+    monkeypatch.setattr("soundini.sound.hearing.ear._CHUNK_COLUMNS", 100)
     for name, rows in vars(embedded_ear().tag_waveform(hiss(200_000))).items():
         assert_allclose(rows, getattr(whole, name), rtol=1e-4, atol=1e-3)
 
@@ -197,9 +197,9 @@ def test_a_missing_or_truncated_file_is_named_in_one_line(tmp_path, kept_bytes):
 def test_hearing_and_parsing_load_without_torch_and_print_nothing():
     code = """
 import sys
-from soundini.hearing.events import _bursts
-from soundini.hearing.windows import Windows
-from soundini.hearing.ear import embedded_ear
+from soundini.sound.hearing.events import _bursts
+from soundini.sound.hearing.windows import Windows
+from soundini.sound.hearing.ear import embedded_ear
 from soundini.scene.parser import load_parser
 embedded_ear()
 load_parser()

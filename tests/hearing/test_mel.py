@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 import reference_mel
-from soundini.hearing.mel import MelConfig, mel_filterbank, mel_spectrogram
+from soundini.sound.hearing.mel import MelConfig, mel_filterbank, mel_spectrogram
 
 CONFIGS = [
     MelConfig(),

@@ -1,7 +1,7 @@
 import numpy as np
 from numpy.testing import assert_allclose
 
-from soundini.hearing.segments import segment_steps, sharpen, smooth
+from soundini.sound.hearing.segments import segment_steps, sharpen, smooth
 
 
 def test_a_lasting_change_begins_a_segment_and_a_short_one_does_not():

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from soundini.errors import ConfigError
-from soundini.hearing.table import SAMPLED, TABLE, read_table
+from soundini.sound.hearing.table import SAMPLED, TABLE, read_table
 
 HEAD = "class,effect,phrases,parts,motion\n"
 

@@ -9,18 +9,18 @@ import torch
 from numpy.testing import assert_allclose
 
 from soundini.config.sound import SoundConfig
-from soundini.hearing import voices
-from soundini.hearing.course import NATURE, course_logits
-from soundini.hearing.ear import embedded_ear
-from soundini.hearing.passages import _claps
-from soundini.hearing.spectra import RATE, band_magnitudes
-from soundini.hearing.table import Kinds
-from soundini.hearing.talk import without_words
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import thunder
 from soundini.media.synthetic.synthetic import SYNTHETIC
-from soundini.soundtrack.hearing import hear
-from soundini.soundtrack.passages import passages
+from soundini.sound.hearing import voices
+from soundini.sound.hearing.course import NATURE, course_logits
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.passages import _claps
+from soundini.sound.hearing.spectra import RATE, band_magnitudes
+from soundini.sound.hearing.table import Kinds
+from soundini.sound.hearing.talk import without_words
+from soundini.sound.track.hearing import hear
+from soundini.sound.track.passages import passages
 from soundini_lab.field import mixed, narrowed, normalised, with_automatic_gain, with_wind
 from voices import voice
 

@@ -13,13 +13,13 @@ import torch
 
 import media_factory as make
 from soundini import MaskError, MediaError, SoundEditor, load_preset
+from soundini.editing.request.default import Asked
+from soundini.editing.request.edit import MaskRequest
 from soundini.effects.registry import all_effects
 from soundini.events import StepDone
 from soundini.media.synthetic.sounds import shower
 from soundini.models.pack import embedded_pack
 from soundini.models.store import LARGE_PARSER, converted_file
-from soundini.request.default import Asked
-from soundini.request.edit import MaskRequest
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.parts import PARTS
 
@@ -291,7 +291,7 @@ def test_sam_is_only_asked_for_on_comfyuis_device(module, inputs, monkeypatch):
     devices = []
     for user in (
         "editing.inputs",
-        "masks.objects",
+        "scene.masks.objects",
         "scene.objects.followed",
         "scene.objects.outlined",
     ):

@@ -6,7 +6,7 @@ import pytest
 import media_factory as make
 from soundini.config.presets import override
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.sampling.pictures.sampler import PipelineSampler
 
 QUICK = (

@@ -28,18 +28,18 @@ import torch
 
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.jobs.job import Job
+from soundini.editing.jobs.record import RECORD
+from soundini.editing.jobs.window_files import STATE, WINDOWS
+from soundini.editing.request.edit import EditRequest
 from soundini.effects.registry import builtin_effects
-from soundini.hearing.ear import embedded_ear
-from soundini.jobs.job import Job
-from soundini.jobs.record import RECORD
-from soundini.jobs.window_files import STATE, WINDOWS
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.footprint import footprint
-from soundini.request.edit import EditRequest
+from soundini.models.packs.pack import ModelPack
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pictures.sampler import PipelineSampler
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.footprint import footprint
 from soundini.scene.parser import load_parser
+from soundini.sound.hearing.ear import embedded_ear
 
 
 def work(folder: Path, request: EditRequest, pack: ModelPack, point: int = 0) -> None:

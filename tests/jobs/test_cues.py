@@ -10,15 +10,15 @@ import effect_plugin
 import media_factory as make
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
-from soundini.cues.sheet import write_cues
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.jobs.job import Job
+from soundini.editing.jobs.record import read_record
+from soundini.editing.jobs.window_files import WINDOWS
+from soundini.editing.request.edit import EditRequest, preset_for
 from soundini.errors import ConfigError
-from soundini.jobs.job import Job
-from soundini.jobs.record import read_record
-from soundini.jobs.window_files import WINDOWS
 from soundini.media.synthetic.sounds import crackle
-from soundini.placement import survey
-from soundini.request.edit import EditRequest, preset_for
+from soundini.rendering.cues.sheet import write_cues
+from soundini.rendering.placement import survey
 from thinning import extra
 
 pytestmark = pytest.mark.long

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from soundini.jobs.log import LOG, LOSSES
-from soundini.jobs.record import RECORD
+from soundini.editing.jobs.log import LOG, LOSSES
+from soundini.editing.jobs.record import RECORD
 from thinning import extra
 
 

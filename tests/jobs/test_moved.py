@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
-from soundini.cli import main
 from soundini.editing.files import prepare_edit
-from soundini.jobs.job import Job
+from soundini.editing.jobs.job import Job
+from soundini.main import main
 
 from .conftest import request_in
 

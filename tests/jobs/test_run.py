@@ -7,12 +7,12 @@ import pytest
 import media_factory as make
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit
+from soundini.editing.jobs.job import Job, find_job, is_running, jobs_folder
+from soundini.editing.jobs.log import LOG, LOSSES
+from soundini.editing.jobs.record import RECORD, read_record
+from soundini.editing.jobs.window_files import STATE, WINDOWS
 from soundini.errors import ConfigError, MediaError
 from soundini.events import FileDone, StepDone
-from soundini.jobs.job import Job, find_job, is_running, jobs_folder
-from soundini.jobs.log import LOG, LOSSES
-from soundini.jobs.record import RECORD, read_record
-from soundini.jobs.window_files import STATE, WINDOWS
 from thinning import extra
 
 pytestmark = pytest.mark.long

@@ -11,8 +11,8 @@ from soundini.base.resize import shrink
 from soundini.kit import Canvas
 from soundini.kit.testing import sample_scene
 from soundini.kit.water import pour
-from soundini.masks.parts import masks_of_parts
 from soundini.scene.layers import Layers
+from soundini.scene.masks.parts import masks_of_parts
 from soundini.scene.objects.followed import _with_exact
 from soundini.scene.parts import PARTS
 

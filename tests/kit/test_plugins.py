@@ -19,9 +19,9 @@ from soundini.effects.registry import (
     register,
 )
 from soundini.errors import ConfigError
-from soundini.hearing import triggers
 from soundini.kit import effect
 from soundini.kit.testing import check_effect, sample_scene
+from soundini.sound.hearing import triggers
 
 PAGE = Path(__file__).parents[2] / "docs" / "plug-ins.md"
 EXAMPLE = dict(re.findall(r'```\w+ title="(.+?)"\n(.+?)```', PAGE.read_text("utf-8"), re.DOTALL))

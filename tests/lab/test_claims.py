@@ -13,13 +13,13 @@ import paper_factory
 import small_judge
 from lawn import PERSON, WIDTH, parse_by_colour, view
 from soundini import SoundiniPipeline, load_preset
-from soundini.baselines.blended_diffusion import uncoupled
-from soundini.cli import main
+from soundini.main import main
 from soundini.media.synthetic import FILE, sounds
-from soundini.paper.diffusion.slim import SlimDenoiser
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.pipeline_soundini import denoise_stages
-from soundini.sampling.windows.method import Loop
+from soundini.models.priors.slim import SlimDenoiser
+from soundini.sampling.methods.blended_diffusion import uncoupled
+from soundini.sampling.methods.method import Loop
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.pipeline_soundini import denoise_stages
 from soundini.scene.parser import SceneParser
 from soundini_lab import claim_cases, claim_edits, claims
 from soundini_lab.claim_cases import RATE, Case, DemoClip, davis_cases, read_film
@@ -170,7 +170,7 @@ def test_the_baselines_get_the_stages_and_the_start_of_the_loop(davis, home, tmp
         loops.append(Loop(*given))
         return loops[-1]
 
-    monkeypatch.setattr("soundini.paper.pipeline.pipeline_soundini.denoise_stages", recorded)
+    monkeypatch.setattr("soundini.sampling.pipeline.pipeline_soundini.denoise_stages", recorded)
     monkeypatch.setattr(claim_edits, "Loop", recorded_loop)
     monkeypatch.setitem(claim_edits._OF_BASELINES, "atlases__steps", 2)
     figures = [examiner.task(case, name).finish() for name in (PLAIN, *claim_edits.BASELINES)]

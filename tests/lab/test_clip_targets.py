@@ -8,10 +8,10 @@ from PIL import Image
 
 import media_factory as make
 from paper_factory import CLIP
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import clip_format
 from soundini.errors import MediaError
-from soundini.paper.joint.paper import ClipTowers
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import clip_format
+from soundini.models.joint.paper import ClipTowers
 from soundini_lab import sound_encoder
 from soundini_lab.sound_encoder import ClipTargetCache, VggSoundClip, clip_image, middle_frame
 

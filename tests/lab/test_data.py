@@ -9,8 +9,8 @@ import pytest
 from PIL import Image
 
 import media_factory as make
-from soundini.cli import main
 from soundini.errors import MediaError
+from soundini.main import main
 from soundini_lab.data import IMAGE_SHARES, SOUND_SHARES, group_of, read_manifest, sides
 from soundini_lab.photographs import LabelledImages
 

@@ -8,11 +8,11 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from soundini.cli import main
-from soundini.hearing.ear import Ear
-from soundini.hearing.network import WindowNetwork
-from soundini.hearing.table import read_table
+from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
+from soundini.sound.hearing.ear import Ear
+from soundini.sound.hearing.network import WindowNetwork
+from soundini.sound.hearing.table import read_table
 from soundini_lab.ear.copies import without_copies
 from soundini_lab.ear.corpus import Recording
 from soundini_lab.ear.labels import labels_of

@@ -3,8 +3,8 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
-from soundini.checkpoints.files import layout_of
 from soundini.errors import ConfigError
+from soundini.models.checkpoints.files import layout_of
 from soundini_lab.metrics import CLASSES, I3D, pad_same
 
 

@@ -7,7 +7,7 @@ from soundini.base.boxes import Box
 from soundini.effects.registry import builtin_effects
 from soundini.errors import ConfigError, MaskError, ModelError
 from soundini.kit.scene import Moment, Scene
-from soundini.paper.geometry import to_model
+from soundini.models.geometry import to_model
 from soundini.scene.layers import Layers
 from soundini.scene.parser import load_parser
 from soundini_lab.data import CLASSES

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.mel import MelConfig, mel_spectrogram
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.mel import MelConfig, mel_spectrogram
 from soundini_lab.recordings import rains_throughout, sound_classes
 
 RATE = MelConfig().sample_rate

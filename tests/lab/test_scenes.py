@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.cli import main
 from soundini.errors import MediaError
+from soundini.main import main
 from soundini.scene.parser import CERTAINTY, SceneParser, load_parser
 from soundini.scene.parts import PARTS
 from soundini_lab.scenes import (

@@ -7,14 +7,14 @@ from safetensors.torch import load_file
 
 import media_factory as make
 from soundini.base.files import file_hash
-from soundini.cli import main
 from soundini.config.presets import load_preset
+from soundini.editing.request.edit import preset_for
+from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, write_wav
 from soundini.method.schedule import NoiseSchedule
 from soundini.models.config import slim_folder
-from soundini.paper.diffusion.adm import WEIGHTS_FILE
-from soundini.paper.packs.priors import load_denoiser
-from soundini.request.edit import preset_for
+from soundini.models.packs.priors import load_denoiser
+from soundini.models.priors.adm import WEIGHTS_FILE
 from soundini_lab.data import known_labels
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import SlimRecipe, load_train_recipe

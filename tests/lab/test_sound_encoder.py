@@ -14,10 +14,10 @@ from torch import nn
 import media_factory as make
 import paper_factory
 from soundini.base.files import HOME_VARIABLE
-from soundini.checkpoints.files import write_safetensors
-from soundini.cli import main
 from soundini.errors import ConfigError
-from soundini.paper.joint.paper import PaperJointSpace, SwinSoundEncoder
+from soundini.main import main
+from soundini.models.checkpoints.files import write_safetensors
+from soundini.models.joint.paper import PaperJointSpace, SwinSoundEncoder
 from soundini_lab.loop import Workers
 from soundini_lab.recipes import SoundEncoderRecipe, load_train_recipe
 from soundini_lab.sound_encoder import (

@@ -5,12 +5,12 @@ import torch
 from PIL import Image
 
 import media_factory as make
-from soundini.cli import main
 from soundini.errors import ModelError
+from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
+from soundini.models.joint.head import HeadSpace, SoundHead
+from soundini.models.packs.networks import load_encoders
 from soundini.models.store import CLIP, SOUND_HEAD, converted_file
-from soundini.paper.joint.head import HeadSpace, SoundHead
-from soundini.paper.packs.networks import load_encoders
 from soundini_lab.loop import write_half
 
 pytestmark = pytest.mark.long

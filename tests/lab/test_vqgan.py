@@ -5,9 +5,9 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from soundini.baselines.vqgan import build_vqgan, load_vqgan
-from soundini.cli import main
-from soundini.paper.perceptual.distances import ImageNetDistance
+from soundini.main import main
+from soundini.models.perceptual import ImageNetDistance
+from soundini.models.vqgan import build_vqgan, load_vqgan
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import VqganRecipe, load_train_recipe
 from soundini_lab.vqgan import (

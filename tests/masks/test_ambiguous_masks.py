@@ -6,9 +6,9 @@ import pytest
 from PIL import Image
 
 import media_factory as make
+from soundini.editing.request.edit import EditRequest
 from soundini.errors import MaskError, SoundiniError
-from soundini.masks.masks import Masks
-from soundini.request.edit import EditRequest
+from soundini.scene.masks.masks import Masks
 from strange_masks import DISC, INSIDE, LEFT, SIZE, made, masks_of
 
 

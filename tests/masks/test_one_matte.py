@@ -10,11 +10,11 @@ import pytest
 import media_factory as make
 from cue_factory import Parser
 from soundini import edit_file, load_preset
-from soundini.cli import main
 from soundini.editing.files import prepare_edit
+from soundini.editing.request.edit import EditRequest, preset_for
 from soundini.errors import MaskError
+from soundini.main import main
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, preset_for
 from soundini.scene import mattes
 from soundini.scene.footage import Seen, seen_along
 from soundini.scene.outlines import FittedOutlines

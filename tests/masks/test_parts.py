@@ -5,7 +5,7 @@ import pytest
 
 from cue_factory import Parser
 from soundini.errors import MaskError
-from soundini.masks.parts import masks_of_parts
+from soundini.scene.masks.parts import masks_of_parts
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parts import PARTS
 

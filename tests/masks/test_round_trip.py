@@ -10,9 +10,9 @@ from PIL import Image
 
 import media_factory as make
 from soundini import MaskError, load_preset
-from soundini.cli import main
 from soundini.editing.files import prepare_edit
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.main import main
 from strange_masks import masks_of
 from thinning import extra
 

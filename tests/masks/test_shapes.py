@@ -5,7 +5,7 @@ from scipy import ndimage
 import media_factory as make
 from soundini.base.boxes import Box, bounds
 from soundini.errors import MaskError
-from soundini.masks.shapes import dilate, feather, overlay, shape_mask
+from soundini.scene.masks.shapes import dilate, feather, overlay, shape_mask
 
 SIZE = (60, 80)
 DISC = make.disc_mask((80, 100), 15)

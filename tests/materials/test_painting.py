@@ -9,14 +9,14 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor
-from soundini.hearing.looks import LOOKS
-from soundini.materials.course import turns_of
-from soundini.materials.ready import load_material
+from soundini.editing.request.edit import preset_for
 from soundini.media.sound import Sound
 from soundini.media.video import Video
 from soundini.models.ready import ready_materials
-from soundini.placement.plane import CEILING, FLOOR
-from soundini.request.edit import preset_for
+from soundini.rendering.materials.course import turns_of
+from soundini.rendering.materials.ready import load_material
+from soundini.rendering.placement.plane import CEILING, FLOOR
+from soundini.sound.hearing.looks import LOOKS
 
 pytestmark = pytest.mark.long
 
@@ -36,7 +36,7 @@ class NoTorch:
             raise ModuleNotFoundError(name=name)
 
 sys.meta_path.insert(0, NoTorch())
-from soundini.cli import main
+from soundini.main import main
 from soundini.web.form import EditForm
 from soundini.web.service import EditService
 
@@ -139,7 +139,7 @@ def test_a_tile_moves_by_itself():
 
 def test_clouds_are_not_laid_on_the_ground(monkeypatch):
     def edited(name, facing):
-        monkeypatch.setattr("soundini.placement.placement.find_facing", lambda *_: facing)
+        monkeypatch.setattr("soundini.rendering.placement.placement.find_facing", lambda *_: facing)
         return edit(name, still(1))
 
     def shows_through(picture):

@@ -7,13 +7,13 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.masks.shapes import feather
-from soundini.materials.body import GRID, Body, Follower, outlines_thing
-from soundini.materials.coat import coated, lit, ripple
-from soundini.materials.finishes import FINISHES
-from soundini.materials.shader import Material, shade
-from soundini.materials.texture import Texture
+from soundini.rendering.materials.body import GRID, Body, Follower, outlines_thing
+from soundini.rendering.materials.coat import coated, lit, ripple
+from soundini.rendering.materials.finishes import FINISHES
+from soundini.rendering.materials.shader import Material, shade
+from soundini.rendering.materials.texture import Texture
 from soundini.scene.footage import Seen
+from soundini.scene.masks.shapes import feather
 from soundini.scene.mattes import Mattes
 from soundini.scene.parts import PARTS
 

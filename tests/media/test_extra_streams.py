@@ -12,7 +12,6 @@ from PIL import Image
 import media_factory as make
 import strange_media as strange
 from soundini.errors import MediaError
-from soundini.masks.masks import Masks
 from soundini.media.color import ColorTags
 from soundini.media.layer import layer, layer_notes, writing_pictures
 from soundini.media.notes import left_out
@@ -20,6 +19,7 @@ from soundini.media.sound import Sound, load_sound
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
+from soundini.scene.masks.masks import Masks
 
 TICKS = [0, 1, 2, 3, 8, 9, 10, 20, 21, 22, 23, 24]
 """Frames of a screen recording, in 25ths of a second."""

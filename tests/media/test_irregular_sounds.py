@@ -14,7 +14,7 @@ from soundini.media.meter import without_offset
 from soundini.media.sound import Sound, load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
-from soundini.soundtrack.align import PlacedSound
+from soundini.sound.track.align import PlacedSound
 
 
 def test_a_stretch_is_that_of_the_whole_and_as_loud(tmp_path):

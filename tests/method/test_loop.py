@@ -10,7 +10,7 @@ import torch
 from paper_factory import Blur, loop_of, paper_recipe
 from soundini import SoundiniLoss, denoise
 from soundini.method.aids import Aids
-from soundini.paper.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.config import PipelineConfig
 
 
 @pytest.fixture

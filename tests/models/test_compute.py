@@ -8,8 +8,8 @@ import torch
 from soundini import SoundEditor
 from soundini.cli import doctor
 from soundini.errors import ConfigError
+from soundini.models.arithmetic import check_sampling, pick_dtype
 from soundini.models.compute import cuda_fault, multiplies_bfloat16, pick_device
-from soundini.paper.arithmetic import check_sampling, pick_dtype
 
 CPU = torch.device("cpu")
 

@@ -4,10 +4,10 @@ import torch
 
 import media_factory as make
 from soundini.base.boxes import Box, edit_size, roi_box
-from soundini.compositing.compositor import _blend
 from soundini.errors import ModelError
-from soundini.paper.geometry import mask_to_model, to_model
-from soundini.paper.paste import paste_change
+from soundini.models.geometry import mask_to_model, to_model
+from soundini.rendering.compositing.compositor import _blend
+from soundini.sampling.pipeline.paste import paste_change
 
 
 def random_box(rng, rows, columns):

@@ -12,9 +12,9 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.effects.explosion import explosion
 from soundini.effects.fire import fire
-from soundini.placement.placement import Placements
-from soundini.placement.sites import Site
-from soundini.placement.survey import survey_shot
+from soundini.rendering.placement.placement import Placements
+from soundini.rendering.placement.sites import Site
+from soundini.rendering.placement.survey import survey_shot
 from soundini.scene.footage import Seen
 from soundini.scene.mattes import Mattes
 from soundini.scene.parts import PARTS

@@ -7,9 +7,9 @@ import media_factory as make
 import paper_factory
 from lawn import COAT, PERSON, SIZE, parse_by_colour, view, with_thing
 from soundini import SoundEditor, load_preset
-from soundini.masks import requested
+from soundini.editing.masks import requested
+from soundini.editing.request.edit import preset_for
 from soundini.media.sound import Sound
-from soundini.request.edit import preset_for
 from soundini.scene.parser import SceneParser
 
 pytestmark = pytest.mark.long

@@ -2,7 +2,7 @@ import cv2
 import numpy as np
 import pytest
 
-from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, TiledPlane, track_plane
+from soundini.rendering.placement.plane import CEILING, FLOOR, UPRIGHT, TiledPlane, track_plane
 from soundini.scene.advance import Advance
 from soundini.scene.matching import Match, Motion
 

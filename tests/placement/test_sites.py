@@ -10,11 +10,11 @@ import paper_factory
 from cue_factory import footage, turned
 from lawn import HEIGHT, PERSON, WIDTH, parse_by_colour, view, with_person
 from soundini import Recipe, SoundEditor, load_preset
+from soundini.editing.request.edit import preset_for
 from soundini.effects.fire import fire
 from soundini.media.sound import Sound
-from soundini.placement.placement import Placements
-from soundini.placement.sites import Site, find_pieces
-from soundini.request.edit import preset_for
+from soundini.rendering.placement.placement import Placements
+from soundini.rendering.placement.sites import Site, find_pieces
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parser import SceneParser
 from thinning import crossed

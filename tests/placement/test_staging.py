@@ -4,10 +4,10 @@ import numpy as np
 import pytest
 
 from soundini import load_preset
-from soundini.hearing.table import read_table
-from soundini.placement.staging import stage
+from soundini.rendering.placement.staging import stage
 from soundini.scene.framing import Framing
 from soundini.scene.parts import PARTS
+from soundini.sound.hearing.table import read_table
 
 RECIPE = load_preset("pipeline")
 ROWS = {"sea": "Ocean", "fire": "Fire", "meadow": "Bird vocalization, bird call, bird song"}

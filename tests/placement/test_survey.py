@@ -10,12 +10,12 @@ import pytest
 
 import media_factory as make
 from cue_factory import footage, layouts_of, path_of, turned
+from soundini.editing.jobs.cues import pack_layouts, unpack_layouts
 from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
 from soundini.effects.river import river
-from soundini.jobs.cues import pack_layouts, unpack_layouts
 from soundini.kit.scene import Moment, Scene
-from soundini.placement.survey import survey_shot
+from soundini.rendering.placement.survey import survey_shot
 from soundini.scene.camera import CameraPath
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import ParsedMattes

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from soundini.placement.vantage import Stance, Vantage
+from soundini.rendering.placement.vantage import Stance, Vantage
 
 COUNT = 40
 

@@ -7,9 +7,9 @@ import unicodedata
 import pytest
 
 import media_factory as make
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.paths import find_named
-from soundini.request.record import Record, read_request
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.paths import find_named
+from soundini.editing.request.record import Record, read_request
 
 ACCENT = "caf\N{LATIN SMALL LETTER E WITH ACUTE}"
 

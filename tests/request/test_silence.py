@@ -5,14 +5,14 @@ import pytest
 
 import media_factory as make
 from soundini.config.sound import SoundConfig
-from soundini.hearing.ear import embedded_ear
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.silence import keeping_silence, skipped_silence
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.synthetic import SYNTHETIC
-from soundini.request.edit import EditRequest
-from soundini.request.silence import keeping_silence, skipped_silence
-from soundini.soundtrack.hearing import hear
-from soundini.soundtrack.passages import passages
-from soundini.soundtrack.stems import with_own_ranges
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.track.hearing import hear
+from soundini.sound.track.passages import passages
+from soundini.sound.track.stems import with_own_ranges
 
 THUNDER = SYNTHETIC["thunderstorm"](3.0, hits=[0.0])
 RATE = THUNDER.sample_rate

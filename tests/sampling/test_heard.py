@@ -9,9 +9,9 @@ import torch
 
 import media_factory as make
 from soundini.editing.files import prepare_edit
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.editing.way import choose_ways
-from soundini.hearing.tagger import Tagger
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.sound.hearing.tagger import Tagger
 
 pytestmark = pytest.mark.long
 

@@ -2,10 +2,10 @@ import weakref
 
 import numpy as np
 
-from soundini.compositing.stream import Frame
-from soundini.masks.spool import MaskSpool
+from soundini.rendering.compositing.stream import Frame
 from soundini.sampling.windows.held import HeldFrames
 from soundini.scene.footage import Seen
+from soundini.scene.masks.spool import MaskSpool
 
 
 def frame_with(mask):

@@ -2,9 +2,9 @@ import pytest
 import torch
 
 from soundini.method.flow import FlowPairs
-from soundini.paper.flow.along import carry_noise
-from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.smoothing import region_motion
+from soundini.models.flow.along import carry_noise
+from soundini.models.flow.dis import DISFlow
+from soundini.models.flow.smoothing import region_motion
 from soundini.sampling.windows.inbetween import morph_layers
 
 SIDE = 64

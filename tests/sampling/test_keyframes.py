@@ -7,10 +7,10 @@ import torch
 import media_factory as make
 from soundini import SoundEditor
 from soundini.config.presets import override
+from soundini.editing.request.edit import preset_for
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
 from soundini.method.step import SamplingStep
-from soundini.request.edit import preset_for
 from soundini.sampling.pictures.sampler import PipelineSampler
 
 pytestmark = pytest.mark.long

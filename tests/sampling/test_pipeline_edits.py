@@ -41,46 +41,47 @@ from soundini import (
     load_preset,
 )
 from soundini.base.generators import finish
-from soundini.cli import job, main
-from soundini.compositing.billboards import Billboards
-from soundini.compositing.sprites import _with_riders
+from soundini.cli import job
 from soundini.editing import files
+from soundini.editing.jobs.job import Job
+from soundini.editing.jobs.window_files import WindowFiles
 from soundini.editing.overview import Overview
 from soundini.editing.passes import plan_pass
 from soundini.editing.plan import plan_of
+from soundini.editing.request.edit import AddedSound, EditRequest, preset_for
 from soundini.editing.warnings import overruled
 from soundini.effects.registry import all_effects
 from soundini.events import FrameDone, StepDone
-from soundini.hearing.ear import Ear
-from soundini.hearing.table import read_table
-from soundini.jobs.job import Job
-from soundini.jobs.window_files import WindowFiles
 from soundini.kit.scene import Moment, Scene
+from soundini.main import main
 from soundini.media.sound import load_sound
 from soundini.media.synthetic import demo_clip
 from soundini.media.synthetic.sounds import surf
 from soundini.method.flow import FlowPairs
 from soundini.method.losses import RangeGuidance
 from soundini.method.step import SamplingStep
-from soundini.paper.joint.image_tower import RoundedTower
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.heat import heat_of
-from soundini.paper.pipeline.motion import add_own_motion
-from soundini.paper.pipeline.seam import Seam
-from soundini.placement.staging import Staging
-from soundini.request.edit import AddedSound, EditRequest, preset_for
+from soundini.models.joint.image_tower import RoundedTower
+from soundini.rendering.compositing.billboards import Billboards
+from soundini.rendering.compositing.sprites import _with_riders
+from soundini.rendering.placement.staging import Staging
 from soundini.sampling.packs import load_pack, with_encoder_object
 from soundini.sampling.pictures import regions, swatches
 from soundini.sampling.pictures.burning import _faded_out
 from soundini.sampling.pictures.regions import SurfaceWindow
 from soundini.sampling.pictures.sampler import PipelineSampler
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.heat import heat_of
+from soundini.sampling.pipeline.motion import add_own_motion
+from soundini.sampling.pipeline.seam import Seam
 from soundini.scene.figures import THING, Figure
 from soundini.scene.framing import Framing
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
-from soundini.soundtrack.hearing import listen
+from soundini.sound.hearing.ear import Ear
+from soundini.sound.hearing.table import read_table
+from soundini.sound.track.hearing import listen
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 
@@ -1438,7 +1439,7 @@ def test_a_job_ends_as_it_began_although_the_ear_and_the_choices_have_changed(
         let_hear("Thunder", "Thunder")
         monkeypatch.setattr("soundini.editing.regions._suited", lambda *_: "sky")
         monkeypatch.setattr("soundini.sampling.pictures.plan.as_targets", lambda _, z, __: -z)
-        monkeypatch.setattr("soundini.soundtrack.dynamics.without_attack", lambda x, *_: x / 3)
+        monkeypatch.setattr("soundini.sound.track.dynamics.without_attack", lambda x, *_: x / 3)
         rest = list(job.run(finish(job.preparing(pack=edit.pack))))
     assert 0 < sum(isinstance(x, StepDone) for x in rest) < edit.steps
     np.testing.assert_array_equal(frames_in(rest), whole)

@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from soundini.drawing.change import rank_correlation
+from soundini.rendering.drawing.change import rank_correlation
 from soundini.sampling.windows.plan import Window
 from soundini.sampling.windows.seams import SeamMeter, border_pairs
 

@@ -16,18 +16,18 @@ import torch
 import media_factory as make
 import soundini
 from soundini import load_preset
+from soundini.base import store
 from soundini.base.generators import finish
 from soundini.editing import files
+from soundini.editing.jobs.job import Job
+from soundini.editing.masks import requested
+from soundini.editing.request.edit import EditRequest
 from soundini.events import FrameDone, StepDone
-from soundini.hearing.ear import Ear
-from soundini.hearing.table import read_table
-from soundini.jobs.job import Job
-from soundini.masks import requested
-from soundini.paper import stored
-from soundini.request.edit import EditRequest
+from soundini.models import stored
 from soundini.sampling.windows.store import FinishedWindow
 from soundini.sampling.windows.stored_sample import StoredSample
-from soundini.scene import store
+from soundini.sound.hearing.ear import Ear
+from soundini.sound.hearing.table import read_table
 
 pytestmark = pytest.mark.long
 
@@ -236,7 +236,7 @@ def test_the_samples_of_a_video_are_forgotten_with_it(edit, tmp_path):
 
 @pytest.mark.usefixtures("edit")
 def test_a_repair_by_the_command_does_not_import_clip(tmp_path, disc):
-    code = "import sys; from soundini.cli import main; main(sys.argv[1:]); print('open_clip' in sys.modules)"
+    code = "import sys; from soundini.main import main; main(sys.argv[1:]); print('open_clip' in sys.modules)"
     words = "edit in.mp4 --sound noise.wav --preset pipeline --heard-as sea --box 8,24,48,32 --mattes quick"
     words += " --set sampling.steps=2 --set region.size=40 -o"
 

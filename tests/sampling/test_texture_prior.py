@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.materials.texture import Texture
 from soundini.method.schedule import NoiseSchedule
+from soundini.rendering.materials.texture import Texture
 from soundini.sampling.textures.prior import MaterialDecoder, light_denoiser
 
 DECODER = MaterialDecoder(64)

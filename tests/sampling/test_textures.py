@@ -10,22 +10,22 @@ import torch.nn.functional as F
 
 import media_factory as make
 from soundini import SoundEditor, edit_file, load_preset
-from soundini.cli import main
 from soundini.config.recipe import BASELINES
 from soundini.editing import files
 from soundini.editing.edit import run_passes
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.errors import ConfigError
 from soundini.events import FrameDone, StepDone
-from soundini.hearing.looks import LOOKS, ShownLooks
+from soundini.main import main
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
 from soundini.method.flow import FlowPairs
 from soundini.method.terms import WindowInputs
-from soundini.request.edit import EditRequest, MaskRequest
 from soundini.sampling.packs import load_pack
 from soundini.sampling.textures.latent import sample_textures
 from soundini.sampling.textures.prior import MaterialDecoder
+from soundini.sound.hearing.looks import LOOKS, ShownLooks
 
 STEADY = {"sampling__drift__speed": 0, "region__feather": 0, "sound__envelope": "off"}
 RECIPE = load_preset("paper-cpu").replace(
@@ -127,7 +127,7 @@ def frames_of(path):
 
 
 def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch):
-    from soundini.jobs.window_files import WindowFiles
+    from soundini.editing.jobs.window_files import WindowFiles
 
     recipe = RECIPE.replace(window__stride=3, output__crf=0)
 

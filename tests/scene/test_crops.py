@@ -5,11 +5,11 @@ import pytest
 
 from soundini.base.dnn import logit
 from soundini.base.resize import shrink
+from soundini.base.store import StoredClip
 from soundini.scene.crops import MAX_CROPS, AdaptedParser, crop_figures
 from soundini.scene.fine_mattes import CroppingMattes
 from soundini.scene.parser import Parser, input_size
 from soundini.scene.parts import PARTS
-from soundini.scene.store import StoredClip
 
 pytestmark = pytest.mark.long
 

@@ -7,10 +7,10 @@ import pytest
 import media_factory as make
 from cue_factory import path_of
 from lawn import parse_by_colour, view
-from soundini.compositing.stream import Frame
-from soundini.drawing.flash_guard import FlashGuard
-from soundini.materials.body import Body, Follower
-from soundini.placement.wading import bare_feet
+from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.drawing.flash_guard import FlashGuard
+from soundini.rendering.materials.body import Body, Follower
+from soundini.rendering.placement.wading import bare_feet
 from soundini.scene.footage import Seen
 from soundini.scene.legs import open_gaps
 from soundini.scene.mattes import Mattes, matte_source

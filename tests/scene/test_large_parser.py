@@ -9,8 +9,8 @@ import torch.nn.functional as F
 from safetensors.torch import load_file, save_file
 
 from soundini.base.dnn import log_softmax
-from soundini.checkpoints.files import layout_of, random_tensors
 from soundini.errors import ModelError
+from soundini.models.checkpoints.files import layout_of, random_tensors
 from soundini.scene.large_network import CLASSES, LAYERS, WIDTH, Backbone, LargeNetwork, Patches
 from soundini.scene.large_parser import HEAD_FILE, as_parts, is_tabletop
 from soundini.scene.parts import PARTS

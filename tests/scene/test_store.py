@@ -11,10 +11,10 @@ import pytest
 
 import media_factory as make
 from soundini import edit_file
+from soundini.base import store
 from soundini.errors import MediaError
 from soundini.media.video import Video
 from soundini.media.video_info import read_info
-from soundini.scene import store
 from soundini.scene.camera import CameraPath
 from soundini.scene.footage import footage_reader
 from soundini.scene.parser import FOLDER, SceneParser, weights_file

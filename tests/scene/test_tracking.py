@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.scene.flow import estimate_flow
+from soundini.base.optical_flow import estimate_flow
 from soundini.scene.tracking import move_mask, track_masks
 from thinning import extra
 

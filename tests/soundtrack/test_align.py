@@ -4,9 +4,9 @@ import pytest
 from cue_factory import track_of
 from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
-from soundini.paper.packs.debug import debug_pack
-from soundini.paper.pipeline.targets import embed_track
-from soundini.soundtrack.timeline import plays_of
+from soundini.models.packs.debug import debug_pack
+from soundini.sampling.pipeline.targets import embed_track
+from soundini.sound.track.timeline import plays_of
 
 
 def heard(sound, times, seconds, config):

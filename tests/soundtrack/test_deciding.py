@@ -9,22 +9,22 @@ import media_factory as make
 from cue_factory import Parser, aligned, footage
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
-from soundini.cues.wind import with_wind
 from soundini.editing.files import prepare_edit
 from soundini.editing.passes import plan_pass
+from soundini.editing.request.edit import EditRequest, preset_for
 from soundini.errors import ConfigError
-from soundini.hearing.ear import Ear, embedded_ear
-from soundini.hearing.said import short_name
-from soundini.hearing.tagger import Tagger
-from soundini.hearing.windows import Windows
 from soundini.media.sound import Sound
 from soundini.models.pack import embedded_pack
-from soundini.placement.region import Region
-from soundini.request.edit import EditRequest, preset_for
+from soundini.rendering.cues.wind import with_wind
+from soundini.rendering.placement.region import Region
 from soundini.scene.parts import PARTS
-from soundini.soundtrack.deciding import said_shares
-from soundini.soundtrack.hearing import listen
-from soundini.soundtrack.passages import passages, sound_doubts, times_of
+from soundini.sound.hearing.ear import Ear, embedded_ear
+from soundini.sound.hearing.said import short_name
+from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.hearing.windows import Windows
+from soundini.sound.track.deciding import said_shares
+from soundini.sound.track.hearing import listen
+from soundini.sound.track.passages import passages, sound_doubts, times_of
 
 TAGGER = embedded_ear()
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 8000)

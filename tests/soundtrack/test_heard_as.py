@@ -3,14 +3,14 @@ import pytest
 
 from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
-from soundini.hearing.ear import embedded_ear
-from soundini.hearing.said import CROSS_FADE
-from soundini.hearing.tagger import Tagger
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.models.pack import sound_classes
-from soundini.soundtrack.hearing import hear
-from soundini.soundtrack.names import class_of, labelled_shares, named_classes, synonyms
-from soundini.soundtrack.passages import passages
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.said import CROSS_FADE
+from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.track.hearing import hear
+from soundini.sound.track.names import class_of, labelled_shares, named_classes, synonyms
+from soundini.sound.track.passages import passages
 
 CLASSES = ("explosion", "fire", "rain", "river", "sea", "snow_wind", "thunderstorm", "underwater")
 

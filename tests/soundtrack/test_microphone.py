@@ -9,15 +9,15 @@ import torch
 from soundini.config.recipe import Recipe
 from soundini.config.sound import SoundConfig
 from soundini.editing.passes import track_of
-from soundini.hearing.ear import embedded_ear
 from soundini.media.sound import Sound
 from soundini.media.synthetic.hits import explosion
 from soundini.media.synthetic.sounds import crackle, shower, surf, thunder, wind
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.sound import hear_audio, make_timeline
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.hearing import listen
-from soundini.soundtrack.onsets import find_onsets
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.sound import hear_audio, make_timeline
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.hearing import listen
+from soundini.sound.track.onsets import find_onsets
 from soundini_lab.field import RATE, mixed, normalised, with_wind
 
 pytestmark = pytest.mark.long

@@ -4,10 +4,10 @@ import pytest
 
 from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
-from soundini.hearing.ear import embedded_ear
-from soundini.hearing.table import read_table
 from soundini.media.synthetic import sounds
-from soundini.soundtrack.hearing import check_table, hear
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.table import read_table
+from soundini.sound.track.hearing import check_table, hear
 
 
 def heard(effect):

@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 
 from cue_factory import aligned
-from soundini.hearing.ear import embedded_ear
 from soundini.media.sound import Sound
-from soundini.soundtrack.hearing import listen
-from soundini.soundtrack.passages import passages, sound_doubts
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.track.hearing import listen
+from soundini.sound.track.passages import passages, sound_doubts
 
 SPEECH = {"Speech": 1.0}
 DOG = {"Dog": 0.9, "Speech": 0.1}

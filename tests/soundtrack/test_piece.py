@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from soundini.media.loudness import strongest
-from soundini.soundtrack.piece import SAMPLE_RATE, Piece
+from soundini.sound.track.piece import SAMPLE_RATE, Piece
 
 FRAME = 1 / 24
 

@@ -8,9 +8,9 @@ import pytest
 from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import shower
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.onsets import FLASH_GAP
-from soundini.soundtrack.push import PACE, Push
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.onsets import FLASH_GAP
+from soundini.sound.track.push import PACE, Push
 from voices import talked_over
 
 RATE, FPS = 16_000, 20

@@ -6,13 +6,13 @@ import numpy as np
 import pytest
 
 from soundini.config.sound import SoundConfig
-from soundini.hearing.ear import embedded_ear
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound, Stretch, resample
 from soundini.media.synthetic.sounds import crackle, shower
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.onsets import find_onsets
-from soundini.soundtrack.speech import speech_gains
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.onsets import find_onsets
+from soundini.sound.track.speech import speech_gains
 from voices import RATE, talked_over, voice
 
 pytestmark = pytest.mark.long

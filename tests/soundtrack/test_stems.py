@@ -8,21 +8,21 @@ import pytest
 import torch
 
 from soundini.config.sound import SoundConfig
-from soundini.hearing.ear import embedded_ear
-from soundini.hearing.pictures import phrase_of
-from soundini.hearing.table import read_table
-from soundini.hearing.windows import class_shares
 from soundini.media.loudness import levelled
 from soundini.media.sound import Sound
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.sound import hear_audio, make_timeline
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.changes import QUICKEST, time_change
-from soundini.soundtrack.deciding import decided, said_shares
-from soundini.soundtrack.guesses import Guess
-from soundini.soundtrack.hearing import Classes, listen
-from soundini.soundtrack.opening import quiet_opening
-from soundini.soundtrack.stems import with_drawn_knocks
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.sound import hear_audio, make_timeline
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.pictures import phrase_of
+from soundini.sound.hearing.table import read_table
+from soundini.sound.hearing.windows import class_shares
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.changes import QUICKEST, time_change
+from soundini.sound.track.deciding import decided, said_shares
+from soundini.sound.track.guesses import Guess
+from soundini.sound.track.hearing import Classes, listen
+from soundini.sound.track.opening import quiet_opening
+from soundini.sound.track.stems import with_drawn_knocks
 
 RATE = 16_000
 TIMES = np.arange(6 * RATE) / RATE

@@ -14,24 +14,24 @@ from soundini import __version__, load_preset
 from soundini.base.files import file_hash, write_durably
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
-from soundini.batch.file import read_batch
-from soundini.batch.row import Outcome
-from soundini.batch.run import LocalBatch, job_of
-from soundini.cli import main
+from soundini.config.migration.records import FORMAT, ORIGINAL, migrate
 from soundini.config.section import with_values
+from soundini.editing.batch.file import read_batch
+from soundini.editing.batch.row import Outcome
+from soundini.editing.batch.run import LocalBatch, job_of
 from soundini.editing.files import prepare_edit
+from soundini.editing.jobs.job import Job, delete_job
+from soundini.editing.jobs.record import read_record
 from soundini.editing.models import weight_hashes
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.encoder import with_open_encoder
+from soundini.editing.request.record import Record
+from soundini.editing.request.starting import changes_of
 from soundini.events import FrameDone, StepDone
-from soundini.jobs.job import Job, delete_job
-from soundini.jobs.record import read_record
+from soundini.main import main
 from soundini.media.video import Video
-from soundini.migration.records import FORMAT, ORIGINAL, migrate
 from soundini.models.pack import embedded_pack
-from soundini.paper.packs.pack import clip_file
-from soundini.request.edit import EditRequest
-from soundini.request.encoder import with_open_encoder
-from soundini.request.record import Record
-from soundini.request.starting import changes_of
+from soundini.models.packs.pack import clip_file
 from soundini.web.guard import key_of
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits
@@ -157,7 +157,7 @@ def test_a_kill_during_the_migration_of_a_job_loses_nothing(job, monkeypatch, na
         write_durably(path, data)
 
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.migration.records.write_durably", write)
+        patch.setattr("soundini.config.migration.records.write_durably", write)
         with pytest.raises(KeyboardInterrupt):
             Job.open(folder)
     with Job.open(folder) as again:

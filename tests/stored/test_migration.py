@@ -11,19 +11,19 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from soundini import ConfigError, load_preset
-from soundini.cli.main import parse
+from soundini.config.migration.records import FORMAT, migrate
 from soundini.config.presets import differing, recipe_from
 from soundini.config.recipe import BASELINES
 from soundini.config.section import merge_settings, nest
+from soundini.editing.jobs.record import JobRecord
+from soundini.editing.request.edit import EditRequest, preset_for
+from soundini.editing.request.record import Record
+from soundini.editing.request.starting import carried_over, changes_of
+from soundini.editing.request.unread import refuse_unread
 from soundini.editing.warnings import overruled
-from soundini.jobs.record import JobRecord
-from soundini.migration.records import FORMAT, migrate
+from soundini.main import parse
 from soundini.models.advice import FOR_LATENTS
 from soundini.models.config import read_config
-from soundini.request.edit import EditRequest, preset_for
-from soundini.request.record import Record
-from soundini.request.starting import carried_over, changes_of
-from soundini.request.unread import refuse_unread
 from soundini.web.form import EditForm, recipe_of
 from soundini.web.limits import OWN_MACHINE
 

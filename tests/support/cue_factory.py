@@ -7,17 +7,17 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.compositing.stream import Frame
 from soundini.config.recipe import Recipe
 from soundini.config.sound import SoundConfig
-from soundini.cues.sheet import write_cues
-from soundini.placement.placement import Placements
+from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.cues.sheet import write_cues
+from soundini.rendering.placement.placement import Placements
 from soundini.scene.camera import CameraPath
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.mattes import Mattes, ParsedMattes
 from soundini.scene.parser import SceneParser, load_parser
-from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.hearing import Classes, listen
+from soundini.sound.track.align import AlignedSound, PlacedSound
+from soundini.sound.track.hearing import Classes, listen
 
 RATE = 24.0
 GREY = np.full((18, 32, 3), 128, np.uint8)

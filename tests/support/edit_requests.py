@@ -4,7 +4,7 @@ from pathlib import Path
 
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.edit import EditRequest, MaskRequest
 
 
 def request(*settings):

@@ -5,8 +5,8 @@ from importlib.metadata import EntryPoint
 from types import SimpleNamespace
 from unittest.mock import patch
 
-from soundini.hearing import triggers
 from soundini.kit import effect
+from soundini.sound.hearing import triggers
 
 MISSING = "the effect dusk comes from the package evening 1.2, which is not installed; install it"
 RECORDED = {"dusk": {"package": "evening", "version": "1.2"}}

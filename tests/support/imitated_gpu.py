@@ -186,7 +186,7 @@ def _enter_modes():
 
 
 if __name__ == "__main__":
-    from soundini.cli import main
+    from soundini.main import main
 
     install()
     sys.exit(main(sys.argv[1:]))

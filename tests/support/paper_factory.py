@@ -8,36 +8,36 @@ import pytest
 import torch
 
 from soundini.base.files import HOME_VARIABLE
-from soundini.checkpoints import importing
-from soundini.checkpoints.files import layout_of, random_tensors
-from soundini.checkpoints.formats import (
+from soundini.config.presets import load_preset, override
+from soundini.config.recipe import Recipe
+from soundini.media.sound import Sound
+from soundini.method.prior import Prior
+from soundini.method.step import SamplingStep
+from soundini.models.checkpoints import importing
+from soundini.models.checkpoints.files import layout_of, random_tensors
+from soundini.models.checkpoints.formats import (
     FORMATS,
     clip_format,
     guided_format,
     recognise,
     vipant_format,
 )
-from soundini.checkpoints.importing import checkpoints_in, import_checkpoint
-from soundini.config.presets import load_preset, override
-from soundini.config.recipe import Recipe
-from soundini.media.sound import Sound
-from soundini.method.prior import Prior
-from soundini.method.step import SamplingStep
-from soundini.paper.diffusion.adm import AdmConfig
-from soundini.paper.flow.raft import RAFTFlow, empty_raft
-from soundini.paper.joint.palette import Palette
-from soundini.paper.joint.paper import ClipConfig
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.memory import BatchedPrior
-from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
-from soundini.paper.pipeline.sound import hear_audio, make_timeline
-from soundini.paper.pipeline.stages import plan_stages
-from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.tunings import TUNINGS
+from soundini.models.checkpoints.importing import checkpoints_in, import_checkpoint
+from soundini.models.flow.raft import RAFTFlow, empty_raft
+from soundini.models.joint.palette import Palette
+from soundini.models.joint.paper import ClipConfig
+from soundini.models.packs.pack import ModelPack
+from soundini.models.priors.adm import AdmConfig
+from soundini.sampling.methods.dispatch import applied
+from soundini.sampling.methods.method import Loop
 from soundini.sampling.pictures.window import PipelineInputs
-from soundini.sampling.windows.dispatch import applied
-from soundini.sampling.windows.method import Loop
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.memory import BatchedPrior
+from soundini.sampling.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.sampling.pipeline.sound import hear_audio, make_timeline
+from soundini.sampling.pipeline.stages import plan_stages
+from soundini.sampling.pipeline.start import Start
+from soundini.sampling.pipeline.tunings import TUNINGS
 from soundini.sampling.windows.stored_sample import StoredSample
 
 UNET = AdmConfig((32, 64), (1,), model_channels=32, sample_size=32)

@@ -13,28 +13,18 @@ ERRORS = {
     *("NotFiniteError", "RefusedError", "NothingFoundError", "NoObjectError", "NewerFormatError"),
 }
 REACHED = (
-    *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config", "migration"),
-    *("models/store.py", "models/ready.py", "placement"),
-    *(
-        "cues",
-        "drawing",
-        "effects",
-        "kit",
-        "scene",
-        "paper/finite.py",
-        "paper/pipeline/setup.py",
-        "sampling",
-        "hearing/table.py",
-    ),
-    *("hearing/triggers.py", "compositing"),
-    *("base/settings_files.py", "base/files.py", "errors.py"),
+    *("web", "media", "config", "effects", "kit", "scene"),
+    *(f"editing/{x.name}" for x in (SOURCE / "editing").iterdir() if x.name != "batch"),
+    *(f"rendering/{name}" for name in ("placement", "cues", "drawing", "compositing")),
+    *(f"sampling/{x.name}" for x in (SOURCE / "sampling").glob("*.py")),
+    *(f"sampling/{name}" for name in ("pictures", "textures", "windows", "methods/method.py")),
+    *("sampling/pipeline/finite.py", "sampling/pipeline/setup.py"),
+    *("sound/track", "sound/hearing/table.py", "sound/hearing/triggers.py"),
+    *("base/settings_files.py", "base/files.py", "base/store.py", "errors.py"),
+    *("models/store.py", "models/ready.py", "models/sam.py"),
     # a visitor's settings may ask for weights
-    *(
-        "paper/perceptual/distances.py",
-        "checkpoints/importing.py",
-        "paper/packs/pack.py",
-        "models/pack.py",
-    ),
+    *("models/perceptual.py", "models/checkpoints/importing.py"),
+    *("models/packs/pack.py", "models/pack.py"),
 )
 """What an edit through the page can reach; what else is wrong with models is for whoever runs the server."""
 NOT_REACHED = {
@@ -67,18 +57,18 @@ NOT_REACHED = {
     "media/mask_files.py": "a command",
     "media/synthetic/__init__.py": "the server lists only the examples that it has",
     "scene/objects/library.py": "the server's models",
-    "scene/objects/network.py": "the server's models",
+    "models/sam.py": "the server's models",
     "models/store.py:find_entry": "a command",
     "media/layer.py": "layers are named by the server",
     "media/picture_folders.py": "layers are named by the server",
-    "request/own_files.py": "outputs are named by the server",
+    "editing/request/own_files.py": "outputs are named by the server",
     "base/files.py:check_output": "outputs are named by the server",
     "base/files.py:check_target": "outputs are named by the server",
     "base/files.py:check_writable": "outputs are named by the server",
-    "jobs/job.py:find_job": "jobs are named on the command line",
-    "jobs/moved.py": "the server keeps the inputs of its jobs",
-    "checkpoints/importing.py:checkpoints_in": "a command",
-    "checkpoints/importing.py:make_random": "a command",
+    "editing/jobs/job.py:find_job": "jobs are named on the command line",
+    "editing/jobs/moved.py": "the server keeps the inputs of its jobs",
+    "models/checkpoints/importing.py:checkpoints_in": "a command",
+    "models/checkpoints/importing.py:make_random": "a command",
 }
 
 

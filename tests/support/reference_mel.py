@@ -3,7 +3,7 @@
 import numpy as np
 from transformers import audio_utils
 
-from soundini.hearing.mel import MelConfig
+from soundini.sound.hearing.mel import MelConfig
 
 LIBROSAS = MelConfig(
     sample_rate=44_100,

@@ -4,7 +4,7 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
-from soundini.paper.perceptual.distances import SCALE_CHANNELS
+from soundini.models.perceptual import SCALE_CHANNELS
 from soundini_lab.judge import OTHER_SENTENCES, Judge
 
 
@@ -56,5 +56,5 @@ class SmallClassifier(nn.Module):
 def measure_with_small_networks(patch, classifier=SmallClassifier):
     """Replace the judge and the ImageNet network."""
     patch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
-    for module in ("soundini_lab.features", "soundini.paper.perceptual.distances"):
+    for module in ("soundini_lab.features", "soundini.models.perceptual"):
         patch.setattr(f"{module}.imagenet_classifier", classifier)

@@ -6,7 +6,7 @@ import pytest
 import torch
 from diffusers import UNet2DModel
 
-from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.models.priors.denoiser import UNetDenoiser
 from soundini.sampling.packs import load_pack
 
 

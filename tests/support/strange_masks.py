@@ -7,9 +7,9 @@ import media_factory as make
 from soundini.base.generators import finish
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.editing.inputs import making_masks
-from soundini.masks.masks import Masks
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.scene.masks.masks import Masks
 
 SIZE = (64, 96)
 DISC = make.disc_mask(SIZE)

@@ -11,7 +11,7 @@ import torch
 import torch.nn.functional as F
 from timm.models.swin_transformer import SwinTransformer
 
-from soundini.paper.joint.paper import SwinSoundEncoder
+from soundini.models.joint.paper import SwinSoundEncoder
 from soundini_lab.loop import CheckpointSaved, TrainStep, Workers
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import SlimRecipe, SoundEncoderRecipe

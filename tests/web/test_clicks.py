@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from soundini.masks.objects import parse_marks
+from soundini.scene.masks.objects import parse_marks
 from soundini.web.clicks import mark_for
 
 CUP = "0.2000,0.5000,0.2000,0.3000"

@@ -8,7 +8,7 @@ import httpx
 import pytest
 from starlette.testclient import TestClient
 
-from soundini.cli import main
+from soundini.main import main
 from soundini.web.app import address_of, listen
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits

@@ -9,9 +9,9 @@ import pytest
 import hub_factory
 import paper_factory
 from soundini.config.presets import load_preset
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.record import Record
 from soundini.errors import ConfigError, ModelError
-from soundini.request.edit import EditRequest
-from soundini.request.record import Record
 from soundini.web.form import EditForm
 from soundini.web.limits import Limits, field_of
 from soundini.web.live_job import TICKET

@@ -12,13 +12,13 @@ from PIL import Image
 
 import media_factory as make
 import paper_factory
+from soundini.base import store
 from soundini.base.installed import can_run_network
-from soundini.checkpoints import fetching
-from soundini.cli import main
 from soundini.errors import ConfigError, ModelError
+from soundini.main import main
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.scene import store
+from soundini.models.checkpoints import fetching
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parts import PARTS
 from soundini.web.form import EditForm
@@ -208,7 +208,7 @@ def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monk
     marker.touch()
     monkeypatch.setenv("SOUNDINI_INSTALLING", str(marker))
     with monkeypatch.context() as patch:
-        patch.setitem(sys.modules, "soundini.checkpoints.importing", None)
+        patch.setitem(sys.modules, "soundini.models.checkpoints.importing", None)
         assert (service.clip.view().state, service.sam.view().state) == ("installing",) * 2
         assert not can_run_network()
         sampled = form.model_copy(update={"description": None, "method": "soundini"})
@@ -243,7 +243,7 @@ def test_the_handle_of_a_generated_fire_follows_the_mattes_of_its_job(
             return parts
 
     paper_factory.import_tiny_clip(home)
-    monkeypatch.setattr("soundini.request.mattes.has_large_parser", lambda: True)
+    monkeypatch.setattr("soundini.editing.request.mattes.has_large_parser", lambda: True)
     monkeypatch.setattr(
         "soundini.editing.inputs.FineMattes",
         lambda plain, _, **__: GroundOnOneSide(plain.mattes.parser),

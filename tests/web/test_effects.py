@@ -10,9 +10,9 @@ from pydantic import Field
 
 from soundini.config.section import Section
 from soundini.effects import registry
-from soundini.hearing import triggers
 from soundini.kit.effect import effect
 from soundini.kit.settings import Color, Factor, rgb
+from soundini.sound.hearing import triggers
 from soundini.web.service import EditService
 
 from .conftest import ME, frames_of, serving, wait

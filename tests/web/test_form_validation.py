@@ -67,7 +67,7 @@ def test_what_a_visitor_says_the_sound_is_reaches_the_edit(service, short_form):
 @pytest.mark.long
 def test_a_videos_own_sound_stays_with_its_pictures(service, form_for, tmp_path, monkeypatch):
     """In what is heard along a part, and in a preview of one frame of it."""
-    monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 0)
+    monkeypatch.setattr("soundini.editing.request.part.QUICK_FRAMES", 0)
     path = make.write_video(
         tmp_path / "own.mp4", 48, audio=make.clicks(2.0, (0.25, 1.5)), options={"g": "12"}
     )

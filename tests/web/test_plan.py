@@ -8,14 +8,14 @@ import pytest
 from PIL import ExifTags, Image
 
 import media_factory as make
-from soundini.cli import main
 from soundini.editing.plan import PlannedPassage
-from soundini.hearing.ear import Ear
-from soundini.hearing.pictures import table_pictures
-from soundini.hearing.table import read_table
+from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, surf
-from soundini.soundtrack.deciding import said_shares
-from soundini.soundtrack.guesses import Guess
+from soundini.sound.hearing.ear import Ear
+from soundini.sound.hearing.pictures import table_pictures
+from soundini.sound.hearing.table import read_table
+from soundini.sound.track.deciding import said_shares
+from soundini.sound.track.guesses import Guess
 from soundini.web import picture_sheet
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE

@@ -16,12 +16,12 @@ from soundini.base.resize import shrink
 from soundini.config.presets import load_preset
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
+from soundini.editing.request.edit import EditRequest
 from soundini.errors import ConfigError
 from soundini.events import FrameDone
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.limits import MissingError
 from soundini.web.playing import FramePlayer
@@ -323,7 +323,7 @@ def test_a_drawn_edit_reports_its_frames_and_has_no_warp_error(service, form):
 
 def test_fine_frames_come_only_if_the_download_takes_fine_mattes(service, form, monkeypatch):
     from soundini.editing import inputs
-    from soundini.request import mattes
+    from soundini.editing.request import mattes
 
     named = EditForm(video=form.video, effect="rain", region="sky,ground", end="2")
     assert list(service.play(ME, named, fine=True)) == []

@@ -8,11 +8,11 @@ import pytest
 from PIL import Image
 
 import media_factory as make
+from soundini.editing.request import mattes
 from soundini.errors import ConfigError, MaskError
-from soundini.masks.pictures import mask_png
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.request import mattes
+from soundini.scene.masks.pictures import mask_png
 from soundini.scene.mattes import Mattes, ParsedMattes
 from soundini.scene.objects.colours import ParsedPicture
 from soundini.scene.parser import load_parser

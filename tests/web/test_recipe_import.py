@@ -12,10 +12,10 @@ from PIL import ExifTags, Image
 import media_factory as make
 import strange_masks
 from soundini.config.presets import override
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.editing.request.record import Record
 from soundini.errors import ConfigError, MaskError
-from soundini.masks.masks import read_mask_image
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
-from soundini.request.record import Record
+from soundini.scene.masks.masks import read_mask_image
 from soundini.web.exported import exported_recipe
 from soundini.web.uploads import film_with, recipe_box
 from thinning import extra

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from soundini.scene import store
+from soundini.base import store
 from soundini.web.jobs import Keep
 from soundini.web.limits import MissingError
 from soundini.web.live_job import TICKET

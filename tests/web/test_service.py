@@ -6,12 +6,13 @@ from contextlib import closing
 import numpy as np
 import pytest
 
+from soundini.base import store
+from soundini.config.migration import records
+from soundini.editing.jobs.job import Job
 from soundini.errors import ConfigError, MediaError
 from soundini.events import StepDone
-from soundini.jobs.job import Job
 from soundini.media.video import Video
-from soundini.migration import records
-from soundini.scene import store, tracking
+from soundini.scene import tracking
 from soundini.web.limits import BusyError, MissingError
 
 from .conftest import ME, SLOW, YOU, follow, frames_of, running, wait

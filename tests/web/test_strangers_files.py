@@ -7,9 +7,9 @@ import time
 import pytest
 
 import media_factory as make
-from soundini.cli import main
+from soundini.base import store
 from soundini.errors import ConfigError
-from soundini.scene import store
+from soundini.main import main
 from soundini.web.jobs import Keep
 
 from .conftest import ME, wait

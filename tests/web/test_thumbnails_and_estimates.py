@@ -11,7 +11,7 @@ from soundini.config.presets import load_preset, override
 from soundini.errors import MaskError
 from soundini.media.video import Video
 from soundini.models.pack import embedded_pack
-from soundini.paper.packs.debug import debug_pack
+from soundini.models.packs.debug import debug_pack
 from soundini.scene.parts import PARTS
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm

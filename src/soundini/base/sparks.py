@@ -22,7 +22,7 @@ def draw_sparks(
 
     Args:
         foot: column + i row of the middle of the fire's lower edge. This and its sides are in pixels.
-        onsets: a row of :attr:`soundini.soundtrack.push.Push.onsets`.
+        onsets: a row of :attr:`soundini.sound.track.push.Push.onsets`.
     """
     if onsets[0, 0] >= _LIFE:
         return None

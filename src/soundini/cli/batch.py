@@ -15,11 +15,11 @@ from soundini.errors import ConfigError, SoundiniError, first_few, shell_command
 from soundini.models.store import SMALL_PACK
 
 if TYPE_CHECKING:
-    from soundini.batch.cluster.connection import WorkerNeeds
-    from soundini.batch.file import BatchPlan
-    from soundini.batch.row import Outcome, Row
-    from soundini.batch.run import LocalBatch
     from soundini.cli.progress import BatchProgress
+    from soundini.editing.batch.cluster.connection import WorkerNeeds
+    from soundini.editing.batch.file import BatchPlan
+    from soundini.editing.batch.row import Outcome, Row
+    from soundini.editing.batch.run import LocalBatch
 
 
 @dataclass(frozen=True)
@@ -64,10 +64,10 @@ class Batch:
         """
         from rich.console import Console
 
-        from soundini.batch.file import read_batch
-        from soundini.batch.place import Place, RemotePlace, is_url
         from soundini.cli.job import print_mattes, print_passages
         from soundini.cli.progress import BatchProgress
+        from soundini.editing.batch.file import read_batch
+        from soundini.editing.batch.place import Place, RemotePlace, is_url
 
         root = self.root
         if root is not None and is_url(root):
@@ -108,22 +108,22 @@ class Batch:
     def _runner(self, batch: BatchPlan) -> Iterator[LocalBatch]:
         """Provide what checks and edits the rows: this process, or a cluster."""
         if self.cluster is None:
-            from soundini.batch.run import LocalBatch
+            from soundini.editing.batch.run import LocalBatch
 
             yield LocalBatch(batch)
             return
-        from soundini.batch.cluster.connection import connected
+        from soundini.editing.batch.cluster.connection import connected
 
         needs = self._needs(batch)
         with connected(self.cluster):
-            from soundini.batch.cluster.run import ClusterBatch
+            from soundini.editing.batch.cluster.run import ClusterBatch
 
             with ClusterBatch(batch, needs, self.workers) as runner:
                 yield runner
 
     def _needs(self, batch: BatchPlan) -> WorkerNeeds:
-        from soundini.batch.cluster.connection import WorkerNeeds
         from soundini.config.written import parse_bytes
+        from soundini.editing.batch.cluster.connection import WorkerNeeds
 
         recipes = (recipe for row in batch.rows if row.request for recipe in row.request.recipes)
         usual = "4GB" if any(recipe.samples_frames for recipe in recipes) else "3GB"
@@ -152,8 +152,8 @@ class Batch:
     def _run_rows(
         self, runner: LocalBatch, rows: list[Row], progress: BatchProgress
     ) -> list[tuple[Row, Outcome]]:
-        from soundini.batch.row import Outcome
         from soundini.cli.progress import StopRequest, stop_on_interrupt
+        from soundini.editing.batch.row import Outcome
 
         # On a cluster, no sampling step runs in this process, so it may stop at once, even while it waits.
         stopping = stop_on_interrupt() if self.cluster is None else nullcontext(StopRequest())
@@ -188,11 +188,11 @@ def _foretell(rows: Sequence[Row], *, may_offer: bool) -> bool:
 
     Rows that have an output count as finished.
     """
-    from soundini.batch.shared import Shared
     from soundini.cli.fetching import offer_method
     from soundini.cli.job import is_slow, print_wait
+    from soundini.editing.batch.shared import Shared
     from soundini.editing.overview import Overview
-    from soundini.request.default import DEFAULT
+    from soundini.editing.request.default import DEFAULT
 
     slow = [
         x.edit for x in rows if x.request and is_slow(x.edit) and not os.path.lexists(x.edit.output)

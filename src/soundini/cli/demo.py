@@ -12,9 +12,9 @@ from soundini.base.files import make_folder_of, write_whole
 from soundini.cli.files import check_picture
 from soundini.cli.options import Device, Force, check_device, option, print_warning, shown
 from soundini.config.presets import PIPELINE
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.editing.request.starting import starting_fields
 from soundini.errors import SoundiniError
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
-from soundini.request.starting import starting_fields
 
 BICYCLE = "0.4,0.08,0.42,0.74"
 """A box around what burns in the demo's clip."""
@@ -73,7 +73,7 @@ class Demo:
         from soundini.cli.job import do_edit
         from soundini.cli.options import shown
         from soundini.cli.ways import print_way
-        from soundini.request.default import Asked, start_of
+        from soundini.editing.request.default import Asked, start_of
 
         asked = [Asked(has_sound=True, values={})]
         plain = start_of(asked, self.models, self.preset).here()
@@ -178,8 +178,8 @@ def write_examples(folder: Path) -> list[str]:
 def _has_clip() -> bool:
     """Download CLIP if it is missing. Without it, say so and return False."""
     from soundini.cli.fetching import fetch
+    from soundini.models.joint.paper import import_open_clip
     from soundini.models.store import CLIP
-    from soundini.paper.joint.paper import import_open_clip
 
     print("\nNow the paper's method: guided diffusion with CLIP, which takes minutes.")
     print("Missing networks are downloaded first. Ctrl-C stops.", flush=True)

@@ -17,7 +17,7 @@ from soundini.models.store import SMALL_PACK, SOUND_HEAD
 if TYPE_CHECKING:
     import torch
 
-    from soundini.paper.packs.pack import ModelPack
+    from soundini.models.packs.pack import ModelPack
 
 _LOWEST_DRIVERS = {"11": 450, "12": 525, "13": 580}
 """NVIDIA's driver that a major version of CUDA needs on Linux (docs.nvidia.com, CUDA Compatibility)."""
@@ -45,8 +45,8 @@ class Doctor:
 
     def run(self) -> int:
         """Print everything. Each missing part has its own line."""
-        from soundini.request.default import DEFAULT
-        from soundini.request.record import versions
+        from soundini.editing.request.default import DEFAULT
+        from soundini.editing.request.record import versions
 
         if self.prior:
             return self._try_prior(self.prior)
@@ -67,8 +67,8 @@ class Doctor:
             return 0
         import torch
 
+        from soundini.models.arithmetic import pick_dtype
         from soundini.models.compute import pick_device
-        from soundini.paper.arithmetic import pick_dtype
         from soundini.sampling.packs import load_pack
 
         device = pick_device(self.device)
@@ -90,15 +90,15 @@ class Doctor:
         from soundini.cli.fetching import offer_models
         from soundini.cli.files import check_picture, write_png
         from soundini.cli.progress import EditProgress
-        from soundini.request.edit import EditRequest
-        from soundini.request.starting import starting_fields
+        from soundini.editing.request.edit import EditRequest
+        from soundini.editing.request.starting import starting_fields
 
         output = check_picture(self.output or Path("prior.png"), [], force=self.force)
         offer_models(name)
         fields = starting_fields(prior=name)
         recipe = fields["recipe"].replace(compute__device=self.device)
         from soundini.editing.models import ModelCache
-        from soundini.paper.packs import with_prior
+        from soundini.models.packs import with_prior
         from soundini.sampling.trial import OTHERS, WANTED, try_prior
 
         request = EditRequest.model_validate(
@@ -128,8 +128,8 @@ def _compute(name: str = "auto") -> None:
     import torch
 
     from soundini.base.memory import free_bytes
+    from soundini.models.arithmetic import pick_dtype
     from soundini.models.compute import cuda_fault, pick_device
-    from soundini.paper.arithmetic import pick_dtype
 
     device = pick_device(name)
     print("compute")
@@ -154,7 +154,7 @@ def against_cpu(models: str, name: str) -> str:
     import torch
 
     from soundini.base.boxes import round_side
-    from soundini.paper.arithmetic import check_sampling
+    from soundini.models.arithmetic import check_sampling
     from soundini.sampling.cost import TIMED_SIDE
     from soundini.sampling.packs import load_pack
     from soundini.sampling.trial import try_loop
@@ -218,9 +218,9 @@ def _codecs() -> None:
 
 
 def _downloads() -> None:
+    from soundini.editing.request.mattes import chosen_mattes
+    from soundini.editing.request.record import MATTES, follower_versions
     from soundini.models.store import RECOMMENDED, fetched_as, status_of
-    from soundini.request.mattes import chosen_mattes
-    from soundini.request.record import MATTES, follower_versions
 
     print("downloads")
     for entry in fetched_as(RECOMMENDED):
@@ -232,7 +232,7 @@ def _downloads() -> None:
 
 
 def _weights(pack: ModelPack) -> None:
-    from soundini.paper.perceptual.distances import load_perceptual
+    from soundini.models.perceptual import load_perceptual
 
     print(f"weights ({pack.name})")
     files = pack.weight_files()
@@ -258,7 +258,7 @@ def _speed(pack: ModelPack) -> None:
     """Print how the pack computes here, and how long sampling takes."""
     from soundini.base.memory import free_bytes
     from soundini.config.presets import preset_of
-    from soundini.request.edit import preset_for
+    from soundini.editing.request.edit import preset_for
     from soundini.sampling.cost import forecast
 
     preset = preset_of(pack.models)

@@ -18,9 +18,9 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
 from soundini.editing.passes import Pass
+from soundini.editing.request.edit import EditRequest
 from soundini.errors import MaskError, Message, UnheardError
-from soundini.paper.packs import with_prior
-from soundini.request.edit import EditRequest
+from soundini.models.packs import with_prior
 from soundini.sampling.windows.plan import PlanEntry
 
 if TYPE_CHECKING:

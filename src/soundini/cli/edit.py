@@ -21,10 +21,10 @@ from soundini.cli.options import (
     option,
     print_warning,
 )
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.paths import sidecar_path
+from soundini.editing.request.record import MATTES, Record
 from soundini.errors import ConfigError, MaskError
-from soundini.request.edit import EditRequest
-from soundini.request.paths import sidecar_path
-from soundini.request.record import MATTES, Record
 
 if TYPE_CHECKING:
     import numpy as np
@@ -219,7 +219,7 @@ def _warn_of_places(edit: FileEdit) -> None:
 
 def choose(edit: FileEdit, wanted: int) -> list[int]:
     """Choose frames with a mask: spread over the part, or the one where the sound's loudest moment is best seen."""
-    from soundini.soundtrack.onsets import least_strength
+    from soundini.sound.track.onsets import least_strength
 
     covered = [i for i, b in enumerate(edit.passes[0].region.bounds) if b is not None]
     if wanted > 1:

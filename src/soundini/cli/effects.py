@@ -28,8 +28,8 @@ class Effects:
     def run(self) -> int:
         if self.sounds is not None:
             return _write_sounds(self.sounds)
-        from soundini.drawing.catalog import catalog
-        from soundini.hearing.triggers import broken_effects
+        from soundini.rendering.drawing.catalog import catalog
+        from soundini.sound.hearing.triggers import broken_effects
 
         for entry in catalog():
             if self.json:

@@ -31,8 +31,8 @@ from soundini.models.hub import (
 )
 
 if TYPE_CHECKING:
-    from soundini.checkpoints.copying import Imported
-    from soundini.checkpoints.fetching import FetchEvent, FetchPlan, Need
+    from soundini.models.checkpoints.copying import Imported
+    from soundini.models.checkpoints.fetching import FetchEvent, FetchPlan, Need
     from soundini.models.store import Entry
 
 DECLINED = 1
@@ -47,7 +47,7 @@ def fetch(
     sound_encoder: str | None = None,
 ) -> int:
     """Print the plan, ask, then download and import the files."""
-    from soundini.checkpoints.fetching import fetching, plan_fetch
+    from soundini.models.checkpoints.fetching import fetching, plan_fetch
     from soundini.models.store import LAPTOP_PACKS, OBJECTS, PACKS, SMALL_PACK
 
     of_hub = list(filter(is_hub_name, names))

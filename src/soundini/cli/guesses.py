@@ -5,15 +5,15 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from soundini.cli.options import print_warning, shown
+from soundini.editing.request.edit import SELF, EditRequest
 from soundini.errors import Message
 from soundini.models.config import EMBEDDED
 from soundini.models.store import SMALL_PACK
-from soundini.request.edit import SELF, EditRequest
 
 if TYPE_CHECKING:
     from soundini.editing.inputs import Reading
-    from soundini.soundtrack.hearing import SoundTrack
-    from soundini.soundtrack.passages import Passage
+    from soundini.sound.track.hearing import SoundTrack
+    from soundini.sound.track.passages import Passage
 
 
 def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], Reading | None]:
@@ -28,10 +28,10 @@ def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], Read
     from soundini.editing.inputs import Reading
     from soundini.editing.models import load_listener
     from soundini.editing.overview import Overview
-    from soundini.soundtrack.hearing import hear, listen
-    from soundini.soundtrack.opening import quiet_opening
-    from soundini.soundtrack.passages import format_shares, sound_doubts
-    from soundini.soundtrack.stems import with_own_ranges
+    from soundini.sound.track.hearing import hear, listen
+    from soundini.sound.track.opening import quiet_opening
+    from soundini.sound.track.passages import format_shares, sound_doubts
+    from soundini.sound.track.stems import with_own_ranges
 
     told, recipes = [], list(request.recipes)
     overview = Overview.of(request)
@@ -66,7 +66,7 @@ def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], Read
 
 def _ask(track: SoundTrack) -> str | None:
     """Ask about each doubtful passage, and return ``sound.heard_as``: empty if the guesses hold, None if nobody was asked."""
-    from soundini.soundtrack.passages import passages
+    from soundini.sound.track.passages import passages
 
     found = passages(track)
     is_terminal = sys.stdin and sys.stdin.isatty() and sys.stdout.isatty()
@@ -88,7 +88,7 @@ def _ask(track: SoundTrack) -> str | None:
 
 def _choose(passage: Passage, *, is_alone: bool) -> tuple[str, str]:
     """Return the word for the ear's guess, and the user's if the passage is doubtful."""
-    from soundini.soundtrack.guesses import Guess, guesses_of
+    from soundini.sound.track.guesses import Guess, guesses_of
 
     row = passage.track.main_class
     assert row is not None

@@ -18,7 +18,7 @@ from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
-    from soundini.soundtrack.hearing import Classes, SoundTrack
+    from soundini.sound.track.hearing import Classes, SoundTrack
 
 _LEAST_SHOWN = 0.05
 """Smallest share of a class that is listed next to the likeliest."""
@@ -59,8 +59,8 @@ class Hear:
             check_picture(self.plot, self.sounds, force=self.force)
         from soundini.editing.models import load_listener
         from soundini.media.sound import load_sound, require_audible
-        from soundini.soundtrack.hearing import hear
-        from soundini.soundtrack.passages import sound_doubts
+        from soundini.sound.track.hearing import hear
+        from soundini.sound.track.passages import sound_doubts
 
         offer_models(listener=self.listener)
         listener = load_listener(self.models, self.listener or "")
@@ -89,7 +89,7 @@ class Hear:
 
 
 def _table(path: Path, heard: SoundTrack) -> str:
-    from soundini.soundtrack.passages import format_shares, passages
+    from soundini.sound.track.passages import format_shares, passages
 
     lines = [f"{path}: {format_shares(heard.summary)} ({heard.aligned.duration:.1f} s)"]
     for each in passages(heard):
@@ -108,7 +108,7 @@ def _table(path: Path, heard: SoundTrack) -> str:
 
 def _second_sounds(track: SoundTrack) -> Iterator[str]:
     from soundini.base.runs import runs
-    from soundini.hearing.said import short_name
+    from soundini.sound.hearing.said import short_name
 
     if (also := track.also_heard) is None:
         return
@@ -148,7 +148,7 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
     from soundini.base.files import write_whole
     from soundini.effects.registry import all_effects
     from soundini.media.loudness import peaks
-    from soundini.soundtrack.passages import format_shares
+    from soundini.sound.track.passages import format_shares
 
     colours = {name: effect.color for name, effect in all_effects().items()} | {"none": "#d6d3d1"}
     figure = Figure(figsize=(10, _HEIGHT * len(sounds)), layout="constrained")

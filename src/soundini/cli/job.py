@@ -21,6 +21,10 @@ from soundini.cli.progress import (
     stop_on_interrupt,
 )
 from soundini.cli.ways import print_way
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.mattes import has_large_parser, needs_fine
+from soundini.editing.request.own_files import keep_other_files
+from soundini.editing.request.paths import sidecar_path
 from soundini.errors import (
     ConfigError,
     MaskError,
@@ -31,17 +35,13 @@ from soundini.errors import (
     shell_command,
 )
 from soundini.events import EditDone, EditEvent, FileDone, StepDone
-from soundini.placement.staging import WORLD
-from soundini.request.edit import EditRequest
-from soundini.request.mattes import has_large_parser, needs_fine
-from soundini.request.own_files import keep_other_files
-from soundini.request.paths import sidecar_path
+from soundini.rendering.placement.staging import WORLD
 
 if TYPE_CHECKING:
     from soundini.editing.edit import FileEdit
     from soundini.editing.inputs import Reading
+    from soundini.editing.jobs.job import Job
     from soundini.editing.passes import Pass
-    from soundini.jobs.job import Job
     from soundini.models.pack import Pack
 
 _LISTED_PASSAGES = 12
@@ -128,8 +128,8 @@ def do_edit(
     request, doubts, heard = with_guesses(request)
     from soundini.editing.files import run_edit
     from soundini.editing.overview import Overview
+    from soundini.editing.request.part import keep_earlier_layer
     from soundini.editing.source import open_source
-    from soundini.request.part import keep_earlier_layer
 
     if not force:
         keep_earlier_layer(request, open_source)
@@ -167,7 +167,7 @@ def _foretell(request: EditRequest, console: Console, heard: Reading | None) -> 
 
 
 def _waits_for_masks(alone: EditRequest) -> bool:
-    from soundini.masks.requested import can_sketch
+    from soundini.editing.masks.requested import can_sketch
 
     mask, recipe = alone.mask, alone.recipe
     is_parsed = mask.region and not can_sketch(mask, recipe.region)
@@ -205,9 +205,9 @@ def resume(
     """
     console = Console(soft_wrap=True)
     with console.status("reading the job and its inputs"):
+        from soundini.editing.jobs.job import Job, find_job
+        from soundini.editing.request.part import keep_earlier_layer
         from soundini.editing.source import open_source
-        from soundini.jobs.job import Job, find_job
-        from soundini.request.part import keep_earlier_layer
 
         job = Job.open(find_job(name))
     with job:
@@ -230,7 +230,7 @@ def resume(
 
 def _new_job(edit: FileEdit, folder: Path | None) -> Job | None:
     """Make the job of an edit. If the usual folder cannot be written, print a warning and return None."""
-    from soundini.jobs.job import Job
+    from soundini.editing.jobs.job import Job
 
     try:
         return Job.create(edit, folder)
@@ -330,10 +330,10 @@ def _print_unlisted(passages: int) -> None:
 
 def _print_timeline(one: Pass, rest: Pass | None) -> None:
     """Print what becomes of each passage of a sound, if it has several. Another pass may take those that are not drawn."""
-    from soundini.hearing.listener import NO_EFFECT
-    from soundini.soundtrack.hearing import is_drawn
-    from soundini.soundtrack.passages import short_name
-    from soundini.soundtrack.showing import as_shown
+    from soundini.sound.hearing.listener import NO_EFFECT
+    from soundini.sound.track.hearing import is_drawn
+    from soundini.sound.track.passages import short_name
+    from soundini.sound.track.showing import as_shown
 
     found = as_shown(one.track, one.driver)
     for each, (begin, end) in found[:_LISTED_PASSAGES] if len(found) > 1 else ():
@@ -376,7 +376,7 @@ def _print_time(edit: FileEdit, console: Console) -> float:
 
 def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     """Describe the detected sound, what the user says it is, and when it ends if that is early."""
-    from soundini.soundtrack.passages import format_shares, short_name
+    from soundini.sound.track.passages import format_shares, short_name
 
     track = one.track
     until = one.heard_until if with_end else None

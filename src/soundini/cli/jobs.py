@@ -12,7 +12,7 @@ from soundini.cli.fetching import agreed
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
-    from soundini.jobs.listing import JobStatus
+    from soundini.editing.jobs.listing import JobStatus
 
 _MINUTE = 60
 _HOUR = 3600
@@ -63,7 +63,7 @@ class Clean:
         if not self.yes and not agreed(f"delete {len(idle)} job{'s' * (len(idle) > 1)}?"):
             print("nothing was deleted")
             return 0
-        from soundini.jobs.job import delete_job
+        from soundini.editing.jobs.job import delete_job
 
         freed = 0
         for status in idle:
@@ -90,8 +90,8 @@ class Jobs:
 
 
 def _jobs(folder: Path | None) -> list[JobStatus]:
-    from soundini.jobs.job import jobs_folder
-    from soundini.jobs.listing import list_jobs
+    from soundini.editing.jobs.job import jobs_folder
+    from soundini.editing.jobs.listing import list_jobs
 
     return list_jobs(folder if folder is not None else jobs_folder())
 

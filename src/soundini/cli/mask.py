@@ -21,14 +21,14 @@ from soundini.cli.options import (
     print_warning,
 )
 from soundini.config.presets import load_preset, override
+from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.mattes import with_mattes
 from soundini.errors import ConfigError, Message
-from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.mattes import with_mattes
 
 if TYPE_CHECKING:
-    from soundini.masks.spool import MaskSpool
     from soundini.media.video_info import VideoInfo
     from soundini.scene.footage import FootageReader
+    from soundini.scene.masks.spool import MaskSpool
 
     _Made = tuple[VideoInfo, FootageReader, MaskSpool]
 
@@ -62,8 +62,8 @@ def _masks(request: EditRequest, notes: list[Message]) -> Iterator[_Made]:
     from soundini.cli.progress import shown_preparation
     from soundini.editing.inputs import making_masks
     from soundini.events import MaskMade
-    from soundini.masks.spool import MaskSpool
     from soundini.media.photograph import open_pictures
+    from soundini.scene.masks.spool import MaskSpool
 
     request = with_mattes(request, notes)
     if request.mask.region:
@@ -94,7 +94,7 @@ class MaskPreview(_MaskCommand):
     """Replace a picture that soundini did not write."""
 
     def run(self) -> int:
-        from soundini.masks.shapes import overlay
+        from soundini.scene.masks.shapes import overlay
 
         request = self.request(self.output, "overlay.png")
         output = check_picture(request.output, request.inputs, force=self.force)
@@ -121,10 +121,10 @@ class MaskExport(_MaskCommand):
     """Replace a file, or a folder with a layer or with the masks of other frames."""
 
     def run(self) -> int:
+        from soundini.editing.request.part import part_frames
         from soundini.media.mask_files import check_masks, write_masks
         from soundini.media.photograph import open_pictures
         from soundini.media.picture_folders import keep_pictures
-        from soundini.request.part import part_frames
 
         request = self.request(self.output, "masks/")
         check_masks(request.output, request.inputs, force=self.force)
@@ -145,7 +145,7 @@ class MaskClear:
     """Delete the cached mattes of objects and the cached analysis of clips. Later edits recompute them."""
 
     def run(self) -> int:
-        from soundini.scene import store
+        from soundini.base import store
 
         freed = store.size()
         store.clear()

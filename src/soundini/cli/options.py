@@ -16,23 +16,23 @@ from soundini.base.memory import no_collection
 from soundini.base.settings_files import read_text
 from soundini.cli.flags import running
 from soundini.config.help import describe, values_of
+from soundini.config.migration.records import dropped_notes
 from soundini.config.presets import override, parse_assignments, setting
 from soundini.config.recipe import Recipe, is_tuning
 from soundini.config.section import Section, setting_names, walk_settings
 from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
 from soundini.config.short_names import OF_MASK as MASK_FLAGS
 from soundini.config.written import with_curve
+from soundini.editing.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
+from soundini.editing.request.plugins import require_plugins
+from soundini.editing.request.record import Record, dropped_from, read_request
+from soundini.editing.request.starting import SUBJECTS, for_other_way, starting_fields, with_options
+from soundini.editing.request.unread import refuse_unread
 from soundini.errors import ConfigError, Message, Option, message_of, shell_command
-from soundini.migration.records import dropped_notes
 from soundini.models.store import SMALL_PACK
-from soundini.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
-from soundini.request.plugins import require_plugins
-from soundini.request.record import Record, dropped_from, read_request
-from soundini.request.starting import SUBJECTS, for_other_way, starting_fields, with_options
-from soundini.request.unread import refuse_unread
 
 if TYPE_CHECKING:
-    from soundini.request.default import Start
+    from soundini.editing.request.default import Start
 
 _CHOICE = "|"
 _NONE = "none"
@@ -228,8 +228,8 @@ class EditOptions:
         with no_collection():
             from soundini.cli.fetching import offer_clip, offer_method
             from soundini.editing.overview import Overview
+            from soundini.editing.request.default import require_method
             from soundini.editing.way import choose_ways
-            from soundini.request.default import require_method
 
         record = None if self.recipe.recipe is None else Record.read(self.recipe.recipe)
         is_recorded = record is not None and record.ways == request.ways
@@ -257,7 +257,7 @@ class EditOptions:
 
     def _start(self) -> Start:
         with no_collection():
-            from soundini.request.default import Asked, start_of
+            from soundini.editing.request.default import Asked, start_of
 
         options = self.recipe
         stored = read_request(options.recipe) if options.recipe is not None else None
@@ -334,8 +334,8 @@ def _own(command: EditOptions) -> list[str]:
 
 def _with_timed_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:
     """Tie the marks of a recipe to its own first frame, for another part of the same video."""
+    from soundini.editing.request.part import part_bounds
     from soundini.media.photograph import open_pictures
-    from soundini.request.part import part_bounds
 
     if (
         clip.start == stored.start
@@ -387,7 +387,7 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSou
 
 
 def table_text(path: Path) -> str:
-    from soundini.soundtrack.hearing import check_table
+    from soundini.sound.track.hearing import check_table
 
     try:
         text = read_text(path)

@@ -22,14 +22,14 @@ from rich.progress import (
 )
 from rich.table import Column
 
-from soundini.batch.events import Begun, Lost
 from soundini.cli.files import check_picture, write_png
 from soundini.cli.options import shown
+from soundini.editing.batch.events import Begun, Lost
 from soundini.events import EditEvent, FitStepDone, FrameDone, MaskMade, MasksReady, StepDone
 
 if TYPE_CHECKING:
-    from soundini.batch.row import Outcome, Row
-    from soundini.batch.run import RowEvent
+    from soundini.editing.batch.row import Outcome, Row
+    from soundini.editing.batch.run import RowEvent
 
 _SECONDS_BETWEEN_LINES = 5.0
 _SECONDS_BETWEEN_PREVIEWS = 0.5
@@ -198,7 +198,7 @@ class BatchProgress(_Bars):
         self._bar.reset(self._all, total=total, description="rows", about="")
 
     def show(self, row: Row, event: RowEvent) -> None:
-        from soundini.batch.row import Outcome
+        from soundini.editing.batch.row import Outcome
 
         if isinstance(event, Begun):
             bar = self._bar.add_task(f"row {row.number}", total=None, about=row.name)

@@ -1,8 +1,8 @@
 """Print the first line of an edit: its ways and its models."""
 
 from soundini.config.recipe import Recipe
+from soundini.editing.request.edit import OWN_METHODS, EditRequest, way_of
 from soundini.models.ready import READY_PACK
-from soundini.request.edit import OWN_METHODS, EditRequest, way_of
 
 
 def print_way(*requests: EditRequest, width: int = 12, fallback: str = "") -> None:

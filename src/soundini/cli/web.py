@@ -9,11 +9,11 @@ from tyro.conf import FlagCreatePairsOff, UseAppendAction, arg
 
 from soundini.cli.options import Device, OwnPrior, check_device, option
 from soundini.config.presets import PIPELINE, override, preset_of
+from soundini.editing.request.edit import preset_for
+from soundini.editing.request.starting import starting_fields
 from soundini.errors import ConfigError
 from soundini.models.config import EMBEDDED
 from soundini.models.store import SMALL_PACK
-from soundini.request.edit import preset_for
-from soundini.request.starting import starting_fields
 
 if TYPE_CHECKING:
     from soundini.web.jobs import Keep
@@ -75,7 +75,7 @@ class Web:
         limits = override(limits.replace(region_size=size), self.set)
         check_device(self.device)
         if models != EMBEDDED:
-            from soundini.paper.packs.networks import load_encoders
+            from soundini.models.packs.networks import load_encoders
 
             load_encoders(models)  # missing models are reported before the server listens
         share_one_heap()

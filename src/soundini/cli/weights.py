@@ -79,14 +79,14 @@ class Import:
 
 
 def _import(path: Path, failures: Failures) -> None:
-    from soundini.checkpoints.copying import copy_published
     from soundini.cli.fetching import report_import
+    from soundini.models.checkpoints.copying import copy_published
 
     with failures.reported(path):
         if copied := copy_published(path):
             report_import(copied)
             return
-        from soundini.checkpoints.importing import checkpoints_in, import_checkpoint  # torch
+        from soundini.models.checkpoints.importing import checkpoints_in, import_checkpoint  # torch
 
         for file in checkpoints_in(path) if path.is_dir() else [path]:
             with failures.reported(file):
@@ -121,8 +121,8 @@ class MakeRandom:
     """Replace a file that soundini did not write."""
 
     def run(self) -> int:
-        from soundini.checkpoints.importing import make_random
-        from soundini.request.own_files import keep_other_files
+        from soundini.editing.request.own_files import keep_other_files
+        from soundini.models.checkpoints.importing import make_random
 
         if not self.force:
             keep_other_files([self.output])

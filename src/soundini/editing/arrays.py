@@ -9,19 +9,19 @@ import numpy as np
 from soundini.base.resize import fit_within
 from soundini.config.recipe import Recipe
 from soundini.config.section import with_values
+from soundini.editing.request.default import Asked, start_of
+from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest, MaskRequest
+from soundini.editing.request.starting import starting_fields
 from soundini.editing.way import choose_ways
 from soundini.errors import Message
-from soundini.masks.clip import ClipToMask
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
 from soundini.media.video import VideoFrame
-from soundini.request.default import Asked, start_of
-from soundini.request.edit import NO_SOUND, SELF, EditRequest, MaskRequest
-from soundini.request.starting import starting_fields
 from soundini.scene.footage import FootageReader
+from soundini.scene.masks.clip import ClipToMask
 from soundini.scene.mattes import matte_source
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.timeline import plays_of
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.timeline import plays_of
 
 
 def array_request(recipe: Recipe, mask: MaskRequest, models: str) -> EditRequest:

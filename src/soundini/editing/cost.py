@@ -10,15 +10,15 @@ import numpy as np
 from soundini.base.memory import FREE_FRACTION, free_bytes, used_bytes
 from soundini.base.pace import slowness
 from soundini.base.threads import thread_count
-from soundini.compositing.stream import Frame
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
 from soundini.editing.edit import FileEdit
 from soundini.editing.overview import CODING_SECONDS
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
-from soundini.materials.painting import PAINTING_BYTES, PAINTING_SECONDS
 from soundini.models.store import LAPTOP_PACKS
+from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.materials.painting import PAINTING_BYTES, PAINTING_SECONDS
 from soundini.scene.mattes import KEYFRAME_STEP, READ_AHEAD
 from soundini.scene.objects.followed import SURVEY_SECONDS
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network

@@ -5,9 +5,9 @@ from enum import IntEnum, auto
 from typing import NamedTuple
 
 from soundini.editing.passes import Pass
-from soundini.hearing.looks import blazes, is_sky, lies
-from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
+from soundini.sound.hearing.looks import blazes, is_sky, lies
+from soundini.sound.hearing.table import Look
 
 
 class Depth(IntEnum):

@@ -7,32 +7,32 @@ from itertools import accumulate, count
 
 import numpy as np
 
-from soundini.compositing.dissolves import through_dissolves
-from soundini.compositing.stream import Frame, Stream
-from soundini.drawing.change import change_in, loudness_correlation
 from soundini.editing.depth import by_depth
 from soundini.editing.passes import Pass
 from soundini.editing.plan import PlannedPassage, plan_of
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.record import PARSER, Plugin, follower_versions, versions
 from soundini.editing.warnings import UNCHANGED, silences, surprises, warnings_of
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MaskMade, MasksReady
-from soundini.masks.objects import SUBJECT
-from soundini.masks.spool import MaskSpool
 from soundini.media.difference import looks_same
 from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
-from soundini.paper.packs import with_prior
-from soundini.request.edit import EditRequest
-from soundini.request.record import PARSER, Plugin, follower_versions, versions
+from soundini.models.packs import with_prior
+from soundini.rendering.compositing.dissolves import through_dissolves
+from soundini.rendering.compositing.stream import Frame, Stream
+from soundini.rendering.drawing.change import change_in, loudness_correlation
 from soundini.sampling.windows.seams import SeamMeter
 from soundini.sampling.windows.store import Progress, WindowStore
 from soundini.scene.large_parser import LargeParser
+from soundini.scene.masks.objects import SUBJECT
+from soundini.scene.masks.spool import MaskSpool
 from soundini.scene.objects.followed import FollowedMattes
 from soundini.scene.objects.outlined import OutlinedMattes, pending_objects
-from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.onsets import without_attack
+from soundini.sound.track.hearing import SoundTrack
+from soundini.sound.track.onsets import without_attack
 
 
 def run_passes(
@@ -202,7 +202,7 @@ class FileEdit:
             | (follower_versions() if self.followed else {})
         )
         if self.steps:
-            from soundini.paper.arithmetic import pick_dtype
+            from soundini.models.arithmetic import pick_dtype
 
             device = with_prior(self.pack).device
             dtype = pick_dtype(self.request.recipe.compute.dtype, device) or "float32"

@@ -2,16 +2,16 @@
 
 import numpy as np
 
+from soundini.editing.request.edit import EditRequest, way_of
 from soundini.effects.registry import all_effects
-from soundini.hearing.listener import NO_EFFECT
 from soundini.models.pack import Pack
-from soundini.request.edit import EditRequest, way_of
-from soundini.soundtrack.align import UNSEEN, AlignedSound
-from soundini.soundtrack.dynamics import LINGERS
-from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.onsets import LINGERING_FADE, least_strength
-from soundini.soundtrack.showing import beside_speech
-from soundini.soundtrack.timeline import FADE, presence
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.track.align import UNSEEN, AlignedSound
+from soundini.sound.track.dynamics import LINGERS
+from soundini.sound.track.hearing import SoundTrack
+from soundini.sound.track.onsets import LINGERING_FADE, least_strength
+from soundini.sound.track.showing import beside_speech
+from soundini.sound.track.timeline import FADE, presence
 
 
 def find_edited(

@@ -17,21 +17,24 @@ from soundini.config.recipe import Recipe
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
 from soundini.config.sound import SoundConfig
-from soundini.conversion import (
-    FramesLike,
-    GivenFrames,
-    MaskLike,
-    SoundLike,
-    as_mask,
-    as_rate,
-    as_sound,
-)
 from soundini.editing.arguments import CALLER, EditWarning, checked
 from soundini.editing.arrays import array_clip, chosen_request, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import planning
 from soundini.editing.models import load_with_objects
+from soundini.editing.request.default import Asked, start_of
+from soundini.editing.request.edit import (
+    NO_SOUND,
+    AddedSound,
+    EditRequest,
+    MaskRequest,
+    preset_for,
+    recipe_of_next_sound,
+)
+from soundini.editing.request.part import keep_earlier_layer
+from soundini.editing.request.paths import sidecar_path
+from soundini.editing.request.starting import starting_fields
 from soundini.editing.sounds import LoadedSound
 from soundini.editing.source import open_source
 from soundini.editing.warnings import warnings_of
@@ -42,25 +45,22 @@ from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import SMALL_PACK
-from soundini.request.default import Asked, start_of
-from soundini.request.edit import (
-    NO_SOUND,
-    AddedSound,
-    EditRequest,
-    MaskRequest,
-    preset_for,
-    recipe_of_next_sound,
+from soundini.sampling.pipeline.conversion import (
+    FramesLike,
+    GivenFrames,
+    MaskLike,
+    SoundLike,
+    as_mask,
+    as_rate,
+    as_sound,
 )
-from soundini.request.part import keep_earlier_layer
-from soundini.request.paths import sidecar_path
-from soundini.request.starting import starting_fields
 from soundini.sampling.windows.seams import LazyWarpError
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.hearing import hear
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.hearing import hear
 
 if TYPE_CHECKING:
     from soundini.method.terms import OwnTerm
-    from soundini.paper.packs.pack import ModelPack
+    from soundini.models.packs.pack import ModelPack
 
 Place = str | Sequence[int | float | str]
 Marks = str | Sequence[int | float | str | Sequence[int | float]]
@@ -371,8 +371,8 @@ def _load_pack(
     name: str, device: str = "auto", dtype: str = "auto", flow: str = "auto", encoder: str = "auto"
 ) -> ModelPack:
     with needing_torch():
+        from soundini.models.arithmetic import check_sampling, pick_dtype
         from soundini.models.compute import pick_device
-        from soundini.paper.arithmetic import check_sampling, pick_dtype
         from soundini.sampling.packs import load_pack
 
         chosen = pick_device(device)
@@ -471,7 +471,7 @@ def edit_file(
             Like ``encoder`` and ``terms``, it asks for the paper's method. A recipe cannot store a Python object. Stable
             Diffusion has never run with real weights.
         listener: a CLAP model that replaces the ear, as a folder or a name on the Hub. CLAP has only run with random weights.
-        encoder: a :class:`~soundini.paper.joint.protocol.JointSpace` in place of CLIP and its phrases.
+        encoder: a :class:`~soundini.models.joint.protocol.JointSpace` in place of CLIP and its phrases.
         terms: additional guidance terms, as for :class:`SoundEditor`.
         also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. Their depth in the scene
             orders them. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``text``, ``place``,

@@ -16,6 +16,9 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import Reading, reading_edit
 from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import WrittenSound, written_sound
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.outputs import check_outputs
+from soundini.editing.request.record import Record, hash_inputs
 from soundini.errors import Message, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.media.layer import layer, layer_notes, writing_pictures
@@ -24,11 +27,8 @@ from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter
 from soundini.models.config import SLIM_FILE
 from soundini.models.pack import Pack
-from soundini.request.edit import EditRequest
-from soundini.request.outputs import check_outputs
-from soundini.request.record import Record, hash_inputs
 from soundini.sampling.windows.store import WindowStore
-from soundini.soundtrack.decided import Decided
+from soundini.sound.track.decided import Decided
 
 if TYPE_CHECKING:
     from soundini.method.terms import OwnTerm

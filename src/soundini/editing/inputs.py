@@ -11,11 +11,18 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from soundini.base.resize import size_within
-from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
 from soundini.editing.edited_frames import find_edited
+from soundini.editing.masks.given import GivenMasks
+from soundini.editing.masks.requested import MaskMaker
 from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import RegionSource, has_world, only_burns
+from soundini.editing.request.edit import SELF, EditRequest, MaskRequest, way_of
+from soundini.editing.request.encoder import with_encoder
+from soundini.editing.request.mattes import with_mattes
+from soundini.editing.request.part import FootageKey, key_of
+from soundini.editing.request.paths import keyed_path
+from soundini.editing.request.unread import refuse_unread
 from soundini.editing.sounds import LoadedSound, load_sounds, sound_notes, span_of
 from soundini.editing.source import open_source
 from soundini.editing.stems import choosing_stems, dividing, has_stems, heard_in_stems
@@ -23,13 +30,7 @@ from soundini.editing.warnings import misses
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import Message, SoundiniError
 from soundini.events import MaskMade
-from soundini.hearing.looks import lies
-from soundini.hearing.table import read_table
 from soundini.kit.effect import Effect
-from soundini.masks.clip import ClipToMask
-from soundini.masks.given import GivenMasks
-from soundini.masks.requested import MaskMaker
-from soundini.masks.spool import MaskSpool
 from soundini.media.notes import input_notes
 from soundini.media.photograph import Photograph
 from soundini.media.video import Video
@@ -38,21 +39,20 @@ from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import LAPTOP_PACKS
-from soundini.request.edit import SELF, EditRequest, MaskRequest, way_of
-from soundini.request.encoder import with_encoder
-from soundini.request.mattes import with_mattes
-from soundini.request.part import FootageKey, key_of
-from soundini.request.paths import keyed_path
-from soundini.request.unread import refuse_unread
+from soundini.rendering.cues.sheet import shown_classes
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of
+from soundini.scene.masks.clip import ClipToMask
+from soundini.scene.masks.spool import MaskSpool
 from soundini.scene.objects.followed import follow_figures
 from soundini.scene.objects.following import lacks_library, load_network
 from soundini.scene.tracking import FLOW_SIDE
-from soundini.soundtrack.decided import Decided
-from soundini.soundtrack.deciding import meanings
-from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.opening import quiet_opening
+from soundini.sound.hearing.looks import lies
+from soundini.sound.hearing.table import read_table
+from soundini.sound.track.decided import Decided
+from soundini.sound.track.deciding import meanings
+from soundini.sound.track.hearing import SoundTrack
+from soundini.sound.track.opening import quiet_opening
 
 if TYPE_CHECKING:
     from soundini.method.terms import OwnTerm
@@ -71,7 +71,7 @@ class Reading:
         excerpt: the frames to read. Sounds stay where they are in the whole part.
         side: most pixels of a side of the frames that are edited.
         known: footage that was read before, which is added to. Its files must not change.
-        is_rough: see :class:`~soundini.masks.clip.ClipToMask`.
+        is_rough: see :class:`~soundini.scene.masks.clip.ClipToMask`.
         is_whole: whether all frames get their exact masks at once, also where no sound is heard: for an edit that will be
             planned again with other sounds.
         sounds: those of the whole part, if they are loaded already.

@@ -6,10 +6,10 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from soundini.config.pointing import DETECTED, parse_place
-from soundini.cues.onsets import onsets_along
 from soundini.editing.edit import FileEdit
 from soundini.errors import ConfigError
-from soundini.soundtrack.align import AlignedSound
+from soundini.rendering.cues.onsets import onsets_along
+from soundini.sound.track.align import AlignedSound
 
 DIGITS = 3
 """Times are rounded to milliseconds."""

@@ -3,16 +3,16 @@
 from typing import Literal
 
 from soundini.config.recipe import BASELINES, Recipe
-from soundini.cues.sheet import shown_classes
+from soundini.editing.request.edit import MATERIAL_PACKS, is_sampled
 from soundini.effects.registry import all_effects
 from soundini.errors import ConfigError, ModelError, Option
-from soundini.hearing.listener import NO_EFFECT
+from soundini.models.joint.protocol import KnowsSoundClasses
 from soundini.models.pack import Pack, ReadyPack
+from soundini.models.packs import with_prior
 from soundini.models.store import LIGHT_PACK
-from soundini.paper.joint.protocol import KnowsSoundClasses
-from soundini.paper.packs import with_prior
-from soundini.request.edit import MATERIAL_PACKS, is_sampled
-from soundini.soundtrack.hearing import SoundTrack, is_drawn
+from soundini.rendering.cues.sheet import shown_classes
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.track.hearing import SoundTrack, is_drawn
 
 PassMethod = Literal["drawn", "painted", "sampled"]
 """How a pass makes its picture. Ready materials are painted."""

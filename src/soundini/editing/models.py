@@ -6,15 +6,15 @@ from pathlib import Path
 
 from soundini.base.memory import no_collection
 from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
+from soundini.editing.request.edit import PRESET_PACKS, EditRequest, is_sampled
 from soundini.errors import needing_torch
-from soundini.hearing.listener import Listener
 from soundini.models.config import EMBEDDED, read_config
 from soundini.models.hub import LISTENERS, find_model, variant_in
 from soundini.models.pack import JOINT, Pack, ReadyPack, embedded_pack, find_pack
+from soundini.models.packs import with_prior
 from soundini.models.ready import READY_PACK
 from soundini.models.store import CLIP, SMALL_PACK
-from soundini.paper.packs import with_prior
-from soundini.request.edit import PRESET_PACKS, EditRequest, is_sampled
+from soundini.sound.hearing.listener import Listener
 
 
 def load_models(request: EditRequest, encoder: object = None) -> Pack:
@@ -39,10 +39,10 @@ def _load_pack(request: EditRequest, joint: object) -> Pack:
     if is_folder and not _samples(request) and not ((folder := find_pack(models)) / JOINT).is_dir():
         return Pack(read_config(folder)["name"], folder)  # it only lends its parser
     with needing_torch(), no_collection():
+        from soundini.models.arithmetic import check_sampling, pick_dtype
         from soundini.models.compute import pick_device
-        from soundini.paper.arithmetic import check_sampling, pick_dtype
-        from soundini.paper.packs.networks import add_prior, load_encoders, with_own_prior
-        from soundini.paper.packs.pack import check_sound_encoder
+        from soundini.models.packs.networks import add_prior, load_encoders, with_own_prior
+        from soundini.models.packs.pack import check_sound_encoder
         from soundini.sampling.packs import encoders_around, load_pack
 
         device = pick_device(compute.device)
@@ -83,7 +83,7 @@ def load_listener(models: str, own: str = "") -> Listener | None:
     if models in (EMBEDDED, READY_PACK):
         return embedded_pack().listener
     with needing_torch():
-        from soundini.paper.packs.networks import load_encoders
+        from soundini.models.packs.networks import load_encoders
 
         return load_encoders(models).listener
 
@@ -91,7 +91,7 @@ def load_listener(models: str, own: str = "") -> Listener | None:
 @lru_cache(maxsize=1)
 def _clap(folder: Path) -> Listener:
     """Keep the last one: an edit hears once to choose its models, and again for its frames."""
-    from soundini.hearing.clap import ClapListener
+    from soundini.sound.hearing.clap import ClapListener
 
     return ClapListener(folder, variant_in(folder))
 
@@ -112,11 +112,11 @@ def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
     for recipe in recipes:
         files |= pack.weight_files()
         if recipe.guidance.words and not pack.reads_texts:
-            from soundini.paper.packs.pack import clip_file
+            from soundini.models.packs.pack import clip_file
 
             files[CLIP] = clip_file()
         if pack.has_prior:
-            from soundini.sampling.windows.dispatch import method_of
+            from soundini.sampling.methods.dispatch import method_of
 
             files |= method_of(recipe).weights(with_prior(pack), recipe)
     return {name: pack.hash_of(path) for name, path in files.items()}

@@ -6,18 +6,18 @@ from typing import NamedTuple
 
 import numpy as np
 
-from soundini.cues.onsets import onsets_along
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
+from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.editing.sounds import SAME_LENGTH, are_one_recording
 from soundini.errors import MediaError, Message
 from soundini.media.output_sound import AudioMode, mixed, only_guide, pauses_of
 from soundini.media.sound import Sound, fit_sound, resample
 from soundini.media.synthetic.synthetic import SYNTHETIC, sound_of
-from soundini.request.edit import NO_SOUND, SELF, EditRequest
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.ducking import ducked, talk_of
-from soundini.soundtrack.onsets import least_strength
+from soundini.rendering.cues.onsets import onsets_along
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.ducking import ducked, talk_of
+from soundini.sound.track.onsets import least_strength
 
 IN_STEP = 1e-3
 """Seconds by which a sound may be moved and still be in its place."""

@@ -5,25 +5,25 @@ from dataclasses import replace
 
 import numpy as np
 
-from soundini.compositing.stream import Stream
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import Cues, shown_classes, write_cues
-from soundini.drawing.draw import Drawing
-from soundini.drawing.settings import effect_settings
 from soundini.effects.birds import BirdSettings, birds, draw_flying_birds
 from soundini.effects.gust import GustSettings, draw_flying_leaves, gust
 from soundini.effects.night import draw_fireflies, night
 from soundini.effects.rain import RainSettings, draw_drops, rain
 from soundini.effects.underwater import UnderwaterSettings, underwater
 from soundini.errors import Message
-from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import treatments_of
-from soundini.placement.placement import Placements
+from soundini.rendering.compositing.stream import Stream
+from soundini.rendering.cues.sheet import Cues, shown_classes, write_cues
+from soundini.rendering.drawing.draw import Drawing
+from soundini.rendering.drawing.settings import effect_settings
+from soundini.rendering.placement.placement import Placements
 from soundini.sampling.windows.plan import Kind
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.dynamics import LASTING, Dynamics, last_heard
-from soundini.soundtrack.hearing import Classes, SoundTrack, is_drawn
-from soundini.soundtrack.names import DRAWN_WORDS, mentions
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.looks import treatments_of
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.dynamics import LASTING, Dynamics, last_heard
+from soundini.sound.track.hearing import Classes, SoundTrack, is_drawn
+from soundini.sound.track.names import DRAWN_WORDS, mentions
 
 _PARTLY_DRAWN = {
     rain.name: Message(

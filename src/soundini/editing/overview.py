@@ -15,23 +15,23 @@ from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
 from soundini.editing.plan import PlannedPassage, foresee
 from soundini.editing.regions import looks_of, suited_regions
+from soundini.editing.request.edit import EditRequest, is_sampled
+from soundini.editing.request.mattes import with_mattes
+from soundini.editing.request.part import QUICK_FRAMES, is_quick_to_read, key_of, part_bounds
+from soundini.editing.request.paths import keyed_path
+from soundini.editing.request.unread import without_unread
 from soundini.editing.sounds import LoadedSound, load_sounds, span_of
 from soundini.editing.source import open_source
 from soundini.editing.stems import heard_in_stems
-from soundini.hearing.looks import blazes
 from soundini.models.pack import Pack
 from soundini.models.store import SMALL_PACK
-from soundini.request.edit import EditRequest, is_sampled
-from soundini.request.mattes import with_mattes
-from soundini.request.part import QUICK_FRAMES, is_quick_to_read, key_of, part_bounds
-from soundini.request.paths import keyed_path
-from soundini.request.unread import without_unread
 from soundini.sampling.windows.plan import stride_at
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.hearing import SoundTrack, choose_classes
-from soundini.soundtrack.onsets import as_sampled, least_strength, scaled_strength
+from soundini.sound.hearing.looks import blazes
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.hearing import SoundTrack, choose_classes
+from soundini.sound.track.onsets import as_sampled, least_strength, scaled_strength
 
 LEAD = 3.0
 """Seconds that are read before a frame, for what moves on or dies away."""

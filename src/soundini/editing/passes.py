@@ -9,15 +9,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from soundini.base.resize import shrink, size_within
-from soundini.compositing.compositor import composited
-from soundini.compositing.stream import Frame, Stream
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
-from soundini.cues.onsets import fades_along
-from soundini.cues.sheet import Cues, write_cues
-from soundini.cues.wind import with_wind
-from soundini.drawing.draw import Drawing, region_size, velocities_of
-from soundini.drawing.settings import effect_settings
 from soundini.editing.method import PassMethod, choose_method
 from soundini.editing.overlay import (
     as_only_drawn,
@@ -31,31 +24,38 @@ from soundini.editing.overlay import (
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option, needing_torch
 from soundini.events import EditEvent
-from soundini.hearing.looks import floods
-from soundini.hearing.triggers import Trigger
 from soundini.kit.compose import covered_part
 from soundini.kit.effect import Effect
-from soundini.materials.painting import Painting
-from soundini.materials.ready import plan_ready
 from soundini.models.pack import Pack
-from soundini.paper.packs import with_prior
-from soundini.placement.placement import Placements
-from soundini.placement.region import Region
-from soundini.placement.staging import Staging
-from soundini.placement.wading import bare_feet, find_waders
+from soundini.models.packs import with_prior
+from soundini.rendering.compositing.compositor import composited
+from soundini.rendering.compositing.stream import Frame, Stream
+from soundini.rendering.cues.onsets import fades_along
+from soundini.rendering.cues.sheet import Cues, write_cues
+from soundini.rendering.cues.wind import with_wind
+from soundini.rendering.drawing.draw import Drawing, region_size, velocities_of
+from soundini.rendering.drawing.settings import effect_settings
+from soundini.rendering.materials.painting import Painting
+from soundini.rendering.materials.ready import plan_ready
+from soundini.rendering.placement.placement import Placements
+from soundini.rendering.placement.region import Region
+from soundini.rendering.placement.staging import Staging
+from soundini.rendering.placement.wading import bare_feet, find_waders
 from soundini.sampling.windows.plan import within_shots
 from soundini.sampling.windows.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
 from soundini.scene.mattes import Mattes, MatteSource
 from soundini.scene.subject import as_figures, parsed_cast
-from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.decided import Decided
-from soundini.soundtrack.hearing import Classes, SoundTrack, choose_classes, listen
-from soundini.soundtrack.names import described_kind
-from soundini.soundtrack.onsets import as_sampled
-from soundini.soundtrack.passages import times_of
-from soundini.soundtrack.showing import beside_speech, without_lingering
-from soundini.soundtrack.timeline import presence
+from soundini.sound.hearing.looks import floods
+from soundini.sound.hearing.triggers import Trigger
+from soundini.sound.track.align import AlignedSound, PlacedSound
+from soundini.sound.track.decided import Decided
+from soundini.sound.track.hearing import Classes, SoundTrack, choose_classes, listen
+from soundini.sound.track.names import described_kind
+from soundini.sound.track.onsets import as_sampled
+from soundini.sound.track.passages import times_of
+from soundini.sound.track.showing import beside_speech, without_lingering
+from soundini.sound.track.timeline import presence
 
 if TYPE_CHECKING:
     from soundini.method.terms import OwnTerm
@@ -83,7 +83,7 @@ class Pass:
         is_driven: whether that is another sound.
         replaces_material: whether a material was asked for, and the sound is drawn because none can show it.
         sparse_mattes: finds the mattes as if its frames followed each other, for a quick preview of every few.
-        others: a pass for each further picture of its sound, see :mod:`soundini.soundtrack.stems`.
+        others: a pass for each further picture of its sound, see :mod:`soundini.sound.track.stems`.
     """
 
     method: PassMethod
@@ -532,7 +532,7 @@ def _listen_with(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
     described = ""
     if recipe.guidance.words and known and not said and not pack.reads_texts:
         with needing_torch():
-            from soundini.paper.packs.pack import clip_file, load_clip
+            from soundini.models.packs.pack import clip_file, load_clip
 
         described = described_kind(recipe.guidance.words, load_clip(clip_file()).embed_text)
     track = listen(sound, listener, said or described)

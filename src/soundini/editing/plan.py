@@ -7,21 +7,21 @@ from dataclasses import dataclass
 import numpy as np
 
 from soundini.config.recipe import Recipe
-from soundini.cues.wind import with_wind
 from soundini.editing.overlay import as_only_drawn
 from soundini.editing.passes import Pass
 from soundini.editing.regions import regions_for
-from soundini.hearing.looks import ShownLooks, blazes, lies
-from soundini.hearing.pictures import phrase_of
-from soundini.hearing.table import Look
-from soundini.placement.staging import WORLD, Staging, can_be_world, makes_worlds, stage
-from soundini.request.edit import MaskRequest
+from soundini.editing.request.edit import MaskRequest
+from soundini.rendering.cues.wind import with_wind
+from soundini.rendering.placement.staging import WORLD, Staging, can_be_world, makes_worlds, stage
 from soundini.scene.footage import FootageReader
 from soundini.scene.tracking import FLOW_SIDE
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.guesses import Guess, guesses_of
-from soundini.soundtrack.hearing import SoundTrack, is_drawn
-from soundini.soundtrack.showing import as_shown, times_shown
+from soundini.sound.hearing.looks import ShownLooks, blazes, lies
+from soundini.sound.hearing.pictures import phrase_of
+from soundini.sound.hearing.table import Look
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.guesses import Guess, guesses_of
+from soundini.sound.track.hearing import SoundTrack, is_drawn
+from soundini.sound.track.showing import as_shown, times_shown
 
 PLACES = {
     "ground": "on the ground",

@@ -10,21 +10,21 @@ import numpy as np
 from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
+from soundini.editing.masks.requested import (
+    HIDDEN,
+    MaskMaker,
+    hidden_share,
+    is_thing,
+    takes_outlines,
+)
 from soundini.editing.overlay import as_only_drawn
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
-from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.looks import ShownLooks, blazes, treatments_of
-from soundini.hearing.table import SAMPLED, Look, SoundClass
-from soundini.masks.clip import NothingFoundError
-from soundini.masks.objects import SUBJECT
-from soundini.masks.parts import BACKGROUND, has_alpha
-from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
-from soundini.masks.spool import MaskSpool
 from soundini.models.pack import Pack, ReadyPack
-from soundini.paper.packs import with_prior
-from soundini.placement.region import Region
-from soundini.placement.staging import (
+from soundini.models.packs import with_prior
+from soundini.rendering.placement.region import Region
+from soundini.rendering.placement.staging import (
     ROOM,
     SCRAP,
     WORLD,
@@ -33,10 +33,13 @@ from soundini.placement.staging import (
     parts_in,
     stage,
 )
-from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.framing import Framing
 from soundini.scene.ground import GROUND
+from soundini.scene.masks.clip import NothingFoundError
+from soundini.scene.masks.objects import SUBJECT
+from soundini.scene.masks.parts import BACKGROUND, has_alpha
+from soundini.scene.masks.spool import MaskSpool
 from soundini.scene.objects.followed import subjects_of
 from soundini.scene.objects.followed_cast import FollowedCast, following_cast
 from soundini.scene.objects.following import load_network
@@ -44,7 +47,10 @@ from soundini.scene.parts import FOREGROUND
 from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
-from soundini.soundtrack.hearing import SoundTrack
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.looks import ShownLooks, blazes, treatments_of
+from soundini.sound.hearing.table import SAMPLED, Look, SoundClass
+from soundini.sound.track.hearing import SoundTrack
 
 LEAST_FIGURE = 0.01
 """Smallest share of the video that figures must fill for a ready material to take them."""
@@ -229,7 +235,7 @@ def only_burns(request: EditRequest, load: Callable[[], Pack], track: SoundTrack
 
 
 def looks_of(track: SoundTrack, pack: Pack, words: str) -> ShownLooks:
-    from soundini.paper.pipeline.targets import choose_looks  # which imports torch
+    from soundini.sampling.pipeline.targets import choose_looks  # which imports torch
 
     return choose_looks(track, with_prior(pack), words)
 

@@ -8,14 +8,14 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.base.resize import shrink
-from soundini.drawing.draw import region_size
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, plan_pass, track_of
+from soundini.editing.request.edit import EditRequest
 from soundini.editing.sounds import LoadedSound, load_sounds
 from soundini.media.photograph import open_again
 from soundini.models.pack import Pack
-from soundini.placement.region import Region
-from soundini.request.edit import EditRequest
+from soundini.rendering.drawing.draw import region_size
+from soundini.rendering.placement.region import Region
 
 
 class ReadEdit:

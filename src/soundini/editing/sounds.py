@@ -10,20 +10,20 @@ from pathlib import Path
 import numpy as np
 
 from soundini.config.sound import SoundConfig
+from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
+from soundini.editing.request.silence import level_of, note_of_silence, skipped_silence
 from soundini.errors import MediaError, Message, Option
-from soundini.hearing.tagger import CONTEXT_SECONDS
 from soundini.media.decoding import choose_track, describe_tracks
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.opening import contents_of
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
-from soundini.request.edit import NO_SOUND, SELF, EditRequest
-from soundini.request.silence import level_of, note_of_silence, skipped_silence
 from soundini.scene.footage import moments_of, no_frame
-from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.timeline import Span, plays_of
+from soundini.sound.hearing.tagger import CONTEXT_SECONDS
+from soundini.sound.track.align import AlignedSound, PlacedSound
+from soundini.sound.track.hearing import SoundTrack
+from soundini.sound.track.timeline import Span, plays_of
 
 LONGEST_WINDOW = 10
 """Seconds of sound around a frame that are loaded at least, and that sound encoders use at most."""

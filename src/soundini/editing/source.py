@@ -6,12 +6,12 @@ from pathlib import Path
 
 from soundini.config.pointing import parse_during, parse_times
 from soundini.config.written import parse_moment
+from soundini.editing.request.edit import SELF, EditRequest
+from soundini.editing.request.silence import level_of
 from soundini.editing.sounds import driver_config
 from soundini.media.photograph import FRAME_RATE, Photograph, is_photograph
 from soundini.media.video import Video
-from soundini.request.edit import SELF, EditRequest
-from soundini.request.silence import level_of
-from soundini.soundtrack.timeline import plays_of
+from soundini.sound.track.timeline import plays_of
 
 SILENT_SECONDS = 5
 """Length of a photograph's film if the effect has no sound."""

@@ -6,13 +6,13 @@ from dataclasses import replace
 import numpy as np
 
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import Cues
 from soundini.editing.passes import Pass
 from soundini.editing.regions import RegionSource
 from soundini.events import MaskMade
-from soundini.placement.placement import Placements
-from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.stems import (
+from soundini.rendering.cues.sheet import Cues
+from soundini.rendering.placement.placement import Placements
+from soundini.sound.track.hearing import SoundTrack
+from soundini.sound.track.stems import (
     PlacedStem,
     Stem,
     find_stems,

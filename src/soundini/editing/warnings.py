@@ -6,28 +6,34 @@ from itertools import islice
 
 import numpy as np
 
-from soundini.compositing.film import keeps_tones
+from soundini.config.migration.records import dropped_notes
 from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_during, parse_place
 from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe
-from soundini.cues.onsets import onsets_along
 from soundini.editing.overlay import note_drawn
 from soundini.editing.passes import SHORTER_BY, Pass
+from soundini.editing.request.edit import (
+    MATERIAL_PACKS,
+    PRESET_PACKS,
+    EditRequest,
+    MaskRequest,
+    way_of,
+)
+from soundini.editing.request.starting import named_models
 from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option, first_few
-from soundini.hearing.listener import NO_EFFECT
 from soundini.media.loudness import onset_times
-from soundini.migration.records import dropped_notes
 from soundini.models.config import EMBEDDED, dropped_from_pack
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS, UNETS
-from soundini.placement.bands import MISSING
-from soundini.request.edit import MATERIAL_PACKS, PRESET_PACKS, EditRequest, MaskRequest, way_of
-from soundini.request.starting import named_models
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.hearing import is_drawn
-from soundini.soundtrack.passages import NOTICED, passages, sound_doubts, timed
-from soundini.soundtrack.timeline import presence
+from soundini.rendering.compositing.film import keeps_tones
+from soundini.rendering.cues.onsets import onsets_along
+from soundini.rendering.placement.bands import MISSING
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.hearing import is_drawn
+from soundini.sound.track.passages import NOTICED, passages, sound_doubts, timed
+from soundini.sound.track.timeline import presence
 
 MOST_NAMED = 3
 """Passages of a sound that get a warning of one kind."""

@@ -5,14 +5,14 @@ from collections.abc import Sequence
 from soundini.config.recipe import Recipe
 from soundini.editing.models import load_listener
 from soundini.editing.overview import Overview
-from soundini.errors import ConfigError, ModelError, Option
-from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.table import read_table
-from soundini.models.config import EMBEDDED
-from soundini.models.ready import READY_PACK, find_ready
-from soundini.models.store import LIGHT_PACK, SMALL_PACK
-from soundini.request.default import Offer, effect_named, find_lack, is_described, is_only_material
-from soundini.request.edit import (
+from soundini.editing.request.default import (
+    Offer,
+    effect_named,
+    find_lack,
+    is_described,
+    is_only_material,
+)
+from soundini.editing.request.edit import (
     OWN_METHODS,
     PRESET_PACKS,
     AddedSound,
@@ -21,15 +21,21 @@ from soundini.request.edit import (
     is_sampled,
     way_of,
 )
-from soundini.request.starting import (
+from soundini.editing.request.starting import (
     PLAIN_PRESETS,
     carried_over,
     is_tuned,
     named_models,
 )
-from soundini.request.unread import refuse_unread
-from soundini.soundtrack.hearing import is_drawn, listen, says_undrawn
-from soundini.soundtrack.passages import Passage, passages
+from soundini.editing.request.unread import refuse_unread
+from soundini.errors import ConfigError, ModelError, Option
+from soundini.models.config import EMBEDDED
+from soundini.models.ready import READY_PACK, find_ready
+from soundini.models.store import LIGHT_PACK, SMALL_PACK
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.table import read_table
+from soundini.sound.track.hearing import is_drawn, listen, says_undrawn
+from soundini.sound.track.passages import Passage, passages
 
 
 def choose_ways(

@@ -5,8 +5,13 @@ from functools import cache
 from importlib import import_module
 from types import MappingProxyType
 
-from soundini.hearing.triggers import add_trigger, all_triggers, builtin_triggers, find_trigger
 from soundini.kit.effect import Effect
+from soundini.sound.hearing.triggers import (
+    add_trigger,
+    all_triggers,
+    builtin_triggers,
+    find_trigger,
+)
 
 
 @cache

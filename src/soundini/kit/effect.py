@@ -12,12 +12,12 @@ import numpy as np
 
 from soundini.config.section import Section, settings_from
 from soundini.errors import ConfigError, SoundiniError
-from soundini.hearing.triggers import Trigger, builtin_triggers
 from soundini.kit.canvas import Canvas
 from soundini.kit.layout import Shot, Spot
 from soundini.kit.order import HIGHEST, LAYERS, Layer
 from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
+from soundini.sound.hearing.triggers import Trigger, builtin_triggers
 
 Draw = Callable[[Scene[Any], Canvas], Iterator[Layer] | None]
 Place = Callable[[Shot], Sequence[Any]]
@@ -249,7 +249,7 @@ def effect(
             package=module.partition(".")[0],
         )
         if module.startswith("soundini.effects."):
-            # The words and strikes of a built-in effect stand in hearing/triggers.csv.
+            # The words and strikes of a built-in effect stand in sound/hearing/triggers.csv.
             return replace(declared, **vars(builtin_triggers()[name]))
         return declared
 

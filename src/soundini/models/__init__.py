@@ -1,1 +1,1 @@
-"""Where models are: the embedded pack, the registry of downloads, and the device that they run on."""
+"""The networks, their weights and their packs, and the device that they run on."""

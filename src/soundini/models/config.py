@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Any
 
 from soundini.base.settings_files import read_json
+from soundini.config.migration.records import Migrated, migrate
 from soundini.errors import ModelError
-from soundini.migration.records import Migrated, migrate
 
 PACK_FILE = "pack.json"
 EMBEDDED = "embedded"

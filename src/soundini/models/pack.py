@@ -9,11 +9,11 @@ from safetensors import SafetensorError, safe_open
 
 from soundini.base.files import is_of_system
 from soundini.errors import Message, ModelError
-from soundini.hearing.ear import embedded_ear
-from soundini.hearing.listener import Listener
 from soundini.models.config import EMBEDDED, embedded_folder
 from soundini.models.ready import READY_PACK, TABLE
 from soundini.models.store import OWN_SOUND_ENCODER, PACKS, SOUND_HEAD, UNETS, weights_hash
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.listener import Listener
 
 if TYPE_CHECKING:
     import torch

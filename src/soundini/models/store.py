@@ -111,7 +111,7 @@ _EFFICIENTNET = Source(
 @dataclass(frozen=True)
 class Entry:
     name: str
-    """Name of its format, see :mod:`soundini.checkpoints.formats`."""
+    """Name of its format, see :mod:`soundini.models.checkpoints.formats`."""
     sources: tuple[Source, ...]
     """Published files with these weights, in order of preference."""
     licence: str
@@ -255,7 +255,7 @@ def inventory(*, check: bool = False) -> list[Status]:
 def converted_file(name: str) -> Path:
     """Return the path of a converted checkpoint, which may not exist."""
     if name == OWN_SOUND_ENCODER:
-        from soundini.hearing.ear import EAR_FILE  # slow, and --help imports this file
+        from soundini.sound.hearing.ear import EAR_FILE  # slow, and --help imports this file
 
         return EAR_FILE
     listed = (entry.converted for entry in entries() if entry.name == name)

@@ -3,18 +3,18 @@
 from collections.abc import Callable, Sequence
 
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import Cues
-from soundini.hearing.triggers import Trigger
-from soundini.materials.painting import Painting
 from soundini.method.terms import OwnTerm
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.setup import check_settings
-from soundini.placement.placement import Placements
+from soundini.models.packs.pack import ModelPack
+from soundini.rendering.cues.sheet import Cues
+from soundini.rendering.materials.painting import Painting
+from soundini.rendering.placement.placement import Placements
 from soundini.sampling.pictures.plan import plan_pipeline
+from soundini.sampling.pipeline.setup import check_settings
 from soundini.sampling.textures.sampler import plan_textures
 from soundini.sampling.windows.sampler import Sampler
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.hearing import SoundTrack
+from soundini.sound.hearing.triggers import Trigger
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.hearing import SoundTrack
 
 
 def plan_sampling(

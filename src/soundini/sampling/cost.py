@@ -12,20 +12,20 @@ import torch
 
 from soundini.base.boxes import round_side
 from soundini.base.memory import FREE_FRACTION, free_bytes
-from soundini.compositing.stream import Frame
 from soundini.config.presets import override, setting
 from soundini.config.recipe import ComputeConfig, Recipe
 from soundini.events import FitStepDone, StepDone
 from soundini.method.prior import Prior
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.footprint import Footprint, footprint
-from soundini.paper.pipeline.stages import plan_stages
-from soundini.paper.pipeline.temporal import guided_stride
-from soundini.paper.pipeline.tunings import TUNINGS
-from soundini.paper.stored import StoredResults
-from soundini.sampling.windows.dispatch import method_of
-from soundini.sampling.windows.method import SOUNDINI
+from soundini.models.packs.pack import ModelPack
+from soundini.models.stored import StoredResults
+from soundini.rendering.compositing.stream import Frame
+from soundini.sampling.methods.dispatch import method_of
+from soundini.sampling.methods.method import SOUNDINI
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.footprint import Footprint, footprint
+from soundini.sampling.pipeline.stages import plan_stages
+from soundini.sampling.pipeline.temporal import guided_stride
+from soundini.sampling.pipeline.tunings import TUNINGS
 from soundini.sampling.windows.plan import PlanEntry, Window, stride_at
 from soundini.sampling.windows.sampler import Sampler
 from soundini.sampling.windows.step_costs import ROUNDED_COST, pipeline_step_costs

@@ -8,16 +8,16 @@ import torch
 from torch import nn
 
 from soundini.errors import ModelError
-from soundini.hearing.ear import embedded_ear
 from soundini.method.prior import Prior
+from soundini.models.flow.dis import DISFlow
+from soundini.models.joint.protocol import JointSpace
 from soundini.models.pack import ReadyPack
+from soundini.models.packs.networks import add_prior, load_encoders
+from soundini.models.packs.pack import Encoders, ModelPack, check_sound_encoder
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
-from soundini.paper.flow.dis import DISFlow
-from soundini.paper.joint.protocol import JointSpace
-from soundini.paper.packs.networks import add_prior, load_encoders
-from soundini.paper.packs.pack import Encoders, ModelPack, check_sound_encoder
 from soundini.sampling.textures.prior import MaterialDecoder, light_denoiser
+from soundini.sound.hearing.ear import embedded_ear
 
 
 def load_pack(

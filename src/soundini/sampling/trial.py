@@ -11,18 +11,18 @@ from soundini.base.boxes import round_side
 from soundini.config.recipe import Recipe
 from soundini.events import StepDone
 from soundini.method.filters import resized
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.inputs import read_audio
-from soundini.paper.pipeline.memory import BatchedPrior
-from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
-from soundini.paper.pipeline.setup import set_up_models
-from soundini.paper.pipeline.sound import hear_audio, make_timeline
-from soundini.paper.pipeline.stages import plan_stages
-from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.tunings import TUNINGS
+from soundini.models.packs.pack import ModelPack
 from soundini.sampling.cost import TIMED_SIDE, time_network
-from soundini.sampling.windows.method import Loop, check_steps
+from soundini.sampling.methods.method import Loop, check_steps
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.inputs import read_audio
+from soundini.sampling.pipeline.memory import BatchedPrior
+from soundini.sampling.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.sampling.pipeline.setup import set_up_models
+from soundini.sampling.pipeline.sound import hear_audio, make_timeline
+from soundini.sampling.pipeline.stages import plan_stages
+from soundini.sampling.pipeline.start import Start
+from soundini.sampling.pipeline.tunings import TUNINGS
 
 WANTED = "a blazing fire"
 OTHERS = (

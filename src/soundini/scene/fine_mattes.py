@@ -8,6 +8,7 @@ import numpy as np
 
 from soundini.base.dnn import logit
 from soundini.base.resize import shrink
+from soundini.base.store import StoredClip
 from soundini.scene.crops import AdaptedParser, crop_figures, paste_logits, surround
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage
@@ -19,7 +20,6 @@ from soundini.scene.parts import FOREGROUND, total_share, with_front
 from soundini.scene.picture import brighten
 from soundini.scene.propagation import Carried
 from soundini.scene.shot import ShotFootage
-from soundini.scene.store import StoredClip
 
 GLIMPSES = 3
 """Pictures of a shot by which the large parser decides, at most."""

@@ -11,7 +11,9 @@ from typing import NamedTuple
 
 import numpy as np
 
+from soundini.base.optical_flow import inverse_flow
 from soundini.base.resize import shrink
+from soundini.base.store import StoredClip
 from soundini.errors import MediaError, Message, Option
 from soundini.media.limits import FRAMES, SOUND_SECONDS, VIDEO_SECONDS
 from soundini.media.photograph import open_again
@@ -19,13 +21,11 @@ from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.scene.camera import CameraPath
 from soundini.scene.figures import FigureTracker
-from soundini.scene.flow import inverse_flow
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import READ_AHEAD, Mattes, MatteSource, matte_source
 from soundini.scene.outlines import FittedOutlines, SteadyOutlines
 from soundini.scene.shot import CLEAR, ShotFootage, pack_shots, unpack_shots
 from soundini.scene.stage import AS_FILMED, FAINTEST, Stage
-from soundini.scene.store import StoredClip
 
 SHORT_CLIP = 5.0
 """Seconds up to which a clip is framed and surveyed as a whole, so that a site stays where it is when its sound is moved."""

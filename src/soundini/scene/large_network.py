@@ -3,7 +3,6 @@
 The head is trained as ``Head`` of ``bench/train_large_parser.py``.
 """
 
-import re
 from collections.abc import Mapping, Sequence
 from functools import lru_cache, partial
 from math import isqrt, sqrt
@@ -17,6 +16,7 @@ import numpy as np
 from soundini.base.dnn import Graph, Network, log_softmax, reading_weights, softmax
 from soundini.base.pixels import read
 from soundini.base.resize import shrink
+from soundini.models.dinov2 import PROJECTIONS, WIDTH, published_name
 from soundini.models.store import LARGE_PARSER
 from soundini.scene.parts import FOREGROUND, PARTS
 
@@ -29,7 +29,6 @@ PATCHES = 576
 """Approximate number of patches of a picture."""
 PLACES = 4
 """Places along a side of a patch. Each takes its class from a point nearby."""
-WIDTH = 384
 HEAD_WIDTH = 64
 LAYERS = (3, 9, 12)
 """The layers whose features the head reads."""
@@ -41,14 +40,8 @@ If both were as high as the second, the scenery would outvote a small figure."""
 KEPT = 12
 """Pictures whose patches stay in memory, at 1 MB each. The glimpses of a shot are among the views of its survey."""
 _NORM_EPS = 1e-6
-_PUBLISHED = {"q": "attention.query", "k": "attention.key", "v": "attention.value"}
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
-
-
-def published_name(name: str) -> str:
-    """Return the name that a weight has in the published file, given that name or the one in transformers."""
-    return re.sub(r"\b([qkvo])_proj", lambda m: _PUBLISHED.get(m[1], "output.dense"), name)
 
 
 def _build_encoder(weights: Mapping[str, np.ndarray]) -> Network:
@@ -57,7 +50,7 @@ def _build_encoder(weights: Mapping[str, np.ndarray]) -> Network:
     states = [graph.input]
     for number in range(LAYERS[-1]):
         layer = f"encoder.layer.{number}"
-        projections = [f"{layer}.attention.{name}" for name in _PUBLISHED.values()]
+        projections = [f"{layer}.attention.{name}" for name in PROJECTIONS.values()]
         gains = [weights[f"{layer}.layer_scale{branch}.lambda1"] for branch in (1, 2)]
         x = graph.layer_norm(states[-1], f"{layer}.norm1", _NORM_EPS)
         x = graph.attention(x, projections, HEAD_WIDTH)

@@ -15,12 +15,13 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import bounds, roi_box
+from soundini.base.optical_flow import estimate_flow, inverse_flow
 from soundini.base.pixels import flow_ends, grey, lerp, read
 from soundini.base.resize import shrink
+from soundini.base.store import StoredClip
 from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
-from soundini.scene.flow import estimate_flow, inverse_flow
 from soundini.scene.framing import Framing
 from soundini.scene.ground import CERTAIN, GROUND
 from soundini.scene.layers import Layers
@@ -31,7 +32,6 @@ from soundini.scene.picture import BLANK, brighten, measure_darkness
 from soundini.scene.propagation import Carried, Guesses, carry, mix, propagate
 from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
-from soundini.scene.store import StoredClip
 
 KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""

@@ -10,9 +10,9 @@ import numpy as np
 
 from soundini.base.boxes import bounds
 from soundini.base.files import writing
+from soundini.base.optical_flow import estimate_flow, inverse_flow
 from soundini.base.pixels import box_above, flow_ends
 from soundini.base.resize import size_within
-from soundini.scene.flow import estimate_flow, inverse_flow
 from soundini.scene.propagation import Carried, carry, propagate
 
 FLOW_SIDE = 640

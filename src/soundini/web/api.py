@@ -13,9 +13,9 @@ from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect
 
 from soundini.config.presets import preset_names
-from soundini.drawing.catalog import EffectEntry
-from soundini.hearing.pictures import table_pictures
 from soundini.models.ready import ready_materials, ready_names
+from soundini.rendering.drawing.catalog import EffectEntry
+from soundini.sound.hearing.pictures import table_pictures
 from soundini.web.draft_route import add_draft_route
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, bounds
-from soundini.masks.objects import Mark
+from soundini.scene.masks.objects import Mark
 
 Segmenter = Callable[[str], tuple[np.ndarray, np.ndarray]]
 """Returns the frame of some marks, ``uint8 [H, W, 3]``, and what they name in it, ``bool [H, W]``."""

@@ -7,12 +7,12 @@ from importlib.util import find_spec
 from urllib.parse import urlsplit
 
 from soundini.base.installed import is_installing
+from soundini.editing.request.default import require_method
+from soundini.editing.request.edit import EditRequest, is_sampled
 from soundini.errors import ModelError, SoundiniError, needing_torch
 from soundini.models.downloading import AddressFailed, Arrived
 from soundini.models.ready import READY_PACK
 from soundini.models.store import OBJECTS, Entry, converted_file, fetched_as
-from soundini.request.default import require_method
-from soundini.request.edit import EditRequest, is_sampled
 from soundini.web.limits import MIB, Limits
 from soundini.web.views import ClipState, ClipView
 
@@ -117,7 +117,7 @@ class SharedModel:
                     'exact outlines need transformers; in your clone of soundini, run: pip install ".[objects]"'
                 )
         with self._loading, needing_torch():
-            import soundini.checkpoints.importing  # noqa: F401 -- converts the download
+            import soundini.models.checkpoints.importing  # noqa: F401 -- converts the download
 
         if self._thread.is_alive():
             return "downloading"
@@ -128,7 +128,7 @@ class SharedModel:
         return "failed" if self._has_failed else "missing"
 
     def _fetch(self) -> None:
-        from soundini.checkpoints.fetching import fetching, plan_fetch
+        from soundini.models.checkpoints.fetching import fetching, plan_fetch
 
         shares: dict[str, float] = {}
         try:

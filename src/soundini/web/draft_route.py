@@ -4,8 +4,8 @@ from typing import Any
 
 from fastapi import APIRouter
 
+from soundini.config.migration.records import migrate
 from soundini.errors import ConfigError
-from soundini.migration.records import migrate
 from soundini.web.views import MigratedDraft
 
 

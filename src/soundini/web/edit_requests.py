@@ -11,16 +11,16 @@ from soundini.base.resize import shrink
 from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_moment
+from soundini.editing.request.edit import NO_SOUND, SELF, AddedSound, EditRequest, MaskRequest
+from soundini.editing.request.silence import keeping_silence
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, MaskError
-from soundini.masks.masks import read_mask_image
-from soundini.masks.objects import parse_marks
-from soundini.masks.pictures import mask_png, picture_size
-from soundini.masks.shapes import ShapeKind, shape_mask
 from soundini.models.store import SMALL_PACK
-from soundini.request.edit import NO_SOUND, SELF, AddedSound, EditRequest, MaskRequest
-from soundini.request.silence import keeping_silence
+from soundini.scene.masks.masks import read_mask_image
+from soundini.scene.masks.objects import parse_marks
+from soundini.scene.masks.pictures import mask_png, picture_size
+from soundini.scene.masks.shapes import ShapeKind, shape_mask
 from soundini.web.form import EditForm, PaintedMask
 from soundini.web.jobs import OUTPUT
 from soundini.web.limits import about

@@ -18,12 +18,12 @@ from soundini.editing.editor import SoundEditor
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
+from soundini.editing.request.edit import EditRequest, preset_for
 from soundini.events import FrameDone
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
 from soundini.models.pack import ReadyPack
 from soundini.models.ready import READY_PACK, ready_material
-from soundini.request.edit import EditRequest, preset_for
 from soundini.scene.footage import Footage
 from soundini.web.examples import synthetic_sound
 from soundini.web.playing import play_request

@@ -14,13 +14,13 @@ from PIL import Image
 from soundini.base.files import write_whole
 from soundini.config.presets import PIPELINE
 from soundini.errors import MediaError
-from soundini.masks.pictures import mask_png
-from soundini.masks.shapes import shape_mask
 from soundini.media.synthetic import FILE, demo_clip
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.synthetic.synthetic import SYNTHETIC, file_name, sound_of
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
+from soundini.scene.masks.pictures import mask_png
+from soundini.scene.masks.shapes import shape_mask
 from soundini.web.form import READY, EditForm, PaintedMask
 from soundini.web.limits import MissingError
 from soundini.web.views import FileKind

@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import Any
 
 from soundini.base.settings_files import read_json
-from soundini.masks.masks import read_mask_image
-from soundini.masks.pictures import mask_png, picture_size
-from soundini.request.edit import MaskRequest
-from soundini.request.paths import resolve_named
+from soundini.editing.request.edit import MaskRequest
+from soundini.editing.request.paths import resolve_named
+from soundini.scene.masks.masks import read_mask_image
+from soundini.scene.masks.pictures import mask_png, picture_size
 
 
 def exported_recipe(path: Path) -> dict[str, Any]:

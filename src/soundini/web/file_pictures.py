@@ -9,21 +9,21 @@ from pathlib import Path
 import numpy as np
 
 from soundini.base.resize import fit_within, shrink
-from soundini.drawing.catalog import EffectEntry, catalog
+from soundini.editing.request.edit import EditRequest
 from soundini.effects.registry import find_effect
 from soundini.errors import ConfigError
-from soundini.hearing.listener import NO_EFFECT
-from soundini.hearing.triggers import all_triggers
-from soundini.masks.parts import parts_of
 from soundini.media.video import Video
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import sound_classes
-from soundini.request.edit import EditRequest
+from soundini.rendering.drawing.catalog import EffectEntry, catalog
+from soundini.scene.masks.parts import parts_of
 from soundini.scene.mattes import matte_source
 from soundini.scene.objects.colours import ParsedPicture
 from soundini.scene.objects.following import ObjectNetwork, load_network
 from soundini.scene.parser import load_parser
-from soundini.soundtrack.names import sayable
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.triggers import all_triggers
+from soundini.sound.track.names import sayable
 from soundini.web.edit_requests import check_masks
 from soundini.web.effect_pictures import PAINTED_SIDE, SIDE, EffectPictures
 from soundini.web.examples import hitting_sound, synthetic_sound
@@ -163,7 +163,7 @@ class FilePictures:
         return fit_within(self.frame(owner, file_id, index), side)
 
     def parts(self, owner: str, file_id: str, index: int) -> np.ndarray:
-        """Return what each pixel of a small frame shows, see :func:`soundini.masks.parts.parts_of`."""
+        """Return what each pixel of a small frame shows, see :func:`soundini.scene.masks.parts.parts_of`."""
         picture = self.small_frame(owner, file_id, index, PARSED_SIDE)
         with self._loading:
             return parts_of(picture, matte_source(self.models))

@@ -9,11 +9,11 @@ import numpy as np
 
 from soundini.base.resize import fit_within
 from soundini.config.recipe import Recipe
+from soundini.editing.request.part import FootageKey
 from soundini.effects.registry import all_effects
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import VideoInfo
-from soundini.placement.placement import Placements
-from soundini.request.part import FootageKey
+from soundini.rendering.placement.placement import Placements
 from soundini.scene.camera import JPEG, VIEW_SIDE, VIEW_STEP, CameraPath
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage, FootageReader, footage_reader

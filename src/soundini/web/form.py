@@ -8,12 +8,12 @@ from pydantic import AfterValidator, Field, model_validator
 from soundini.config.presets import parse_assignments, preset_of
 from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
+from soundini.editing.request.edit import OWN_METHODS, is_sampled, preset_for
+from soundini.editing.request.paths import is_mask_file
+from soundini.editing.request.starting import PLAIN_PRESETS
 from soundini.errors import ConfigError, Message
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
-from soundini.request.edit import OWN_METHODS, is_sampled, preset_for
-from soundini.request.paths import is_mask_file
-from soundini.request.starting import PLAIN_PRESETS
 from soundini.web.limits import Limits, about
 
 FileId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]

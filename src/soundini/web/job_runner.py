@@ -14,17 +14,17 @@ from soundini.base.resize import fit_within
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
+from soundini.editing.jobs.job import Job
+from soundini.editing.jobs.record import read_record
 from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
+from soundini.editing.request.edit import SELF, EditRequest
 from soundini.errors import ConfigError, MaskError, UnheardError
 from soundini.events import FileDone, FrameDone, MaskMade, StepDone
-from soundini.jobs.job import Job
-from soundini.jobs.record import read_record
 from soundini.media.color import COMMON
 from soundini.media.video import Video
 from soundini.media.video_info import kept_format
 from soundini.media.writer import VideoWriter
-from soundini.request.edit import SELF, EditRequest
 from soundini.web.edit_requests import preview_frames
 from soundini.web.form import EditForm
 from soundini.web.jobs import SOURCE, WORK

@@ -13,9 +13,9 @@ from pathlib import Path
 import numpy as np
 
 from soundini.base.files import delete_own, writing
+from soundini.config.migration.records import ORIGINALS
+from soundini.editing.jobs.job import delete_job
 from soundini.errors import ConfigError, Message, SoundiniError
-from soundini.jobs.job import delete_job
-from soundini.migration.records import ORIGINALS
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
 from soundini.web.live_job import (

@@ -11,15 +11,15 @@ from soundini.config.sound import SoundConfig
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
+from soundini.editing.masks.requested import edge_settings
 from soundini.editing.replanning import ReadEdit
+from soundini.editing.request.edit import NO_SOUND, EditRequest, MaskRequest
+from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects
-from soundini.masks.requested import edge_settings
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
-from soundini.request.edit import NO_SOUND, EditRequest, MaskRequest
-from soundini.request.part import FootageKey, key_of
 from soundini.scene.footage import Footage
 from soundini.scene.mattes import matte_source
 from soundini.web.footage import cut_footage, still_footage

@@ -13,6 +13,14 @@ from typing import Any
 import numpy as np
 
 from soundini.base.settings_files import read_json
+from soundini.config.migration.records import (
+    FORMAT,
+    dropped_notes,
+    migrate,
+    refuse_newer,
+    write_record,
+)
+from soundini.editing.request.record import Record
 from soundini.errors import ConfigError, Message
 from soundini.events import (
     EditDone,
@@ -23,14 +31,6 @@ from soundini.events import (
     MasksReady,
     StepDone,
 )
-from soundini.migration.records import (
-    FORMAT,
-    dropped_notes,
-    migrate,
-    refuse_newer,
-    write_record,
-)
-from soundini.request.record import Record
 from soundini.web.form import EditForm
 from soundini.web.phases import Phases
 from soundini.web.uploads import ID

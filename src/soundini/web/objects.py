@@ -13,13 +13,19 @@ from soundini.base.boxes import Box, bounds
 from soundini.base.resize import size_within
 from soundini.base.runs import runs
 from soundini.config.recipe import RegionConfig
+from soundini.editing.masks.requested import refine_masks
+from soundini.editing.request.part import FootageKey
 from soundini.errors import ConfigError
-from soundini.masks.objects import SHORTEST_LOSS, Mark, following_marks, jump_spans, parse_marks
-from soundini.masks.requested import refine_masks
 from soundini.media.photograph import open_again
 from soundini.media.video_info import VideoInfo
-from soundini.request.part import FootageKey
 from soundini.scene.footage import Footage, footage_reader
+from soundini.scene.masks.objects import (
+    SHORTEST_LOSS,
+    Mark,
+    following_marks,
+    jump_spans,
+    parse_marks,
+)
 from soundini.scene.mattes import matte_source
 from soundini.scene.objects.edges import plain_matte
 from soundini.scene.objects.following import READ_SIDE, Followed, load_network, seeker_of

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from soundini.config.recipe import Recipe
+from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
+from soundini.editing.request.silence import note_of_silence, skipped_silence
 from soundini.errors import Message
-from soundini.request.edit import NO_SOUND, SELF, EditRequest
-from soundini.request.silence import note_of_silence, skipped_silence
 from soundini.web.form import EditForm, FurtherSound
 from soundini.web.limits import about
 from soundini.web.syntheses import synthesis_of

@@ -13,13 +13,13 @@ from soundini.base.generators import finish
 from soundini.base.resize import shrink
 from soundini.config.recipe import RegionConfig
 from soundini.editing.inputs import making_masks
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.part import part_bounds
 from soundini.editing.source import open_source
 from soundini.errors import MaskError
-from soundini.masks.shapes import overlay
 from soundini.media.photograph import open_again
 from soundini.media.writer import VideoWriter
-from soundini.request.edit import EditRequest
-from soundini.request.part import part_bounds
+from soundini.scene.masks.shapes import overlay
 from soundini.web.form import EditForm
 from soundini.web.uploads import OVERLAY
 from soundini.web.views import OverlayProgress

@@ -8,9 +8,9 @@ from soundini.base.pace import slowness, time_trial
 from soundini.base.threads import thread_count
 from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
+from soundini.editing.request.edit import is_sampled
 from soundini.models.pack import Pack
-from soundini.paper.packs import with_prior
-from soundini.request.edit import is_sampled
+from soundini.models.packs import with_prior
 from soundini.sampling.windows.plan import spread_keyframes, stride_at
 from soundini.scene.objects.followed import SURVEY_SECONDS
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network

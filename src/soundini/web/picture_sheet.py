@@ -3,7 +3,7 @@
 import hashlib
 from pathlib import Path
 
-from soundini.hearing.pictures import table_pictures
+from soundini.sound.hearing.pictures import table_pictures
 
 SHEET = Path(__file__).with_name("page") / "assets" / "pictures.webp"
 SIDE, COLUMNS = 96, 12

@@ -24,15 +24,15 @@ from soundini.config.section import with_values
 from soundini.editing.edit import FileEdit
 from soundini.editing.marks import handle_of, markers_of
 from soundini.editing.models import ModelCache
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.mattes import needs_fine
+from soundini.editing.request.part import FootageKey
 from soundini.effects.registry import all_effects
 from soundini.errors import SoundiniError
 from soundini.events import FrameDone
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
-from soundini.request.edit import EditRequest
-from soundini.request.mattes import needs_fine
-from soundini.request.part import FootageKey
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, seen_along
 from soundini.scene.mattes import KEYFRAME_STEP

@@ -13,13 +13,7 @@ from pydantic import ValidationError
 from soundini.base.settings_files import read_json
 from soundini.config.presets import PIPELINE, differing
 from soundini.config.recipe import Recipe
-from soundini.errors import ConfigError
-from soundini.masks.pictures import mask_png
-from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.models.config import EMBEDDED
-from soundini.models.ready import READY_PACK
-from soundini.models.store import LIGHT_PACK, SMALL_PACK
-from soundini.request.edit import (
+from soundini.editing.request.edit import (
     PRESET_PACKS,
     SELF,
     AddedSound,
@@ -28,11 +22,17 @@ from soundini.request.edit import (
     recipe_of_next_sound,
     way_of,
 )
-from soundini.request.encoder import with_open_encoder
-from soundini.request.part import part_bounds
-from soundini.request.paths import is_mask_file, keyed_path, sidecar_path
-from soundini.request.record import Record, dropped_from, read_request
-from soundini.request.starting import WITHOUT_FRAMES, carried_over
+from soundini.editing.request.encoder import with_open_encoder
+from soundini.editing.request.part import part_bounds
+from soundini.editing.request.paths import is_mask_file, keyed_path, sidecar_path
+from soundini.editing.request.record import Record, dropped_from, read_request
+from soundini.editing.request.starting import WITHOUT_FRAMES, carried_over
+from soundini.errors import ConfigError
+from soundini.models.config import EMBEDDED
+from soundini.models.ready import READY_PACK
+from soundini.models.store import LIGHT_PACK, SMALL_PACK
+from soundini.scene.masks.pictures import mask_png
+from soundini.scene.masks.shapes import ShapeKind, shape_mask
 from soundini.web.form import FIELD_SETTINGS, READY, EditForm, FurtherSound
 from soundini.web.limits import in_labels
 from soundini.web.syntheses import SYNTHESES, Synthesis

@@ -11,14 +11,14 @@ from soundini.config.recipe import Recipe
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache
+from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.effects.registry import all_effects
 from soundini.errors import ConfigError, Message
 from soundini.events import EditDone, EditEvent, FrameDone, MaskMade
 from soundini.media.video import Video
 from soundini.models.config import EMBEDDED
-from soundini.request.edit import EditRequest, MaskRequest
 from soundini.sampling.windows.store import WindowStore
-from soundini.soundtrack.timeline import presence
+from soundini.sound.track.timeline import presence
 
 
 def under_bars(edit: FileEdit) -> np.ndarray:

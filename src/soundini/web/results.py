@@ -10,9 +10,9 @@ import numpy as np
 
 from soundini.base.resize import shrink
 from soundini.config.pointing import parse_during
+from soundini.editing.request.paths import sidecar_path
 from soundini.errors import SoundiniError
 from soundini.media.video import Video
-from soundini.request.paths import sidecar_path
 from soundini.web.exported import exported_recipe
 from soundini.web.file_pictures import FilePictures
 from soundini.web.job_runner import view_of

@@ -18,24 +18,24 @@ from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe
 from soundini.editing.models import ModelCache, load_listener
 from soundini.editing.overview import Overview
+from soundini.editing.request import mattes
+from soundini.editing.request.edit import SELF, EditRequest, is_sampled, preset_for
+from soundini.editing.request.part import FootageKey, key_of
+from soundini.editing.request.unread import refuse_unread
 from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, ModelError, SoundiniError, UnheardError
 from soundini.events import EditDone, FileDone
-from soundini.hearing.listener import Listener
-from soundini.hearing.table import read_table
-from soundini.hearing.tagger import Tagger
 from soundini.media.video_info import VideoInfo
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, embedded_pack
 from soundini.models.ready import find_ready
 from soundini.models.store import CLIP, OBJECTS, RECOMMENDED
-from soundini.request import mattes
-from soundini.request.edit import SELF, EditRequest, is_sampled, preset_for
-from soundini.request.part import FootageKey, key_of
-from soundini.request.unread import refuse_unread
-from soundini.soundtrack.deciding import meanings
-from soundini.soundtrack.names import labelled_shares
+from soundini.sound.hearing.listener import Listener
+from soundini.sound.hearing.table import read_table
+from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.track.deciding import meanings
+from soundini.sound.track.names import labelled_shares
 from soundini.web.downloads import SharedModel, refuse_while_installing, require_paper
 from soundini.web.edit_requests import (
     barred_seconds,

@@ -10,18 +10,18 @@ import numpy as np
 from soundini.config.recipe import Recipe
 from soundini.config.sound import SoundConfig
 from soundini.errors import MediaError, UnheardError
-from soundini.hearing.listener import NO_EFFECT, Listener
-from soundini.hearing.said import short_name
-from soundini.hearing.table import SAMPLED
 from soundini.media.loudness import full_level, peaks
 from soundini.media.sound import Sound, load_sound
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.ducking import Talk, duck_curve, talk_of
-from soundini.soundtrack.hearing import is_drawn, listen
-from soundini.soundtrack.onsets import without_attack
-from soundini.soundtrack.opening import quiet_opening
-from soundini.soundtrack.passages import NOTICED, passages, sound_doubts
-from soundini.soundtrack.timeline import plays_of
+from soundini.sound.hearing.listener import NO_EFFECT, Listener
+from soundini.sound.hearing.said import short_name
+from soundini.sound.hearing.table import SAMPLED
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.ducking import Talk, duck_curve, talk_of
+from soundini.sound.track.hearing import is_drawn, listen
+from soundini.sound.track.onsets import without_attack
+from soundini.sound.track.opening import quiet_opening
+from soundini.sound.track.passages import NOTICED, passages, sound_doubts
+from soundini.sound.track.timeline import plays_of
 from soundini.web.views import Heard
 
 _PEAKS = 600

@@ -20,18 +20,18 @@ from uuid import UUID
 from filelock import FileLock
 from pydantic import ConfigDict, Field
 
+from soundini.base import store
 from soundini.base.files import delete_own, rename_over, take_lock, write_durably, writing
 from soundini.base.settings_files import MAX_JSON, read_json
 from soundini.errors import ConfigError, MediaError, Message
-from soundini.masks.masks import read_mask_image
-from soundini.masks.pictures import picture_size
 from soundini.media.containers import boxes, read_at
 from soundini.media.decoding import decode
 from soundini.media.photograph import Photograph, is_photograph
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
-from soundini.scene import store
+from soundini.scene.masks.masks import read_mask_image
+from soundini.scene.masks.pictures import picture_size
 from soundini.web.limits import MIB, Limits, MissingError, TooLargeError, in_labels
 from soundini.web.views import FileKind, FileView, VideoFacts
 

@@ -1,10 +1,10 @@
 """Make a form say which way it takes, where it leaves that to the server."""
 
 from soundini.config.presets import PIPELINE
+from soundini.editing.request.default import Asked, Start, start_of
+from soundini.editing.request.starting import PLAIN_PRESETS
 from soundini.errors import Message
 from soundini.models.store import SMALL_PACK
-from soundini.request.default import Asked, Start, start_of
-from soundini.request.starting import PLAIN_PRESETS
 from soundini.web.form import EditForm, FurtherSound, values_of
 from soundini.web.limits import about
 

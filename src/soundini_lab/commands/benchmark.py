@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Annotated
 from tyro.conf import Positional, arg
 
 from soundini.cli.options import Force
+from soundini.editing.request.own_files import keep_other_files
 from soundini.errors import ConfigError
-from soundini.request.own_files import keep_other_files
 from soundini_lab.commands.shared import check_page, open_judge, with_progress
 
 if TYPE_CHECKING:
@@ -105,7 +105,7 @@ class Benchmark:
             )
         from soundini.base.files import make_folder_of
         from soundini.cli.files import check_picture
-        from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
+        from soundini.sampling.pipeline.pipeline_soundini import SoundiniPipeline
         from soundini_lab import claims
         from soundini_lab.claim_cases import davis_cases, demo_cases, real_films
         from soundini_lab.claim_edits import Examiner, variants_of
@@ -133,7 +133,7 @@ class Benchmark:
         """Load the network for FVD if it was requested. The suite needs enough clips."""
         if self.i3d is None:
             return None
-        from soundini.checkpoints.formats import read_i3d
+        from soundini.models.checkpoints.formats import read_i3d
         from soundini_lab.metrics import I3D, MIN_FRAMES
 
         if len(suite.clips) < 2 or suite.frames < MIN_FRAMES:

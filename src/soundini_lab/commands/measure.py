@@ -11,11 +11,11 @@ from tyro.conf import Positional, arg
 
 from soundini.base.files import file_hash, write_whole
 from soundini.cli.options import Force, print_warning
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.own_files import keep_other_files
+from soundini.editing.request.paths import sidecar_path
+from soundini.editing.request.record import Record
 from soundini.errors import ConfigError
-from soundini.request.edit import EditRequest
-from soundini.request.own_files import keep_other_files
-from soundini.request.paths import sidecar_path
-from soundini.request.record import Record
 from soundini_lab.commands.shared import open_judge
 
 if TYPE_CHECKING:
@@ -105,7 +105,7 @@ class Measure:
 
 def _sound_classes(text: str) -> list[str]:
     """Parse the classes of one or several sounds: ``fire``, ``Flames, rain`` or ``fire-to-rain``."""
-    from soundini.soundtrack.names import class_of
+    from soundini.sound.track.names import class_of
     from soundini_lab.data import CLASSES
 
     return [

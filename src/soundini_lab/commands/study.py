@@ -9,7 +9,7 @@ from tyro.conf import Positional, arg
 
 from soundini.cli.failures import Failures
 from soundini.cli.options import Force, print_warning
-from soundini.request.own_files import keep_other_files
+from soundini.editing.request.own_files import keep_other_files
 from soundini_lab.commands.shared import check_page
 
 

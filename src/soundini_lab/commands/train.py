@@ -55,9 +55,9 @@ class TrainPrior(RunOptions):
     """A slim prior to train further, or paper-small for the shipped one. Default: random weights."""
 
     def run(self) -> int:
+        from soundini.models.arithmetic import pick_dtype
         from soundini.models.compute import pick_device
         from soundini.models.config import slim_folder
-        from soundini.paper.arithmetic import pick_dtype
         from soundini_lab import slim_prior
         from soundini_lab.loop import Workers
         from soundini_lab.photographs import LabelledImages
@@ -91,9 +91,9 @@ class TrainVqgan(RunOptions):
     """Folder of a VQGAN to train further. Default: random weights."""
 
     def run(self) -> int:
-        from soundini.baselines.vqgan import load_vqgan
+        from soundini.models.arithmetic import pick_dtype
         from soundini.models.compute import pick_device
-        from soundini.paper.arithmetic import pick_dtype
+        from soundini.models.vqgan import load_vqgan
         from soundini_lab.photographs import LabelledImages
         from soundini_lab.recipes import VqganRecipe
         from soundini_lab.vqgan import begin_vqgan, train_vqgan, write_vqgan
@@ -208,7 +208,7 @@ class TrainSoundEncoder(RunOptions):
     def run(self) -> int:
         import torch
 
-        from soundini.checkpoints.files import NOTE, write_safetensors
+        from soundini.models.checkpoints.files import NOTE, write_safetensors
         from soundini.models.compute import multiplies_bfloat16, pick_device
         from soundini_lab.loop import Workers
         from soundini_lab.recipes import SoundEncoderRecipe, SoundHeadRecipe, names_network
@@ -241,8 +241,8 @@ class TrainSoundEncoder(RunOptions):
         import torch
 
         from soundini.cli.progress import counter
-        from soundini.hearing.ear import EAR_FILE
-        from soundini.paper.joint.paper import ClipTowers
+        from soundini.models.joint.paper import ClipTowers
+        from soundini.sound.hearing.ear import EAR_FILE
         from soundini_lab.data import read_manifest
         from soundini_lab.loop import write_half
         from soundini_lab.sound_head import HeadData, check_effects, new_head, train_head
@@ -276,8 +276,8 @@ class TrainSoundEncoder(RunOptions):
     def _targets(self, recipe: SoundEncoderRecipe, workers: Workers) -> ClipTargets:
         """Load CLIP's embeddings of the clips, computing missing ones."""
         from soundini.models.compute import pick_device
-        from soundini.paper.joint.paper import ClipTowers
-        from soundini.paper.state_files import read_state
+        from soundini.models.joint.paper import ClipTowers
+        from soundini.models.state_files import read_state
         from soundini_lab.sound_encoder import ClipTargetCache, find_files, read_manifest
 
         available, missing = find_files(

@@ -9,8 +9,8 @@ from pathlib import Path
 import numpy as np
 
 from soundini.errors import MediaError
-from soundini.hearing.spectra import RATE
-from soundini.hearing.table import read_table
+from soundini.sound.hearing.spectra import RATE
+from soundini.sound.hearing.table import read_table
 from soundini_lab.data import SOUND_CLASS, SOUND_SHARES, read_manifest, sides
 from soundini_lab.ear.labels import labels_of, same_picture
 from soundini_lab.ear.sources import FULL_SCALE, OWN, SYNTHETIC_ORIGIN, Repository, cache_file

@@ -1,4 +1,4 @@
-"""Train the network that names a sound by its course. ``soundini.hearing.course`` runs its weights without torch."""
+"""Train the network that names a sound by its course. ``soundini.sound.hearing.course`` runs its weights without torch."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -10,10 +10,10 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 from tqdm import trange
 
-from soundini.hearing.course import LONGEST, NATURE, SHORTEST, describe_course
-from soundini.hearing.spectra import COLUMN_SAMPLES, RATE, band_magnitudes
-from soundini.hearing.table import read_table
-from soundini.hearing.talk import without_words
+from soundini.sound.hearing.course import LONGEST, NATURE, SHORTEST, describe_course
+from soundini.sound.hearing.spectra import COLUMN_SAMPLES, RATE, band_magnitudes
+from soundini.sound.hearing.table import read_table
+from soundini.sound.hearing.talk import without_words
 from soundini_lab import field
 from soundini_lab.ear.corpus import Recording
 from soundini_lab.ear.mixtures import recorded

@@ -9,8 +9,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from soundini.hearing.course import NATURE
-from soundini.hearing.table import read_table
+from soundini.sound.hearing.course import NATURE
+from soundini.sound.hearing.table import read_table
 from soundini_lab.ear.mixtures import Mixtures
 from soundini_lab.ear.network import EarNetwork
 from soundini_lab.ear.sources import loud_windows

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from soundini.base.settings_files import read_yaml
-from soundini.hearing.table import SAMPLED, read_table
+from soundini.sound.hearing.table import SAMPLED, read_table
 
 LABELS = Path(__file__).parents[1] / "recipes" / "ear-labels.yaml"
 _ESC_FILE = re.compile(r"(?<![\d-])[1-5]-\d+-[A-Z]-([1-4]?\d)\b")

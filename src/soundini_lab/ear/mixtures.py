@@ -6,8 +6,14 @@ from collections.abc import Hashable, Sequence
 import numpy as np
 import soxr
 
-from soundini.hearing.spectra import BANDS, RATE, WINDOW_COLUMNS, band_magnitudes, network_input
-from soundini.hearing.table import read_table
+from soundini.sound.hearing.spectra import (
+    BANDS,
+    RATE,
+    WINDOW_COLUMNS,
+    band_magnitudes,
+    network_input,
+)
+from soundini.sound.hearing.table import read_table
 from soundini_lab import field
 from soundini_lab.ear.corpus import KIND_CLASS, LEVEL_SAMPLES, Recording
 from soundini_lab.ear.labels import same_picture

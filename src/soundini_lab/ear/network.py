@@ -1,9 +1,9 @@
-"""The ear's network for training. ``soundini.hearing.network`` runs its weights without torch."""
+"""The ear's network for training. ``soundini.sound.hearing.network`` runs its weights without torch."""
 
 import torch
 from torch import Tensor, nn
 
-from soundini.hearing.spectra import BANDS, MIDDLE
+from soundini.sound.hearing.spectra import BANDS, MIDDLE
 from soundini_lab.ear.teacher import Lesson
 
 FEATURES = 512

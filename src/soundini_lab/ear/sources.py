@@ -17,9 +17,9 @@ import torch
 from soundini.base.files import write_whole
 from soundini.base.settings_files import check_quotes
 from soundini.errors import ConfigError, MediaError
-from soundini.hearing.spectra import RATE, WINDOW_COLUMNS, band_magnitudes, network_input
 from soundini.media.sound import resample
 from soundini.media.synthetic.synthetic import SYNTHETIC
+from soundini.sound.hearing.spectra import RATE, WINDOW_COLUMNS, band_magnitudes, network_input
 from soundini_lab.data import read_manifest
 from soundini_lab.ear.teacher import Teacher
 

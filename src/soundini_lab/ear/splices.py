@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from soundini.hearing.spectra import RATE
+from soundini.sound.hearing.spectra import RATE
 from soundini_lab.ear.corpus import Recording
 from soundini_lab.field import normalised, rms
 from soundini_lab.sound_views import loudest

@@ -13,8 +13,8 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.errors import ConfigError
-from soundini.hearing.spectra import MIDDLE
-from soundini.hearing.table import read_table
+from soundini.sound.hearing.spectra import MIDDLE
+from soundini.sound.hearing.table import read_table
 
 _LAYERS = 27
 _STRIDED = (0, 3, 7, 11, 23)

@@ -1,4 +1,4 @@
-"""Train the network that takes a voice out of a spectrogram. ``soundini.hearing.voices`` runs its weights without torch."""
+"""Train the network that takes a voice out of a spectrogram. ``soundini.sound.hearing.voices`` runs its weights without torch."""
 
 from collections.abc import Sequence
 from functools import cache
@@ -10,9 +10,9 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 from tqdm import trange
 
-from soundini.hearing.spectra import BANDS, RATE, band_magnitudes, band_power
-from soundini.hearing.table import read_table
-from soundini.hearing.voices import DEEPEST, DILATIONS, voice_input
+from soundini.sound.hearing.spectra import BANDS, RATE, band_magnitudes, band_power
+from soundini.sound.hearing.table import read_table
+from soundini.sound.hearing.voices import DEEPEST, DILATIONS, voice_input
 from soundini_lab.ear.corpus import KIND_CLASS, Recording
 from soundini_lab.ear.mixtures import recorded
 from soundini_lab.ear.training import fast_arithmetic

@@ -2,10 +2,10 @@ import numpy as np
 import pytest
 
 from soundini.config.sound import SoundConfig
-from soundini.hearing.ear import embedded_ear
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import bubbles, crackle, shower, write_wav
-from soundini.soundtrack.hearing import hear
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.track.hearing import hear
 
 
 def test_the_same_seed_gives_the_same_fire():

@@ -13,7 +13,7 @@ from soundini.method.losses import (
     pairs_to_frames,
 )
 from soundini.method.views import AugmentConfig, RegionEmbeddings, affine_views, mask_region
-from soundini.paper.perceptual.distances import TapDistance
+from soundini.models.perceptual import TapDistance
 
 
 class MeanColour:

@@ -6,9 +6,9 @@ import pytest
 import torch
 
 from soundini.method.schedule import NoiseSchedule
-from soundini.paper.diffusion.adm import AdmConfig, build_unet
-from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.pipeline.memory import BatchedPrior
+from soundini.models.priors.adm import AdmConfig, build_unet
+from soundini.models.priors.denoiser import UNetDenoiser
+from soundini.sampling.pipeline.memory import BatchedPrior
 
 SCHEDULE = NoiseSchedule.from_diffusers({"num_train_timesteps": 1000, "beta_schedule": "linear"})
 CONFIG = AdmConfig((32, 32), (1,), model_channels=32, num_head_channels=32, num_classes=7)

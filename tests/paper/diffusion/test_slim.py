@@ -7,9 +7,9 @@ from soundini.base.boxes import Box
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.models.config import slim_folder
-from soundini.paper.diffusion.slim import SlimDenoiser, SlimUNet
-from soundini.paper.geometry import to_model
-from soundini.paper.packs.priors import load_denoiser
+from soundini.models.geometry import to_model
+from soundini.models.packs.priors import load_denoiser
+from soundini.models.priors.slim import SlimDenoiser, SlimUNet
 
 NOISE = torch.randn(1, 3, 64, 112, generator=torch.Generator().manual_seed(0))
 

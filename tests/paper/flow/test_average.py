@@ -2,7 +2,7 @@ import pytest
 import torch
 
 from soundini.method.flow import FlowPairs
-from soundini.paper.flow.along import average_along
+from soundini.models.flow.along import average_along
 
 
 def moving(count=5, side=24, step=2):

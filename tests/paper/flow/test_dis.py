@@ -4,7 +4,7 @@ import torch
 
 from soundini.method.flow import FlowEstimator
 from soundini.method.warp import warp
-from soundini.paper.flow.dis import DISFlow
+from soundini.models.flow.dis import DISFlow
 
 INNER = (slice(None), slice(None), slice(12, -12), slice(12, -12))
 

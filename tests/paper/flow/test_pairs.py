@@ -3,7 +3,7 @@ import torch
 
 from paper_factory import random_raft
 from soundini.method.flow import FlowPairs, estimate_pairs
-from soundini.paper.flow.dis import DISFlow
+from soundini.models.flow.dis import DISFlow
 from soundini.sampling.windows.coherence import warp_error, warp_sums
 
 

@@ -6,8 +6,8 @@ from torchvision.models.optical_flow import raft_small
 from paper_factory import random_raft
 from soundini.errors import ModelError
 from soundini.method.flow import FlowEstimator
-from soundini.paper.flow import raft
-from soundini.paper.flow.raft import RAFTFlow
+from soundini.models.flow import raft
+from soundini.models.flow.raft import RAFTFlow
 from thinning import extra
 
 pytestmark = pytest.mark.long

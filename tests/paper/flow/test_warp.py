@@ -2,7 +2,7 @@ import pytest
 import torch
 
 from soundini.method.warp import inside, occlusion, resize_flow, warp
-from soundini.paper.flow.dis import DISFlow
+from soundini.models.flow.dis import DISFlow
 
 
 @pytest.mark.parametrize("size", [(33, 47), (64, 64), (1, 9), (9, 1)])

@@ -1,6 +1,6 @@
 import torch
 
-from soundini.paper.joint.spectrogram import sliding_windows
+from soundini.models.joint.spectrogram import sliding_windows
 
 
 def test_windows_are_cut_from_one_spectrogram_and_mirrored_at_the_ends():

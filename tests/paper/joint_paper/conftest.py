@@ -3,9 +3,9 @@ import math
 import pytest
 import torch
 
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import clip_format
-from soundini.paper.joint.paper import ClipConfig
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import clip_format
+from soundini.models.joint.paper import ClipConfig
 
 TINY_CLIP = ClipConfig(
     patch=8, image_size=32, width=64, layers=2, text_width=64, text_layers=2, dim=24

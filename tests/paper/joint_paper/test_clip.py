@@ -12,11 +12,11 @@ import torch.nn.functional as F
 from safetensors.torch import load_file, save_file
 
 import torchscript
-from soundini.checkpoints.formats import clip_format
-from soundini.checkpoints.importing import import_checkpoint
 from soundini.errors import ModelError
-from soundini.paper.joint.image_tower import encode_small
-from soundini.paper.joint.paper import ClipTowers
+from soundini.models.checkpoints.formats import clip_format
+from soundini.models.checkpoints.importing import import_checkpoint
+from soundini.models.joint.image_tower import encode_small
+from soundini.models.joint.paper import ClipTowers
 
 
 @pytest.fixture(scope="module")

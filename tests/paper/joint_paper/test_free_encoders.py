@@ -10,11 +10,11 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import find_format, vipant_format
-from soundini.checkpoints.importing import import_checkpoint
 from soundini.errors import ModelError
-from soundini.paper.joint.paper import (
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import find_format, vipant_format
+from soundini.models.checkpoints.importing import import_checkpoint
+from soundini.models.joint.paper import (
     VIPANT_FRONT_END,
     WAV2CLIP_FRONT_END,
     ClipTowers,
@@ -22,7 +22,7 @@ from soundini.paper.joint.paper import (
     VipAntSoundEncoder,
     Wav2ClipSoundEncoder,
 )
-from soundini.paper.joint.protocol import JointSpace
+from soundini.models.joint.protocol import JointSpace
 
 WIDTH, LAYERS = 128, 2
 SMALL = vipant_format(WIDTH, LAYERS)

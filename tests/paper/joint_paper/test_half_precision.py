@@ -4,9 +4,9 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import clip_format
-from soundini.paper.joint.paper import ClipConfig, ClipTowers
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import clip_format
+from soundini.models.joint.paper import ClipConfig, ClipTowers
 
 # as deep as ViT-B/32, but narrow
 DEEP = ClipConfig(

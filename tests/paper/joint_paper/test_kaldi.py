@@ -3,7 +3,7 @@
 import kaldi_native_fbank
 import torch
 
-from soundini.paper.joint.paper import VIPANT_FRONT_END, VipAntSoundEncoder, kaldi_filter_bank
+from soundini.models.joint.paper import VIPANT_FRONT_END, VipAntSoundEncoder, kaldi_filter_bank
 
 
 def _kaldis(waveform):
@@ -48,5 +48,5 @@ def test_silence_is_floored_and_a_short_clip_is_padded():
 
 def test_long_clips_are_transformed_in_blocks(waveform, monkeypatch):
     whole = kaldi_filter_bank(waveform)
-    monkeypatch.setattr("soundini.paper.joint.paper._CHUNK", 7)
+    monkeypatch.setattr("soundini.models.joint.paper._CHUNK", 7)
     assert torch.allclose(kaldi_filter_bank(waveform), whole, atol=1e-5)

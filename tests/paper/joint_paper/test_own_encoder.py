@@ -7,7 +7,7 @@ from paper_factory import PUBLISHED, import_tiny, write_published
 from soundini.base.files import HOME_VARIABLE
 from soundini.media.sound import resample
 from soundini.media.synthetic.sounds import bubbles, crackle, shower
-from soundini.paper.packs.networks import load_encoders
+from soundini.models.packs.networks import load_encoders
 
 pytestmark = pytest.mark.long
 

@@ -6,13 +6,13 @@ import torch
 from safetensors.torch import save_file
 from torch import nn
 
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import find_format
 from soundini.errors import ModelError
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import find_format
+from soundini.models.joint.paper import ClipTowers, PaperJointSpace
+from soundini.models.joint.protocol import JointSpace
+from soundini.models.joint.spectrogram import PAPER_FRONT_END, PAPER_MEL, decibel_image, mel_power
 from soundini.models.store import CLIP
-from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
-from soundini.paper.joint.protocol import JointSpace
-from soundini.paper.joint.spectrogram import PAPER_FRONT_END, PAPER_MEL, decibel_image, mel_power
 
 pytestmark = pytest.mark.long
 

@@ -6,9 +6,9 @@ import torch
 import torch.nn.functional as F
 from timm.models.swin_transformer import SwinTransformer
 
-from soundini.checkpoints.files import random_tensors
-from soundini.checkpoints.formats import find_format
-from soundini.paper.joint.paper import ResNetSoundEncoder, SwinSoundEncoder
+from soundini.models.checkpoints.files import random_tensors
+from soundini.models.checkpoints.formats import find_format
+from soundini.models.joint.paper import ResNetSoundEncoder, SwinSoundEncoder
 
 WINDOW, HEADS, DEPTHS = 7, (2, 4), (2, 2)
 

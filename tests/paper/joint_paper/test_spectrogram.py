@@ -5,7 +5,7 @@ import pytest
 import torch
 
 import reference_mel
-from soundini.paper.joint.spectrogram import PAPER_MEL, decibel_image, mel_power
+from soundini.models.joint.spectrogram import PAPER_MEL, decibel_image, mel_power
 
 
 def test_decibels_are_librosas_where_the_reference_is_the_clips_own(waveform):

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 import paper_factory
-from soundini.paper.packs import networks
+from soundini.models.packs import networks
 from soundini.sampling.packs import load_pack
 
 

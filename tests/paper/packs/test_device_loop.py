@@ -11,11 +11,11 @@ import torch
 
 from paper_factory import loop_of, paper_recipe, random_raft
 from soundini.method import views
-from soundini.paper.finite import FiniteGradients
-from soundini.paper.joint.protocol import JointSpace
-from soundini.paper.packs.debug import debug_pack
-from soundini.paper.perceptual.distances import TapDistance
-from soundini.paper.pipeline import pipeline_soundini
+from soundini.models.joint.protocol import JointSpace
+from soundini.models.packs.debug import debug_pack
+from soundini.models.perceptual import TapDistance
+from soundini.sampling.pipeline import pipeline_soundini
+from soundini.sampling.pipeline.finite import FiniteGradients
 
 pytestmark = pytest.mark.long
 

@@ -7,7 +7,7 @@ from paper_factory import loop_of, paper_recipe, random_frames
 from soundini.method.context import GuidanceContext
 from soundini.method.flow import estimate_pairs
 from soundini.method.losses import FlowGuidance
-from soundini.paper.pipeline.setup import set_up_models
+from soundini.sampling.pipeline.setup import set_up_models
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 

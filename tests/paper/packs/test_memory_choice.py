@@ -8,13 +8,13 @@ from paper_factory import paper_recipe
 from soundini.base import memory
 from soundini.base.memory import free_bytes
 from soundini.config.recipe import ComputeConfig
-from soundini.paper.arithmetic import pick_dtype
-from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.footprint import Footprint, footprint, network_bytes
+from soundini.models.arithmetic import pick_dtype
+from soundini.models.priors.denoiser import UNetDenoiser
 from soundini.sampling import cost
 from soundini.sampling.cost import forecast, ways_to_compute
 from soundini.sampling.packs import load_pack
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.footprint import Footprint, footprint, network_bytes
 
 pytestmark = pytest.mark.long
 

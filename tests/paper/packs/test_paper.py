@@ -8,14 +8,14 @@ import torch
 
 from soundini.base.files import file_hash
 from soundini.errors import ModelError
+from soundini.models.arithmetic import pick_dtype
+from soundini.models.flow.dis import DISFlow
+from soundini.models.flow.raft import RAFTFlow
+from soundini.models.joint.paper import PaperJointSpace
+from soundini.models.joint.protocol import EmbedsText, OffloadsTowers
+from soundini.models.packs.priors import load_denoiser
+from soundini.models.perceptual import LPIPS, ImageNetDistance, load_perceptual
 from soundini.models.store import models_folder
-from soundini.paper.arithmetic import pick_dtype
-from soundini.paper.flow.dis import DISFlow
-from soundini.paper.flow.raft import RAFTFlow
-from soundini.paper.joint.paper import PaperJointSpace
-from soundini.paper.joint.protocol import EmbedsText, OffloadsTowers
-from soundini.paper.packs.priors import load_denoiser
-from soundini.paper.perceptual.distances import LPIPS, ImageNetDistance, load_perceptual
 from soundini.sampling.packs import load_pack
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]

@@ -9,12 +9,12 @@ import torch
 import media_factory as make
 from paper_factory import loop_of, paper_recipe
 from soundini import SoundEditor
+from soundini.editing.request.starting import starting_fields
 from soundini.errors import ConfigError
 from soundini.method import total_loss
-from soundini.paper.flow.dis import DISFlow
-from soundini.paper.pipeline.setup import set_up_models
-from soundini.request.starting import starting_fields
+from soundini.models.flow.dis import DISFlow
 from soundini.sampling.packs import load_pack
+from soundini.sampling.pipeline.setup import set_up_models
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 

@@ -16,6 +16,8 @@ import media_factory as make
 from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline, WeightedTerm
 from soundini.base.seeds import stable_seed
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.starting import starting_fields
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.method import losses
 from soundini.method.context import GuidanceContext
@@ -25,16 +27,14 @@ from soundini.method.noise import FrameNoise
 from soundini.method.schedule import CLEAN
 from soundini.method.step import ddpm_step
 from soundini.method.views import RegionEmbeddings
-from soundini.paper.diffusion.adm import AdmConfig, build_unet
-from soundini.paper.diffusion.denoiser import UNetDenoiser
-from soundini.paper.diffusion.slim import SlimUNet
-from soundini.paper.flow.dis import DISFlow
-from soundini.paper.perceptual.distances import load_perceptual
-from soundini.paper.pipeline import memory
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.footprint import Footprint
-from soundini.request.edit import EditRequest
-from soundini.request.starting import starting_fields
+from soundini.models.flow.dis import DISFlow
+from soundini.models.perceptual import load_perceptual
+from soundini.models.priors.adm import AdmConfig, build_unet
+from soundini.models.priors.denoiser import UNetDenoiser
+from soundini.models.priors.slim import SlimUNet
+from soundini.sampling.pipeline import memory
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.footprint import Footprint
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 VIDEO = np.stack([make.texture(32, 40, 0)[:, i : i + 32] for i in range(3)])

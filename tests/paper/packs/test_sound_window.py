@@ -7,10 +7,10 @@ from paper_factory import paper_recipe
 from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
 from soundini.method.losses import DirectionalSoundGuidance
-from soundini.paper.pipeline.targets import embed_track
 from soundini.sampling.packs import load_pack
-from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.hearing import listen
+from soundini.sampling.pipeline.targets import embed_track
+from soundini.sound.track.align import PlacedSound
+from soundini.sound.track.hearing import listen
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 

@@ -8,8 +8,8 @@ import media_factory as make
 from paper_factory import paint_instead_of_sampling, paper_recipe
 from soundini import SoundEditor
 from soundini.errors import ModelError
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.setup import check_settings
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.setup import check_settings
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 

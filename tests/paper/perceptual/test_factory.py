@@ -3,7 +3,7 @@ import torch
 from safetensors.torch import save_file
 
 from soundini.errors import ConfigError, ModelError
-from soundini.paper.perceptual.distances import LPIPS, ImageNetDistance, load_perceptual
+from soundini.models.perceptual import LPIPS, ImageNetDistance, load_perceptual
 
 
 def test_auto_falls_back_to_imagenet_without_lpips(tmp_path):

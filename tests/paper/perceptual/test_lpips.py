@@ -6,8 +6,8 @@ import pytest
 import torch
 
 from soundini.errors import ModelError
-from soundini.paper.perceptual.distances import LPIPS
-from soundini.paper.state_files import read_state
+from soundini.models.perceptual import LPIPS
+from soundini.models.state_files import read_state
 
 pytestmark = pytest.mark.long
 

@@ -6,9 +6,9 @@ import pytest
 import torch
 
 from paper_factory import loop_of, paper_recipe, random_frames
-from soundini.paper.diffusion.denoiser import ConditionEmbedding, UNetDenoiser
-from soundini.paper.packs.debug import debug_pack
-from soundini.paper.pipeline.memory import BatchedPrior
+from soundini.models.packs.debug import debug_pack
+from soundini.models.priors.denoiser import ConditionEmbedding, UNetDenoiser
+from soundini.sampling.pipeline.memory import BatchedPrior
 
 FRAMES = random_frames(4, 16)
 CONDITIONS = torch.randn(4, 8, generator=torch.Generator().manual_seed(2))

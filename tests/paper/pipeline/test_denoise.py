@@ -13,7 +13,7 @@ from soundini import Prior, WeightedTerm
 from soundini.method.noise import FrameNoise
 from soundini.method.schedule import NoiseSchedule
 from soundini.method.step import take_step
-from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.models.priors.denoiser import UNetDenoiser
 from soundini.sampling.packs import with_encoder_object, with_prior_object
 
 SCHEDULE = NoiseSchedule.cosine()

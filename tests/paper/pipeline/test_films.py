@@ -9,25 +9,25 @@ import torch
 import media_factory as make
 from paper_factory import Blur
 from soundini import MediaError, Sound, SoundiniPipeline, WeightedTerm
-from soundini.hearing.looks import ShownLooks
-from soundini.hearing.table import MOTIONS, read_table
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.method.flow import FlowPairs
-from soundini.paper.pipeline import memory, timeline
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.footprint import Footprint
-from soundini.paper.pipeline.heat import heat_of
-from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
-from soundini.paper.pipeline.motion import add_own_motion, find_cuts
-from soundini.paper.pipeline.seam import Seam
-from soundini.paper.pipeline.sound import hear_audio, make_timeline
-from soundini.paper.pipeline.sparks import with_sparks
-from soundini.paper.pipeline.stages import plan_stages
-from soundini.paper.pipeline.temporal import TemporalAids
-from soundini.paper.pipeline.timeline import TILE
 from soundini.sampling.packs import load_pack
+from soundini.sampling.pipeline import memory, timeline
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.footprint import Footprint
+from soundini.sampling.pipeline.heat import heat_of
+from soundini.sampling.pipeline.inputs import MaskedVideo, read_audio
+from soundini.sampling.pipeline.motion import add_own_motion, find_cuts
+from soundini.sampling.pipeline.seam import Seam
+from soundini.sampling.pipeline.sound import hear_audio, make_timeline
+from soundini.sampling.pipeline.sparks import with_sparks
+from soundini.sampling.pipeline.stages import plan_stages
+from soundini.sampling.pipeline.temporal import TemporalAids
+from soundini.sampling.pipeline.timeline import TILE
 from soundini.scene.parts import PARTS
+from soundini.sound.hearing.looks import ShownLooks
+from soundini.sound.hearing.table import MOTIONS, read_table
 
 pytestmark = pytest.mark.long
 
@@ -53,7 +53,7 @@ def hear(monkeypatch):
             rows = np.broadcast_to(kinds, len(track.strength))
             return ShownLooks(SHOWN, 1.0 * (rows[:, None] == list(SHOWN)))
 
-        monkeypatch.setattr("soundini.paper.pipeline.sound.choose_looks", choose)
+        monkeypatch.setattr("soundini.sampling.pipeline.sound.choose_looks", choose)
 
     hear("water")
     return hear
@@ -163,7 +163,7 @@ def test_the_stages_share_the_steps_and_a_users_code_sees_every_frame(pipe):
 def test_nothing_is_carried_back_across_a_cut_or_an_onset(pipe, hear, monkeypatch, event, shared):
     hear("thunderstorm" if event == "onset" else "water")
     cuts = (torch.arange(5) == 2) & (event == "cut")
-    monkeypatch.setattr("soundini.paper.pipeline.motion.find_cuts", lambda _: cuts)
+    monkeypatch.setattr("soundini.sampling.pipeline.motion.find_cuts", lambda _: cuts)
     films = []
     for later in (1, 2):
         pipe.encode_audio = lambda *_, fps, later=later: Z[[0] * 3 + [later] * 3]

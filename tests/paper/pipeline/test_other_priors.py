@@ -9,12 +9,12 @@ from soundini import load_preset
 from soundini.method.context import GuidanceContext
 from soundini.method.losses import DirectionalSoundGuidance
 from soundini.method.schedule import NoiseSchedule, respace
-from soundini.paper.packs.debug import debug_pack
-from soundini.paper.pipeline import memory
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.footprint import Footprint
-from soundini.paper.pipeline.stages import plan_stages
-from soundini.paper.pipeline.tunings import TUNINGS
+from soundini.models.packs.debug import debug_pack
+from soundini.sampling.pipeline import memory
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.footprint import Footprint
+from soundini.sampling.pipeline.stages import plan_stages
+from soundini.sampling.pipeline.tunings import TUNINGS
 
 SMALL = PipelineConfig.from_recipe(load_preset("pipeline"))
 SIZES = (32, 32), (64, 64)

@@ -7,10 +7,10 @@ import pytest
 import torch
 
 from soundini import Sound
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.inputs import MaskedVideo
-from soundini.paper.pipeline.mattes import uncover
-from soundini.paper.pipeline.sound import hear_audio
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.inputs import MaskedVideo
+from soundini.sampling.pipeline.mattes import uncover
+from soundini.sampling.pipeline.sound import hear_audio
 
 BOX = torch.zeros(64, 96)
 BOX[12:60, 20:80] = 1

@@ -8,7 +8,7 @@ import pytest
 import media_factory as make
 from soundini import ConfigError, SoundEditor, load_preset
 from soundini.config.presets import override
-from soundini.paper.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.config import PipelineConfig
 
 FRAMES = np.stack(make.moving_frames(2, (32, 32)))
 SOUND = np.random.default_rng(0).normal(0, 0.1, 8000)

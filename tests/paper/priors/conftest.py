@@ -3,7 +3,7 @@ import pytest
 import hub_factory
 import media_factory as make
 import paper_factory
-from soundini.cli import main
+from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, write_wav
 
 

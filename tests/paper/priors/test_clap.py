@@ -7,9 +7,9 @@ import pytest
 import transformers
 
 import hub_factory as hub
-from soundini.hearing.clap import PROMPT, ClapListener
 from soundini.media.synthetic.sounds import crackle
-from soundini.soundtrack.deciding import UNSURE
+from soundini.sound.hearing.clap import PROMPT, ClapListener
+from soundini.sound.track.deciding import UNSURE
 
 pytestmark = pytest.mark.long
 

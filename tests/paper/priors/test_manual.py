@@ -14,7 +14,7 @@ import media_factory as make
 import soundini
 from soundini.media.synthetic.sounds import thunder, write_wav
 from soundini.media.video import Video
-from soundini.paper.diffusion.stable import StableDiffusionPrior
+from soundini.models.priors.stable import StableDiffusionPrior
 from thinning import extra
 
 PAGE = (Path(soundini.__file__).parents[2] / "docs" / "models.md").read_text(encoding="utf-8")
@@ -48,7 +48,7 @@ def last_frame(name):
 )
 def test_a_prior_samples(place, run, monkeypatch, command, dtype):
     """On NVIDIA's GPUs, float16 is the default."""
-    monkeypatch.setattr("soundini.paper.arithmetic.pick_dtype", lambda *_: dtype)
+    monkeypatch.setattr("soundini.models.arithmetic.pick_dtype", lambda *_: dtype)
     if "sky" in command:
         make.write_video(place / "street.mp4", [make.field()] * 2)
     write_wav(place / "thunder.wav", thunder(1.0, hits=[0.0]))

@@ -16,8 +16,9 @@ from huggingface_hub import snapshot_download
 import hub_factory as hub
 import soundini
 from soundini import ConfigError, SoundEditor, load_preset
-from soundini.batch.file import read_batch
 from soundini.cli.fetching import offer_models
+from soundini.editing.batch.file import read_batch
+from soundini.editing.request.starting import starting_fields
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 from soundini.models.hub import (
@@ -28,8 +29,7 @@ from soundini.models.hub import (
     find_model,
     weights_in,
 )
-from soundini.paper.diffusion.stable import StableDiffusionPrior
-from soundini.request.starting import starting_fields
+from soundini.models.priors.stable import StableDiffusionPrior
 from soundini.sampling.packs import load_pack
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE

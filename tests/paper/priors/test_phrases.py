@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from soundini.hearing.table import read_table
 from soundini.sampling.pictures.prompts import with_prompts
 from soundini.scene.parts import PARTS
+from soundini.sound.hearing.table import read_table
 
 Timeline = make_dataclass("Timeline", ["sound", "prompts"])
 

@@ -18,16 +18,16 @@ import media_factory as make
 from soundini import SoundiniPipeline
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.jobs.job import Job
+from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.errors import ModelError
 from soundini.events import StepDone
-from soundini.hearing.table import read_table
-from soundini.jobs.job import Job
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 from soundini.method.noise import gaussian
-from soundini.paper.packs.priors import load_denoiser
-from soundini.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.models.packs.priors import load_denoiser
 from soundini.sampling import trial
+from soundini.sound.hearing.table import read_table
 
 SIDE = hub.SIDE
 LATENT = (4, SIDE // 2, SIDE // 2)
@@ -256,7 +256,7 @@ def test_a_file_is_edited_on_the_imitated_gpu_as_on_the_cpu(place, turbo, run):
 
 
 def test_too_little_memory_is_said_before_loading(load, monkeypatch):
-    monkeypatch.setattr("soundini.paper.packs.stable.free_bytes", lambda _: 1000)
+    monkeypatch.setattr("soundini.models.packs.stable.free_bytes", lambda _: 1000)
     with pytest.raises(ModelError, match=r"needs at least .* GB on cpu"):
         load("turbo")
 

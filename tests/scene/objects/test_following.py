@@ -11,11 +11,11 @@ import numpy as np
 import pytest
 
 from cue_factory import Parser
+from soundini.base import store
 from soundini.base.generators import finish
 from soundini.editing.arrays import array_clip
 from soundini.errors import MaskError
-from soundini.masks.objects import following_marks
-from soundini.scene import store
+from soundini.scene.masks.objects import following_marks
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import follow, load_network

@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 import torch
 
+from soundini.base import store
 from soundini.base.boxes import Box
 from soundini.base.generators import finish
 from soundini.base.resize import shrink
 from soundini.errors import MaskError, ModelError
 from soundini.models.store import OBJECTS, converted_file
-from soundini.scene import store
 from soundini.scene.objects.following import follow, load_network
 from soundini.scene.objects.logits import overlap, pasted
 from soundini.scene.objects.prompts import Prompt
@@ -28,7 +28,7 @@ SIDE = 64
 @pytest.fixture(scope="module")
 def network():
     """Import it late, since every process that collects tests would wait for transformers."""
-    from soundini.scene.objects import network
+    from soundini.models import sam as network
 
     return network
 

@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.base import store
 from soundini.base.generators import finish
 from soundini.errors import ModelError
-from soundini.scene import store
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.following import follow
 from soundini.scene.objects.ground_carrying import LEAPS, Leap

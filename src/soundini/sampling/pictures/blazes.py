@@ -8,14 +8,14 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box, area_size
-from soundini.compositing.blaze import show_blaze
-from soundini.compositing.layers import CuedFrame
-from soundini.compositing.stream import Frame
 from soundini.method.flow import FlowPairs
-from soundini.paper.pipeline.start import Start
+from soundini.rendering.compositing.blaze import show_blaze
+from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.stream import Frame
 from soundini.sampling.pictures.fires import FireWindow
 from soundini.sampling.pictures.places import Setting
 from soundini.sampling.pictures.window import TakeLayer
+from soundini.sampling.pipeline.start import Start
 from soundini.sampling.windows.rendering import to_array
 
 _SHAPES = {"fire": Box(0, 0, 16, 9), "explosion": Box(0, 0, 11, 10)}

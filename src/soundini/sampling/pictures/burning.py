@@ -9,19 +9,19 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import blur, lerp, smoothstep
-from soundini.compositing.elements import add_sparks, flame_size
-from soundini.compositing.layers import CuedFrame, lay_over
-from soundini.compositing.sprites import Element, Sprite, Sprites
-from soundini.drawing.draw import velocities_of
 from soundini.kit.layout import Spot
 from soundini.kit.thing import Thing
-from soundini.materials.body import Follower
-from soundini.paper.pipeline.heat import heat_of_plumes
-from soundini.placement.sites import SMALLEST_PIECE, Site
+from soundini.rendering.compositing.elements import add_sparks, flame_size
+from soundini.rendering.compositing.layers import CuedFrame, lay_over
+from soundini.rendering.compositing.sprites import Element, Sprite, Sprites
+from soundini.rendering.drawing.draw import velocities_of
+from soundini.rendering.materials.body import Follower
+from soundini.rendering.placement.sites import SMALLEST_PIECE, Site
 from soundini.sampling.pictures.fires import Crop, FireWindow
+from soundini.sampling.pipeline.heat import heat_of_plumes
 from soundini.sampling.windows.rendering import cue_frame
 from soundini.scene.figures import lowest_row, pieces
-from soundini.soundtrack.dynamics import FULL_FROM
+from soundini.sound.track.dynamics import FULL_FROM
 
 LINGERING = 0.6
 """Seconds in which flames die down where the matte of their thing was last seen."""

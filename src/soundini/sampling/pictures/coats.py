@@ -9,16 +9,16 @@ from torch import Tensor
 
 from soundini.base.pixels import blend, blur, grey, lerp, read, scale, wrap
 from soundini.base.resize import shrink
-from soundini.compositing.fronts import COVERED
-from soundini.compositing.layers import CuedFrame
-from soundini.compositing.stream import Frame
-from soundini.compositing.tiles import remove_seam, reveal
-from soundini.materials.body import Follower, Pose
 from soundini.method.flow import FlowPairs, estimate_pairs
-from soundini.paper.flow.smoothing import region_motion
-from soundini.paper.pipeline.start import Start
+from soundini.models.flow.smoothing import region_motion
+from soundini.rendering.compositing.fronts import COVERED
+from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.compositing.tiles import remove_seam, reveal
+from soundini.rendering.materials.body import Follower, Pose
 from soundini.sampling.pictures.stirring import stir
 from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
+from soundini.sampling.pipeline.start import Start
 from soundini.sampling.windows.rendering import to_array
 from soundini.scene.stock import exposure_of
 

@@ -9,14 +9,14 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import blend, blur, lerp, read, tint
-from soundini.compositing.fronts import faded
-from soundini.compositing.layers import CuedFrame
-from soundini.compositing.stream import Frame
 from soundini.kit.scene import Scene
 from soundini.kit.waves import TILE, caustics
-from soundini.paper.pipeline.start import Start
+from soundini.rendering.compositing.fronts import faded
+from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.stream import Frame
 from soundini.sampling.pictures.regions import RegionWindow
 from soundini.sampling.pictures.window import TakeLayer
+from soundini.sampling.pipeline.start import Start
 from soundini.sampling.windows.rendering import to_array
 
 _LIGHT = (0.7, 0.1)

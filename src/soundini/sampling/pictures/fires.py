@@ -10,20 +10,20 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.compositing.elements import FILLED, Cloud, Flames
-from soundini.compositing.layers import GAMMA, CuedFrame
-from soundini.compositing.sites import STAND_IN
-from soundini.compositing.sprites import Element, Sprite, SpriteCompositor
-from soundini.compositing.stream import Frame
-from soundini.hearing.looks import LOOKS
 from soundini.method.flow import FlowPairs
-from soundini.paper.geometry import ramp
-from soundini.paper.pipeline.flames import key_layer, shade_billows
-from soundini.paper.pipeline.heat import heat_of, heat_of_plumes
-from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.timeline import per_frame
+from soundini.models.geometry import ramp
+from soundini.rendering.compositing.elements import FILLED, Cloud, Flames
+from soundini.rendering.compositing.layers import GAMMA, CuedFrame
+from soundini.rendering.compositing.sites import STAND_IN
+from soundini.rendering.compositing.sprites import Element, Sprite, SpriteCompositor
+from soundini.rendering.compositing.stream import Frame
 from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
+from soundini.sampling.pipeline.flames import key_layer, shade_billows
+from soundini.sampling.pipeline.heat import heat_of, heat_of_plumes
+from soundini.sampling.pipeline.start import Start
+from soundini.sampling.pipeline.timeline import per_frame
 from soundini.sampling.windows.rendering import crop_around, cue_frame, to_array
+from soundini.sound.hearing.looks import LOOKS
 
 _FOOT = (0.03, 0.13)
 """Shares of its crop's height between which a cloud becomes opaque."""

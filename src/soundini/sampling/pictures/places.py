@@ -13,31 +13,31 @@ from torch import Tensor
 
 from soundini.base.boxes import Box, area_size
 from soundini.base.seeds import stable_seed
-from soundini.compositing.floor import Floor
-from soundini.compositing.layers import CuedFrame
-from soundini.compositing.place import Place
-from soundini.compositing.plates import is_flooded
-from soundini.compositing.scenery import PHRASES, Scenery, extent_of
-from soundini.compositing.sets import Land, land_of
-from soundini.compositing.stream import Frame
-from soundini.hearing.looks import Flowing, blazes
-from soundini.hearing.table import MOTIONS, Look
-from soundini.materials.ready import load_material
 from soundini.method.flow import FlowPairs
-from soundini.paper.joint.phrases import embed_phrases
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.seam import Seam
-from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.targets import as_targets
-from soundini.paper.pipeline.timeline import Timeline
-from soundini.placement.placement import Placement
-from soundini.placement.staging import Staging
+from soundini.models.joint.phrases import embed_phrases
+from soundini.rendering.compositing.floor import Floor
+from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.place import Place
+from soundini.rendering.compositing.plates import is_flooded
+from soundini.rendering.compositing.scenery import PHRASES, Scenery, extent_of
+from soundini.rendering.compositing.sets import Land, land_of
+from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.materials.ready import load_material
+from soundini.rendering.placement.placement import Placement
+from soundini.rendering.placement.staging import Staging
 from soundini.sampling.pictures.window import Drafts, PipelineInputs, render_alone
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.seam import Seam
+from soundini.sampling.pipeline.start import Start
+from soundini.sampling.pipeline.targets import as_targets
+from soundini.sampling.pipeline.timeline import Timeline
 from soundini.sampling.windows.rendering import to_array
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.scene_sampler import SceneSampler
 from soundini.sampling.windows.store import FinishedWindow
-from soundini.soundtrack.dynamics import Dynamics
+from soundini.sound.hearing.looks import Flowing, blazes
+from soundini.sound.hearing.table import MOTIONS, Look
+from soundini.sound.track.dynamics import Dynamics
 
 _SHARP, _DEFOCUSED = 1.7, 0.9
 """Factor on ``region.size`` for a scenery as large as the frame, in a world and behind a portrait."""

@@ -8,38 +8,38 @@ import numpy as np
 
 from soundini.base.runs import runs
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import Cues
-from soundini.hearing.looks import ShownLooks, blazes, submerges, treatments_of
-from soundini.hearing.table import Look
-from soundini.hearing.triggers import Trigger
-from soundini.masks.parts import names_in
-from soundini.materials.body import outlines_thing
-from soundini.paper.joint.phrases import PhraseSpace
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
-from soundini.paper.pipeline.tunings import tunings_of
-from soundini.placement.placement import Placement, Placements
+from soundini.models.joint.phrases import PhraseSpace
+from soundini.models.packs.pack import ModelPack
+from soundini.rendering.cues.sheet import Cues
+from soundini.rendering.materials.body import outlines_thing
+from soundini.rendering.placement.placement import Placement, Placements
+from soundini.sampling.methods.dispatch import applied
 from soundini.sampling.pictures.sampler import PipelineSampler
 from soundini.sampling.pictures.stems import follow_stem, stem_targets
-from soundini.sampling.windows.dispatch import applied
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
+from soundini.sampling.pipeline.tunings import tunings_of
 from soundini.sampling.windows.plan import Kind
 from soundini.sampling.windows.sampler import Sampler
 from soundini.sampling.windows.scene_sampler import choose_compositor, flares, is_overlaid
+from soundini.scene.masks.parts import names_in
 from soundini.scene.parts import FOREGROUND
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.deciding import runs_of
-from soundini.soundtrack.dynamics import (
+from soundini.sound.hearing.looks import ShownLooks, blazes, submerges, treatments_of
+from soundini.sound.hearing.table import Look
+from soundini.sound.hearing.triggers import Trigger
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.deciding import runs_of
+from soundini.sound.track.dynamics import (
     BRIEF_ATTACK,
     Dynamics,
     last_heard,
     striking_effects,
     wait_for_bangs,
 )
-from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.push import Push
-from soundini.soundtrack.stems import Stem
-from soundini.soundtrack.timeline import presence
+from soundini.sound.track.hearing import SoundTrack
+from soundini.sound.track.push import Push
+from soundini.sound.track.stems import Stem
+from soundini.sound.track.timeline import presence
 
 _MIXED = 0.5
 """Seconds on each side of a change of sound in which the targets are mixed."""

@@ -5,12 +5,12 @@ from dataclasses import replace
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.hearing.looks import is_sky, stands
-from soundini.hearing.table import Look
-from soundini.paper.pipeline.timeline import Timeline
-from soundini.placement.placement import Placement
+from soundini.rendering.placement.placement import Placement
+from soundini.sampling.pipeline.timeline import Timeline
 from soundini.sampling.windows.plan import Kind
 from soundini.scene.parts import PARTS
+from soundini.sound.hearing.looks import is_sky, stands
+from soundini.sound.hearing.table import Look
 
 _SUBJECTS = {"person": "a person", "animal": "an animal", "vehicle": "a vehicle"}
 

@@ -10,29 +10,29 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box
-from soundini.compositing.fronts import COVERED, behind_front, cover_of, faded, risen
-from soundini.compositing.layers import BOLT_DECAY, CuedFrame
-from soundini.compositing.place import Place
-from soundini.compositing.plates import free_column, show_surface
-from soundini.compositing.stream import Frame, figures_of
-from soundini.compositing.surface import CALM, Tiling, begin_surface
-from soundini.compositing.tiles import Projection
 from soundini.effects.thunderstorm import thunderstorm
-from soundini.hearing.looks import Flowing, is_sky
-from soundini.hearing.table import Look
 from soundini.method.flow import FlowPairs, estimate_pairs
-from soundini.paper.flow.smoothing import region_motion
-from soundini.paper.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
-from soundini.paper.paste import paste_change
-from soundini.paper.pipeline.start import Start, prepare_start
-from soundini.paper.pipeline.timeline import per_frame
-from soundini.placement.placement import Placement
-from soundini.placement.plane import FLOOR
-from soundini.placement.staging import Staging
+from soundini.models.flow.smoothing import region_motion
+from soundini.models.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
+from soundini.rendering.compositing.fronts import COVERED, behind_front, cover_of, faded, risen
+from soundini.rendering.compositing.layers import BOLT_DECAY, CuedFrame
+from soundini.rendering.compositing.place import Place
+from soundini.rendering.compositing.plates import free_column, show_surface
+from soundini.rendering.compositing.stream import Frame, figures_of
+from soundini.rendering.compositing.surface import CALM, Tiling, begin_surface
+from soundini.rendering.compositing.tiles import Projection
+from soundini.rendering.placement.placement import Placement
+from soundini.rendering.placement.plane import FLOOR
+from soundini.rendering.placement.staging import Staging
 from soundini.sampling.pictures.places import Setting, flows_of_planes, plane_in_crop
 from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
+from soundini.sampling.pipeline.paste import paste_change
+from soundini.sampling.pipeline.start import Start, prepare_start
+from soundini.sampling.pipeline.timeline import per_frame
 from soundini.sampling.windows.rendering import cue_frame, to_array
-from soundini.soundtrack.dynamics import FULL_FROM, LASTING
+from soundini.sound.hearing.looks import Flowing, is_sky
+from soundini.sound.hearing.table import Look
+from soundini.sound.track.dynamics import FULL_FROM, LASTING
 
 _MARGIN = 0.03
 """About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""

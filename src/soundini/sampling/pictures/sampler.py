@@ -10,25 +10,11 @@ import numpy as np
 
 from soundini.base.boxes import Box, area_size, roi_box, round_side
 from soundini.config.recipe import Recipe
-from soundini.hearing.looks import is_sky
 from soundini.method.step import SamplingState, SamplingStep
 from soundini.method.terms import WindowInputs
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.memory import BatchedPrior
-from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
-from soundini.paper.pipeline.setup import set_up_models
-from soundini.paper.pipeline.stages import (
-    PipelineStage,
-    gradient_share,
-    plan_refinements,
-    plan_stages,
-    with_steps_for,
-)
-from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.temporal import guided_stride
-from soundini.paper.pipeline.timeline import Timeline
-from soundini.paper.pipeline.tunings import FROM_DRAWING, FROM_SWATCH, TUNINGS, Tuning, tunings_of
-from soundini.placement.staging import Staging
+from soundini.rendering.placement.staging import Staging
+from soundini.sampling.methods.dispatch import method_of
+from soundini.sampling.methods.method import SOUNDINI, FitStep, Loop
 from soundini.sampling.pictures.blazes import BlazeWindow
 from soundini.sampling.pictures.burning import LINGERING, BurningWindow
 from soundini.sampling.pictures.coats import CoatWindow
@@ -40,8 +26,27 @@ from soundini.sampling.pictures.regions import RegionWindow, SurfaceWindow
 from soundini.sampling.pictures.stems import is_sparse
 from soundini.sampling.pictures.swatches import StillWindow, SwatchRenderer
 from soundini.sampling.pictures.window import PipelineInputs
-from soundini.sampling.windows.dispatch import method_of
-from soundini.sampling.windows.method import SOUNDINI, FitStep, Loop
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.memory import BatchedPrior
+from soundini.sampling.pipeline.pipeline_soundini import SoundiniPipeline
+from soundini.sampling.pipeline.setup import set_up_models
+from soundini.sampling.pipeline.stages import (
+    PipelineStage,
+    gradient_share,
+    plan_refinements,
+    plan_stages,
+    with_steps_for,
+)
+from soundini.sampling.pipeline.start import Start
+from soundini.sampling.pipeline.temporal import guided_stride
+from soundini.sampling.pipeline.timeline import Timeline
+from soundini.sampling.pipeline.tunings import (
+    FROM_DRAWING,
+    FROM_SWATCH,
+    TUNINGS,
+    Tuning,
+    tunings_of,
+)
 from soundini.sampling.windows.plan import (
     Kind,
     PlanEntry,
@@ -54,8 +59,9 @@ from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.scene_sampler import SceneSampler
 from soundini.sampling.windows.step_costs import pipeline_step_costs
 from soundini.sampling.windows.stored_sample import StoredSample
-from soundini.soundtrack.deciding import runs_of
-from soundini.soundtrack.dynamics import LASTING
+from soundini.sound.hearing.looks import is_sky
+from soundini.sound.track.deciding import runs_of
+from soundini.sound.track.dynamics import LASTING
 
 _ASPECT = 3.0
 """Largest ratio of the sides of a crop."""

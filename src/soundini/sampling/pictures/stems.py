@@ -7,15 +7,15 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.base.runs import runs
-from soundini.cues.sheet import Cues
-from soundini.hearing.looks import ShownLooks, treatments_of
+from soundini.rendering.cues.sheet import Cues
 from soundini.sampling.windows.scene_sampler import SceneSampler
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.changes import QUICKEST
-from soundini.soundtrack.dynamics import BRIEF_ATTACK, LASTING, STRIKING, Dynamics, may_linger
-from soundini.soundtrack.onsets import AGE_BEFORE_FIRST_ONSET, FLASH_GAP
-from soundini.soundtrack.stems import Stem
-from soundini.soundtrack.timeline import presence
+from soundini.sound.hearing.looks import ShownLooks, treatments_of
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.changes import QUICKEST
+from soundini.sound.track.dynamics import BRIEF_ATTACK, LASTING, STRIKING, Dynamics, may_linger
+from soundini.sound.track.onsets import AGE_BEFORE_FIRST_ONSET, FLASH_GAP
+from soundini.sound.track.stems import Stem
+from soundini.sound.track.timeline import presence
 
 _OPENING = 0.5
 """Seconds of a passage whose highest level a lasting picture arrives with. It would otherwise grow from the first chirp on."""

@@ -8,13 +8,13 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import blur, grey, scale, smoothstep
-from soundini.compositing.billboards import Billboards
-from soundini.compositing.tiles import NEAREST_TO_HORIZON, ripples_of
-from soundini.hearing.looks import Flowing
-from soundini.hearing.table import MOTIONS
-from soundini.paper.pipeline.heat import noise_of
+from soundini.rendering.compositing.billboards import Billboards
+from soundini.rendering.compositing.tiles import NEAREST_TO_HORIZON, ripples_of
+from soundini.sampling.pipeline.heat import noise_of
 from soundini.sampling.windows.rendering import to_array
-from soundini.soundtrack.dynamics import Dynamics
+from soundini.sound.hearing.looks import Flowing
+from soundini.sound.hearing.table import MOTIONS
+from soundini.sound.track.dynamics import Dynamics
 
 _WINDS = {MOTIONS["sway"]: (0.24, 0.34), MOTIONS["gale"]: (0.24, 1.0)}
 """Strength of the wind at the softest and at the hardest push. A meadow must not twitch at each chirp."""

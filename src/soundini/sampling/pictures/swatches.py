@@ -12,26 +12,26 @@ import torch
 from torch import Tensor
 
 from soundini.base.pixels import lerp, smoothstep
-from soundini.compositing.billboards import Billboards
-from soundini.compositing.stream import Frame
-from soundini.compositing.tiles import Tile, lay_tiles, remove_seam
-from soundini.hearing.looks import Flowing, is_sky
 from soundini.method.filters import blurred
 from soundini.method.flow import FlowPairs
-from soundini.paper.geometry import soften
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.seam import Seam
-from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.timeline import Timeline
-from soundini.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL
+from soundini.models.geometry import soften
+from soundini.rendering.compositing.billboards import Billboards
+from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.compositing.tiles import Tile, lay_tiles, remove_seam
+from soundini.rendering.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL
 from soundini.sampling.pictures.places import flows_of_planes, plane_in_crop
 from soundini.sampling.pictures.regions import SurfaceWindow
 from soundini.sampling.pictures.stirring import stir
 from soundini.sampling.pictures.window import Drafts, PipelineInputs, render_alone
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.seam import Seam
+from soundini.sampling.pipeline.start import Start
+from soundini.sampling.pipeline.timeline import Timeline
 from soundini.sampling.windows.rendering import to_array
 from soundini.sampling.windows.sampler import Renderer, WindowFrames
 from soundini.sampling.windows.scene_sampler import SceneSampler
 from soundini.sampling.windows.store import FinishedWindow
+from soundini.sound.hearing.looks import Flowing, is_sky
 
 _SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
 """Side of the nearest swatch, as a multiple of the size of its region."""

@@ -13,19 +13,18 @@ import torch
 from torch import Tensor
 
 from soundini.base.memory import return_memory
-from soundini.compositing.fronts import behind_front
-from soundini.compositing.scenery import Scenery
-from soundini.compositing.stream import Frame
-from soundini.hearing.looks import is_sky
 from soundini.method.filters import resized
 from soundini.method.flow import FlowPairs
 from soundini.method.terms import WindowInputs
-from soundini.paper.geometry import binary
-from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.motion import add_own_motion
-from soundini.paper.pipeline.seam import Seam
-from soundini.paper.pipeline.start import Start
-from soundini.paper.pipeline.timeline import Timeline
+from soundini.models.geometry import binary
+from soundini.rendering.compositing.fronts import behind_front
+from soundini.rendering.compositing.scenery import Scenery
+from soundini.rendering.compositing.stream import Frame
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.motion import add_own_motion
+from soundini.sampling.pipeline.seam import Seam
+from soundini.sampling.pipeline.start import Start
+from soundini.sampling.pipeline.timeline import Timeline
 from soundini.sampling.windows.inbetween import keyframe_pairs, morph_layers
 from soundini.sampling.windows.plan import Kind, PlanEntry
 from soundini.sampling.windows.rendering import (
@@ -35,6 +34,7 @@ from soundini.sampling.windows.rendering import (
 from soundini.sampling.windows.sampler import Handover, Renderer, WindowFrames
 from soundini.sampling.windows.scene_sampler import SceneSampler, flares
 from soundini.sampling.windows.store import FinishedWindow
+from soundini.sound.hearing.looks import is_sky
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -19,9 +19,9 @@ from soundini.method.schedule import Transition, plan_transitions
 from soundini.method.step import SamplingState, SamplingStep, take_step
 from soundini.method.terms import OwnTerm, WeightedTerm, WindowInputs, make_terms, weighted_sum
 from soundini.method.views import AugmentConfig, RegionEmbeddings
-from soundini.paper.geometry import pooled
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.setup import set_up_models
+from soundini.models.geometry import pooled
+from soundini.models.packs.pack import ModelPack
+from soundini.sampling.pipeline.setup import set_up_models
 from soundini.sampling.textures.prior import GUIDANCE_GAIN, MaterialDecoder
 
 SWATCH_SHARPNESS = 130.0

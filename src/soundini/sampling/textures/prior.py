@@ -1,4 +1,4 @@
-"""The light prior: a Gaussian latent, which decodes to a texture. :mod:`soundini.materials.texture` describes it."""
+"""The light prior: a Gaussian latent, which decodes to a texture. :mod:`soundini.rendering.materials.texture` describes it."""
 
 from dataclasses import dataclass
 from types import SimpleNamespace
@@ -7,11 +7,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from soundini.materials import texture
-from soundini.materials.texture import TINT, TONING, cells
 from soundini.method.noise import gaussian
 from soundini.method.schedule import NoiseSchedule
-from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.models.priors.denoiser import UNetDenoiser
+from soundini.rendering.materials import texture
+from soundini.rendering.materials.texture import TINT, TONING, cells
 
 SWATCH_BRIGHTNESS = (-0.9, 0.0, 1.3)
 SWATCH_COLOURS = ((0.0, 0.0), (1.7, 0.0), (-1.2, -0.5), (0.4, -1.7), (0.6, 2.0))
@@ -47,7 +47,7 @@ def light_denoiser() -> UNetDenoiser:
 
 @dataclass(frozen=True)
 class MaterialDecoder:
-    """Decodes unit Gaussian latents as :meth:`soundini.materials.texture.Texture.colours` does, but with a gradient.
+    """Decodes unit Gaussian latents as :meth:`soundini.rendering.materials.texture.Texture.colours` does, but with a gradient.
 
     Args:
         side: side of a tile in texels, a multiple of 64.

@@ -10,29 +10,29 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box, edit_size
-from soundini.compositing.stream import Frame
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import Cues
-from soundini.materials.body import outlines_thing
-from soundini.materials.course import MaterialCourse
-from soundini.materials.finishes import FINISHES
-from soundini.materials.painting import Painting
-from soundini.materials.shader import Finish, Material
-from soundini.materials.texture import Texture
 from soundini.method.flow import FlowPairs
 from soundini.method.step import SamplingState, SamplingStep
 from soundini.method.terms import WindowInputs
-from soundini.paper.geometry import mask_to_model, to_model
-from soundini.paper.joint.looks import Looks
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.pipeline.targets import choose_looks, embed_passages
-from soundini.placement.placement import Placements
+from soundini.models.geometry import mask_to_model, to_model
+from soundini.models.joint.looks import Looks
+from soundini.models.packs.pack import ModelPack
+from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.cues.sheet import Cues
+from soundini.rendering.materials.body import outlines_thing
+from soundini.rendering.materials.course import MaterialCourse
+from soundini.rendering.materials.finishes import FINISHES
+from soundini.rendering.materials.painting import Painting
+from soundini.rendering.materials.shader import Finish, Material
+from soundini.rendering.materials.texture import Texture
+from soundini.rendering.placement.placement import Placements
+from soundini.sampling.pipeline.targets import choose_looks, embed_passages
 from soundini.sampling.textures.latent import plan_steps, sample_textures
 from soundini.sampling.windows.plan import PlanEntry, Window, within_shots
 from soundini.sampling.windows.sampler import Renderer, Sampler, WindowFrames
 from soundini.sampling.windows.store import FinishedWindow
-from soundini.soundtrack.align import AlignedSound
-from soundini.soundtrack.hearing import SoundTrack
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.hearing import SoundTrack
 
 _MOST_VIEWS = 64
 """Limit of ``guidance.augment.views``."""

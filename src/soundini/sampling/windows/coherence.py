@@ -11,8 +11,8 @@ from soundini.base.boxes import Box
 from soundini.events import TemporalFigures
 from soundini.method.flow import FlowPairs, estimate_pairs
 from soundini.method.warp import warp
-from soundini.paper.flow.dis import DISFlow
-from soundini.paper.geometry import mask_to_model, to_model
+from soundini.models.flow.dis import DISFlow
+from soundini.models.geometry import mask_to_model, to_model
 
 
 @dataclass(frozen=True)

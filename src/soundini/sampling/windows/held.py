@@ -7,7 +7,7 @@ from typing import overload
 import cv2
 import numpy as np
 
-from soundini.compositing.stream import Frame
+from soundini.rendering.compositing.stream import Frame
 
 
 class HeldFrames(Sequence[Frame]):

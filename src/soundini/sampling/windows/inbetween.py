@@ -10,7 +10,7 @@ from torch import Tensor
 from soundini.method.filters import blurred
 from soundini.method.flow import FlowEstimator, FlowPairs, estimate_pairs
 from soundini.method.warp import inside, warp
-from soundini.paper.flow.smoothing import smooth_flow
+from soundini.models.flow.smoothing import smooth_flow
 
 _UNCOVERED = 1e-3
 """Weight of a keyframe where it shows nothing. It only counts where the other shows nothing either."""

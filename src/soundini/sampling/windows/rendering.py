@@ -10,11 +10,11 @@ from torch import Tensor
 
 from soundini.base.boxes import Box, area_size
 from soundini.base.threads import thread_count
-from soundini.compositing.layers import CuedFrame
-from soundini.compositing.stream import Frame, edit_in_threads
 from soundini.kit.layout import Spot
-from soundini.paper.geometry import to_model
-from soundini.paper.packs.pack import ModelPack
+from soundini.models.geometry import to_model
+from soundini.models.packs.pack import ModelPack
+from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.stream import Frame, edit_in_threads
 from soundini.sampling.windows.sampler import Handover, WindowFrames
 from soundini.sampling.windows.scene_sampler import SceneSampler
 

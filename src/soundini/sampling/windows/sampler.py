@@ -14,16 +14,16 @@ from torch import Tensor
 
 from soundini.base.boxes import Box, round_side
 from soundini.base.memory import return_memory
-from soundini.compositing.stream import Frame, Stream, take
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import Cues
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.method.step import SamplingState, SamplingStep
 from soundini.method.terms import OwnTerm, WindowInputs
-from soundini.paper.packs.pack import ModelPack
-from soundini.sampling.windows.dispatch import applied, method_of
+from soundini.models.packs.pack import ModelPack
+from soundini.rendering.compositing.stream import Frame, Stream, take
+from soundini.rendering.cues.sheet import Cues
+from soundini.sampling.methods.dispatch import applied, method_of
+from soundini.sampling.methods.method import FitStep, check_steps
 from soundini.sampling.windows.held import HeldFrames
-from soundini.sampling.windows.method import FitStep, check_steps
 from soundini.sampling.windows.plan import PlanEntry, Window
 from soundini.sampling.windows.store import FinishedWindow, Progress, RunningWindow, WindowCache
 

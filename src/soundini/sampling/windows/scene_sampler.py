@@ -10,16 +10,16 @@ import numpy as np
 from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.effects.registry import builtin_effects
-from soundini.hearing.looks import blazes, floods, stands, treatments_of
-from soundini.hearing.table import Look
 from soundini.kit.effect import Effect
-from soundini.placement.placement import Placement, Placements
-from soundini.placement.staging import Staging
+from soundini.rendering.placement.placement import Placement, Placements
+from soundini.rendering.placement.staging import Staging
 from soundini.sampling.windows.plan import Kind, PlanEntry
 from soundini.sampling.windows.sampler import Sampler
 from soundini.scene.parts import FOREGROUND, total_share
-from soundini.soundtrack.dynamics import Dynamics, arrival
-from soundini.soundtrack.stems import Stem
+from soundini.sound.hearing.looks import blazes, floods, stands, treatments_of
+from soundini.sound.hearing.table import Look
+from soundini.sound.track.dynamics import Dynamics, arrival
+from soundini.sound.track.stems import Stem
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

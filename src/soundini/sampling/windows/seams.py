@@ -7,9 +7,9 @@ from typing import Any
 import numpy as np
 
 from soundini.base.resize import fit_within
-from soundini.drawing.change import change_of, mean_size, measured
 from soundini.errors import needing_torch
 from soundini.events import SeamFigures, TemporalFigures
+from soundini.rendering.drawing.change import change_of, mean_size, measured
 from soundini.sampling.windows.plan import Window
 
 WARP_SIDE = 128

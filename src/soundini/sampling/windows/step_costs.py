@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 if TYPE_CHECKING:
-    from soundini.paper.packs.pack import ModelPack
-    from soundini.paper.pipeline.stages import PipelineStage
+    from soundini.models.packs.pack import ModelPack
+    from soundini.sampling.pipeline.stages import PipelineStage
 
 _STEP_COST = 25_000
 """Time that reading CLIP's weights takes at each step, in pixels that pass CLIP."""

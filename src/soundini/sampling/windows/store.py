@@ -16,7 +16,7 @@ class FinishedWindow:
         result: what its sampler needs to edit the frames, ``[T, 3, h, w]``.
         losses: the guidance terms at their last step.
         seconds: wall time of its sampling.
-        seam: what the pipeline's next window replays, see :class:`~soundini.paper.pipeline.seam.Seam`.
+        seam: what the pipeline's next window replays, see :class:`~soundini.sampling.pipeline.seam.Seam`.
     """
 
     result: np.ndarray

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import torch
 
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.stored import StoredResults, digest_of
+from soundini.base.store import StoredClip
+from soundini.models.packs.pack import ModelPack
+from soundini.models.stored import StoredResults, digest_of
 from soundini.sampling.windows.store import FinishedWindow
-from soundini.scene.store import StoredClip
 
 
 def models_of(pack: ModelPack) -> object:

@@ -15,7 +15,7 @@ from soundini.scene.objects.logits import cut, pasted, whole
 from soundini.scene.objects.prompts import Parse, Prompt, prompts_of, share_of
 
 if TYPE_CHECKING:
-    from soundini.scene.objects.network import Sam
+    from soundini.models.sam import Sam
 
 _NEAR = 384, 256
 """Width and height in pixels of a near view of somebody's feet."""

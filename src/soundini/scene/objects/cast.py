@@ -13,16 +13,16 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, roi_box
+from soundini.base.optical_flow import estimate_flow
 from soundini.base.resize import fit_within, shrink
 from soundini.scene.figures import depths_in, pieces
-from soundini.scene.flow import estimate_flow
 from soundini.scene.objects.logits import pasted, whole
 from soundini.scene.objects.prompts import Prompt, box_of, prompts_of, share_of
 from soundini.scene.objects.seeking import surest_of
 from soundini.scene.parts import FOREGROUND
 
 if TYPE_CHECKING:
-    from soundini.scene.objects.network import Sam
+    from soundini.models.sam import Sam
 
 MOST = 6
 """Objects of a shot that are followed, at most."""

@@ -12,6 +12,7 @@ import numpy as np
 from soundini.base.generators import map_events
 from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import fit_within, shrink
+from soundini.base.store import StoredClip
 from soundini.events import MaskMade
 from soundini.scene.figures import FIGURE_SHARE, THING, Figure, FigureTracker, lowest_row
 from soundini.scene.footage import Footage, FootageReader
@@ -32,7 +33,6 @@ from soundini.scene.objects.prompts import Prompt, standing_things, subjects
 from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
 from soundini.scene.shot import ShotFootage, spread_evenly
-from soundini.scene.store import StoredClip
 
 SURVEY_SECONDS = 0.35
 """Usual processor time in which the main figures and the ground are followed through a frame."""

@@ -20,12 +20,12 @@ from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 import cv2
 import numpy as np
 
+from soundini.base import store
 from soundini.base.files import write_whole
 from soundini.base.installed import can_run_network, fitting_library
 from soundini.base.memory import no_collection
 from soundini.errors import MaskError
 from soundini.models.store import OBJECTS, converted_file, weights_hash
-from soundini.scene import store
 from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
@@ -49,7 +49,7 @@ from soundini.scene.propagation import Carried, Guesses, carry, propagate
 from soundini.scene.tracking import Reel
 
 if TYPE_CHECKING:
-    from soundini.scene.objects.network import Sam
+    from soundini.models.sam import Sam
 
 READ_SIDE = 960
 """Most pixels of the longer side of the frames in which an object is followed."""
@@ -106,7 +106,7 @@ class ObjectNetwork:
     @cached_property
     def sam(self) -> Sam:
         with fitting_library(), no_collection():
-            from soundini.scene.objects.network import Sam
+            from soundini.models.sam import Sam
 
         return Sam.load(self.weights, self.device)
 

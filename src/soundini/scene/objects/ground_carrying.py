@@ -8,9 +8,9 @@ from collections.abc import Iterable, Iterator
 import cv2
 import numpy as np
 
+from soundini.base.optical_flow import estimate_flow, inverse_flow
 from soundini.base.pixels import blur, flow_ends, grey, read, smoothstep
 from soundini.base.resize import fit_within, shrink
-from soundini.scene.flow import estimate_flow, inverse_flow
 
 SIDE = 512
 """Most pixels of the longer side of the logits of the ground."""

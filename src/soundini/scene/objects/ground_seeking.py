@@ -19,7 +19,7 @@ from soundini.scene.objects.prompts import Prompt
 from soundini.scene.objects.seeking import MEMORABLE, surest_of
 
 if TYPE_CHECKING:
-    from soundini.scene.objects.network import Encoded, Proposal, Sam
+    from soundini.models.sam import Encoded, Proposal, Sam
 
 _MOST_POINTS = 24
 _THINNEST = 1.3

@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, bounds, roi_box
+from soundini.base.optical_flow import estimate_flow
 from soundini.base.pixels import flow_ends, read
 from soundini.base.resize import shrink
-from soundini.scene.flow import estimate_flow
 from soundini.scene.propagation import Carried
 
 SURE = 8.0

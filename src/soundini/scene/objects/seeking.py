@@ -26,7 +26,7 @@ from soundini.scene.objects.prompts import SCENERY, Parse, Prompt, share_of
 from soundini.scene.parts import FOREGROUND
 
 if TYPE_CHECKING:
-    from soundini.scene.objects.network import Encoded, Point, Proposal, Sam
+    from soundini.models.sam import Encoded, Point, Proposal, Sam
 
 _CONVINCING = 0.8
 """Quality from which a mask is surely of one object."""

@@ -1,0 +1,109 @@
+"""Migrate the records of edits and of jobs."""
+
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from soundini.config.migration.former import FORMAT_3, FORMAT_4, Raw, Release
+from soundini.config.migration.recipes import EMBEDDED, SMALL_PACK, StoredRecipe
+from soundini.config.recipe import Recipe
+
+_SKIPS_SILENCE = (0, 38)
+"""The first release that skips the opening silence of a recording."""
+_KEEPS_WINDOWS = (0, 33)
+"""The release from which a job of the pipeline stores all that its finished windows depend on."""
+_DELETED_WEIGHTS = ("unet/", "joint/", "condition.safetensors")
+"""How the names of the embedded weights begin that are no longer shipped."""
+_EMBEDDED_TOWER = (
+    "joint/image_tower.safetensors",
+    "eca4f95f549973d697d7533ba81ca1002adfd008383631edb710d939a574dfa8",
+)
+
+
+def migrate_edit(record: Raw, dropped: list[str]) -> Raw:
+    """Migrate the recipe of each sound and state its way, and forget the weights that are deleted."""
+    request = record.get("request")
+    if not isinstance(request, dict):
+        return record
+    recipes = _recipes_of(record)
+    first, *also = (
+        sound | {"recipe": stored.migrated(dropped)} if stored.recipe else sound
+        for sound, stored in zip(_sounds_of(request), recipes, strict=True)
+    )
+    request = first | ({"also": also} if also else {})
+    request |= {"models": SMALL_PACK} if recipes[0].is_moved else {}
+    edit = record | {"request": request, "ways": [stored.way for stored in recipes]}
+    if isinstance(models := record.get("models"), dict) and "sha256" in models:
+        edit["models"] = models | {"sha256": _without_deleted(models["sha256"], recipes[0].models)}
+    return edit
+
+
+def migrate_job(record: Raw, dropped: list[str]) -> Raw:
+    """Migrate it like an edit. One that cannot keep its windows forgets the weights and versions that they were made with."""
+    job = migrate_edit(record, dropped)
+    job = job | {"dropped": [*dict.fromkeys((*record.get("dropped", ()), *dropped))]}
+    if _keeps_windows(record):
+        models = record["request"].get("models", EMBEDDED)
+        return job | {"weights": _without_deleted(record["weights"], models)}
+    return job | {"weights": {}, "versions": {}, "is_restarted": record.get("state") != "done"}
+
+
+def as_meant_then(recipe: Recipe, begun: Recipe, versions: dict[str, str]) -> Recipe:
+    """Return the settings of a row as the release that began its job read them. There, a given stride left the rate alone."""
+    if recipe.window.rate or _release_in(versions, FORMAT_4) > FORMAT_4:
+        return recipe
+    return recipe.replace(window__rate=begun.window.rate)
+
+
+def played_silence(versions: dict[str, str]) -> bool:
+    """Return whether the release that began a job played the silence with which a recording opens."""
+    return _release_in(versions, _SKIPS_SILENCE) < _SKIPS_SILENCE
+
+
+def _keeps_windows(job: Raw) -> bool:
+    recipes = _recipes_of(job)
+    samplers, first = {stored.sampler for stored in recipes}, recipes[0]
+    if samplers & {"paper", "retired"} or first.is_moved or _borrowed_joint_space(job):
+        return False
+    return first.release >= (_KEEPS_WINDOWS if "pipeline" in samplers else FORMAT_4)
+
+
+def _borrowed_joint_space(job: Raw) -> bool:
+    """Return whether a user's pack had the embedded joint space, for want of its own. It now has CLIP."""
+    models = job["request"].get("models", EMBEDDED)
+    has_ours = models != EMBEDDED and _EMBEDDED_TOWER in job["weights"].items()
+    return has_ours and not Path(models, "joint").is_dir()
+
+
+def _without_deleted(hashes: Any, models: str) -> Any:
+    if models not in (EMBEDDED, SMALL_PACK) or not isinstance(hashes, dict):
+        return hashes
+    return {name: hashes[name] for name in hashes if not name.startswith(_DELETED_WEIGHTS)}
+
+
+def _recipes_of(record: Raw) -> list[StoredRecipe]:
+    """Return that of each sound. It is empty if a damaged record lacks it."""
+    request = record["request"]
+    release = min(_release_in(record.get("versions"), FORMAT_3), FORMAT_3)
+    edit = FORMAT_4 if record.get("format") == 4 else release, str(request.get("models", EMBEDDED))
+    found = (x.get("recipe") if isinstance(x, dict) else None for x in _sounds_of(request))
+    recipes = [
+        StoredRecipe(x if isinstance(x, dict) else {}, *edit, has_prior=bool(request.get("prior")))
+        for x in found
+    ]
+    is_moved = any(stored.needs_small_pack for stored in recipes)
+    sampled = {stored.base for stored in recipes if stored.way != "effect"}
+    return [replace(x, is_moved=is_moved, is_beside_sampled=x.base in sampled) for x in recipes]
+
+
+def _sounds_of(request: Raw) -> list[Any]:
+    also = request.get("also")
+    return [request, *(also if isinstance(also, list) else ())]
+
+
+def _release_in(versions: Any, default: Release) -> Release:
+    """Return the major and the minor number of the soundini that wrote an edit or a job."""
+    with suppress(AttributeError, LookupError, TypeError, ValueError):
+        return tuple(map(int, versions["soundini"].split(".")[:2]))
+    return default

@@ -1,0 +1,271 @@
+"""Migrate the settings of one sound."""
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, Literal
+
+from soundini.config.migration.former import (
+    FORMAT_3,
+    FORMAT_4,
+    Raw,
+    Release,
+    adapted_values,
+    is_gone,
+    is_latent,
+    usual_values,
+    without_former_defaults,
+)
+from soundini.config.presets import PAPER, PIPELINE, load_preset
+from soundini.config.reading import is_read
+from soundini.config.recipe import GuidanceConfig, Recipe, SamplingConfig, is_tuning
+from soundini.config.section import merge_settings, nest
+
+type Sampler = Literal["effect", "ready", "material", "pipeline", "paper", "retired"]
+"""What made a sound's frames. ``paper`` is the earlier loop with the paper's weights of the losses, and ``retired`` all else
+that sampled frames: keyframes too. Their weights were on another scale."""
+
+_OF_FRAMES = ("pipeline", "paper", "retired")
+EMBEDDED, SMALL_PACK = "embedded", "paper-small"
+_OF_MATERIALS = {"materials": "ready", "paper-cpu": "material"}
+_LARGE_PACKS = ("paper-256", "paper-512", "paper-512-uncond")
+_WHOLE = {"sampling", "guidance", "sound", "region", "window", "compute", "output"}
+"""Sections of every recipe that a program wrote; people only write the settings that they change."""
+_QUALITY = {
+    "effect.exposures": 3,
+    "effect.figures": "followed",
+    "region.detail": 1920,
+    "output.x264_preset": "medium",
+}
+_REPLACED = {
+    "effect.look": (7, {"sampling.aids": False}),
+    "window.chained": (True, {"method": "soundini"}),
+}
+"""Values of retired settings, and what says the same today."""
+_IGNORED_BY_PIPELINE = (
+    *("sampling.method", "sampling.eta", "sampling.class_label", "sampling.cfg_scale"),
+    "guidance.gradient",
+)
+_TAKEN_FOR_SHARED = ("independent", "evolving")
+_OF_ANY_SAMPLER = (
+    *("sampling.steps", "sampling.start", "sampling.coarse", "guidance.gradient"),
+    *("guidance.augment.", "region.size", "window.frames"),
+)
+"""The settings of sampling that mean in the pipeline what they meant in the retired samplers."""
+_OF_PRIOR = ("sampling.method", "sampling.eta", "sampling.cfg_scale")
+_FOR_LATENTS = {"guidance.smooth": 0, "guidance.flow_on": "predicted", "guidance.limit": 0.1}
+_FOR_LARGE_PACKS = {"guidance.lambda_sound": 1000, "guidance.lambda_text": 1000}
+_FOR_DEBUG = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 64}
+
+
+@dataclass(frozen=True)
+class StoredRecipe:
+    """The settings of a sound as a release up to format 4 wrote them, with the models of its edit.
+
+    Args:
+        models: empty if they are not known.
+        is_moved: whether its edit goes to ``paper-small``, because its models no longer sample frames.
+        is_beside_sampled: whether another sound of its edit was sampled, from the same preset. A named effect then had that
+            sound's settings, and still gets them.
+    """
+
+    recipe: Raw
+    release: Release
+    models: str = ""
+    has_prior: bool = False
+    is_moved: bool = False
+    is_beside_sampled: bool = False
+
+    @cached_property
+    def values(self) -> Raw:
+        return without_former_defaults(_flattened(self.recipe), self.release)
+
+    @cached_property
+    def base(self) -> str:
+        """The preset whose values it has. A pack's own stands for its ``fast`` and ``quality``."""
+        values = self.values
+        if values.get("window.chained"):
+            return PIPELINE if values.get("window.rate") else SMALL_PACK
+        if values.get("guidance.rule") == PAPER:
+            return PAPER
+        is_texture = values.get("sampling.method") == "ddpm" and values.get("region.tight")
+        if is_texture or (self.models in _OF_MATERIALS and values.get("method") != "drawn"):
+            return "paper-cpu"
+        return self._plain_preset
+
+    @property
+    def _plain_preset(self) -> str:
+        if "preset" in self.recipe:
+            return "quality" if self.recipe["preset"] == "quality" else "fast"
+        marks = sum(self.values.get(name) == value for name, value in _QUALITY.items())
+        return "quality" if marks > 1 else "fast"
+
+    @property
+    def _finished_a_drawing(self) -> bool:
+        """Whether the embedded U-Net sampled after drawing, which format 4 took for drawing."""
+        is_plain = self.base in ("fast", "quality") and self.values.get("method") == "soundini"
+        return is_plain and self.release < FORMAT_4 and self.models in (EMBEDDED, "")
+
+    @property
+    def _names_effect(self) -> bool:
+        is_ours = self.models in (EMBEDDED, "", SMALL_PACK, *_OF_MATERIALS, *_LARGE_PACKS)
+        return is_ours and bool(self.values.get("effect.name"))
+
+    @cached_property
+    def sampler(self) -> Sampler:
+        """What its settings were for."""
+        values, models = self.values, self.models
+        method = values.get("method", "auto")
+        is_drawn = self._names_effect and not self.is_beside_sampled
+        if is_drawn or method == "drawn" or self._finished_a_drawing:
+            return "effect"
+        paints = models in _OF_MATERIALS or (not models and self.base == "paper-cpu")
+        if paints and method in ("auto", "soundini") and not (self.has_prior or self.is_moved):
+            return "ready" if models == "materials" else "material"
+        if self.base == PIPELINE:
+            return "pipeline"
+        if method == "auto" and models in (EMBEDDED, "") and self.base != SMALL_PACK:
+            return "effect"
+        return "paper" if self.base == PAPER else "retired"
+
+    @property
+    def way(self) -> str:
+        ways = {"effect": "effect", "ready": "material", "material": "material"}
+        return "effect" if self._names_effect else ways.get(self.sampler, "paper")
+
+    @property
+    def needs_small_pack(self) -> bool:
+        return self.way == "paper" and self.models in (EMBEDDED, *_OF_MATERIALS)
+
+    def migrated(self, dropped: list[str]) -> Raw:
+        """Return today's preset for its way, with what the user had changed and what still acts.
+
+        Args:
+            dropped: receives the names of the settings that go, if the user had changed them.
+        """
+        if not is_whole(self.recipe):
+            return _nested(without_retired(_flattened(self.recipe), dropped))
+        values, sampler = dict(self.values), self.sampler
+        if self._finished_a_drawing and self.release >= (0, 6):
+            dropped.append("method")
+        if sampler == "pipeline":
+            dropped += ["sampling.noise"] * (values.get("sampling.noise") in _TAKEN_FOR_SHARED)
+            values = as_pipeline_read(values)
+        if self.base == PIPELINE and values.get("effect.look") == 7:
+            values |= {"effect.look": 10, "sampling.aids": False}
+        if self.base == PIPELINE and self.release < (0, 26) and not values.get("sound.second_ear"):
+            values.pop("joint.sound_encoder", None)  # it came from the lack of Whisper
+        preset, adapted_today = self._start()
+        kept = dict(adapted_today)
+        adapted = adapted_values(values, self.base, self.models, has_prior=self.has_prior)
+        usual = usual_values(self.base, self.release, adapted)
+        for name, value in values.items():
+            is_changed = value not in usual[name] and (name, value) not in adapted_today.items()
+            if not still_acts(name, values, sampler, has_prior=self.has_prior):
+                dropped += [name] * is_changed
+            elif is_changed or not (is_tuning(name) or sampler in _OF_FRAMES):
+                kept[name] = value
+        filled = load_preset("paper-cpu" if sampler in _OF_MATERIALS.values() else preset)
+        kept |= {"preset": preset, "method": self._method()}
+        return merge_settings(filled.model_dump(mode="json"), _nested(kept))
+
+    def _start(self) -> tuple[str, Raw]:
+        """Return today's preset, and the changes that the models or the prior make to it."""
+        models, plain = self.models, self._plain_preset
+        if self.sampler in ("effect", "ready"):
+            return plain, {}
+        if self.sampler == "material":
+            is_plain = models and (plain == "quality" or self.recipe.get("preset") == "fast")
+            return plain if is_plain else "paper-cpu", {}
+        if self.sampler == "pipeline":
+            own = _FOR_LARGE_PACKS if models in _LARGE_PACKS else {}
+            return PIPELINE, {n: value for n, value in own.items() if self.values.get(n) == value}
+        if self.has_prior and is_latent(self.values):
+            return PIPELINE, _FOR_LATENTS
+        if (pack := models or self.recipe.get("preset")) in _LARGE_PACKS:
+            size = self.values.get("region.size")  # it counts even if it is that of ``paper``
+            return str(pack), {"region.size": size} if size and self.sampler == "paper" else {}
+        if self.sampler == "paper":
+            return PAPER, {}
+        if models == "debug":
+            return plain, _FOR_DEBUG | {"sampling.steps": 4 if plain == "quality" else 1}
+        return PIPELINE, {}
+
+    def _method(self) -> Any:
+        method = self.values.get("method", "auto")
+        if self.sampler == "effect":
+            stays_embedded = self.models in (EMBEDDED, "") and not self.is_moved
+            return "auto" if stays_embedded and method != "drawn" else "drawn"
+        if self.sampler in _OF_MATERIALS.values():
+            return "auto"
+        return "soundini" if method == "auto" else method
+
+
+def migrate_recipe(recipe: Raw, dropped: list[str]) -> Raw:
+    """Migrate a file with settings alone. Since format 4, it states its preset."""
+    return StoredRecipe(recipe, FORMAT_4 if "preset" in recipe else FORMAT_3).migrated(dropped)
+
+
+def is_whole(recipe: Raw) -> bool:
+    """Return whether a release up to format 4 wrote a recipe, and not a person or a later one."""
+    return recipe.keys() >= _WHOLE and {"guidance.rule", "window.fade"} <= _flattened(recipe).keys()
+
+
+def still_acts(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = False) -> bool:
+    """Return whether what takes the place of a sampler reads one of some settings, and understands by it the same."""
+    if is_gone(name, values[name]) or (sampler == "pipeline" and name in _IGNORED_BY_PIPELINE):
+        return False
+    drops_text = name == "guidance.lambda_text" and not values[name]
+    is_alike = drops_text or name.startswith(_OF_ANY_SAMPLER + _OF_PRIOR * has_prior)
+    if sampler == "retired" and is_tuning(name) and not is_alike:
+        return False
+    reader = Recipe.model_construct(  # not validated, since the record may be damaged
+        method=values.get("method"),
+        sampling=SamplingConfig.model_construct(method=values.get("sampling.method")),
+        guidance=GuidanceConfig.model_construct(
+            text=values.get("guidance.text", ""), lambda_text=values.get("guidance.lambda_text", 1)
+        ),
+    )
+    return is_read(
+        name, reader, samples_frames=sampler in _OF_FRAMES, samples_textures=sampler == "material"
+    )
+
+
+def as_pipeline_read(values: Raw) -> Raw:
+    """Replace the values that the pipeline took for others."""
+    read = {}
+    if values.get("sampling.noise") in _TAKEN_FOR_SHARED:
+        read["sampling.noise"] = "shared"
+    if values.get("guidance.smooth") in range(2, 65):
+        read["guidance.smooth"] = 1
+    return values | read
+
+
+def without_retired(values: Raw, dropped: list[str]) -> Raw:
+    """Take the retired settings and values out of some that a user gave by their dotted names."""
+    kept: Raw = {}
+    for name, value in values.items():
+        if name in _REPLACED and value == _REPLACED[name][0]:
+            kept = _REPLACED[name][1] | kept
+        elif is_gone(name, value):
+            dropped.append(name)
+        else:
+            kept[name] = value
+    return kept
+
+
+def _flattened(section: Raw, prefix: str = "") -> Raw:
+    values: Raw = {}
+    for name, value in section.items():
+        is_section = not prefix or prefix + name in ("sampling.drift", "guidance.augment")
+        if is_section and value and isinstance(value, dict):
+            values |= _flattened(value, f"{prefix}{name}.")
+        else:
+            values[prefix + name] = value
+    return values
+
+
+def _nested(values: Raw) -> Raw:
+    recipe: Raw = {}
+    for name, value in values.items():
+        recipe = merge_settings(recipe, nest(name.split(".", 2), value))
+    return recipe

@@ -1,0 +1,453 @@
+"""A job: a folder with the finished part of an edit, used by one process at a time."""
+
+import contextlib
+import re
+import secrets
+from collections.abc import Generator
+from contextlib import closing
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+from filelock import FileLock
+
+from soundini import __version__
+from soundini.base.files import (
+    delete_own,
+    files_in,
+    home_folder,
+    rename_over,
+    take_lock,
+    writing,
+)
+from soundini.config.migration.edits import played_silence
+from soundini.config.migration.records import ORIGINALS, dropped_notes, is_outdated
+from soundini.editing.edit import FileEdit
+from soundini.editing.files import preparing_edit, run_edit
+from soundini.editing.jobs.cues import SITES, keep_only_sites, stored_cues
+from soundini.editing.jobs.heard import read_decided, with_stored_hearing
+from soundini.editing.jobs.log import LOG, LOSSES, JobLog
+from soundini.editing.jobs.moved import Moves
+from soundini.editing.jobs.plans import with_stored_plan
+from soundini.editing.jobs.record import RECORD, JobRecord, differences, facts_of, read_record
+from soundini.editing.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
+from soundini.editing.models import weight_hashes
+from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.plugins import require_plugins
+from soundini.editing.request.record import hash_inputs
+from soundini.editing.request.silence import keeping_silence
+from soundini.errors import ConfigError, MediaError, Message, NewerFormatError, on_failure
+from soundini.events import EditEvent, FileDone, MaskMade, StepDone
+from soundini.media.layer import drop_unfinished
+from soundini.models.pack import Pack
+from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
+
+JOB_PATIENCE = 0.5
+"""Seconds to wait for a lock. Processes that check whether a job is running hold it briefly."""
+SECONDS_BETWEEN_STATES = 5.0
+_LOCK = "lock"
+_WINDOW_FILES = r"(\d{5,}|[a-z]+(-\d+){1,2})\.safetensors"
+_FILES = "|".join((*map(re.escape, (STATE, RECORD, LOG, LOSSES)), Path(RECORD).stem + ORIGINALS))
+_RESTARTED = Message(
+    "another release began this job, and its work did not fit this one, so it was started again; its log is kept"
+)
+
+
+def _now() -> str:
+    return datetime.now(UTC).isoformat(timespec="seconds")
+
+
+def jobs_folder() -> Path:
+    """Return the default folder of jobs, in soundini's home."""
+    return home_folder() / "jobs"
+
+
+def find_job(name: str) -> Path:
+    """Find the folder of a job by its path or its name."""
+    known = jobs_folder() / name
+    for folder in (known, Path(name)):
+        if (folder / RECORD).is_file():
+            return folder
+    raise ConfigError("there is no job {name!r}; soundini jobs lists them", name=name)
+
+
+class Job:
+    """A job that this process locks until :meth:`close`, or until the process ends.
+
+    Create one with :meth:`create`, :meth:`open` or :meth:`beginning`, and use it as a context manager.
+    """
+
+    def __init__(self, folder: Path, record: JobRecord, lock: FileLock) -> None:
+        self.folder = folder
+        self.record = record
+        self._lock = lock
+
+    @classmethod
+    def create(cls, edit: FileEdit, folder: Path | None = None) -> Job:
+        """Create the job of a prepared edit.
+
+        Args:
+            folder: a folder that does not exist yet or is empty; None for a new one in :func:`jobs_folder`.
+
+        Raises:
+            ConfigError: the folder is not empty.
+            MediaError: the folder cannot be created, or the disk is full.
+        """
+        folder = _new_folder(edit.request.output.stem) if folder is None else _own_folder(folder)
+        lock = _locked(folder)
+        with on_failure(lock.release):
+            _refuse_job(folder)  # another process may have created a job since the first check
+        try:
+            record = JobRecord(
+                token=secrets.token_hex(4),
+                created=_now(),
+                **facts_of(edit),
+            )
+            record.write(folder)
+        except BaseException:
+            lock.release()
+            delete_own(folder, _LOCK)
+            raise
+        return cls(folder, record, lock)
+
+    @classmethod
+    def open(cls, folder: Path, patience: float = JOB_PATIENCE) -> Job:
+        """Open an existing job, and store its record in today's format.
+
+        Args:
+            patience: seconds to wait for another process that uses the job.
+
+        Raises:
+            ConfigError: there is no job, it is damaged, or another process uses it.
+        """
+        read_record(folder)
+        lock = _locked(folder, patience)
+        with on_failure(lock.release):
+            job = cls(folder.absolute(), read_record(folder), lock)
+            if job.record.state == "done":
+                _drop_work(job.folder)  # left over if the process was killed as it finished
+            if is_outdated(job.folder / RECORD):
+                if job.record.is_restarted and not job.record.versions:
+                    job._forget_work(keeps_sites={*job.record.ways} == {"effect"})
+                job.update()
+        return job
+
+    @classmethod
+    def beginning(
+        cls, request: EditRequest, folder: Path, pack: Pack, patience: float = JOB_PATIENCE
+    ) -> Generator[MaskMade, None, tuple[Job, FileEdit]]:
+        """Open the job of an edit in a folder, or create it.
+
+        Args:
+            request: the edit, with absolute paths.
+            folder: the job's folder. The job of another edit in it is deleted, and one that cannot be read is set aside. An
+                unfinished job of another release keeps its log, and takes this edit.
+            patience: seconds to wait for a job that another process uses.
+
+        Returns:
+            The locked job, and the prepared edit. Close both.
+
+        Raises:
+            NewerFormatError: a later release wrote the job in the folder.
+        """
+        notes = []
+        if _is_unreadable(folder):
+            notes.append(_set_aside(folder, patience))
+        elif (folder / RECORD).exists():
+            job = cls.open(folder, patience)
+            with on_failure(job.close):
+                record = job.record
+                if record.is_of(request, pack):
+                    return job, (yield from job.preparing(pack=pack))
+                if record.state != "done" and record.versions.get("soundini") != __version__:
+                    job._restart_as(request)
+                    return job, (yield from job.preparing(pack=pack))
+            job.close()
+            delete_job(folder)
+        edit = yield from preparing_edit(request, pack)
+        with on_failure(edit.close):
+            return cls.create(edit, folder), replace(edit, notes=(*notes, *edit.notes))
+
+    def __enter__(self) -> Job:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Release the job for other processes."""
+        self._lock.release()
+
+    @property
+    def name(self) -> str:
+        """The name for ``soundini resume``."""
+        at_home = self.folder.parent == jobs_folder()
+        return self.folder.name if at_home else str(self.folder)
+
+    def update(self, **changes: object) -> None:
+        """Change fields of the record, also on disk."""
+        self.record = self.record.model_copy(update=changes)
+        self.record.write(self.folder)
+
+    def _forget_work(self, *, keeps_sites: bool = False) -> None:
+        """Delete what was sampled. This comes before a record that says so, or a kill would leave windows that do not fit it."""
+        if keeps_sites:
+            keep_only_sites(make_windows_folder(self.folder))
+        _drop_work(self.folder, f"(?!{SITES}){_WINDOW_FILES}" if keeps_sites else _WINDOW_FILES)
+        delete_own(self.folder / LOSSES, _FILES)
+
+    def _restart_as(self, request: EditRequest) -> None:
+        self._forget_work()
+        unbegun = {"weights": {}, "versions": {}, "plugins": {}, "is_restarted": True}
+        self.update(request=request, ways=request.ways, inputs=hash_inputs(request), **unbegun)
+
+    def preparing(
+        self, output: Path | None = None, pack: Pack | None = None, moved_to: Path | None = None
+    ) -> Generator[MaskMade, None, FileEdit]:
+        """Prepare the rest of the edit. Stop iterating to cancel.
+
+        If the job was started with other weights of soundini, the finished part is kept, and the current weights do the rest. The
+        notes of the edit report this, and packages whose version differs.
+
+        Args:
+            output: a new path for the video, or None to keep the job's.
+            pack: loaded models, or None to load those of the job.
+            moved_to: the folder to which inputs were moved, or None to search for them.
+        """
+        record = self.record
+        require_plugins(record.plugins)
+        moves = Moves.search(record.request, record.inputs, self.folder, moved_to)
+        request = moves.of_request(record.request)
+        inputs = moves.of_hashes(record.inputs)
+        if output is not None:
+            place = output.absolute()
+            layer = request.layer if request.has_film else place
+            request = request.model_copy(update={"output": place, "layer": layer})
+        self._refuse(differences(inputs, hash_inputs(request)))
+        numbers = range(len(request.each))
+        decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
+        begun = keeping_silence(request) if played_silence(record.versions) else request
+        edit = yield from preparing_edit(begun, pack, decided=decided)
+        notes = [*moves.notes, *edit.notes, *dropped_notes(record.dropped)]
+        with on_failure(edit.close):
+            if record.versions:
+                weights = weight_hashes(edit.pack, *edit.request.recipes)
+                notes += self._check_weights(edit.pack, weights, has_heard=all(decided))
+                notes += _updates(record.versions, edit.versions)
+                if weights != record.weights or request != record.request:
+                    self.update(request=request, weights=weights, inputs=inputs)
+            else:
+                self.update(**facts_of(edit))
+        return replace(edit, notes=(*notes, *[_RESTARTED] * record.is_restarted))
+
+    def _check_weights(
+        self, pack: Pack, weights: dict[str, str], *, has_heard: bool
+    ) -> list[Message]:
+        """Refuse weights that the user has changed, and say so if soundini's own have."""
+        changed = differences(self.record.weights, weights)
+        self._refuse([name for name in changed if not pack.is_shipped(name)])
+        # What was heard is stored, or heard again by the same ear, and so are its phrases.
+        if not {*changed} - {*(OWN_ENCODERS if has_heard else [OWN_SOUND_ENCODER])}:
+            return []
+        delete_own(self.folder / STATE, _FILES)  # each window needs a single set of weights
+        return [
+            Message(
+                "soundini has other models than when the job began; the finished part is kept, and they do the rest"
+            )
+        ]
+
+    def _refuse(self, changed: list[str]) -> None:
+        if len(changed) == 1:
+            raise ConfigError(
+                "{changed} changed since the job {job} began; restore it, or start a new edit",
+                changed=Path(changed[0]),
+                job=self.name,
+            )
+        if changed:
+            raise ConfigError(
+                "{changed} and {count} more changed since the job {job} began; restore them, "
+                "or start a new edit",
+                changed=Path(changed[0]),
+                count=len(changed) - 1,
+                job=self.name,
+            )
+
+    def run(
+        self, edit: FileEdit, seconds_between_states: float = SECONDS_BETWEEN_STATES
+    ) -> Generator[EditEvent]:
+        """Do the rest of the edit.
+
+        It can be stopped or killed at any time and resumed later. The output has the same bytes, however often it was stopped.
+        Once the output is written, the windows are deleted.
+
+        Args:
+            seconds_between_states: minimum time between two saved states of the running window.
+
+        Yields:
+            The events of :func:`soundini.editing.files.run_edit`, without those of steps and windows that were finished before.
+        """
+        with JobLog(self.folder) as log:
+            try:
+                if self.record.state != "open":
+                    self.update(state="open", error="", ended="")
+                log.report("begun")
+                files = WindowFiles(
+                    self.folder,
+                    self.record.token,
+                    seconds_between_states,
+                    lambda sentence: log.report("damaged", what=sentence),
+                )
+                edit = self.as_stored(edit)
+                with closing(run_edit(edit, files, self.record.token)) as events:
+                    for event in events:
+                        if isinstance(event, StepDone):
+                            log.add(event)
+                        elif isinstance(event, FileDone):
+                            log.report("done", seconds=round(event.seconds, 2))
+                            self.update(state="done", ended=_now())
+                            _drop_work(self.folder)
+                        yield event
+            except BaseException as error:
+                stopped = isinstance(error, GeneratorExit | KeyboardInterrupt)
+                if not (stopped and self.record.state == "done"):
+                    self._note_end(log, None if stopped else error)
+                raise
+
+    def as_stored(self, edit: FileEdit) -> FileEdit:
+        """Return an edit with the hearing, the cue sheets and the plans with which the job began. A new job stores them."""
+        folder = make_windows_folder(self.folder)
+        passes = []
+        for number, planned in enumerate(edit.passes):
+            one = with_stored_hearing(planned, folder, number)
+            cues = stored_cues(one.cues, folder, number)
+            first, *others = (
+                with_stored_plan(stem.cued(cues), folder, f"{number}-{n}" if n else str(number))
+                for n, stem in enumerate(one.stems)
+            )
+            passes.append(replace(first, others=tuple(others)))
+        return replace(edit, passes=tuple(passes))
+
+    def _note_end(self, log: JobLog, error: BaseException | None) -> None:
+        """Record how an attempt ended, if possible."""
+        with contextlib.suppress(Exception):  # such as a full disk, which may be why it ended
+            if error is None:
+                log.report("stopped")
+                return
+            sentence = " ".join(str(error).split()) or type(error).__name__
+            self.update(state="failed", error=sentence, ended=_now())
+            log.report("failed", error=sentence)
+
+
+def _updates(before: dict[str, str], installed: dict[str, str]) -> list[Message]:
+    """Say which packages have another version than when a job began."""
+    changes = ", ".join(
+        f"{package} {version} -> {installed.get(package)}"
+        for package, version in before.items()
+        if installed.get(package) != version
+    )
+    note = Message("{changes} since the job began; the bytes may differ", {"changes": changes})
+    return [note] if changes else []
+
+
+def _is_unreadable(folder: Path) -> bool:
+    """Return whether a folder holds work whose record is damaged or missing."""
+    if not folder.is_dir() or not any(map(is_foreign, files_in(folder))):
+        return False
+    try:
+        read_record(folder)
+    except ConfigError as error:
+        return not isinstance(error, NewerFormatError)
+    return False
+
+
+def _set_aside(folder: Path, patience: float) -> Message:
+    """Rename the folder of a job that nobody uses, and say so."""
+    _locked(folder, patience).release()
+    aside = folder.with_name(f"{folder.name}-unreadable-{secrets.token_hex(2)}")
+    with writing(aside):
+        rename_over(folder, aside)
+    return Message(
+        "the earlier job of this edit cannot be read, so the edit begins again; that job is kept as {folder}",
+        {"folder": aside},
+    )
+
+
+def delete_job(folder: Path) -> None:
+    """Delete a job's files and unfinished output, and its folder if it is then empty."""
+    lock = _locked(folder)
+    try:
+        with contextlib.suppress(ConfigError):  # a damaged record does not name the output
+            record = read_record(folder)
+            for output in record.request.written:
+                drop_unfinished(output, record.token)
+        _drop_work(folder)
+        delete_own(folder, _FILES)
+    finally:
+        lock.release()
+    delete_own(folder, _LOCK)
+
+
+def _drop_work(folder: Path, window_files: str = _WINDOW_FILES) -> None:
+    """Delete the finished windows and the state, not the record."""
+    delete_own(folder / WINDOWS, window_files)
+    for path in (folder / STATE, *folder.glob(".*.part*")):
+        delete_own(path, _FILES)
+
+
+def is_running(folder: Path) -> bool:
+    try:
+        _locked(folder).release()
+    except ConfigError:
+        return True
+    except MediaError:  # the job of another user
+        return False
+    return False
+
+
+def _locked(folder: Path, patience: float = JOB_PATIENCE) -> FileLock:
+    held = Message(
+        "another process is working on the job {job}; wait for it, or stop it first",
+        {"job": folder.name},
+    )
+    return take_lock(folder / _LOCK, held, patience)
+
+
+def _new_folder(stem: str) -> Path:
+    home = jobs_folder()
+    with writing(home / stem):
+        home.mkdir(parents=True, exist_ok=True)
+        while True:
+            folder = home / f"{stem}-{secrets.token_hex(2)}"
+            if not folder.exists():
+                folder.mkdir()
+                return folder
+
+
+def _own_folder(folder: Path) -> Path:
+    _refuse_job(folder)
+    with writing(folder / RECORD):
+        if folder.is_symlink() or (folder.exists() and any(map(is_foreign, files_in(folder)))):
+            raise ConfigError(
+                "{folder} is not an empty folder; choose another for the job", folder=folder
+            )
+        folder.mkdir(exist_ok=True)
+    return folder.absolute()
+
+
+def _refuse_job(folder: Path) -> None:
+    if (folder / RECORD).exists():
+        raise ConfigError(
+            "{folder} already has a job; resume it with soundini resume {same}, or choose another "
+            "folder",
+            folder=folder,
+            same=folder,
+        )
+
+
+def is_foreign(path: Path) -> bool:
+    """Return whether a file prevents a new job in its folder.
+
+    The lock and partial records do not, because a killed process can leave them.
+    """
+    unfinished = path.name.startswith(f".{Path(RECORD).stem}.") and ".part" in path.name
+    return not unfinished and (path.name != _LOCK or path.lstat().st_size > 0)

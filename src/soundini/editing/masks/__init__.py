@@ -1,0 +1,1 @@
+"""Make the masks that a request asks for."""

@@ -1,0 +1,226 @@
+"""The masks that a user gives: shapes, files and arrays. They are held still, or tracked through their shots."""
+
+from collections.abc import Callable, Collection, Generator, Iterator, Mapping
+from dataclasses import dataclass
+from itertools import repeat
+from typing import get_args
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import bounds
+from soundini.config.pointing import Point
+from soundini.config.recipe import RegionConfig
+from soundini.editing.request.edit import MaskRequest
+from soundini.editing.request.paths import keyed_path
+from soundini.errors import MaskError, Message, Option
+from soundini.events import MaskMade
+from soundini.scene.footage import FootageReader
+from soundini.scene.masks.clip import ClipToMask
+from soundini.scene.masks.masks import Masks, listed
+from soundini.scene.masks.shapes import ShapeKind, box_doubts, shape_mask
+from soundini.scene.tracking import FLOW_SIDE, track_masks
+
+SMALL_SHAPE = 8
+"""Side of a shape, in pixels, below which there is a warning."""
+LEAST_LIKENESS = 0.85
+"""Bhattacharyya's coefficient of two colour histograms from which a mask still covers the same object."""
+
+Making = Generator[MaskMade, None, Iterator[np.ndarray]]
+"""Does what has to come before the first mask, and returns the masks, which are made as they are asked for."""
+
+
+def shapes_in(request: MaskRequest) -> list[ShapeKind]:
+    return [kind for kind in get_args(ShapeKind) if getattr(request, kind) is not None]
+
+
+@dataclass(frozen=True)
+class GivenMasks:
+    """Reads the masks of a clip.
+
+    Args:
+        notes: a list to which assumptions are added, one line each.
+        option: by which they were given: ``mask``, or ``keep`` or ``add`` for a correction.
+    """
+
+    clip: ClipToMask
+    region: RegionConfig
+    notes: list[Message]
+    option: str = "mask"
+
+    def files(self, request: MaskRequest) -> list[tuple[int | None, Masks]]:
+        """Open the files of a request, each with its frame if it names one."""
+        clip, region = self.clip, self.region
+        first, stop = clip.whole or (clip.first, clip.stop)
+        shared = clip.given_size, clip.video, region.label, region.invert, stop, first
+        return [
+            (frame, Masks(path, *shared, is_correction=self.option != "mask"))
+            for frame, path in map(keyed_path, request.paths)
+        ]
+
+    def of_files(self, files: list[tuple[int | None, Masks]]) -> Making:
+        stills: dict[int, np.ndarray] = {}
+        for frame, masks in files:
+            self.notes.extend(masks.notes)
+            if frame in stills:
+                self.notes.append(
+                    Message(
+                        "frame {frame} has several masks, and only {file} is used; paint them into one",
+                        {"frame": frame, "file": masks.path},
+                    )
+                )
+            if masks.still is not None and (frame is not None or len(files) == 1):
+                stills[self.clip.first if frame is None else frame] = masks.still
+            elif frame is None and len(files) == 1:
+                return (yield from self._of_film(masks))
+            else:
+                raise MaskError(
+                    "{file}: with several masks, each is a still image at a frame, such as {option}",
+                    file=masks.path,
+                    option=Option(self.option, f"{frame or 0}=mask.png"),
+                )
+        if self.option != "mask" and files[0][0] is not None:  # it is meant for its shot alone
+            return (yield from self._tracked(stills, stills.__getitem__, warns_of_cuts=False))
+        return (yield from self._of_stills(stills))
+
+    def of_shape(self, kind: ShapeKind, text: str) -> Making:
+        """Draw a shape, and add a note if it is very small or may be misread."""
+        mask = shape_mask(kind, text, self.clip.given_size)
+        self.notes.extend(box_doubts(text, self.clip.given_size) if kind == "box" else ())
+        covered = bounds(mask)
+        if covered is not None and min(covered.width, covered.height) < SMALL_SHAPE:
+            self.notes.append(
+                Message(
+                    "the {kind} {numbers} covers only {width}x{height} pixels; "
+                    "numbers are shares of the frame where none is above 1 and one has a decimal point",
+                    {
+                        "kind": kind,
+                        "numbers": text,
+                        "width": covered.width,
+                        "height": covered.height,
+                    },
+                )
+            )
+        return self._of_stills({self.clip.first: mask})
+
+    def of_array(self, given: np.ndarray) -> Making:
+        if not (given.any() or self.region.invert):
+            raise MaskError("the mask is empty: nothing in it is white; white is what is edited")
+        return iter(given) if given.ndim == 3 else (yield from self._of_stills({0: given}))
+
+    def held(self, stills: Mapping[int, np.ndarray]) -> Iterator[np.ndarray]:
+        """Yield for each frame the last mask at or before it; before all of them, the first."""
+        first = self.clip.first
+        current = stills[max((frame for frame in stills if frame <= first), default=min(stills))]
+        for frame, _ in enumerate(self.clip.each_frame(), first):
+            current = stills.get(frame, current)
+            yield current
+
+    def _of_stills(self, stills: Mapping[int, np.ndarray]) -> Making:
+        if not self.region.track or all(mask.min() == 1 for mask in stills.values()):
+            return self.held(stills)
+        return (yield from self._tracked(stills, stills.__getitem__))
+
+    def _of_film(self, masks: Masks) -> Making:
+        """Read a mask for each frame. Those that a folder lacks are tracked."""
+        clip = self.clip
+        part = range((clip.length or 0) if clip.video is None else len(clip.video))[
+            clip.first : clip.stop
+        ]
+        gaps = [frame for frame in part if masks.files and frame not in masks.files]
+        if not gaps:  # frames come first: when they end, no mask is asked for
+            pairs = zip(clip.each_frame(), masks.frames(clip.first), strict=False)
+            return (mask for _, mask in pairs)
+        known = masks.files.keys() & set(part)
+        if not self.region.track or not known:
+            raise masks.lacking(gaps, lacks_all=not known)
+        self.notes.append(
+            Message(
+                "the mask folder {folder} has no image for frames {frames}, counted from 0; the others are carried there",
+                {"folder": masks.path, "frames": listed(gaps)},
+            )
+        )
+        return (yield from self._tracked(known, masks.at))
+
+    def _tracked(
+        self,
+        keyframes: Collection[int],
+        mask_at: Callable[[int], np.ndarray],
+        *,
+        warns_of_cuts: bool = True,
+    ) -> Making:
+        clip = yield from self.clip.extend_to_marks([Point(0, 0, frame) for frame in keyframes])
+        footage, part = clip.reader.read(FLOW_SIDE), self.clip.reader.read(FLOW_SIDE).frames
+        if outside := [frame for frame in keyframes if frame not in footage.frames]:
+            raise MaskError(
+                "there is a mask for frame {frame}, but the frames edited are {first} to {last}; move the "
+                "mask to one of them",
+                frame=outside[0],
+                first=part[0],
+                last=part[-1],
+            )
+
+        def shot_by_shot() -> Iterator[np.ndarray]:
+            for shot in footage.camera.shots:
+                frames = footage.frames[shot.first : shot.first + len(shot)]
+                edited = range(max(frames.start, part.start), min(frames.stop, part.stop))
+                if edited and (own := {frame for frame in keyframes if frame in frames}):
+                    yield from self._track_shot(clip.reader, frames, edited, own, mask_at)
+                elif edited:
+                    if warns_of_cuts:
+                        self._report_cut(edited)
+                    yield from repeat(np.zeros(clip.frame_size, np.float32), len(edited))
+
+        return shot_by_shot()
+
+    def _track_shot(
+        self,
+        reader: FootageReader,
+        frames: range,
+        edited: range,
+        keyframes: set[int],
+        mask_at: Callable[[int], np.ndarray],
+    ) -> Iterator[np.ndarray]:
+        """Track masks through the frames of a shot, and yield those that are edited. Note where they lose their object."""
+        first = reader.read(FLOW_SIDE).frames.start
+        rows = range(frames.start - first, frames.stop - first)
+        scenes = reader.scenes(FLOW_SIDE, rows)
+        masks = track_masks(keyframes, lambda n: self.clip.fit(mask_at(n)), scenes, frames[0])
+        colours = {}
+        for frame, mask, scene in zip(frames, masks, reader.scenes(FLOW_SIDE, rows), strict=True):
+            colours[frame] = _histogram(mask, scene)
+            if frame in edited:
+                yield mask
+        painted = np.array([colours[frame] for frame in keyframes])
+        likeness = (np.sqrt(painted * colours[frame]).sum(1) for frame in edited)
+        least = LEAST_LIKENESS * painted.sum(1)
+        if lost := [n for n, each in zip(edited, likeness, strict=True) if (each < least).all()]:
+            # A second correction would not take the first one away, so its object has to be marked.
+            remedy = f"{lost[0]}=mask.png" if self.option == "mask" else f"X,Y@{min(keyframes)}"
+            self.notes.append(
+                Message(
+                    "in frames {frames}, counted from 0, a tracked mask covers other colours than where it was painted; "
+                    "if it has lost its object, use {option}",
+                    {"frames": listed(lost), "option": Option(self.option, remedy)},
+                )
+            )
+
+    def _report_cut(self, frames: range) -> None:
+        self.notes.append(
+            Message(
+                "a tracked mask ends at a cut, and the shot of frames {first} to {last} has none; give it one: {option}",
+                {
+                    "first": frames[0],
+                    "last": frames[-1],
+                    "option": Option(self.option, f"{frames[0]}=mask.png"),
+                },
+            )
+        )
+
+
+def _histogram(mask: np.ndarray, frame: np.ndarray) -> np.ndarray:
+    """Return the share of each colour inside a mask, or zeros if it is empty."""
+    inside = cv2.resize(mask, frame.shape[1::-1], interpolation=cv2.INTER_AREA) > 0.5
+    lab = cv2.cvtColor(frame, cv2.COLOR_RGB2LAB)
+    counts = cv2.calcHist([lab], [0, 1, 2], inside.view(np.uint8), [6, 16, 16], [0, 256] * 3)
+    return counts.ravel() / max(float(counts.sum()), 1.0)

@@ -1,0 +1,34 @@
+"""Decide which of our sound encoders an edit takes."""
+
+from soundini.config.recipe import Recipe
+from soundini.editing.request.edit import EditRequest
+from soundini.models.store import (
+    OWN_SOUND_ENCODER,
+    SOUND_HEAD,
+    UNETS,
+)
+
+
+def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
+    """Return a request that names the sound encoder of the pipeline, given that of the pack. The first recipe chooses for all."""
+    recipe = request.recipe
+    name = recipe.joint.sound_encoder
+    if (
+        name == "auto"
+        and recipe.samples_frames
+        and request.models not in UNETS
+        and loaded == OWN_SOUND_ENCODER
+    ):
+        name = loaded if request.listener else SOUND_HEAD
+    if name == recipe.joint.sound_encoder:
+        return request
+    return request.with_recipes(
+        [each.replace(joint__sound_encoder=name) for each in request.recipes]
+    )
+
+
+def with_open_encoder(recipe: Recipe) -> Recipe:
+    """Undo what :func:`with_encoder` chose by itself, so that it does not pass to other models as the user's choice."""
+    if recipe.samples_frames and recipe.joint.sound_encoder == SOUND_HEAD:
+        return recipe.replace(joint__sound_encoder="auto")
+    return recipe

@@ -1,0 +1,45 @@
+"""Decide between quick and fine mattes."""
+
+from soundini.config.recipe import Recipe
+from soundini.editing.request.edit import EditRequest, MaskRequest, way_of
+from soundini.errors import Message
+from soundini.models.store import LARGE_PARSER, converted_file
+
+_NOT_INSTALLED = Message(
+    "the mattes are quick; for fine ones, run: soundini weights fetch recommended"
+)
+
+
+def has_large_parser() -> bool:
+    return converted_file(LARGE_PARSER).is_file()
+
+
+def fills_outlines(recipe: Recipe, mask: MaskRequest, models: str) -> bool:
+    """Return whether a sound fills, adds or keeps a named region, or paints or samples up to the outlines of parts."""
+    is_named = any(each.region for each in (mask, *mask.corrections))
+    return is_named or way_of(recipe, models) == "material" or recipe.samples_frames
+
+
+def needs_fine(request: EditRequest, *, covers_ground: bool = False) -> bool:
+    """Return whether any sound :func:`fills_outlines`, or has an effect that covers the ground."""
+    return covers_ground or any(fills_outlines(r.recipe, r.mask, r.models) for r in request.each)
+
+
+def chosen_mattes(asked: str, is_needed: bool, notes: list[Message]) -> str:
+    """Resolve the setting ``mattes`` to those that can run here."""
+    if asked == "quick" or (asked == "auto" and not is_needed):
+        return "quick"
+    if has_large_parser():
+        return "fine"
+    if asked == "fine":
+        notes.append(_NOT_INSTALLED)
+    return "quick"
+
+
+def with_mattes(
+    request: EditRequest, notes: list[Message], *, covers_ground: bool = False
+) -> EditRequest:
+    """Return a request whose recipes all name the mattes that will run. The first recipe chooses for all."""
+    is_needed = needs_fine(request, covers_ground=covers_ground)
+    mattes = chosen_mattes(request.recipe.mattes, is_needed, notes)
+    return request.with_recipes([recipe.replace(mattes=mattes) for recipe in request.recipes])

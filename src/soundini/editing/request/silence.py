@@ -1,0 +1,99 @@
+"""Decide how much of the silence with which a recording opens is skipped."""
+
+from contextlib import suppress
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+
+from soundini.config.recipe import Recipe
+from soundini.config.written import parse_envelope
+from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
+from soundini.errors import MediaError, Message, Option
+from soundini.media.file_cache import once_per_file
+from soundini.media.loudness import full_level
+from soundini.media.meter import HOP, MOMENT, SILENT_BELOW, HopStatistics, Level
+from soundini.media.opening import contents_of
+from soundini.media.sound import Sound, load_sound, resample
+from soundini.sound.hearing.ambience import FAINTER, is_ambience
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.table import Kinds
+from soundini.sound.hearing.windows import STEP
+
+_LONG_SILENCE, _LEAD_IN = 1.0, 0.2
+"""An opening silence longer than the first, in seconds, is cut down to the second. A bang needs a moment before it."""
+_LONGEST_AMBIENCE = 60.0
+"""Seconds at the end of a quiet opening in which an ambience is looked for."""
+_SAME_LENGTH = 0.25
+"""Seconds by which the length of a recording may differ from that of a video for which it was cut."""
+
+
+def skipped_silence(request: EditRequest, video_seconds: float) -> float:
+    """Return the seconds by which the sound of a request starts before its edit.
+
+    That is 0 for the video's own sound, for one as long as the video, and for one that the user has placed or given a curve.
+    A faint ambience counts as silence only if the video would end before anything louder.
+    """
+    if request.sound in (SELF, NO_SOUND) or request.driven_by:
+        return 0.0
+    config, path = request.recipe.sound, request.sound_path
+    is_placed = config.at or config.loudest_at or config.offset or config.begin
+    if is_placed or config.envelope_points or parse_envelope(config.envelope)[1]:
+        return 0.0
+    if abs((contents_of(path).seconds or 0) - video_seconds) < _SAME_LENGTH:
+        return 0.0
+    silence = level_of(path, config.track, config.part).silence
+    if silence > _LONG_SILENCE:
+        ambience = _ambience_begins(path, config.track, config.part)
+        silence = ambience if silence - ambience + _LEAD_IN < video_seconds else silence
+    return round(silence - _LEAD_IN, 1) if silence > _LONG_SILENCE else 0.0
+
+
+def note_of_silence(file: Path | str, seconds: float) -> Message:
+    return Message(
+        "{file}: its first {seconds:.1f} s are silent, and are skipped; {option} keeps them",
+        {"file": file, "seconds": seconds, "option": Option("sound.begin", "0s")},
+    )
+
+
+def keeping_silence(request: EditRequest) -> EditRequest:
+    """Say in a request that its sounds keep their opening silence, because somebody has already seen where they lie."""
+
+    def kept(alone: EditRequest) -> Recipe:
+        with suppress(MediaError):  # whoever edits says what is wrong
+            if skipped_silence(alone, 0.0):  # the shortest video skips the most
+                return alone.recipe.replace(sound__begin="0s")
+        return alone.recipe
+
+    return request.with_recipes([*map(kept, request.each)])
+
+
+@once_per_file()
+def _ambience_begins(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> float:
+    """Return the second at which a faint ambience begins in the quiet opening of a recording, or else the end of that."""
+    level = level_of(path, track, part)
+    start = max(0.0, level.silence - _LONGEST_AMBIENCE)
+    opening = load_sound(path, start=start, end=level.silence, track=track, part=part)
+    return start + _before_ambience(opening, level.reference)
+
+
+def _before_ambience(opening: Sound, reference: float) -> float:
+    """Return the seconds before the ear recognises an audible ambience, or all of them."""
+    levels = HopStatistics.of(opening.samples, opening.sample_rate).rms(MOMENT)
+    is_audible = levels >= reference * 10 ** (-(SILENT_BELOW + FAINTER) / 20)
+    audible = np.flatnonzero(is_audible) * HOP / opening.sample_rate
+    if not len(audible) or opening.duration - audible[0] < _LONG_SILENCE:
+        return opening.duration
+    ear = embedded_ear()
+    tags = ear.tag_waveform(resample(opening.mono(), ear.sample_rate).samples[0])
+    for each in ear.divide(tags).passages:
+        own = audible[(audible >= each.first * STEP) & (audible < each.stop * STEP)]
+        if len(own) and is_ambience(each.shares, Kinds.of(ear.table)):
+            return float(own[0])
+    return opening.duration
+
+
+@once_per_file()
+def level_of(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> Level:
+    """Measure a recording of any length without keeping its samples."""
+    return full_level(load_sound(path, end=0.0, track=track, part=part))

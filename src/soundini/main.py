@@ -1,0 +1,248 @@
+"""The entry point: arguments in, exit code out."""
+
+import gc
+import io
+import os
+import re
+import sys
+import warnings
+from collections.abc import Callable, Sequence
+from contextlib import redirect_stderr, redirect_stdout
+from difflib import get_close_matches
+from itertools import takewhile
+from pathlib import Path
+from typing import Annotated, Any, get_args
+
+import tyro
+
+from soundini import __version__
+from soundini.cli.batch import Batch
+from soundini.cli.demo import Demo
+from soundini.cli.doctor import Doctor
+from soundini.cli.edit import Edit, Preview, Resume
+from soundini.cli.effects import Effects
+from soundini.cli.failures import fail, notes_of
+from soundini.cli.flags import running, typed
+from soundini.cli.hear import Hear
+from soundini.cli.help import commands_help, edit_help
+from soundini.cli.jobs import Jobs
+from soundini.cli.mask import MaskClear, MaskExport, MaskPreview
+from soundini.cli.options import in_one, print_warning, shown
+from soundini.cli.repeated import overridden, refuse_repeated
+from soundini.cli.settings import Settings
+from soundini.cli.web import Web
+from soundini.cli.weights import Weights
+from soundini.errors import Message, Option, SoundiniError, needing_torch
+from soundini_lab.commands import LabCommand
+
+_DASHED = re.compile(r"-.+", re.DOTALL)
+_FLAG = re.compile(r"(?<!\S)--\w[\w-]*")
+_NUMBERS = re.compile(r"-[\d.,-]+")
+_HELP = ("-h", "--help", "--help-all")
+_BEFORE_FILES = {"-o", "--output", "-s", "--sound", "-m", "--mask", "--recipe"}
+"""Options that take a file name."""
+Command = (
+    Annotated[Edit, tyro.conf.subcommand("edit")]
+    | Annotated[Web, tyro.conf.subcommand("web")]
+    | Annotated[Demo, tyro.conf.subcommand("demo")]
+    | Annotated[Resume, tyro.conf.subcommand("resume")]
+    | Annotated[Batch, tyro.conf.subcommand("batch")]
+    | Annotated[Jobs, tyro.conf.subcommand("jobs")]
+    | Annotated[Preview, tyro.conf.subcommand("preview")]
+    | Annotated[Hear, tyro.conf.subcommand("hear")]
+    | Annotated[Effects, tyro.conf.subcommand("effects")]
+    | Annotated[MaskPreview, tyro.conf.subcommand("mask preview")]
+    | Annotated[MaskExport, tyro.conf.subcommand("mask export")]
+    | Annotated[MaskClear, tyro.conf.subcommand("mask clear")]
+    | Annotated[Settings, tyro.conf.subcommand("settings")]
+    | Annotated[Doctor, tyro.conf.subcommand("doctor")]
+    | Annotated[Weights, tyro.conf.subcommand("weights")]
+)
+DESCRIPTION = "Edit a video so that it follows a sound: by the paper's method, with materials, or with effects."
+INTERRUPTED = 130
+_KINDS = {"INT": "a whole number", "FLOAT": "a number, such as 0.5"}
+_WAITING = {"OMP_WAIT_POLICY": "PASSIVE", "GOMP_SPINCOUNT": "3000", "KMP_BLOCKTIME": "0"}
+"""How OpenMP's threads wait. So many spins bridge the gap between two operations."""
+NEW_OBJECTS = 50_000
+"""Number of new objects after which Python looks for garbage."""
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run the command line.
+
+    Args:
+        argv: arguments without the program's name; None for the process's own.
+
+    Returns:
+        0; 2 for an error that the user can fix, with one line on stderr; 130 when interrupted.
+    """
+    if argv is None:
+        _restart_in_utf8()
+    if not sys.warnoptions:
+        warnings.simplefilter("ignore")  # warnings of libraries are for programmers, not for users
+    # Threads of torch and NumPy that wait must not keep cores busy. Both read these once, when they are imported.
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # 2**16 cycles
+    if os.environ.keys().isdisjoint(_WAITING):  # each of them would overrule a user's other one
+        os.environ.update(_WAITING)
+    # Importing torch makes many objects that stay, and the collector would look through them again and again.
+    gc.set_threshold(NEW_OBJECTS)
+    if isinstance(sys.stdout, io.TextIOWrapper):  # a log on Windows has few characters
+        sys.stdout.reconfigure(errors="backslashreplace")
+    arguments = sys.argv[1:] if argv is None else list(argv)
+    with typed(arguments, Command | LabCommand):
+        return run_command(lambda: _run(arguments))
+
+
+def _restart_in_utf8() -> None:
+    """Start the command again if its locale is ASCII. Python could open no file that a batch or a recipe names with an accent."""
+    is_command = Path(sys.argv[0].removesuffix("__main__.py")).name == "soundini"
+    if is_command and sys.getfilesystemencoding() == "ascii":
+        os.environ["PYTHONUTF8"] = "1"  # for its workers
+        os.execv(sys.executable, [sys.executable, "-X", "utf8", *sys.orig_argv[1:]])
+
+
+def run_command(run: Callable[[], int]) -> int:
+    """Run a command, and print an error that the user can fix as one line on stderr."""
+    try:
+        with needing_torch():
+            return run()
+    except SoundiniError as error:
+        return fail(shown(error.message), error.exit_code, error)
+    except KeyboardInterrupt as error:
+        words = "stopped" if notes_of(error) else "stopped; nothing was written"
+        return fail(words, INTERRUPTED, error, kind="")
+    except BrokenPipeError:
+        # Nobody reads the output any more. Without this, the flush at exit would fail again.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        return 0
+    except OSError as error:
+        name = f"{error.filename}: " if error.filename else ""
+        words = f"{name}{error.strerror or error}; check the disk, the folder and its rights"
+        return fail(words, error=error)
+    except UnicodeEncodeError as error:
+        words = f"{error.object!r} cannot be written in {error.encoding}; rename it, or set PYTHONUTF8=1"
+        return fail(words, error=error)
+    except (MemoryError, RuntimeError) as error:
+        if not _is_out_of_memory(error):
+            raise
+        full = Message(
+            "the memory is full; for drawing, lower region.detail; "
+            "for sampling, {option}, then lower window.frames or region.size",
+            {"option": Option("compute.chunk", "1")},
+        )
+        return fail(shown(full), error=error)
+
+
+def parse(argv: Sequence[str]) -> Command | LabCommand:
+    """Parse a command line without running it.
+
+    Raises:
+        SystemExit: help was printed, or the arguments are wrong and stderr says why.
+    """
+    arguments = _with_dashed_files(argv)
+    if arguments[:2] in (["mask", "preview"], ["mask", "export"], ["mask", "clear"]):
+        arguments = [" ".join(arguments[:2]), *arguments[2:]]
+    groups = [[]]
+    for text in arguments:
+        if text == "--and":
+            groups.append(arguments[:1])
+        else:
+            groups[-1].append(text)
+    refuse_repeated(arguments)
+    commands = [
+        tyro.cli(
+            Command | LabCommand,
+            prog="soundini",
+            description=DESCRIPTION,
+            args=group,
+            config=(
+                tyro.conf.OmitArgPrefixes,
+                tyro.conf.OmitSubcommandPrefixes,
+                tyro.conf.HelptextFromCommentsOff,
+            ),
+        )
+        for group in groups
+    ]
+    return in_one(commands) if len(commands) > 1 else commands[0]
+
+
+def _with_dashed_files(argv: Sequence[str]) -> list[str]:
+    """Return the arguments with file names that begin with a dash marked as files, not options."""
+    arguments = list(argv)
+    options = arguments.index("--") if "--" in arguments else len(arguments)
+    for i, text in enumerate(arguments[:options]):
+        named = i > 0 and arguments[i - 1] in _BEFORE_FILES
+        named = named and ("." in text or not text.startswith("--"))
+        if not _DASHED.fullmatch(text) or _NUMBERS.fullmatch(text):
+            continue
+        if named or os.path.lexists(text):
+            arguments[i] = f"./{text}"
+    return arguments
+
+
+def _run(argv: list[str]) -> int:
+    if argv[:1] == ["--version"]:
+        print(f"soundini {__version__}")
+        return 0
+    if text := _own_help(argv):
+        print(text)
+        return 0
+    errors = io.StringIO()
+    try:
+        with redirect_stderr(errors):
+            command = parse(argv)
+    except SystemExit as end:  # tyro has printed help, or an error
+        return fail(_first_error(errors.getvalue())) if end.code else 0
+    is_read_by_programs = "--json" in argv or argv[:1] == ["web"]  # whose first line is its address
+    with redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
+        for warning in overridden(argv):
+            print_warning(warning)
+    return command.run()
+
+
+def _own_help(argv: Sequence[str]) -> str:
+    """Return the help that is asked for, unless tyro prints it."""
+    options = set(takewhile("--".__ne__, _with_dashed_files(argv)))
+    if options.isdisjoint(_HELP):
+        return ""
+    if argv[0] in _HELP:
+        groups = {"commands": _commands(Command), "training and measuring": _commands(LabCommand)}
+        return commands_help(DESCRIPTION, groups)
+    command = {"edit": Edit, "preview": Preview}.get(argv[0])
+    return edit_help(argv[0], command, with_rare="--help-all" in options) if command else ""
+
+
+def _commands(union: object) -> dict[str, Any]:
+    return {options.name: command for command, options in map(get_args, get_args(union))}
+
+
+def _first_error(box: str) -> str:
+    """Extract the error from the box that tyro prints, without its help.
+
+    Where the terminal cannot show the lines of a box, there are only a title and a rule above the text.
+    """
+    lines = [line.strip("\u2502| ") for line in box.splitlines() if line[:1] in ("\u2502", "|")]
+    lines = lines or [line.strip() for line in box.splitlines()[2:]]
+    first, *others = re.split(r"\n[\u2500-]+\n", "\n".join(lines))
+    helped = {title: rest.split("\n")[0] for title, _, rest in (o.partition("\n") for o in others)}
+    takes = helped.get("Argument helptext:")
+    wrong = re.search(r"'(.*?)'", first)
+    if takes and wrong:
+        option, _, kind = takes.partition(" ")
+        return f"{option} takes {_KINDS.get(kind, kind)}, not {wrong[0]}"
+    words = first.split("\n\n")[0].replace("'None', ", "").rstrip(".")
+    command = f"soundini {running().name}".strip()
+    flags = running().flags
+    unknown = [flag for flag in _FLAG.findall(words) if flag not in flags]
+    near = []
+    if unknown and words.startswith("Unrecognized"):
+        # tyro would take its suggestion from the options of all commands.
+        words = f"{command} has no option {unknown[0]}"
+        near = get_close_matches(unknown[0], flags, 1, 0.75)
+    return f"{words}; the nearest is {near[0]}" if near else f"{words}; see {command} --help"
+
+
+def _is_out_of_memory(error: Exception) -> bool:
+    """Recognise a lack of memory: CUDA has its own exception class, the CPU's allocator only a message."""
+    words = ("out of memory", "not enough memory", "can't allocate memory")
+    return isinstance(error, MemoryError) or any(w in str(error).lower() for w in words)

@@ -1,0 +1,101 @@
+"""Targets for sampling in CLIP's space, and the look that is nearest to one."""
+
+from collections.abc import Iterable
+from functools import lru_cache
+from pathlib import Path
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.models.joint.protocol import EmbedsText
+from soundini.models.state_files import read_state
+from soundini.sound.hearing.looks import LOOKS
+
+TEMPLATES = ("a photo of {}", "{}", "a close-up photo of {}")
+PHOTOGRAPHS = ("a photo", "a sharp photograph", "a realistic photo")
+ARTWORKS = (
+    "an abstract painting",
+    "a psychedelic fractal pattern",
+    "digital art, an illustration",
+    "a blurry image",
+    "written text, letters",
+    "a drawing",
+)
+MEAN_PHOTOGRAPH = Path(__file__).with_name("mean_photograph.safetensors")
+"""What the embeddings of all photographs have in common. ``bench/mean_photograph.py`` writes it."""
+CAPTION = 0.8
+"""Fraction that is removed from a target of what all phrases have in common. It says "a caption", and no picture can show it."""
+PHOTOGRAPH = 0.42
+"""Least cosine between a target and the mean photograph. Words have half of that."""
+REALISM = 0.5
+"""Weight of the direction from artworks to photographs in a target."""
+SHARPNESS = 25.0
+"""Inverse temperature of the softmax over the phrases."""
+DISTINCT = 0.75
+"""Length of what is distinct in a phrase of the table, relative to what is common."""
+HUES = ("grey", "red", "orange", "yellow", "green", "turquoise", "blue", "purple", "brown")
+KEPT_TEXTS = 64
+BOLT = "forked lightning, a long thin jagged bolt"
+
+
+class Looks:
+    def __init__(self, space: EmbedsText) -> None:
+        self._embedded = lru_cache(KEPT_TEXTS)(lambda *texts: space.embed_text(texts).cpu())
+        phrases = [(i, text) for i, look in enumerate(LOOKS.values()) for text in look.phrases]
+        embeds = self.embed_captions(text for _, text in phrases)
+        photographs, artworks = (space.embed_text(t).cpu().mean(0) for t in (PHOTOGRAPHS, ARTWORKS))
+        self._caption = F.normalize(embeds.mean(0), dim=0)
+        self._photograph = read_state(MEAN_PHOTOGRAPH)["mean"].clone()
+        self._realism = photographs - artworks
+        common = torch.stack([self._caption, self._photograph, self._realism], 1)
+        self._common = torch.linalg.qr(common).Q
+        self._phrases = self.distinct(embeds)
+        self._members = F.one_hot(torch.tensor([i for i, _ in phrases])).float()
+
+    def embed_words(self, words: str) -> Tensor:
+        """Embed a description in several wordings, ``[D]``."""
+        embeds = self._embedded(*(template.format(words) for template in TEMPLATES))
+        return F.normalize(embeds.mean(0), dim=0)
+
+    def targets(self, embeds: Tensor) -> Tensor:
+        """Turn embeddings ``[T, D]`` of sounds or words into targets that lead to photographs rather than paintings."""
+        caption = CAPTION * (embeds @ self._caption)[:, None] * self._caption
+        missing = (PHOTOGRAPH - embeds @ self._photograph).clamp(min=0)
+        photograph = missing[:, None] * self._photograph
+        return F.normalize(embeds - caption + photograph + REALISM * self._realism, dim=-1)
+
+    def direction(self, towards: Iterable[str], away: Iterable[str]) -> Tensor:
+        """Return the unit vector that leads from some captions to others, ``[D]``."""
+        return self.distinct(self._embedded(*towards).mean(0) - self._embedded(*away).mean(0))
+
+    def colourless(self, direction: Tensor) -> Tensor:
+        """Remove from a direction what tells one colour from another."""
+        hues = self.embed_captions(f"something {name}" for name in HUES)
+        span = torch.linalg.qr((hues[1:] - hues[0]).T).Q
+        return F.normalize(direction - direction @ span @ span.T, dim=-1)
+
+    def likeness(self, embeds: Tensor, phrases: Iterable[str]) -> Tensor:
+        """Return the cosines of embeddings ``[T, D]`` with phrases, apart from what all have in common, ``[T, phrases]``."""
+        return self.mutual_likeness(embeds, self.embed_captions(phrases))
+
+    def mutual_likeness(self, embeds: Tensor, others: Tensor) -> Tensor:
+        """Return the same of two sets of embeddings, ``[T, others]``."""
+        return self.distinct(embeds) @ self.distinct(others).T
+
+    def nearest(self, embeds: Tensor) -> np.ndarray:
+        """Return the share of each of :data:`~soundini.sound.hearing.looks.LOOKS` in embeddings ``[T, D]``."""
+        likeness = self.distinct(embeds) @ self._phrases.T
+        return (torch.softmax(SHARPNESS * likeness, -1) @ self._members).numpy()
+
+    def embed_captions(self, phrases: Iterable[str]) -> Tensor:
+        return self._embedded(*(TEMPLATES[0].format(text) for text in phrases))
+
+    def as_captions(self, embeds: Tensor) -> Tensor:
+        """Give the embeddings of our sound encoder what all captions have in common, so that both mix and guide alike."""
+        return F.normalize(self._caption + DISTINCT * self.distinct(embeds), dim=-1)
+
+    def distinct(self, embeds: Tensor) -> Tensor:
+        """Remove what all captions and all photographs have in common."""
+        return F.normalize(embeds - embeds @ self._common @ self._common.T, dim=-1)

@@ -1,0 +1,59 @@
+"""Embed a sound as CLIP's text embedding of its predicted classes."""
+
+from collections.abc import Mapping, Sequence
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.models.joint.paper import ClipSpace, ClipTowers
+from soundini.models.joint.protocol import EmbedsText
+from soundini.sound.hearing.ear import Ear
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.table import SoundClass
+
+SHARPNESS = 4
+"""Exponent of the shares of classes. A mixture of many phrases shows none of them."""
+SMALLEST_SHARE = 0.05
+OTHER_PHRASES = 0.2
+"""Weight of each further phrase of a class, beside its first."""
+
+
+def sharpen_probabilities(shares: np.ndarray, table: Mapping[str, SoundClass]) -> np.ndarray:
+    """Sharpen the shares of classes, ``[T, classes]``. Speech and silence only count where nothing else is heard."""
+    shown = [1e-2 if row.effect == NO_EFFECT else 1.0 for row in table.values()]
+    sharp = (shares * shown / shares.max(1, keepdims=True)) ** SHARPNESS
+    sharp *= sharp >= SMALLEST_SHARE * sharp.max(1, keepdims=True)
+    return (sharp / sharp.sum(1, keepdims=True)).astype(np.float32)
+
+
+def embed_phrases(space: EmbedsText, phrases: Sequence[str]) -> Tensor:
+    """Mix the phrases of one class, ``[dim]``, on the CPU."""
+    embeds = space.embed_text([f"a photo of {phrase}" for phrase in phrases]).cpu()
+    return F.normalize(embeds[0] + OTHER_PHRASES * embeds[1:].sum(0), dim=0)
+
+
+class PhraseSpace(ClipSpace):
+    """CLIP's towers, with the ear as the sound encoder."""
+
+    def __init__(self, clip: ClipTowers, ear: Ear) -> None:
+        super().__init__(clip)
+        self.ear = ear
+        self.sample_rate = ear.sample_rate
+        self.window_seconds = ear.window_seconds
+
+    def embed_sound(
+        self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
+    ) -> Tensor:
+        shares = self.ear(waveform.numpy(force=True), times.numpy(force=True), window_seconds)
+        return self.embed_classes(shares, self.ear.table).to(waveform.device)
+
+    def embed_classes(self, shares: np.ndarray, table: Mapping[str, SoundClass]) -> Tensor:
+        """Mix the phrases of the classes of a table: ``[T, classes]`` -> ``[T, dim]``, on the CPU."""
+        shares = sharpen_probabilities(shares, table)
+        mixed = torch.zeros(len(shares), self.dim)
+        for column, row in zip(shares.T, table.values(), strict=True):
+            if column.any():
+                mixed += torch.from_numpy(column)[:, None] * embed_phrases(self, row.phrases)
+        return F.normalize(mixed, dim=-1)

@@ -1,0 +1,22 @@
+"""Run any sound encoder on arrays."""
+
+from itertools import chain
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+
+from soundini.models.joint.protocol import JointSpace, OffloadsTowers
+
+
+@torch.no_grad()
+def embed_samples(
+    joint: JointSpace, waveform: np.ndarray, times: np.ndarray, window: float | None
+) -> Tensor:
+    """Call ``embed_sound`` on the encoder's device, and return ``[T, D]`` on the CPU."""
+    samples, moments = torch.from_numpy(waveform), torch.from_numpy(times)
+    if isinstance(joint, nn.Module) and not isinstance(joint, OffloadsTowers):
+        device = next(chain(joint.parameters(), joint.buffers()), samples).device
+        dtype = moments.dtype if device.type == "cpu" else samples.dtype
+        samples, moments = samples.to(device), moments.to(device, dtype)
+    return joint.embed_sound(samples, moments, window).cpu()

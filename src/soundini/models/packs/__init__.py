@@ -1,0 +1,14 @@
+"""Packs with their networks loaded."""
+
+from typing import TYPE_CHECKING, cast
+
+from soundini.models.pack import Pack
+
+if TYPE_CHECKING:
+    from soundini.models.packs.pack import ModelPack
+
+
+def with_prior(pack: Pack) -> ModelPack:
+    """Return a pack as one that samples. It must have its prior."""
+    assert pack.has_prior
+    return cast("ModelPack", pack)

@@ -1,0 +1,182 @@
+"""A model pack: a prior and an encoder, with optical flow."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property, lru_cache
+from pathlib import Path
+from typing import Any, Protocol, Self, cast
+
+import torch
+
+from soundini.errors import ModelError, Option
+from soundini.method.encoder import EmbedsImages
+from soundini.method.flow import FlowEstimator
+from soundini.method.prior import Prior
+from soundini.models.config import SLIM_FILE
+from soundini.models.joint.head import own_space
+from soundini.models.joint.listener import JointListener
+from soundini.models.joint.looks import Looks
+from soundini.models.joint.paper import ClipSpace, ClipTowers
+from soundini.models.joint.phrases import PhraseSpace
+from soundini.models.joint.protocol import EmbedsText, JointSpace, NamesSounds
+from soundini.models.pack import Pack
+from soundini.models.priors.denoiser import precision_of
+from soundini.models.priors.slim import SlimDenoiser
+from soundini.models.state_files import read_state
+from soundini.models.store import CLIP, OWN_ENCODERS, converted_file, models_folder
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.listener import Listener
+
+
+class TextureDecoder(Protocol):
+    """Turns latents of some size into tiles."""
+
+    @property
+    def size(self) -> tuple[int, int]: ...
+
+    def __call__(self, latents: torch.Tensor) -> torch.Tensor: ...
+
+
+@dataclass(frozen=True)
+class Encoders(Pack):
+    """A pack without its prior: the joint space of images and sounds, and optical flow.
+
+    This is enough for measuring.
+
+    Args:
+        perceptual_folder: folder that may contain LPIPS weights, or None.
+        weights: its weight files by name, or None for those in ``folder``.
+        sound_encoder: name of the sound encoder if the pack has several, otherwise empty.
+    """
+
+    joint: JointSpace
+    flow: FlowEstimator
+    perceptual_folder: Path | None = None
+    weights: Mapping[str, Path] | None = None
+    sound_encoder: str = ""
+
+    @cached_property
+    def listener(self) -> Listener | None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        if self.own_listener is not None:
+            return self.own_listener
+        if isinstance(self.joint, PhraseSpace):
+            return embedded_ear()
+        return JointListener(self.joint) if isinstance(self.joint, NamesSounds) else None
+
+    @property
+    def reads_texts(self) -> bool:
+        return isinstance(self.joint, EmbedsText)
+
+    @property
+    def text_space(self) -> EmbedsText:
+        """The space in which texts are compared with pictures: the pack's own, or CLIP's."""
+        return self.joint if isinstance(self.joint, EmbedsText) else load_clip(clip_file())
+
+    def with_sound_encoder(self, name: str) -> Self:
+        joint = self.joint
+        if {name, self.sound_encoder} != {*OWN_ENCODERS} or not isinstance(joint, PhraseSpace):
+            return self
+        if name not in self._variants:
+            weights = self.weight_files() | {name: converted_file(name)}
+            weights.pop(self.sound_encoder, None)
+            self._variants[name] = replace(
+                self, joint=own_space(name, joint.clip), sound_encoder=name, weights=weights
+            )
+        return self._variants[name]
+
+    @cached_property
+    def _variants(self) -> dict[str, Self]:
+        return {}
+
+    def weight_files(self) -> dict[str, Path]:
+        return super().weight_files() if self.weights is None else dict(self.weights)
+
+    def is_shipped(self, name: str) -> bool:
+        is_encoder = name in OWN_ENCODERS and not converted_file(name).is_relative_to(
+            models_folder()
+        )
+        return name == SLIM_FILE or is_encoder
+
+
+@dataclass(frozen=True)
+class ModelPack(Encoders):
+    """All models of an edit.
+
+    Args:
+        denoiser: the diffusion prior.
+        decoder: turns what the prior samples into materials, or None if it samples frames.
+        has_objects: whether a program has put in networks that no weight file describes.
+        advice: the changes that somebody else's prior makes to the settings, or None for the pack's own prior.
+    """
+
+    denoiser: Prior = field(kw_only=True)
+    decoder: TextureDecoder | None = field(default=None, kw_only=True)
+    has_objects: bool = field(default=False, kw_only=True)
+    advice: Mapping[str, Any] | None = field(default=None, kw_only=True)
+
+    @property
+    def has_looks(self) -> bool:
+        """Whether its encoder is CLIP, for whose space :attr:`looks` is made."""
+        return isinstance(self.joint, ClipSpace)
+
+    @property
+    def is_slim(self) -> bool:
+        return isinstance(self.denoiser, SlimDenoiser)
+
+    @property
+    def rounds_guidance(self) -> bool:
+        """Whether CLIP computes in bfloat16, as the prior does. On a CPU, it would take most of a step otherwise."""
+        is_rounded = self.device.type == "cpu" and precision_of(self.denoiser) == torch.bfloat16
+        return is_rounded and self.has_looks and not self.has_objects
+
+    @property
+    def image_encoder(self) -> EmbedsImages:
+        """f_v, as guidance runs it."""
+        return cast(ClipSpace, self.joint).clip.rounded if self.rounds_guidance else self.joint
+
+    @cached_property
+    def looks(self) -> Looks:
+        """The kinds of material, in the pack's joint space."""
+        assert isinstance(self.joint, EmbedsText)
+        return Looks(self.joint)
+
+    @property
+    def has_prior(self) -> bool:
+        return True
+
+    @property
+    def samples_materials(self) -> bool:
+        return self.decoder is not None
+
+    @property
+    def device(self) -> torch.device:
+        """Where the denoiser is."""
+        return self.denoiser.device
+
+
+def check_sound_encoder(name: str | Path, sound_encoder: str) -> None:
+    """Refuse to choose a sound encoder if there is only one."""
+    if sound_encoder != "auto":
+        raise ModelError(
+            "the models {models} have their own sound encoder; leave joint.sound_encoder=auto, "
+            "or use {option}",
+            models=name,
+            option=Option("models", "paper-256"),
+        )
+
+
+@lru_cache(maxsize=1)
+def load_clip(file: Path) -> ClipTowers:
+    """Load CLIP on the CPU, for models that read no text themselves."""
+    return ClipTowers(read_state(file))
+
+
+def clip_file() -> Path:
+    """Return the weights of the CLIP for texts, or raise a :class:`ModelError` if they are not installed."""
+    path = converted_file(CLIP)
+    if not path.is_file():
+        raise ModelError(
+            "{option} needs CLIP, which is not installed; run: soundini weights fetch clip_vit_b32",
+            option=Option("guidance.text"),
+        )
+    return path

@@ -1,0 +1,164 @@
+"""Load the networks of Stable Diffusion. Their classes are fixed here, so a model cannot name code to run."""
+
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import torch
+from diffusers import AutoencoderKL, AutoencoderTiny, UNet2DConditionModel
+from torch import Tensor, nn
+from torch.nn.utils.parametrize import register_parametrization
+from transformers import CLIPTextModel, CLIPTokenizer
+
+from soundini.base.memory import free_bytes, return_memory
+from soundini.base.pretrained import quiet_loading
+from soundini.errors import ModelError
+from soundini.models.arithmetic import pick_memory_format
+from soundini.models.hub import (
+    DECODERS,
+    TINY_DECODER,
+    NotDownloadedError,
+    architecture_of,
+    find_model,
+    parts_of,
+    read_settings,
+    variant_in,
+    weights_in,
+)
+from soundini.models.priors.stable import StableDiffusionPrior
+from soundini.models.state_files import loading
+
+_STANDARD_LATENTS = {"latent_channels": 4, "scaling_factor": 0.18215, "cell": 8}
+"""Of Stable Diffusion 1 and 2, for which the tiny decoder was trained."""
+_WORKING = {"cpu": 3.0, "gpu": 1.0}
+"""Least bytes that sampling takes for each weight, beside the weight itself."""
+_REMEDY = "fetch it again, or check that it is Stable Diffusion 1 or 2 in the folders of diffusers"
+
+
+def load_stable_diffusion(
+    folder: Path, dtype: torch.dtype, device: torch.device
+) -> tuple[StableDiffusionPrior, dict[str, Path]]:
+    """Return the prior, and its weight files by name.
+
+    The safety checker stays on the CPU. The text encoder is loaded there for a moment, whenever new phrases are read.
+
+    Raises:
+        ModelError: it is damaged, or does not fit into the memory.
+    """
+    parts = parts_of(folder)
+    files = {f"{part}/{file.name}": file for part in parts for file in weights_in(folder / part)}
+    is_widened = device.type == "cpu" and dtype == torch.float32 and variant_in(folder / "unet")
+    kept = torch.float16 if is_widened else dtype
+    _check_memory(folder, parts, kept, device)
+    with loading("a prior", folder, _REMEDY):
+        is_tiny = architecture_of(folder / "vae") in DECODERS
+        unet = _network(UNet2DConditionModel, folder / "unet", kept)
+        if is_widened:
+            _widen_on_use(unet)
+        vae = _network(AutoencoderTiny if is_tiny else AutoencoderKL, folder / "vae", dtype)
+        tiny = None
+        if (small := _tiny_decoder(vae)) is not None:
+            tiny = _network(AutoencoderTiny, small)
+            files |= {f"{TINY_DECODER}/{file.name}": file for file in weights_in(small)}
+        prior = StableDiffusionPrior(
+            unet,
+            vae,
+            read_settings(folder / "scheduler" / "scheduler_config.json"),
+            partial(_embed_prompts, folder),
+            tiny,
+            _safety_checker(folder) if "safety_checker" in parts else None,
+        )
+        return nn.Module.to(prior, device, memory_format=pick_memory_format(device)), files  # pyright: ignore
+
+
+def _check_memory(folder: Path, parts: list[str], dtype: torch.dtype, device: torch.device) -> None:
+    def held(part: str, size: float) -> float:
+        stored = 2 if variant_in(folder / part) else 4
+        return sum(file.stat().st_size for file in weights_in(folder / part)) * size / stored
+
+    size = dtype.itemsize + _WORKING["cpu" if device.type == "cpu" else "gpu"]
+    need = held("unet", size) + held("vae", size)
+    if device.type == "cpu":
+        need += held("safety_checker", 4)
+    if need > (free := free_bytes(device)):
+        raise ModelError(
+            "this prior needs at least {need:.1f} GB on {device}, where {free:.1f} GB are free; close other programs, "
+            "or use a smaller prior",
+            need=need / 1e9,
+            device=str(device),
+            free=free / 1e9,
+        )
+
+
+def _network(kind: Any, folder: Path, dtype: torch.dtype = torch.float32) -> Any:
+    """Load a network, and refuse one that lacks weights: the libraries would fill in random ones."""
+    is_of_diffusers = not hasattr(kind, "config_class")
+    options = (
+        {"torch_dtype": dtype, "low_cpu_mem_usage": False} if is_of_diffusers else {"dtype": dtype}
+    )
+    with quiet_loading(), torch.random.fork_rng(devices=[]):
+        network, report = kind.from_pretrained(
+            folder,
+            variant=variant_in(folder),
+            use_safetensors=True,
+            local_files_only=True,
+            output_loading_info=True,
+            **options,
+        )
+    if report["missing_keys"]:
+        raise ValueError(f"{folder.name} lacks {min(report['missing_keys'])}")
+    return network.eval().requires_grad_(False)
+
+
+class _Widened(nn.Module):
+    def forward(self, weight: Tensor) -> Tensor:
+        return weight.float()
+
+
+def _widen_on_use(network: nn.Module) -> None:
+    """Compute in float32 with weights that stay in float16. Unlike diffusers' layerwise casting, this allows a gradient."""
+    for module in list(network.modules()):
+        for name in dict(module.named_parameters(recurse=False)):
+            register_parametrization(module, name, _Widened(), unsafe=True)
+
+
+def _tiny_decoder(vae: Any) -> Path | None:
+    """Return the folder of the tiny decoder, if it is downloaded and fits an autoencoder."""
+    config = {**vae.config, "cell": 2 ** (len(vae.config.block_out_channels) - 1)}
+    if _STANDARD_LATENTS.items() <= config.items():
+        with suppress(NotDownloadedError):
+            return find_model(TINY_DECODER, DECODERS)
+    return None
+
+
+def _embed_prompts(folder: Path, prompts: list[str]) -> Tensor:
+    """Encode prompts one by one, so that none depends on the others to the last bit."""
+    with loading("a prior", folder, _REMEDY), torch.no_grad():
+        tokenizer = CLIPTokenizer.from_pretrained(folder / "tokenizer", local_files_only=True)
+        encoder = _network(CLIPTextModel, folder / "text_encoder")
+        length = encoder.config.max_position_embeddings
+        tokens = tokenizer(prompts, padding="max_length", max_length=length, truncation=True)
+        states = torch.cat([encoder(torch.tensor([row]))[0] for row in tokens.input_ids])
+    del encoder
+    return_memory()
+    return states
+
+
+def _safety_checker(folder: Path) -> Callable[[Tensor], bool]:
+    from diffusers.pipelines.stable_diffusion.safety_checker import StableDiffusionSafetyChecker
+    from transformers import CLIPImageProcessor
+
+    checker = _network(StableDiffusionSafetyChecker, folder / "safety_checker")
+    prepare = CLIPImageProcessor.from_pretrained(
+        folder / "feature_extractor", local_files_only=True
+    )
+
+    def is_unsafe(frames: Tensor) -> bool:
+        pictures = ((frames.clamp(-1, 1) + 1) * 127.5).round().byte().cpu()
+        with quiet_loading():
+            pixels = prepare(list(pictures), return_tensors="pt").pixel_values
+            return any(checker(pixels, pictures)[1])
+
+    return is_unsafe

@@ -1,0 +1,168 @@
+"""Stable Diffusion 1 and 2 as a prior: plain, inpainting or distilled. It has only run with random weights."""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+import torch
+import torch.nn.functional as F
+from diffusers import DDIMScheduler, LCMScheduler
+from diffusers.models.embeddings import get_timestep_embedding
+from torch import Tensor
+
+from soundini.config.recipe import Recipe
+from soundini.method.prior import Phrases, Prior, RefusedError
+from soundini.models.advice import DISTILLED_STEPS, INPAINTING_CHANNELS, is_distilled
+from soundini.models.priors.denoiser import GradientScaler
+
+PROMPT = "a photo of {}"
+_KEPT_PROMPTS = 256
+
+
+class StableDiffusionPrior(Prior):
+    """Wraps the networks of a pipeline of diffusers.
+
+    Args:
+        scheduler: its configuration.
+        embed_prompts: texts -> the text encoder's states, ``[len(texts), tokens, D]``.
+        tiny: an ``AutoencoderTiny`` for the same latents, through which the losses look, or None.
+        is_unsafe: the pipeline's safety checker for frames in [-1, 1], or None if it has none.
+    """
+
+    def __init__(
+        self,
+        unet: Any,
+        vae: Any,
+        scheduler: Mapping[str, Any],
+        embed_prompts: Callable[[list[str]], Tensor],
+        tiny: Any = None,
+        is_unsafe: Callable[[Tensor], bool] | None = None,
+    ) -> None:
+        self.cell = 2 ** (len(vae.config.block_out_channels) - 1)
+        stride = self.cell * 2 ** (len(unet.config.block_out_channels) - 1)
+        super().__init__(scheduler, scheduler.get("prediction_type", "epsilon"), stride)
+        self.unet, self.vae, self.tiny = unet, vae, tiny
+        self.eval().requires_grad_(False)
+        channels = vae.config.latent_channels
+        if unet.config.in_channels not in (channels, INPAINTING_CHANNELS):
+            raise ValueError(f"its U-Net takes {unet.config.in_channels} channels")
+        self.sees_source = unet.config.in_channels == INPAINTING_CHANNELS
+        self.is_checked = is_unsafe is not None
+        self._is_unsafe = is_unsafe
+        self._scheduler = scheduler
+        self.autocast = vae.dtype  # of the U-Net's arithmetic too, however its weights are kept
+        self._embed_prompts = embed_prompts
+        self._empty = embed_prompts([""])[0]
+        self._prompts: dict[str, Tensor] = {}
+        self._is_compiled = False
+
+    def set_up(self, recipe: Recipe) -> None:
+        if recipe.compute.recomputes:
+            self.unet.enable_gradient_checkpointing()
+        else:
+            self.unet.disable_gradient_checkpointing()
+        if recipe.compute.compile and not self._is_compiled:
+            self.unet.compile()
+            self._is_compiled = True
+
+    def timesteps(self, steps: int, start: int, last: int = 0) -> list[int]:
+        """Take the end of its scheduler's timesteps, as diffusers does to start from a picture.
+
+        In up to four steps, a distilled model visits only its own four, from the one nearest to ``start``.
+        """
+        config = dict(self._scheduler)
+        is_lcm = config.get("_class_name") == "LCMScheduler"
+        scheduler: Any = (LCMScheduler if is_lcm else DDIMScheduler).from_config(config)
+        whole = self.schedule.num_timesteps
+        if steps <= DISTILLED_STEPS and is_distilled(self.unet.config, config):
+            scheduler.set_timesteps(DISTILLED_STEPS)
+            own = scheduler.timesteps.tolist()[-max(1, round(DISTILLED_STEPS * start / whole)) :]
+            count = min(steps, len(own))
+            return sorted(own[round(i * len(own) / count)] for i in range(count))
+        most = scheduler.config.original_inference_steps if is_lcm else whole - 1
+        scheduler.set_timesteps(min(round(steps * whole / start), most))
+        return sorted(scheduler.timesteps.tolist())[:steps]
+
+    def read(self, phrases: Sequence[Phrases]) -> Tensor:
+        """Mix the embeddings of each frame's prompts by their shares. A frame without any gets the empty prompt."""
+        if len(self._prompts) > _KEPT_PROMPTS:
+            self._prompts.clear()
+        if new := sorted({text for shares in phrases for text in shares} - self._prompts.keys()):
+            embeds = self._embed_prompts([PROMPT.format(text) for text in new])
+            self._prompts.update(zip(new, embeds, strict=True))
+        mixed = [
+            torch.stack([share * self._prompts[text] for text, share in shares.items()]).sum(0)
+            if shares
+            else self._empty
+            for shares in phrases
+        ]
+        return torch.stack(mixed)
+
+    def see(self, source: Tensor, mask: Tensor) -> Tensor:
+        """Return the mask and the latents of what lies outside it, as an inpainting model was trained."""
+        hole = (mask >= 0.5).to(source)
+        around = self.encode(source * (1 - hole))
+        return torch.cat([F.interpolate(hole, around.shape[-2:]), around], 1)
+
+    def output(
+        self, x: Tensor, t: int, condition: Tensor | None = None, seen: Tensor | None = None
+    ) -> Tensor:
+        """Predict with classifier-free guidance, which takes a second pass unless it was distilled into the network."""
+        if self.sees_source:
+            if seen is None:
+                hole = x.new_ones(len(x), 1, *(self.cell * side for side in x.shape[-2:]))
+                seen = self.see(hole.expand(-1, 3, -1, -1), hole)
+            x = torch.cat([x, seen], 1)
+        scale = None
+        if width := self.unet.config.time_cond_proj_dim:
+            weights = torch.full((len(x),), 1000 * (self.cfg_scale - 1))
+            scale = get_timestep_embedding(weights, width).to(x.device, self.autocast)
+
+        def predict(states: Tensor) -> Tensor:
+            states = states.to(x.device, self.autocast)
+            return _in_dtype(
+                self.autocast, lambda h: self.unet(h, t, states, timestep_cond=scale).sample, x
+            )
+
+        empty = self._empty.expand(len(x), -1, -1)
+        if condition is None or scale is not None or self.cfg_scale == 1:
+            return predict(empty if condition is None else condition)
+        return torch.lerp(predict(empty), predict(condition), self.cfg_scale)
+
+    def encode(self, frames: Tensor) -> Tensor:
+        """Take the mean of the encoder's distribution, so that equal frames have equal latents."""
+
+        def encoded(frame: Tensor) -> Tensor:
+            code = self.vae.encode(frame)
+            return code.latent_dist.mode() if "latent_dist" in code else code.latents
+
+        latents = [_in_dtype(self.vae.dtype, encoded, frame) for frame in frames.split(1)]
+        return torch.cat(latents) * self.vae.config.scaling_factor
+
+    def decode(self, latents: Tensor) -> Tensor:
+        return _decoded(self.vae, latents)
+
+    def sketch(self, latents: Tensor) -> Tensor:
+        return _decoded(self.vae if self.tiny is None else self.tiny, latents)
+
+    def check(self, frames: Tensor) -> None:
+        if self._is_unsafe is not None and self._is_unsafe(frames):
+            raise RefusedError(
+                "the safety checker of the prior refused every attempt; start a new edit with another seed, or other words"
+            )
+
+
+def _decoded(autoencoder: Any, latents: Tensor) -> Tensor:
+    """Decode frame by frame: at 512 pixels, one takes more than a gigabyte."""
+    frames = [
+        _in_dtype(autoencoder.dtype, lambda z: autoencoder.decode(z).sample, latent)
+        for latent in (latents / autoencoder.config.scaling_factor).split(1)
+    ]
+    return torch.cat(frames)
+
+
+def _in_dtype(dtype: torch.dtype, network: Callable[[Tensor], Tensor], x: Tensor) -> Tensor:
+    """Run a network in its own dtype, from float32 to float32."""
+    if dtype != torch.float16:
+        return network(x.to(dtype)).float()
+    scaler = GradientScaler()
+    return scaler.leave(network(scaler.enter(x).to(dtype)).float())

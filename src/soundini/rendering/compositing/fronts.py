@@ -1,0 +1,103 @@
+"""How much of its place a picture covers. It spreads and recedes behind a ragged front. A cross-fade would show a ghost."""
+
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import blur, grey, lerp, smoothstep
+from soundini.base.resize import fit_within
+from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.stream import Frame
+from soundini.scene.parts import total_share
+from soundini.sound.hearing.looks import is_sky, is_water
+from soundini.sound.hearing.table import Look
+from soundini.sound.track.dynamics import FULL_FROM
+
+COVERED = 0.7
+"""Strength at which a material covers all of a thing."""
+_SIDE = 320
+"""Longer side in pixels at which a front is found."""
+_OPAQUE_CHANGE = (8, 24)
+"""Change in grey levels between which a place counts as covered, and not only lit."""
+_TONGUES, _RELIEF = 0.035, 0.02
+"""How far noise and the bright parts of the picture lead the front, in frame heights."""
+_SOFT, _SOFT_SKY = 0.015, 0.12
+"""Half the width of the front, in frame heights."""
+_SURF = 0.02
+"""Width of the foam along a front of water, in frame heights."""
+_OVERLAP = 0.25
+"""Share of its place by which a picture lags behind the one that displaces it, so that no bare ground shows between them."""
+
+
+def behind_front(
+    frame: Frame, spread: float, displaced: float, *, descends: bool, foams: bool = False
+) -> Frame:
+    """Show only the part of an edit between two fronts, which climb the frame. Each has passed some share of the edit."""
+    if spread - displaced >= 1 or frame.edited is frame.source:
+        return frame
+    source, edited = (fit_within(x, _SIDE) for x in (frame.source, frame.edited))
+    change = blur(cv2.absdiff(source, edited).max(2).astype(np.float32), 2)
+    covered = smoothstep(change, *_OPAQUE_CHANGE)
+    order = _order(edited, descends=descends, is_water=foams)
+    if descends and (mattes := frame.seen.mattes):  # a sky only lights the land, however much
+        land = frame.seen.in_frame(total_share(mattes.parts, "ground", "water"))
+        covered *= 1 - blur(fit_within(land, _SIDE), 4).clip(0, 1)
+    if frame.hidden is not None:  # foam on a white floor changes little
+        covered = np.maximum(covered, fit_within(frame.hidden, _SIDE))
+    ranks = order.argsort(None, "stable")
+    passed = np.cumsum((covered * change).flat[ranks] + 1e-6, dtype=float)
+    soft = _SOFT_SKY if descends else _SOFT / (1 + 2 * foams)
+
+    def behind(share: float) -> np.ndarray | float:
+        front = np.interp(share * passed[-1], passed, order.flat[ranks]) + soft * (2 * share - 1)
+        return smoothstep(order, front + soft, front - soft) if 0 < share < 1 else share
+
+    alpha = behind(spread) - behind(max(0, displaced - _OVERLAP * min(1, 2 - 2 * displaced)))
+    alpha = lerp(spread - displaced, alpha, covered).clip(0, 1).astype(np.float32)
+    if foams and frame.hidden is not None:
+        frame = _with_surf(frame, alpha)
+    alpha = cv2.resize(alpha, frame.mask.shape[::-1])
+    edited = cv2.blendLinear(frame.edited, frame.source, alpha, 1 - alpha)
+    return replace(frame, edited=edited).hiding_less(alpha)
+
+
+def _with_surf(frame: Frame, behind: np.ndarray) -> Frame:
+    """Whiten water along its front, most on its crests, given a small alpha of what lies behind that."""
+    assert frame.hidden is not None
+    light, size = grey(frame.edited).astype(np.float32), frame.mask.shape[::-1]
+    shallow = cv2.resize(blur(1 - behind, _SURF * len(behind)), size) * frame.hidden
+    crests = (light - blur(light, 0.02 * len(light))) / 40
+    foam = 0.9 * smoothstep(2.6 * shallow + np.tanh(crests) * np.sqrt(shallow), 0.25, 1.1)
+    white = np.full_like(frame.edited, np.quantile(light[::8, ::8], 0.98))
+    return replace(frame, edited=cv2.blendLinear(white, frame.edited, foam, 1 - foam))
+
+
+def faded(frame: Frame, share: float) -> Frame:
+    """Show less of an edit that only changes the light, or lies far away."""
+    if share >= 1:
+        return frame
+    edited = cv2.addWeighted(frame.edited, share, frame.source, 1 - share, 0)
+    return replace(frame, edited=edited).hiding_less(share)
+
+
+def risen(frame: Frame, share: float, *, foams: bool = False) -> Frame:
+    """Show only the lowest part of an edit that lies on the ground."""
+    return behind_front(frame, share, 0, descends=False, foams=foams)
+
+
+def _order(picture: np.ndarray, *, descends: bool, is_water: bool) -> np.ndarray:
+    """Return how late a front reaches each pixel. Whole flowers come first, but water leaves no islands."""
+    light, (height, width) = grey(picture).astype(np.float32), picture.shape[:2]
+    relief = blur(light, 0.006 * height) - blur(light, 0.05 * height)
+    knots = np.random.default_rng(0).standard_normal((9, 9), np.float32)
+    tongues = cv2.resize(knots, (width, height), interpolation=cv2.INTER_CUBIC)
+    rows = np.linspace(0, 1 if descends else -1, height, dtype=np.float32)[:, None]
+    lead = _RELIEF * (0.2 if is_water else 1) / (relief.std() + 1e-3)
+    return rows + _TONGUES * tongues - lead * relief
+
+
+def cover_of(at: CuedFrame, look: Look) -> float:
+    """Return the share of its region that a surface covers. Water and skies cover all of it unless their sound ends."""
+    is_fluid = is_water(look) or is_sky(look)
+    return min(at.held / FULL_FROM if is_fluid else (0.6 * at.held + 0.4 * at.level) / COVERED, 1)

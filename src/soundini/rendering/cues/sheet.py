@@ -1,0 +1,255 @@
+"""The cue sheet: what happens at each frame, in plain arrays.
+
+Nothing in it is accumulated while frames are edited, so a frame is the same in every slice of the sheet.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, fields, replace
+
+import numpy as np
+
+from soundini.base.indexed import Indexed, Picked
+from soundini.config.recipe import DriftConfig, Recipe
+from soundini.effects.registry import all_effects
+from soundini.errors import Message
+from soundini.kit.effect import Effect
+from soundini.kit.layout import ShotLayout
+from soundini.rendering.cues.music import music_along
+from soundini.rendering.placement.placement import Placements
+from soundini.scene.footage import Slate
+from soundini.scene.picture import TONES
+from soundini.scene.shot import ShotFootage
+from soundini.scene.stage import Stage
+from soundini.sound.hearing.triggers import Trigger
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.hearing import Classes
+from soundini.sound.track.onsets import earlier_onsets, strength_and_onsets
+
+SMALLEST_SHARE = 0.1
+"""Probability of a class below which it has no effect."""
+SHARPNESS = 10.0
+"""Log odds by which ``sound.typical=1`` favours a class that is certain."""
+TALL = 1.2
+"""Ratio of a region's height to its width above which its longer side is upright."""
+MARK_STEP = 2**20
+"""More than the frames of a video."""
+LONG_FRAME = 0.24
+"""Seconds from which an effect is seen to stand still in a frame."""
+
+
+@dataclass(frozen=True, eq=False)
+class Cues:
+    """What happens at each of ``T`` frames. Index it by a slice or a list to get the cues of fewer.
+
+    Args:
+        names: the ``C`` effects, and classes of sound without one.
+        velocities: of each effect (right, down), in region heights a second, ``[C, 2]``.
+        frames: number of each frame in the video.
+        times: second of the video at which it begins.
+        durations: seconds that it lasts.
+        shots: number of its shot.
+        strength: of all effects together, in [0, 1].
+        shares: of each effect in that, ``[T, C]``; rows sum to 1.
+        positions: how far each effect has moved (right, down), in region heights, ``[T, C, 2]``.
+        onsets: frame of the video with the last onset of the sound, or the first frame. Only effects that strike have onsets.
+        strikes: number of the bolt or burst, by that frame and its picture. So two clips get different ones.
+        ages: seconds since that onset.
+        decay: strength as a fraction of the highest since that frame.
+        music: what the music does, ``[T, K]``; without columns if no effect needs that.
+        camera: shift of the scene since the first frame of its shot (right, down), in heights of the stage, ``[T, 2]``.
+        camera_since_onset: the same since the last onset.
+        earlier: see :func:`soundini.sound.track.onsets.earlier_onsets`.
+        stages: see :meth:`stage`.
+        tones: colours of a monochrome film from black to white, ``[T, TONES, 3]``; 0 for a film in colour.
+        hidden: whether a flash or something else spoils the frame.
+        layouts: where things are in each frame; empty if no effect needs that.
+    """
+
+    names: tuple[str, ...]
+    velocities: np.ndarray
+    frames: np.ndarray
+    times: np.ndarray
+    durations: np.ndarray
+    shots: np.ndarray
+    strength: np.ndarray
+    shares: np.ndarray
+    positions: np.ndarray
+    onsets: np.ndarray
+    strikes: np.ndarray
+    ages: np.ndarray
+    decay: np.ndarray
+    music: np.ndarray
+    camera: np.ndarray
+    camera_since_onset: np.ndarray
+    earlier: np.ndarray
+    stages: np.ndarray
+    tones: np.ndarray
+    hidden: np.ndarray
+    layouts: Indexed[ShotLayout] = ()
+
+    def __len__(self) -> int:
+        return len(self.frames)
+
+    def __getitem__(self, rows: slice | list[int]) -> Cues:
+        picked = list(range(len(self))[rows]) if isinstance(rows, slice) else rows
+        arrays = {name: getattr(self, name)[picked] for name in BY_FRAME}
+        return replace(self, layouts=self.layouts and Picked(self.layouts, picked), **arrays)
+
+    @property
+    def effects(self) -> dict[int, Effect]:
+        """The effects that can be drawn, by their column."""
+        known = all_effects()
+        return {column: known[name] for column, name in enumerate(self.names) if name in known}
+
+    @property
+    def edges(self) -> np.ndarray:
+        """The times, and the end of the last frame."""
+        return np.append(self.times, self.times[-1] + self.durations[-1])
+
+    @property
+    def shot_borders(self) -> list[int]:
+        """The first row of each shot, and the number of rows."""
+        return [0, *(np.flatnonzero(np.diff(self.shots)) + 1).tolist(), len(self)]
+
+    def stage(self, row: int) -> Stage:
+        return Stage.of(self.stages[row])
+
+    def slates(self, is_wanted: Sequence[bool]) -> list[Slate]:
+        """Describe each frame for :func:`soundini.scene.footage.seen_along`."""
+        rows = zip(self.frames.tolist(), self.shots.tolist(), self.hidden.tolist(), strict=True)
+        return [
+            Slate(frame, shot, self.stage(row), is_hidden, is_wanted[row])
+            for row, (frame, shot, is_hidden) in enumerate(rows)
+        ]
+
+    def standstills(self, is_masked: Sequence[bool]) -> Iterator[Message]:
+        """Say when effects stand still, because the frames that they are seen in last so long."""
+        # A short sound can be over by the middle of a long frame, where its strength is taken.
+        is_heard = self.strength > 0 if self.strength.any() else True
+        is_long = (self.durations > LONG_FRAME) & is_heard & np.array(is_masked)
+        if is_long.any():
+            row = int(is_long.argmax())
+            yield Message(
+                "the edit stands still for {seconds:.1f} s from {time:.1f} s on, because the video holds one frame "
+                "that long; raise its frame rate first, for example with: ffmpeg -i VIDEO -vf fps=30 even.mp4",
+                {"seconds": float(self.durations[row]), "time": float(self.times[row])},
+            )
+
+    def turned(self, size: tuple[int, int]) -> Cues:
+        """Turn the effects that flow along the longer side of their region, for a region of some height and width."""
+        columns = [column for column, effect in self.effects.items() if effect.flows_along]
+        if size[0] <= TALL * size[1] or not columns:
+            return self
+        velocities = self.velocities.copy()
+        positions = self.positions.copy()
+        velocities[columns] = velocities[columns, ::-1]
+        positions[:, columns] = positions[:, columns, ::-1]
+        return replace(self, velocities=velocities, positions=positions)
+
+
+BY_FRAME = tuple(f.name for f in fields(Cues) if f.name not in ("names", "velocities", "layouts"))
+"""Arrays of :class:`Cues` with a row for each frame."""
+
+
+def write_cues(
+    placements: Placements,
+    classes: Classes,
+    driver: AlignedSound,
+    recipe: Recipe,
+    striking: Sequence[Trigger] = (),
+) -> Cues:
+    """Write the cue sheet of one sound.
+
+    Args:
+        classes: what the sound is at each frame.
+        driver: the sound that says how strong effects are, and when they strike.
+        striking: effects that are sampled in place of being drawn. The sheet has their onsets.
+    """
+    footage = placements.footage
+    names, shares = shown_classes(classes, recipe.sound.typical)
+    effects = [all_effects()[name] for name in names if name in all_effects()]
+    edges = np.array(footage.times, float)
+    times = edges[:-1]
+    lingers = [all_effects()[name].lingers if name in all_effects() else 0 for name in names]
+    strength, onsets, onset_seconds = strength_and_onsets(
+        driver, times, [*effects, *striking], recipe, shares @ np.array(lingers)
+    )
+    velocities, positions = _motion(names, times, recipe.sampling.drift)
+    frames = np.array(footage.frames)
+    layouts = placements.layouts(effects)
+    # Only what lies in the scene turns with the camera.
+    shots = [shot.level if layouts else shot for shot in footage.camera.shots]
+    moved = np.concatenate([shot.moved for shot in shots])
+    begins = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
+    marks = np.concatenate([shot.marks for shot in shots])
+    numbers = frames + MARK_STEP * marks
+    return Cues(
+        names=names,
+        velocities=velocities,
+        frames=frames,
+        times=times,
+        durations=np.diff(edges),
+        strength=strength,
+        shares=shares,
+        positions=positions,
+        onsets=frames[onsets],
+        strikes=numbers[onsets],
+        ages=times - onset_seconds,
+        decay=_decay(strength, onsets),
+        music=music_along(driver, times, effects, recipe),
+        camera=moved,
+        camera_since_onset=moved - moved[np.maximum(begins, onsets)],
+        earlier=earlier_onsets(onsets, numbers, times, onset_seconds, moved, begins, strength),
+        layouts=layouts,
+        **_of_shots(shots, footage.camera.pixel_aspect),
+    )
+
+
+def _decay(strength: np.ndarray, onsets: np.ndarray) -> np.ndarray:
+    runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
+    highest = np.concatenate([np.maximum.accumulate(run) for run in runs])
+    return strength / np.maximum(np.maximum(highest, strength[onsets]), 1e-3)
+
+
+def _of_shots(shots: Sequence[ShotFootage], pixel_aspect: float) -> dict[str, np.ndarray]:
+    """Return the arrays of :class:`Cues` that no sound changes."""
+    lengths = [len(shot) for shot in shots]
+    stages = [shot.stage(n, pixel_aspect).row for shot in shots for n in range(len(shot))]
+    tones = [np.zeros((TONES, 3)) if shot.tones is None else shot.tones for shot in shots]
+    return {
+        "shots": np.repeat(np.arange(len(shots)), lengths),
+        "stages": np.array(stages),
+        "tones": np.repeat(np.array(tones, np.float32), lengths, 0),
+        "hidden": np.concatenate([shot.is_hidden for shot in shots]),
+    }
+
+
+def shown_classes(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:
+    """Return the classes that show in any frame, and their shares. The likeliest is favoured, so that doubt draws no mixture."""
+    shares = classes.shares
+    if not classes.names:
+        return (), shares
+    certainty = shares / np.linalg.norm(shares, axis=1, keepdims=True)
+    shares = (shares > 0) * shares ** (1 - typical) * np.exp(SHARPNESS * typical * certainty)
+    shares /= shares.sum(1, keepdims=True)
+    shares *= shares >= np.minimum(SMALLEST_SHARE, shares.max(1, keepdims=True))
+    columns = np.flatnonzero(shares.any(0))
+    names = tuple(classes.names[column] for column in columns)
+    return names, shares[:, columns] / shares.sum(1, keepdims=True)
+
+
+def _motion(
+    names: Sequence[str], times: np.ndarray, drift: DriftConfig
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return the velocities of effects, and their positions at some times."""
+    velocities = np.zeros((len(names), 2))
+    positions = np.zeros((len(times), len(names), 2))
+    for column, name in enumerate(names):
+        if (effect := all_effects().get(name)) is None:
+            continue
+        velocities[column] = drift.speed * np.array(effect.velocity)
+        positions[:, column] = times[:, None] * velocities[column]
+        if effect.sway is not None and velocities[column].any():
+            distance, seconds = effect.sway
+            positions[:, column, 0] += distance * np.sin(2 * np.pi * times / seconds)
+    return velocities, positions

@@ -1,0 +1,124 @@
+"""The texture of a material: a tile that repeats without a seam, decoded from a latent.
+
+A latent, ``[3, side, 1.5 side]``, is a pyramid that is packed like a mipmap: the finest level on the left, the others below each
+other on the right. Two cells after the last level hold the mean colour and the toning. Its numbers have unit deviation.
+"""
+
+from collections.abc import Iterator, Sequence
+from functools import cached_property, lru_cache
+from pathlib import Path
+
+import numpy as np
+from PIL import Image
+
+from soundini.base.dnn import sigmoid
+from soundini.errors import ModelError
+from soundini.rendering.compositing.tiles import averaged, doubled
+from soundini.rendering.materials.patterns import channels, closed, shrunk, slopes
+
+DEVIATIONS = (0.015, 0.023, 0.033, 0.04, 0.036, 0.026, 0.014)
+"""Standard deviation of the brightness in each level of the pyramid, the finest first."""
+FINE_LEVELS = 3
+CHROMA = (0.15, 0.35, 0.5, 0.5, 0.45, 0.35, 0.25)
+"""Standard deviation of the colour in each level, as a fraction of that of the brightness."""
+COLOUR_AXES = ((0.56, 0.31, 0.05), (0.58, 0.0, -0.17), (0.58, -0.31, 0.10))
+"""Red, green and blue of the principal axes of colours in photographs: brightness, blue to red, and green to magenta."""
+TINT = (0.04, 0.12, 0.09)
+"""Standard deviation of the mean colour along these axes."""
+TONING = 0.04
+"""Standard deviation of the slope by which colour follows brightness."""
+MAX_CHROMA = 2.5
+"""Limit of the colour along its two axes, which is approached smoothly."""
+GREEN = 0.3
+"""Fraction by which green is stronger than the axis says, and magenta weaker, as in nature."""
+MEAN_BRIGHTNESS = -0.15
+SHADOW = 0.5
+"""Brightness below which colours fade to grey. CLIP would otherwise make every shadow violet."""
+ZERO = 128
+"""Level of a texture's file that stands for 0. The file has the latent's channels below each other."""
+
+
+def cells(side: int) -> Iterator[tuple[slice, slice]]:
+    """Yield the slices that cut a latent into its parts: each level, the finest first, then the mean colour and the toning."""
+    yield slice(0, side), slice(0, side)
+    row = 0
+    for level in range(1, len(DEVIATIONS)):
+        length = side >> level
+        yield slice(row, row + length), slice(side, side + length)
+        row += length
+    for column in (side, side + 1):
+        yield slice(row, row + 1), slice(column, column + 1)
+
+
+def tint_of(colour: Sequence[int]) -> np.ndarray:
+    """Return the cell of a latent for a mean colour, 0 to 255. One that is dark or very vivid comes out duller."""
+    shares = np.clip(np.divide(colour, 255), 0.01, 0.99)
+    mean = np.linalg.solve(COLOUR_AXES, np.log(shares / (1 - shares)) / 2 - MEAN_BRIGHTNESS)
+    mean[1:] /= np.sqrt(max(0.15, 1 - np.square(mean[1:]).sum() / MAX_CHROMA**2))
+    mean[2] /= 1 - GREEN * np.tanh(3 * mean[2])
+    return channels(*mean / TINT)
+
+
+class Texture:
+    """A latent, and the tables that painting makes of it once."""
+
+    def __init__(self, latent: np.ndarray) -> None:
+        self.latent = latent
+        self.side = latent.shape[1]
+        self.relief = lru_cache(4)(self._relief)
+
+    @classmethod
+    def read(cls, file: Path, colour: Sequence[int]) -> Texture:
+        """Read a texture, and give it a mean colour."""
+        try:
+            with Image.open(file) as picture:
+                levels = np.asarray(picture.convert("L"), np.float32)
+        except OSError as error:
+            raise ModelError(
+                "cannot read {file}: {why}; fix it or reinstall the pack", file=file, why=error
+            ) from None
+        latent = levels.reshape(3, -1, levels.shape[1]) - ZERO
+        *_, (row, column), _ = cells(latent.shape[1])
+        latent[:, row, column] = tint_of(colour)
+        return cls(latent)
+
+    def colours(self, grain: float = 1.0) -> np.ndarray:
+        """Decode the tile, ``[3, side, side]`` in [0, 1], with a factor on its finest levels."""
+        *levels, tint, toning = (self.latent[:, y, x] for y, x in cells(self.side))
+        field = np.zeros_like(levels[-1])
+        for number, level in reversed(list(enumerate(levels))):
+            deviation = DEVIATIONS[number] * (grain if number < FINE_LEVELS else 1)
+            scale = deviation * channels(1, CHROMA[number], CHROMA[number])
+            field = (field if field.shape == level.shape else doubled(field)) + scale * level
+        field -= field.mean((1, 2), keepdims=True)
+        field += TONING * toning * channels(0, 1, 1) * field[0] + tint * channels(*TINT)
+        field[2] -= GREEN * field[2] * np.tanh(3 * field[2])
+        field[1:] /= np.sqrt(1 + np.square(field[1:]).sum(0) / MAX_CHROMA**2)
+        rgb = np.einsum("ij,jhw->ihw", np.array(COLOUR_AXES, np.float32), field)
+        colours = sigmoid(2 * (rgb + MEAN_BRIGHTNESS))
+        grey = colours.mean(0)
+        return grey + np.minimum(colours.max(0) / SHADOW, 1) * (colours - grey)
+
+    @cached_property
+    def mean(self) -> np.ndarray:
+        """Its mean light, ``[3, 1, 1]``."""
+        return np.exp(self._logs.mean((1, 2), keepdims=True))
+
+    @cached_property
+    def _logs(self) -> np.ndarray:
+        return 2 * np.log(self.colours() + 0.03)
+
+    @cached_property
+    def _finest_relief(self) -> np.ndarray:
+        ratios = self._logs - np.log(self.mean)
+        # Blotches would hide the form of a thing.
+        coarse = closed(averaged(ratios, self.side // 8))
+        steps = np.arange(self.side) * 8 / self.side
+        spread = np.maximum(1 - np.abs(steps[:, None] - np.arange(9)), 0).astype(np.float32)
+        blotches = np.roll(spread @ coarse @ spread.T, self.side // 16, (1, 2))
+        slope = self.side / 128 * slopes(self._logs.mean(0))
+        return np.concatenate([ratios - 0.6 * blotches, slope])
+
+    def _relief(self, side: int) -> np.ndarray:
+        """Return a closed tile of at most so many texels: the logarithm of the ratio to the mean light, and its slope."""
+        return closed(shrunk(self._finest_relief, side))

@@ -1,0 +1,123 @@
+"""Run the pipeline's U-Net within the memory that is free."""
+
+import math
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass, replace
+from itertools import batched
+
+import torch
+from torch import Tensor
+from torch.utils.checkpoint import checkpoint
+
+from soundini.base.memory import FREE_FRACTION, free_bytes
+from soundini.errors import ConfigError
+from soundini.method.prior import ClassLabel, Prior
+from soundini.models.packs.pack import ModelPack
+from soundini.models.priors.denoiser import UNetDenoiser
+from soundini.models.priors.slim import SlimDenoiser
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.footprint import Footprint, footprint
+from soundini.sampling.pipeline.stages import PipelineStage, gradient_share
+from soundini.sampling.pipeline.timeline import Timeline
+
+_CPU_BATCH, _SLIM_BATCH = 50_000, 140_000
+"""Pixels in a batch on a CPU, usually and for the slim prior. Larger batches are slower there."""
+
+
+@dataclass(frozen=True)
+class BatchedPrior:
+    """A prior, with the ways in which it saves memory.
+
+    Args:
+        kept: number of frames whose activations are kept for the gradient. The others run again in the backward pass.
+        recomputes: whether it also needs gradient checkpointing within the network.
+        condition: what the network is told of each frame, and ``seen`` what it is shown. See :meth:`conditioned`.
+    """
+
+    prior: Prior
+    kept: int
+    recomputes: bool = False
+    label: ClassLabel = "random"
+    condition: Tensor | None = None
+    seen: Tensor | None = None
+
+    def conditioned(
+        self, timeline: Timeline, source: Tensor, m: Tensor, config: PipelineConfig
+    ) -> BatchedPrior:
+        """Give the prior what it takes beside the noisy frames: their prompts or sounds, and the source."""
+        prior, z = self.prior, timeline.targets
+        prior.cfg_scale = config.cfg_scale
+        condition = prior.read([{text: 1.0} if text else {} for text in timeline.prompts.tolist()])
+        if prior.condition_dim == z.shape[1]:
+            condition = z
+        seen = prior.see(source, m) if prior.sees_source else None
+        return replace(self, label=config.class_label, condition=condition, seen=seen)
+
+    def __call__(
+        self, x: Tensor, t: int, seed: int, tracked: list[int] | None, skipped: int = 0
+    ) -> Tensor:
+        """Compute ε_θ(x_t, t), with a gradient for the tracked frames, or for all if that is None.
+
+        Args:
+            skipped: number of first frames whose output is not needed, and is 0.
+        """
+
+        def run(frames: Tensor, rows: list[int]) -> Tensor:
+            condition, seen = (x if x is None else x[rows] for x in (self.condition, self.seen))
+            if self.prior.num_classes is not None:
+                condition = self.prior.class_labels(len(frames), t, self.label, seed)
+            # Weights that are not frozen would record a graph for the other frames too.
+            with torch.set_grad_enabled(frames.requires_grad):
+                return self.prior.output(frames, t, condition, seen)
+
+        def in_batches(frames: Tensor, rows: list[int]) -> list[Tensor]:
+            pixels = _SLIM_BATCH if isinstance(self.prior, SlimDenoiser) else _CPU_BATCH
+            size = min(self.kept, pixels // x[0, 0].numel()) if x.is_cpu else self.kept
+            batches = map(list, batched(rows, max(1, size), strict=False))
+            return [run(frames[batch], batch) for batch in batches]
+
+        tracked = [i for i in tracked or range(len(x)) if i >= skipped]
+        if not (x.requires_grad and torch.is_grad_enabled()):
+            tracked = []
+        others = sorted(set(range(skipped, len(x))) - set(tracked))
+        outputs = in_batches(x.detach(), others)
+        outputs += [checkpoint(run, x[[i]], [i], use_reentrant=False) for i in tracked[self.kept :]]
+        # These come last, so that the backward pass frees them before it recomputes the others.
+        outputs += in_batches(x, tracked[: self.kept])
+        order = [*others, *tracked[self.kept :], *tracked[: self.kept]]
+        output = torch.cat(outputs)[torch.tensor(order).argsort().tolist()]
+        return torch.cat([torch.zeros_like(output[:skipped]), output]) if skipped else output
+
+    def checkpointing(self) -> AbstractContextManager[None]:
+        if self.recomputes and isinstance(self.prior, UNetDenoiser):
+            return self.prior.recomputing(True)
+        return nullcontext()
+
+
+def most_frames(taken: Footprint, free: float) -> int:
+    return math.floor((free - taken.network_recomputed - taken.decoding) / taken.losses)
+
+
+@torch.enable_grad()
+def fit_network(
+    pack: ModelPack, config: PipelineConfig, stages: list[PipelineStage], frames: int
+) -> BatchedPrior:
+    """Choose the fastest way to run the prior that fits into memory, or refuse so many frames."""
+    size, share = stages[-1].size, gradient_share(stages)
+    taken = footprint(pack, config, size, recompute=False).with_gradient_at(share)
+    free = FREE_FRACTION * free_bytes(pack.device)
+    left = free - frames * taken.losses - taken.decoding
+    if left >= (each := max(taken.network, taken.working, 1)):
+        return BatchedPrior(pack.denoiser, min(frames, int(left // each)))
+    taken = footprint(pack, config, size).with_gradient_at(share)
+    if left >= taken.network_recomputed:
+        return BatchedPrior(pack.denoiser, 0, recomputes=True)
+    if (most := most_frames(taken, free)) < 1:
+        raise ConfigError(
+            "not even one frame fits into memory; lower config.size, or use dtype=torch.float16 on a GPU"
+        )
+    raise ConfigError(
+        "{count} frames do not fit into memory together; give at most {most}, or use edit_file, which takes any length",
+        count=frames,
+        most=most,
+    )

@@ -1,0 +1,1 @@
+"""Masks from shapes, files, and the parts and objects of a scene."""

@@ -1,0 +1,479 @@
+"""Reads the masks of a video's frames from an image, an animation, a video or a folder of images. White is edited."""
+
+import itertools
+import math
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+
+from soundini.base.settings_files import parse_seconds
+from soundini.errors import MaskError, MediaError, Message, Option, first_few
+from soundini.media.mask_files import exported_from
+from soundini.media.photograph import Photograph
+from soundini.media.picture_folders import exported_frames, is_own_mask
+from soundini.media.video import Video
+from soundini.scene.masks.pictures import (
+    ARRAY,
+    check_size,
+    count_pictures,
+    is_json,
+    is_picture,
+    of_rgb,
+    picture_size,
+    read_picture,
+    read_pictures,
+)
+from soundini.scene.masks.values import Meaning, Picture
+
+_IMAGES = {
+    *(".png", ".jpg", ".jpeg", ".jfif", ".bmp", ".tif", ".tiff", ".webp", ".gif"),
+    *(".tga", ".pgm", ".ppm", ".pbm", ".pnm", ".jp2", ".j2k", ".avif", ".heic", ".npy"),
+}
+"""Suffixes of files that must be images. Other files in a folder are examined, and ignored if they are not images."""
+_PHOTOGRAPHS = {".jpg", ".jpeg"}
+_MAX_DIGITS = 9
+"""Digits of a frame number at most."""
+_SAME_TIME = 0.002
+"""Seconds by which a container may round the time of a frame."""
+_MAX_RUNS = 8
+"""Runs of frames that a message names at most."""
+
+
+class Masks:
+    """The masks in a file or folder. Its content decides what it is, not its name.
+
+    The images of a folder are matched to frames by the numbers in their names, which begin at 0 or 1, or by their order. An
+    animation or a video is matched frame by frame if it has as many frames as the video, and otherwise by time. One that
+    was exported for a part, or is as long as the edited one, begins with that part.
+
+    Args:
+        path: an image, an animation, a video, or a folder of images.
+        video: the video that is edited; None to match frame by frame.
+        label: the one label that is edited; 0 for all.
+        inverted: whether black is edited, so that the masks may be all black.
+        stop: one past the last frame that needs a mask; None for all of the video.
+        first: the frame at which the edited part begins.
+        is_correction: whether they are kept or added. Then they may be all black or all white.
+
+    Attributes:
+        still: the one mask of all frames, float32 ``[H, W]`` in [0, 1]; None if frames have different masks.
+        files: for a folder, the image of each frame; otherwise empty.
+        is_exported: whether soundini wrote them, so that their levels and edges are final.
+        notes: assumptions about the masks, in one line each.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        size: tuple[int, int],
+        video: Video | None = None,
+        label: int = 0,
+        inverted: bool = False,
+        stop: int | None = None,
+        first: int = 0,
+        *,
+        is_correction: bool = False,
+    ) -> None:
+        self.path = path
+        self.still: np.ndarray | None = None
+        self.files: dict[int, Path] = {}
+        self.notes: list[Message] = []
+        self.is_exported = False
+        self._size = size
+        self._first = 0
+        self._video = video
+        self._film: Video | None = None
+        self._meaning = Meaning(path, label, is_correction=is_correction)
+        count = 1
+        timed = False
+        is_photograph = video is not None and video.info.is_photograph
+        if path.is_dir():
+            self.files = _images_in(path, video, slice(first, stop))
+            self.is_exported = any(map(is_own_mask, self.files.values()))
+            self._size = _fitting_size(min(self.files.values()), size, video)
+            count = len(self.files)
+        elif not path.exists() and any(map(_begins_with_time, path.parts)):
+            raise MaskError(
+                "{file}: a mask begins at a frame, not at a time; write it as 48=mask.png",
+                file=path,
+            )
+        elif not path.exists():
+            raise MaskError(
+                "the mask {file} does not exist; name an image, a video or a folder of images",
+                file=path,
+            )
+        elif is_picture(path) or _must_be_picture(path):
+            count, form = count_pictures(path)
+            timed = form not in (ARRAY, "TIFF")
+            if count == 1 or (form == "TIFF" and self._are_layers(count, stop)):
+                picture = read_picture(path, _fitting_size(path, size, video))
+                self._meaning.is_exact = self.is_exported = is_own_mask(path)
+                self._meaning.see(picture)
+                self.still = self._meaning.mask(picture)
+        else:
+            self._film = film = Video(path, alpha=True)
+            check_size(path, (film.info.height, film.info.width), _fitting_size(film, size, video))
+            self.is_exported = exported_from(film.info) is not None
+            count = len(film)
+            timed = True
+        if self.still is None:
+            self._meaning.is_exact = self.is_exported and self._film is None
+            for _, picture in self._pictures():
+                if self._meaning.see(picture) and self._film is not None:
+                    break  # the first frames of a mask video show what its values mean
+            if count == 1 and is_photograph:
+                self.still = self._meaning.mask(next(self._pictures())[1])
+        if not is_correction:
+            self._check_levels(inverted)
+        self.notes += self._meaning.notes()
+        self._by_time = False
+        if self.still is None and not self.files and video is not None and count != len(video):
+            self._place(video, range(len(video))[first:stop], count, is_timed=timed)
+
+    def _place(self, video: Video, part: range, count: int, *, is_timed: bool) -> None:
+        """Decide at which frame pictures begin that are not as many as the frames, and whether their times count."""
+        film, path = self._film, self.path
+        edges = np.array([*video.times(), video.end], float)
+        own = np.zeros(0)
+        if film is not None:
+            own = np.array([*film.times(), film.end], float)
+        elif is_timed:
+            own = np.array([time for time, _ in self._pictures()], float)
+            own = np.append(own, 2 * own[-1] - own[-2])
+        exported = None if film is None else exported_from(film.info)
+        if exported is not None and exported > part.start:
+            raise MaskError(
+                "the mask {file} was exported from frame {frame} on; export all that is edited, or use {option}",
+                file=path,
+                frame=exported,
+                option=Option("start", str(exported)),
+            )
+        is_counted = not is_timed
+        if exported is not None:
+            self._first = exported
+        elif part and part.start and _is_of_part(count, own, edges, part):
+            self._first = part.start
+            is_counted |= count == len(part)
+            self.notes.append(
+                Message(
+                    "the mask {file} fits the edited part and not the whole video, so it begins at frame {frame}",
+                    {"file": path, "frame": part.start},
+                )
+            )
+        if exported is not None and len(times := edges[exported:][:count]) == count:
+            is_counted = np.allclose(times - times[0], own[:-1], 0, _SAME_TIME)
+        self._by_time = not is_counted
+        if self._by_time:
+            self.notes.append(
+                Message(
+                    "the mask {file} has {count} frames, the video has a different number; matching them by time",
+                    {"file": path, "count": count},
+                )
+            )
+
+    def frames(self, start: int) -> Iterator[np.ndarray]:
+        """Yield the masks of frame ``start`` and all after it, float32 ``[H, W]`` in [0, 1]."""
+        if self.still is not None:
+            yield from itertools.repeat(self.still)
+        if self.files:
+            yield from map(self.at, itertools.count(start))
+        number = start
+        for picture in self._timed(start) if self._by_time else self._counted(start):
+            yield self._meaning.mask(picture)
+            number += 1
+        raise MaskError(
+            "the mask video {file} ends before frame {frame}, which the video has; make it as long, "
+            "or edit a part with {option}",
+            file=self.path,
+            frame=number,
+            option=Option("end"),
+        )
+
+    def at(self, frame: int) -> np.ndarray:
+        """Read the mask of one frame from a folder."""
+        if frame not in self.files:
+            raise self.lacking([frame])
+        return self._meaning.mask(read_picture(self.files[frame], self._size))
+
+    def lacking(self, missing: list[int], lacks_all: bool = False) -> MaskError:
+        """Return the error for a folder without images of some frames, or of all edited ones."""
+        if lacks_all:
+            return MaskError(
+                "the mask folder {folder} has no image for frames {frames}, counted from 0: its names count "
+                "from {first} to {last}; name the images by the numbers of the frames",
+                folder=self.path,
+                frames=listed(missing),
+                first=min(self.files),
+                last=max(self.files),
+            )
+        return MaskError(
+            "the mask folder {folder} has no image for frames {frames}, counted from 0; add them, or "
+            "let the others be carried there with {option}",
+            folder=self.path,
+            frames=listed(missing),
+            option=Option("region.track"),
+        )
+
+    def _are_layers(self, count: int, stop: int | None) -> bool:
+        """Return whether the pictures of a file are layers, of which the first one counts: there are too few for frames."""
+        if self._video is None or 2 * count > min(stop or len(self._video), len(self._video)):
+            return False
+        self.notes.append(
+            Message(
+                "the mask {file} holds {count} pictures, far fewer than there are frames; the first one is taken for all",
+                {"file": self.path, "count": count},
+            )
+        )
+        return True
+
+    def _pictures(self) -> Iterator[tuple[Fraction, Picture]]:
+        """Yield all pictures with their times in seconds, or with 0 if they have none."""
+        if self._film is not None:
+            for frame in self._film.frames():
+                yield frame.time, of_rgb(frame.rgb, frame.alpha)
+        elif self.files:
+            for path in self.files.values():
+                yield Fraction(0), read_picture(path, self._size)
+        else:
+            yield from read_pictures(self.path, self._size)
+
+    def _counted(self, start: int) -> Iterator[Picture]:
+        pictures = itertools.islice(self._pictures(), start - self._first, None)
+        return (picture for _, picture in pictures)
+
+    def _timed(self, start: int) -> Iterator[Picture]:
+        """Yield for each frame of the video the picture that is shown at its middle. The last one stays a little longer."""
+        assert self._video is not None
+        times = list(itertools.islice(self._video.times(), self._first, None))
+        times = [time - times[0] for time in times[start - self._first :]]
+        steps = [b - a for a, b in itertools.pairwise(times)]
+        half = (sorted(steps)[len(steps) // 2] if steps else 1 / self._video.info.frame_rate) / 2
+        pictures = self._pictures()
+        here = next(pictures)
+        there = next(pictures, None)
+        longest = Fraction(0)
+        for time in times:
+            while there is not None and there[0] <= time + half:
+                longest = max(longest, there[0] - here[0])
+                here = there
+                there = next(pictures, None)
+            if there is None and time > here[0] + max(longest, 2 * half) * 2:
+                return
+            yield here[1]
+
+    def _check_levels(self, inverted: bool) -> None:
+        """Refuse masks that are all black or all white. Reading stops as soon as both are found."""
+        some_white = inverted
+        some_black = False
+        made = (self._meaning.mask(picture) for _, picture in self._pictures())
+        for mask in made if self.still is None else [self.still]:
+            some_white = some_white or bool(mask.any())
+            some_black = some_black or bool(mask.min() <= 0.5)
+            if some_white and some_black:
+                return
+        if not some_white:
+            raise MaskError(
+                "the mask {file} is empty: nothing in it is white; white is what is edited, or black "
+                "with {option}",
+                file=self.path,
+                option=Option("region.invert"),
+            )
+        if inverted:
+            raise MaskError(
+                "the mask {file} is white everywhere, and with {option} nothing is edited; leave "
+                "{option} out",
+                file=self.path,
+                option=Option("region.invert"),
+            )
+        raise MaskError(
+            "the mask {file} is white everywhere; if you mean the whole frame, use {option}",
+            file=self.path,
+            option=Option("whole_frame"),
+        )
+
+
+def read_mask_image(path: Path, size: tuple[int, int]) -> np.ndarray:
+    """Read a mask image as float32 ``[H, W]``. It may be all black."""
+    picture = read_picture(path, size)
+    meaning = Meaning(path)
+    meaning.see(picture)
+    return meaning.mask(picture)
+
+
+def _is_of_part(count: int, own: np.ndarray, edges: np.ndarray, part: range) -> bool:
+    """Return whether masks are as many or as long as the frames from the start of a part, to its end or to the video's.
+
+    Args:
+        own: seconds at which each mask begins and the last one ends; empty if they have no times.
+        edges: the same for the frames of the video.
+    """
+    is_as_many = count in (len(part), len(edges) - 1 - part.start)
+    if not len(own):
+        return is_as_many
+    step = own[-1] / count
+    off_part = np.abs(edges[[part.stop, -1]] - edges[part.start] - own[-1]).min()
+    is_whole = abs(edges[-1] - own[-1]) <= min(off_part, step)
+    return not is_whole and (is_as_many or bool(off_part < step / 2))
+
+
+def _fitting_size(
+    mask: Path | Video, size: tuple[int, int], video: Video | None
+) -> tuple[int, int]:
+    """Return the size that a mask must have. That of a photograph may also be as small as the film."""
+    if video is not None and video.info.is_photograph:
+        film = Photograph(video.info.path).info
+        with suppress(MediaError):
+            own = (
+                picture_size(mask)
+                if isinstance(mask, Path)
+                else (mask.info.width, mask.info.height)
+            )
+            if own == (film.width, film.height):
+                return film.height, film.width
+    return size
+
+
+def _images_in(folder: Path, video: Video | None, part: slice) -> dict[int, Path]:
+    """Return the images of a folder by their frames. Hidden files and files of other kinds are ignored."""
+    files = sorted(filter(_is_mask_file, folder.iterdir()), key=_natural)
+    if not files:
+        raise _without_images(folder)
+    if clash := _clashing(files):
+        raise MaskError(
+            "the names in the mask folder {folder} do not show which frame {file} belongs to; "
+            "keep one image for each frame, with its number in its name",
+            folder=folder,
+            file=clash,
+        )
+    if video is not None:
+        known = exported_frames(files, video, range(len(video))[part]) or _by_time(files, video)
+        if known:
+            return known
+    return dict(zip(_frame_numbers(files, video), files, strict=True))
+
+
+def _by_time(files: Sequence[Path], video: Video) -> dict[int, Path]:
+    """Match pictures at an even rate to unevenly spaced frames. Return nothing if their number does not fit."""
+    rate = video.even_rate
+    if rate is None:
+        return {}
+    indices = [round(time * rate) for time in video.times()]
+    last = indices[-1]
+    most = max(last + math.ceil(rate), math.ceil(video.end * rate))
+    if len(files) <= len(indices) or not last < len(files) <= most:
+        return {}
+    return {frame: files[index] for frame, index in enumerate(indices)}
+
+
+def _without_images(folder: Path) -> MaskError:
+    """Return the error for a folder without images, which names a subfolder that has some."""
+    inside = {p.parent.relative_to(folder): p.suffix for p in folder.rglob("*") if _is_mask_file(p)}
+    if inside:
+        return MaskError(
+            "the mask folder {folder} holds no images, but the folder {inside}; name the one with an image for each frame",
+            folder=folder,
+            inside=min(inside, key=lambda name: (inside[name].lower() in _PHOTOGRAPHS, name)),
+        )
+    return MaskError(
+        "the mask folder {folder} holds no images; put one for each frame there", folder=folder
+    )
+
+
+def _begins_with_time(name: str) -> bool:
+    """Return whether a name begins with a time, as in ``0:02=mask.png``."""
+    time, equals, _ = name.partition("=")
+    return bool(equals) and parse_seconds(time) is not None
+
+
+def _is_mask_file(path: Path) -> bool:
+    if path.name.startswith(".") or not path.is_file():
+        return False
+    if path.suffix.lower() in _IMAGES:
+        return True
+    try:
+        return is_picture(path) and not is_json(path)
+    except MediaError:
+        return False
+
+
+def _must_be_picture(path: Path) -> bool:
+    """Return whether a file has the suffix of an image and is not a video. Reading it reports what is wrong."""
+    if path.suffix.lower() not in _IMAGES:
+        return False
+    try:
+        Video(path)
+    except MediaError:
+        return True
+    return False
+
+
+def _natural(path: Path) -> list[tuple[int, str]]:
+    """Return a key that sorts names by the numbers in them: 2 before 10."""
+    return [(int(p), "") if p.isdecimal() else (-1, p) for p in re.split(r"(\d+)", path.name)]
+
+
+def _frame_numbers(files: Sequence[Path], video: Video | None) -> Sequence[int]:
+    """Return the frame of each file, by the number in which the names differ, or by their natural order.
+
+    Numbers count from 1 if there is a 1 and no 0, or if they go up to the number of frames. Otherwise they count from 0. If they
+    span exactly as many frames as the video has, the lowest number is the first frame.
+    """
+    numbers = _numbers(files)
+    if numbers is None:
+        return range(len(files))
+    first = numbers[0]
+    last = numbers[-1]
+    begin = first if first < 2 else 0
+    if first > 1 and video is not None:
+        if last - first + 1 == len(video):
+            begin = first
+        elif last == len(video):
+            begin = 1
+    return [number - begin for number in numbers]
+
+
+def _clashing(files: Sequence[Path]) -> str | None:
+    """Return the name of a file without a number among files with numbers, or None. Files are in natural order."""
+    if len(files) < 2 or _numbers(files) is not None:
+        return None
+    groups = [re.findall(r"\d+", path.stem) for path in files]
+    usual = max({len(group) for group in groups}, key=[len(group) for group in groups].count)
+    if usual == 0:
+        return None
+    odd = [path.name for path, group in zip(files, groups, strict=True) if len(group) != usual]
+    if odd:
+        return odd[0]
+    if len(set(map(tuple, groups))) == 1:  # names that differ in letters have numbers as a part
+        return None
+    columns = [[int(text) for text in texts] for texts in zip(*groups, strict=True)]
+    frames = max(columns, key=lambda numbers: len(set(numbers)))
+    return next(
+        (path.name for path, number in zip(files, frames, strict=True) if frames.count(number) > 1),
+        files[0].name,
+    )
+
+
+def _numbers(files: Sequence[Path]) -> list[int] | None:
+    if len(files) < 2:
+        return None
+    groups = [re.findall(r"\d+", path.stem) for path in files]
+    if len({len(group) for group in groups}) > 1:
+        return None
+    for column in reversed(range(len(groups[0]))):
+        texts = [group[column] for group in groups]
+        numbers = [int(text) for text in texts if len(text) <= _MAX_DIGITS]
+        if len(numbers) == len(files) == len(set(numbers)) and numbers == sorted(numbers):
+            return numbers
+    return None
+
+
+def listed(numbers: Sequence[int]) -> str:
+    """Join numbers, and shorten runs: ``3, 4, 10 to 20``."""
+    groups = itertools.groupby(enumerate(numbers), lambda item: item[1] - item[0])
+    runs = ([number for _, number in group] for _, group in groups)
+    words = (f"{run[0]} to {run[-1]}" if len(run) > 2 else ", ".join(map(str, run)) for run in runs)
+    return first_few(words, _MAX_RUNS)

@@ -1,0 +1,238 @@
+"""Read the marks by which a user names an object, and follow it through each shot that has some."""
+
+from collections.abc import Generator, Iterator, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from soundini.base.runs import runs
+from soundini.config.pointing import Point, parse_during
+from soundini.config.written import parse_moment
+from soundini.errors import MaskError, Message, Option, first_few, message_of
+from soundini.events import MaskMade
+from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.masks.clip import NothingFoundError
+from soundini.scene.masks.shapes import box_doubts, read_numbers
+from soundini.scene.objects.followed import Begun, FollowedObjects, following, subjects_of
+from soundini.scene.objects.following import READ_SIDE, Followed, load_network
+from soundini.scene.objects.prompts import Prompt
+
+SUBJECT = "subject"
+"""Stands for the main subject of each shot."""
+NOT = "not:"
+"""Begins a point that takes away."""
+SHORTEST_LOSS = 0.15
+"""Seconds for which an object must be missing before it is reported."""
+_ONE_JUMP = 0.5
+"""Seconds within which several jumps are reported as one."""
+
+
+@dataclass(frozen=True)
+class Mark:
+    """A point, or a box from its top left corner, in fractions of the frame."""
+
+    text: str
+    point: Point
+    width: float
+    height: float
+    adds: bool
+
+    def prompt(self, frame: int) -> Prompt:
+        return Prompt(frame, self.point.x, self.point.y, self.width, self.height, self.adds)
+
+
+def parse_marks(text: str, size: tuple[int, int]) -> tuple[list[Mark], bool]:
+    """Parse marks that are joined by semicolons, and return whether ``subject`` is among them.
+
+    Args:
+        size: height and width of the frames, for marks in pixels.
+    """
+    items = [item.strip() for item in text.split(";") if item.strip()] or [text]
+    marks = [_mark(item, size) for item in items if item.lower() != SUBJECT]
+    return marks, len(marks) < len(items)
+
+
+def _mark(text: str, size: tuple[int, int]) -> Mark:
+    adds = not text.lower().startswith(NOT)
+    numbers, at, time = (text if adds else text[len(NOT) :]).partition("@")
+    is_box = len(numbers.replace(",", " ").split()) == 4
+    try:
+        pairs = read_numbers("box" if is_box and adds else "point", numbers, size) / size[::-1]
+    except MaskError:
+        raise MaskError(
+            "{text!r} names no object; write a point x,y or a box x,y,w,h, in pixels or fractions, "
+            "such as 0.4,0.6 or 0.4,0.6@2s; not:x,y to take away; or subject",
+            text=text,
+        ) from None
+    try:
+        moment = parse_moment(time) if at else None
+    except ValueError as error:
+        raise MaskError("{text}: {why}", text=text, why=message_of(error)) from None
+    corner, far = pairs[0].clip(0, 1), pairs.sum(0).clip(0, 1)
+    if (far <= corner).any() if is_box else (corner != pairs[0]).any():
+        raise MaskError(
+            "the object {text} is outside the {width}x{height} frame; mark it inside",
+            text=text,
+            width=size[1],
+            height=size[0],
+        )
+    x, y = corner.tolist()
+    width, height = (far - corner).tolist()
+    return Mark(text, Point(x, y, moment), width, height, adds)
+
+
+def following_marks(
+    text: str,
+    reader: FootageReader,
+    size: tuple[int, int],
+    device: str,
+    notes: list[Message],
+    begun: Begun = lambda *_: None,
+    *,
+    during: str = "",
+    option: str = "object",
+    part: range | None = None,
+    is_rough: bool = False,
+) -> Generator[MaskMade, None, FollowedObjects]:
+    """Follow the object that some marks name. Stop iterating to cancel; what is done is kept.
+
+    Args:
+        size: see :func:`parse_marks`.
+        notes: a list to which doubts are added, one line each.
+        during: ``sound.during`` of the effect on it.
+        option: by which the marks were given, for messages.
+        part: the frames that are edited, if more were read. Shots outside them are left aside.
+        is_rough: follow it by colours and motion, even if the network is installed.
+
+    Raises:
+        MaskError: a mark cannot be read, is outside the frames, or is on nothing.
+    """
+    marks, has_subject = parse_marks(text, size)
+    footage = reader.read(READ_SIDE)
+    part = part or footage.frames
+    rows = range(part.start - footage.frames.start, part.stop - footage.frames.start)
+    placed = [(_row_of(mark, footage, rows), mark) for mark in marks]
+    prompts = {}
+    for shot in footage.camera.shots:
+        if shot.first >= rows.stop or shot.first + len(shot) <= rows.start:
+            continue
+        own = [m.prompt(row - shot.first) for row, m in placed if 0 <= row - shot.first < len(shot)]
+        if has_subject and not any(prompt.adds for prompt in own):
+            found = subjects_of(shot, footage.mattes)
+            own = found and [*found, *own]
+        prompts[shot] = [own] if own else []
+    if has_subject and not any(prompts.values()):
+        raise NothingFoundError(
+            "the video has no clear subject; point at one, such as {option}",
+            option=Option(option, "0.5,0.5"),
+        )
+    if option == "object" and not any(prompts.values()):
+        raise _outside(marks[0], footage, rows)
+    network = None if is_rough else load_network(device)
+    if network is None and not is_rough:
+        notes.append(
+            Message(
+                "the object is followed roughly, by colours and motion; for a clean matte, "
+                'run in your clone of soundini: pip install ".[objects]", and then: soundini weights fetch objects'
+            )
+        )
+    doubts = list(_doubts(marks, footage, rows, size, during))
+    try:
+        objects = yield from following(reader, prompts, network, begun=begun)
+    except MaskError as error:
+        sought = error.message.values.get("x"), error.message.values.get("y")
+        for row, mark in placed:
+            if (mark.point.x, mark.point.y) == sought:
+                missed = Message(
+                    "there is no object at {text} in frame {frame}, at {time:.1f} s; point at the middle of one, "
+                    "draw a box around it, or name another time after @",
+                    {
+                        "text": mark.text,
+                        "frame": footage.frames[row],
+                        "time": float(footage.times[row]),
+                    },
+                )
+                raise NothingFoundError("{problems}", problems=(missed, *doubts)) from None
+        raise
+    notes += [*doubts, *_losses(objects, rows, option), *_swaps(objects, rows, option)]
+    return objects
+
+
+def _doubts(
+    marks: Sequence[Mark], footage: Footage, rows: range, size: tuple[int, int], during: str
+) -> Iterator[Message]:
+    """Say which marks may mean another box or another frame."""
+    first, second, last = (float(footage.times[row]) for row in (rows[0], rows[0] + 1, rows.stop))
+    begin = next((begin for begin, end in parse_during(during) if end > first), first)
+    for mark in marks:
+        if mark.width:
+            yield from box_doubts(mark.text.partition("@")[0], size)
+        if mark.point.moment is None and second <= begin < last and not footage.is_still:
+            yield Message(
+                "the mark {text} is sought at {time:.1f} s, before the effect begins; to seek it then, write {later}",
+                {"text": mark.text, "time": first, "later": f"{mark.text}@{begin:g}s"},
+            )
+
+
+def _row_of(mark: Mark, footage: Footage, rows: range) -> int:
+    if mark.point.moment is None:
+        return rows.start
+    row = mark.point.frame_in(footage.frames, footage.times)
+    if not 0 <= row < len(footage.frames):
+        raise _outside(mark, footage, rows)
+    return row
+
+
+def _outside(mark: Mark, footage: Footage, rows: range) -> MaskError:
+    return MaskError(
+        "the object {text} is marked outside the edited part, {begin:.1f} to {end:.1f} s of the video; "
+        "mark it at a time within",
+        text=mark.text,
+        begin=float(footage.times[rows.start]),
+        end=float(footage.times[rows.stop]),
+    )
+
+
+def _losses(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
+    """Say when the object is missing. A correction is only meant for the shots in which it is marked."""
+    footage = objects.footage
+    edited = np.intersect1d(rows, np.flatnonzero(footage.is_edited)).tolist()
+    meant = [row for row in edited if option == "object" or objects.shots[footage.shot_of(row)]]
+    unseen = np.setdiff1d(meant[:1] if footage.is_still else meant, objects.rows(Followed.seen))
+    missing = runs(np.isin(np.arange(rows.stop), unseen))
+    spans = [(float(footage.times[first]), float(footage.times[stop])) for first, stop in missing]
+    spans = [(begin, end) for begin, end in spans if end - begin >= SHORTEST_LOSS]
+    if not spans:
+        return []
+    shown = [f"{begin:.1f}-{end:.1f}" for begin, end in spans]
+    again = Option(option, f"X,Y@{sum(spans[0]) / 2:.1f}s")
+    return [
+        Message(
+            "the object is not seen at {times} s; if it is there, mark it again: {option}",
+            {"times": first_few(shown), "option": again},
+        )
+    ]
+
+
+def jump_spans(rows: Sequence[int], footage: Footage) -> list[range]:
+    """Join the ascending rows of jumps that closely follow each other."""
+    spans: list[range] = []
+    for row in rows:
+        is_close = spans and footage.times[row] - footage.times[spans[-1][-1]] < _ONE_JUMP
+        spans.append(range(spans.pop().start if is_close else row, row + 1))
+    return spans
+
+
+def _swaps(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
+    """Say when a look-alike may have taken the object's place."""
+    footage = objects.footage
+    spans = jump_spans([row for row in objects.rows(Followed.jumps) if row in rows], footage)
+    times = [f"{float(footage.times[span.start]):.1f}" for span in spans]
+    if not times:
+        return []
+    return [
+        Message(
+            "the object jumps at {times} s, perhaps to a look-alike; if so, draw a box around it there: {option}",
+            {"times": first_few(times), "option": Option(option, f"X,Y,W,H@{times[0]}s")},
+        )
+    ]

@@ -1,0 +1,25 @@
+"""Measure a sound in a few bands and short steps, and turn some of the steps down."""
+
+import cv2
+import numpy as np
+
+from soundini.sound.hearing.mel import MelConfig, mel_spectrogram
+
+BANDS = MelConfig(n_mels=24, f_min=-100.0, norm=None)
+"""Bands whose powers add up to that of the sound. The first begins below 0 Hz, so that it holds the deepest rumble too."""
+STEP = BANDS.hop_length / BANDS.sample_rate
+"""Seconds from one step to the next."""
+PAUSE_STEPS = 3
+"""Steps over which powers are averaged. A pause between words lasts at least that long: 70 ms."""
+
+
+def band_powers(waveform: np.ndarray) -> np.ndarray:
+    """Compute the powers ``[bands, steps]`` of a mono waveform at the ear's rate. None of them is 0."""
+    return cv2.blur(mel_spectrogram(waveform, BANDS), (PAUSE_STEPS, 1)).clip(1e-9)
+
+
+def apply_gains(samples: np.ndarray, sample_rate: int, gains: np.ndarray) -> np.ndarray:
+    """Multiply samples ``[C, N]`` by one gain for each step."""
+    middles = (np.arange(len(gains) - 1) + 0.5) * STEP * sample_rate
+    lengths = np.diff(middles.astype(int), prepend=0, append=samples.shape[1])
+    return samples * np.repeat(gains, lengths)

@@ -1,0 +1,171 @@
+"""The ear: one small network that names sounds second by second. ``soundini train ear`` trains it."""
+
+import json
+from collections.abc import Sequence
+from functools import cache
+from pathlib import Path
+
+import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
+from safetensors import safe_open
+
+from soundini.base.dnn import reading_weights
+from soundini.sound.hearing.network import WindowNetwork
+from soundini.sound.hearing.passages import Division, divide
+from soundini.sound.hearing.segments import hann_sums, interpolated
+from soundini.sound.hearing.spectra import (
+    BANDS,
+    COLUMN_RATE,
+    COLUMN_SAMPLES,
+    WINDOW_COLUMNS,
+    band_magnitudes,
+    network_input,
+)
+from soundini.sound.hearing.table import Kinds
+from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.hearing.talk import goes_on_under_talk, with_both_guesses, without_words
+from soundini.sound.hearing.windows import (
+    HOP,
+    HOP_COLUMNS,
+    STEP,
+    Span,
+    Windows,
+    class_shares,
+    pooled_spectra,
+)
+
+EAR_FILE = Path(__file__).with_name("ear.safetensors")
+OUTPUTS = ("logits", "features", "scores")
+"""The linear layers that read the hidden one, named after the fields of :class:`~soundini.sound.hearing.windows.Windows`."""
+_CHUNK_COLUMNS = 40 * HOP_COLUMNS
+"""Columns that are analysed at once, which limits the memory."""
+_BATCH = 40
+"""Windows that are heard at once, for the same reason."""
+_MARGIN = 2
+"""Columns at the ends of a chunk that would hear its padding."""
+_FADE = 0.2
+"""Seconds in which the shares of one passage turn into those of the next."""
+
+
+class Ear(Tagger[Windows]):
+    """Hears windows of about a second, four times a second. The gain makes no difference."""
+
+    speech_logit = -2.5
+
+    def __init__(self, path: Path = EAR_FILE) -> None:
+        with reading_weights(path, "the ear") as weights, safe_open(path, "np") as file:
+            super().__init__(tuple(json.loads(file.metadata()["classes"])))
+            self._network = WindowNetwork(weights)
+            self._layers = {n: (weights[f"{n}.weight"].T, weights[f"{n}.bias"]) for n in OUTPUTS}
+
+    @property
+    def feature_count(self) -> int:
+        return len(self._layers["features"][1])
+
+    def tag_waveform(self, waveform: np.ndarray) -> Windows:
+        """Hear a sound. Where another goes on under a voice, only the logit of ``Speech`` is that of the words."""
+        mixed, speech = self._tag_columns(_spectrogram(waveform)), self.classes.index("Speech")
+        if not (speaks := mixed.logits[:, speech] > self.speech_logit).any():
+            return mixed
+        beneath = self._tag_columns(without_words(mixed.columns, mixed.in_columns(speaks)), mixed)
+        goes_on = mixed.in_columns(goes_on_under_talk(mixed, beneath, speaks))[:, None]
+        if not goes_on.any():
+            return mixed
+        heard = self._tag_columns(np.where(goes_on, beneath.columns, mixed.columns), beneath)
+        heard.logits[:, speech] = mixed.logits[:, speech]
+        return with_both_guesses(mixed, heard)
+
+    def speaks_at(self, waveform: np.ndarray, times: np.ndarray) -> np.ndarray:
+        """Return whether somebody speaks at each of some seconds."""
+        tags = self._tag_columns(_spectrogram(waveform))
+        logits = tags.logits[:, self.classes.index("Speech")]
+        return np.interp(times, tags.times, logits) > self.speech_logit
+
+    def divide(self, tags: Windows) -> Division:
+        return divide(tags, Kinds.of(self.table))
+
+    def shares(self, tags: Windows) -> np.ndarray:
+        passages = self.divide(tags).passages
+        return np.array([each.shares for each in passages])[_numbers_at(passages, tags.times)]
+
+    def shares_at(
+        self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None
+    ) -> np.ndarray:
+        tags = self.cached_tags(waveform)
+        if window_seconds is not None:
+            weights, reach = np.sqrt(tags.power), window_seconds / 2
+            means = (_running_mean(x, weights, reach) for x in (tags.scores, tags.logits))
+            return interpolated(times, tags.times, class_shares(*means))
+        spans = self.divide(tags).foreground
+        fades = [min(_FADE, each.seconds) / 2 for each in spans]
+        ends = [(x.first * STEP + n, x.stop * STEP - n) for x, n in zip(spans, fades, strict=True)]
+        return interpolated(times, np.ravel(ends), np.repeat([x.shares for x in spans], 2, 0))
+
+    def also_heard(self, waveform: np.ndarray, times: np.ndarray) -> np.ndarray:
+        shares = super().also_heard(waveform, times)
+        for each in self.divide(self.cached_tags(waveform)).background:
+            shares[(times >= each.first * STEP) & (times < each.stop * STEP)] = each.shares
+        return shares
+
+    def features_at(self, waveform: np.ndarray, times: np.ndarray, reach: float) -> np.ndarray:
+        """Average the features for some seconds on either side of each time, but never across a change of sound: ``[T, F]``."""
+        tags = self.cached_tags(waveform)
+        spans = self.divide(tags).foreground
+        numbers = _numbers_at(spans, times)
+        features = np.zeros((len(times), self.feature_count), np.float32)
+        for number in np.unique(numbers):
+            rows, weights = tags.weights_in(spans[number].first, spans[number].stop)
+            means, inside = _running_mean(tags.features[rows], weights, reach), numbers == number
+            features[inside] = interpolated(times[inside], tags.times[rows], means)
+        return features
+
+    def _listen(self, windows: np.ndarray) -> dict[str, np.ndarray]:
+        hidden = self._network(network_input(windows))
+        return {name: hidden @ weight + bias for name, (weight, bias) in self._layers.items()}
+
+    def _tag_columns(self, columns: np.ndarray, known: Windows | None = None) -> Windows:
+        """Hear a spectrogram. Windows that are the same in a known one of its length are not heard again."""
+        last = len(columns) - WINDOW_COLUMNS
+        starts = np.append(np.arange(0, last - HOP_COLUMNS // 2, HOP_COLUMNS), last)
+        windows = sliding_window_view(columns, (WINDOW_COLUMNS, BANDS))[:, 0]
+        widths = {name: (len(starts), len(bias)) for name, (_, bias) in self._layers.items()}
+        heard = {n: np.empty(x, np.float32) for n, x in (widths | {"power": starts.shape}).items()}
+        rows = np.arange(len(starts))
+        if known:
+            heard = {name: getattr(known, name).copy() for name in heard}
+            differs = sliding_window_view((columns != known.columns).any(1), WINDOW_COLUMNS)
+            rows = rows[differs[starts].any(1)]
+        for first in range(0, len(rows), _BATCH):
+            own = rows[first : first + _BATCH]
+            batch = windows[starts[own]].astype(np.float32)
+            for name, x in (self._listen(batch) | {"power": np.square(batch).mean((1, 2))}).items():
+                heard[name][own] = x
+        times = (starts + WINDOW_COLUMNS / 2) / COLUMN_RATE
+        return Windows(times=times, spectra=pooled_spectra(columns), columns=columns, **heard)
+
+
+def _spectrogram(waveform: np.ndarray) -> np.ndarray:
+    """Compute :attr:`Windows.columns`. A sound that is shorter than a window is followed by silence."""
+    if (missing := WINDOW_COLUMNS * COLUMN_SAMPLES - len(waveform)) > 0:
+        waveform = np.pad(waveform, (0, missing))
+    peak = max(waveform.max(), -waveform.min(), 1e-9)
+    columns = np.empty((len(waveform) // COLUMN_SAMPLES, BANDS), np.float16)
+    for first in range(0, len(columns), _CHUNK_COLUMNS):
+        before, own = min(first, _MARGIN), columns[first : first + _CHUNK_COLUMNS]
+        begin, end = np.multiply((first - before, first + len(own) + _MARGIN), COLUMN_SAMPLES)
+        own[:] = band_magnitudes(waveform[begin:end])[before:][: len(own)] / peak
+    return columns
+
+
+def _numbers_at(spans: Sequence[Span], times: np.ndarray) -> np.ndarray:
+    return np.searchsorted([each.first * STEP for each in spans[1:]], times, "right")
+
+
+def _running_mean(rows: np.ndarray, weights: np.ndarray, seconds: float) -> np.ndarray:
+    column, reach = weights[:, None] + 1e-12, round(seconds / HOP)
+    return hann_sums(rows * column, reach) / hann_sums(column, reach)
+
+
+@cache
+def embedded_ear() -> Ear:
+    return Ear()

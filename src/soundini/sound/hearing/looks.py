@@ -1,0 +1,169 @@
+"""What a sound can look like: where each belongs in a scene, how it moves, and how much of each a frame shows.
+
+The table was written by a language model.
+"""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+
+import numpy as np
+
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.table import MOTIONS, Look
+
+GROUND = ("ground",)
+WATER = ("ground", "water")
+SKY = ("sky",)
+
+LOOKS = {
+    "flames": Look(
+        ("flames", "blazing orange flames", "a fireball"),
+        ("vehicle", "ground"),
+        MOTIONS["blaze"],
+        treatment="fire",
+    ),
+    "lava": Look(("lava", "glowing embers", "mud"), GROUND, MOTIONS["creep"]),
+    "waves": Look(
+        ("ocean waves", "the sea", "a flood"), WATER, MOTIONS["surge"], treatment="water"
+    ),
+    "falls": Look(("a waterfall",), WATER, MOTIONS["fall"], treatment="water"),
+    "stream": Look(("a river", "rapids", "a brook"), WATER, MOTIONS["flow"], treatment="water"),
+    "pond": Look(
+        ("a pond", "rain falling on puddles", "a swamp"),
+        WATER,
+        MOTIONS["ripple"],
+        treatment="water",
+    ),
+    "plants": Look(("a meadow", "flowers", "grass", "a field"), GROUND, MOTIONS["sway"]),
+    "soil": Look(
+        ("snow", "sand", "fallen leaves", "stones", "moss", "a carpet"), GROUND, MOTIONS["still"]
+    ),
+    "clouds": Look(
+        ("storm clouds", "lightning", "a sunset", "northern lights", "fireworks"),
+        SKY,
+        MOTIONS["drift"],
+        treatment="soft",
+    ),
+    "stars": Look(("stars in the night sky", "a galaxy"), SKY, MOTIONS["turn"]),
+    "coating": Look(
+        ("frost", "rust", "gold", "a honeycomb"),
+        ("vehicle", "building", "ground"),
+        MOTIONS["still"],
+    ),
+    "wall": Look(("ivy", "graffiti", "bricks"), ("building",), MOTIONS["still"]),
+    "underwater": Look(
+        ("underwater", "bubbles", "a coral reef"), (), MOTIONS["float"], treatment="soft"
+    ),
+    "rain": Look(("falling rain", "a blizzard"), (), MOTIONS["pour"], treatment="other"),
+    "drops": Look(("raindrops on a window",), (), MOTIONS["trickle"], treatment="other"),
+    "mist": Look(("fog", "smoke", "a dust storm"), (), MOTIONS["waft"], treatment="soft"),
+}
+"""The looks of texts and of the embeddings of published sound encoders, by the name under which a command reports them."""
+_STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
+
+
+def is_water(look: Look) -> bool:
+    return look.treatment in ("water", "puddles")
+
+
+def is_rain(look: Look) -> bool:
+    return look.treatment in ("puddles", "drops")
+
+
+def floods(look: Look) -> bool:
+    """Return whether it is water in which figures wade."""
+    return look.treatment == "water"
+
+
+def only_ripples(look: Look) -> bool:
+    """Return whether it stays calm however loud its sound is, as a pond does."""
+    return look.motion == MOTIONS["ripple"]
+
+
+def submerges(look: Look) -> bool:
+    """Return whether it is a view under water."""
+    return look.treatment == "underwater" or (
+        look.treatment == "soft" and look.motion == MOTIONS["float"]
+    )
+
+
+def is_sky(look: Look) -> bool:
+    return look.parts[:1] == SKY
+
+
+@dataclass(frozen=True)
+class Flowing:
+    """The motion of a material in one frame.
+
+    Args:
+        travel: distance that it has moved (right, down), in tiles.
+        ripple: amplitude of the waves that stir it, in tiles.
+        phase: cycles that these waves have run.
+    """
+
+    travel: tuple[float, float] = (0.0, 0.0)
+    ripple: float = 0.0
+    phase: float = 0.0
+
+
+@dataclass(frozen=True, eq=False)
+class ShownLooks:
+    """Some looks by name, and the share of each in ``T`` frames, ``[T, looks]``."""
+
+    looks: Mapping[str, Look]
+    shares: np.ndarray
+
+    def __getitem__(self, rows: np.ndarray) -> ShownLooks:
+        return ShownLooks(self.looks, self.shares[rows])
+
+    @property
+    def by_frame(self) -> np.ndarray:
+        """The look that each frame has most of."""
+        return np.array(list(self.looks.values()), object)[self.shares.argmax(1)]
+
+    def main_look(self, strength: np.ndarray) -> str:
+        """Name the look that the frames have most of, each counting by its strength. Talk counts if there is nothing else."""
+        totals = (strength + 1e-6) @ self.shares
+        is_talk = np.array([look.kind == NO_EFFECT for look in self.looks.values()])
+        if not is_talk[self.shares.argmax(1)].all():
+            totals[is_talk] = 0
+        return list(self.looks)[int(totals.argmax())]
+
+    def flowing(self, times: np.ndarray, speed: float) -> list[Flowing]:
+        """Return the motion of the material in each frame.
+
+        Args:
+            times: time of each frame in seconds.
+            speed: factor on all motion.
+        """
+        # Squared, so that a trace of another look does not set a still one adrift.
+        shares = normalised(self.shares.astype(float) ** 2)
+        motions = [look.motion for look in self.looks.values()]
+        right, down, ripple, frequency = (shares @ [(*m.velocity, *m.ripple) for m in motions]).T
+        steps = speed * np.diff(times, prepend=times[0])
+        ways = (np.stack([right, down, frequency]) * steps).cumsum(1).T.tolist()
+        return [
+            Flowing((x, y), min(speed, 1) * amplitude, phase)
+            for (x, y, phase), amplitude in zip(ways, ripple.tolist(), strict=True)
+        ]
+
+
+def normalised(shares: np.ndarray) -> np.ndarray:
+    return shares / np.maximum(shares.sum(1, keepdims=True), 1e-12)
+
+
+def stands(look: Look) -> bool:
+    """Return whether something has an outline of its own, as flames, smoke and falling rain do."""
+    return look.motion in _STANDING
+
+
+def blazes(look: Look) -> bool:
+    return look.treatment in ("fire", "explosion")
+
+
+def lies(look: Look) -> bool:
+    return not {"ground", "water"}.isdisjoint(look.parts[:2]) and not stands(look)
+
+
+def treatments_of(looks: Iterable[Look]) -> np.ndarray:
+    return np.array([look.treatment for look in looks])

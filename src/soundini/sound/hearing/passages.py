@@ -1,0 +1,202 @@
+"""Divide a sound of any length into passages of one kind each.
+
+Viterbi proposes a border wherever the guess of the windows changes, and the spectrum places it exactly. Then the weakest
+borders are removed one by one, and each joined passage is named anew, until the sound itself changes at all that remain.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from itertools import pairwise
+
+import cv2
+import numpy as np
+
+from soundini.base.dnn import softmax
+from soundini.base.runs import runs
+from soundini.sound.hearing.borders import evidence_of_change, is_crossfade
+from soundini.sound.hearing.course import named_by_course
+from soundini.sound.hearing.events import BANGS, RUSHING, STORM, Event, find_events
+from soundini.sound.hearing.segments import segment_steps, sharpen
+from soundini.sound.hearing.table import Kinds, read_table
+from soundini.sound.hearing.windows import HOP, STEP, WINDOW, Span, Windows
+
+_PENALTY = 2.0
+"""Log likelihood in nats that a proposed border must gain."""
+_DOUBT = 0.01
+"""Share that every kind is given, so that a single certain window proposes nothing."""
+_REACH = round(0.6 / STEP)
+"""Steps by which a proposed border may move."""
+_AROUND, _AUDIBLE = round(4 / HOP) + 1, 0.1
+"""Windows among which the loudest is found, and the fraction of its amplitude below which a window counts less."""
+_CLAP, _FAINT_CLAP, _RUMBLE = 0.5, 0.02, 4.5
+"""Shares of thunder from which a second of rain holds a clap: in any case, and if its bass rises by this factor."""
+_RISE = 1.5
+"""Factor by which the bass of a clap rises in spite of a gain control."""
+_GUSTY = 1.15
+"""Spread of the bass within its calmest third, as a ratio, above which there may be wind on the microphone."""
+_BODY = slice(2, 5)
+"""The pooled bands just above the rumble of wind on the microphone, which a clap fills too."""
+_TREBLE, _DUCKED = slice(7, 13), 0.1
+"""The pooled bands from about 1.4 to 4 kHz, which every phone keeps, and the least that its gain control leaves of them."""
+_SILENT, _PAUSE = 1e-7, round(1.5 / STEP)
+"""Fraction of the highest power below which there is silence, and the steps of it that belong to the sound beside it."""
+_STORM_STEPS = round(10 / STEP)
+"""Steps on either side of a clap in which rain is a thunderstorm."""
+_STORM_SHARE = 0.85
+"""Most of the rain that becomes a thunderstorm. With the rest, a file that is called rain stays rain."""
+
+
+@dataclass(frozen=True)
+class Division:
+    """What is heard along a sound.
+
+    Args:
+        passages: cover the sound, without the events over them.
+        foreground: the same, interrupted by bangs and long silences.
+        background: the second sound wherever there are two.
+    """
+
+    passages: Sequence[Span]
+    foreground: Sequence[Span]
+    background: Sequence[Span]
+
+
+@lru_cache(maxsize=4)
+def divide(windows: Windows, kinds: Kinds) -> Division:
+    events = list(find_events(windows, kinds))
+    calm = _without_bangs(windows, events)
+    one_storm = with_one_storm(kinds)
+    joined = _joined(calm, one_storm, propose_passages(calm, one_storm))
+    named = (named_by_course(calm, each) for each in joined)
+    passages = [part for each in named for part in _with_storms(calm, kinds, each)]
+    foreground, background = passages, []
+    for event in events:
+        sound = event.sound
+        around = next(each for each in passages if each.stop > (sound.first + sound.stop) // 2)
+        leads = event.is_bang or kinds.likeliest(around.shares) == kinds.likeliest(sound.shares)
+        background.append(event.ambience if leads else sound)
+        if event.is_bang and kinds.likeliest(around.shares) not in BANGS:
+            foreground = _interrupted(foreground, sound)
+    for silence in _silences(windows):
+        foreground = _interrupted(foreground, silence)
+    return Division(passages, foreground, background)
+
+
+def _interrupted(spans: Sequence[Span], by: Span) -> list[Span]:
+    before = (replace(x, stop=min(x.stop, by.first)) for x in spans if x.first < by.first)
+    after = (replace(x, first=max(x.first, by.stop)) for x in spans if x.stop > by.stop)
+    return [*before, by, *after]
+
+
+def _silences(windows: Windows) -> Iterator[Span]:
+    """Yield the middle of each silence that is too long for a pause."""
+    power, shares = windows.spectra.sum(1), np.equal([*read_table()], "Silence").astype(np.float32)
+    for first, stop in runs(power <= _SILENT * power.max()):
+        begin, end = first + _PAUSE * (first > 0), stop - _PAUSE * (stop < len(power))
+        if stop - first > 2.5 * _PAUSE:
+            yield replace(windows.span(begin, end), shares=shares)
+
+
+def with_one_storm(kinds: Kinds) -> Kinds:
+    """Count thunder as rain, so that a clap is no passage of its own."""
+    return Kinds(tuple(STORM[0] if kind in STORM else kind for kind in kinds.of_class))
+
+
+def _without_bangs(windows: Windows, events: Sequence[Event]) -> Windows:
+    """Silence the windows that hear a bang, so that it neither names nor divides its ambience."""
+    power = windows.power.copy()
+    for bang in (each.sound for each in events if each.is_bang):
+        reached = bang.first * STEP - WINDOW / 2, bang.stop * STEP + WINDOW / 2
+        power[slice(*np.searchsorted(windows.times, reached))] = 0
+    return replace(windows, power=power)
+
+
+def propose_passages(windows: Windows, kinds: Kinds) -> list[Span]:
+    amplitudes = np.sqrt(windows.power)[:, None]
+    loudest = cv2.dilate(amplitudes, np.ones((_AROUND, 1), np.uint8))
+    weights = (amplitudes / (_AUDIBLE * loudest + 1e-12)).clip(max=1)
+    weights[[0, -1]] *= 2  # they alone hear the ends
+    shares = kinds.totals(softmax(windows.scores, 1))
+    rows = segment_steps(weights * np.log(shares + _DOUBT), _PENALTY)[1:]
+    firsts = [0, *(round((windows.times[row] - HOP / 2) / STEP) for row in rows)]
+    borders = {*sharpen(windows.decibels.T, firsts, _REACH), len(windows.spectra)}
+    return [windows.span(*ends) for ends in pairwise(sorted(borders))]
+
+
+def _joined(windows: Windows, kinds: Kinds, spans: list[Span]) -> list[Span]:
+    """Remove the weakest border until all are evident, and then the passages that only mix their neighbours."""
+
+    @lru_cache(maxsize=4 * len(spans))
+    def evidence(before: Span, after: Span) -> float:
+        return evidence_of_change(windows, kinds, before, after)
+
+    while len(spans) > 1:
+        weakest, at = min((evidence(*pair), n) for n, pair in enumerate(pairwise(spans)))
+        mixed = (n for n in range(len(spans) - 2) if is_crossfade(windows, *spans[n : n + 3]))
+        if weakest < 0:
+            spans[at : at + 2] = [windows.span(spans[at].first, spans[at + 1].stop)]
+        elif (at := next(mixed, None)) is not None:
+            before, middle, after = spans[at : at + 3]
+            border = (middle.first + middle.stop) // 2
+            spans[at : at + 3] = replace(before, stop=border), replace(after, first=border)
+        else:
+            break
+    return spans
+
+
+def _claps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
+    """Yield the steps at which it thunders in rain, or in what may be taken for it.
+
+    A phone turns the rain down during a clap, so the bass is measured as if the treble had stayed. In what is rather another
+    water, it has to rise alone, as it does in no wave. It must also rise from a calm that wind on the microphone does not
+    leave, unless it reaches higher than such wind while the treble ducks: a slow gain control leaves no even calm either.
+    """
+    kind, is_thunder = kinds.likeliest(passage.shares), np.equal(kinds.of_class, STORM[1])
+    if kind not in RUSHING:
+        return
+    is_rain, second = kind in STORM, round(1 / STEP)
+    steps = np.arange(passage.first, passage.stop)
+    steps = steps[np.interp(steps * STEP, windows.times, windows.power) > 0]  # without bangs
+    firsts = range(0, len(steps), second // 2)
+    if not firsts:
+        return
+    spectra = np.array([windows.spectra[steps[n : n + second]].mean(0) for n in firsts]) + 1e-20
+    treble = spectra[:, _TREBLE].sum(1)
+    gains = (treble / np.median(treble)).clip(_DUCKED, 1 if is_rain else None)
+    bass = spectra[:, :3].sum(1)
+    rises, bass = bass > _RISE * np.median(bass), bass / gains  # in an ebb, only the treble falls
+    calm = bass + 0.1 * np.median(spectra.sum(1))
+    is_gusty = np.quantile(calm, 0.35) > _GUSTY * np.quantile(calm, 0.05)
+    body, before = spectra[:, _BODY].sum(1), (np.arange(len(firsts)) - 2).clip(0)
+    ducks = (body > body[before]) & (treble < treble[before])
+    ducks &= body / gains > _RUMBLE * np.median(body / gains)
+    rumbles = rises & (bass > _RUMBLE * np.median(calm)) & (ducks | (is_rain or not is_gusty))
+    for first, is_deep in zip(steps[firsts].tolist(), rumbles, strict=True):
+        thunder = windows.span(first, min(first + second, passage.stop)).shares @ is_thunder
+        if thunder > (_FAINT_CLAP if is_deep else _CLAP if is_rain else 1):
+            yield first - passage.first
+
+
+def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span]:
+    """Count the rain around a clap of thunder as a thunderstorm. In a mean over time, a few claps would be lost."""
+    waters = [*{STORM[0], kinds.likeliest(passage.shares)} - {STORM[1]}]
+    is_rain, length = np.isin(kinds.of_class, waters), passage.stop - passage.first
+    is_thunder, is_stormy = np.equal(kinds.of_class, STORM[1]), np.zeros(length, bool)
+    for step in _claps(windows, kinds, passage):
+        is_stormy[max(0, step - _STORM_STEPS) : step + _STORM_STEPS] = True
+    if not is_stormy.any():
+        yield passage
+        return
+    for first, stop in runs(~is_stormy):
+        lull = windows.span(passage.first + first, passage.first + stop)
+        is_stormy[first:stop] = (
+            stop - first < _STORM_STEPS or kinds.likeliest(lull.shares) not in waters
+        )
+    for first, stop in pairwise([0, *(np.flatnonzero(np.diff(is_stormy)) + 1).tolist(), length]):
+        part = named_by_course(windows, windows.span(passage.first + first, passage.first + stop))
+        moved, thunder = (
+            _STORM_SHARE * is_stormy[first] * is_rain * part.shares,
+            is_thunder * (part.shares + 1e-9),
+        )
+        yield replace(part, shares=part.shares - moved + moved.sum() * thunder / thunder.sum())

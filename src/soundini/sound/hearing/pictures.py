@@ -1,0 +1,41 @@
+"""The distinct pictures of the table of sounds, for a user to choose from."""
+
+from dataclasses import dataclass
+
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.said import short_name
+from soundini.sound.hearing.table import SoundClass, read_table
+
+
+@dataclass(frozen=True)
+class Picture:
+    """A picture, the first row that shows it, if possible without birds, and the names of all classes that do."""
+
+    phrase: str
+    row: SoundClass
+    classes: tuple[str, ...]
+
+    @property
+    def word(self) -> str:
+        """The value of ``sound.heard_as`` that asks for it."""
+        return short_name(self.row.name)
+
+
+def phrase_of(row: SoundClass) -> str:
+    """Name the picture of a row: by its first phrase, by its effect if it is drawn, or not at all if it is speech."""
+    if row.effect == NO_EFFECT:
+        return ""
+    return row.effect if row.treatment == "drawn" else row.phrases[0]
+
+
+def table_pictures() -> list[Picture]:
+    rows: dict[str, list[SoundClass]] = {}
+    for row in read_table().values():
+        rows.setdefault(phrase_of(row), []).append(row)
+    return [
+        Picture(
+            phrase, min(own, key=lambda row: row.effect == "birds"), tuple(row.name for row in own)
+        )
+        for phrase, own in rows.items()
+        if phrase
+    ]

@@ -1,0 +1,57 @@
+"""Take the words of somebody who talks out of a spectrogram, so that the ear hears what goes on beneath them."""
+
+from functools import cache
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from soundini.base.dnn import reading_weights, sigmoid
+from soundini.sound.hearing.spectra import BANDS
+
+VOICES_FILE = Path(__file__).with_name("voices.safetensors")
+DILATIONS = (1, 2, 4, 8, 16, 32)
+"""Columns between the taps of each residual layer."""
+DEEPEST = 4.6
+"""Most that a cell is turned down, in nepers: 40 dB."""
+_WORD = np.ones((121, 1), np.uint8)
+"""Columns within which a voice pauses in every band: 1.2 s."""
+_RANGE = 8.0
+"""Nepers below the loudest cell of a word's length that are told apart."""
+
+
+def voice_input(magnitudes: np.ndarray) -> np.ndarray:
+    """Measure each cell against its band between words and against the loudest nearby, and how striped its surroundings are.
+
+    Returns:
+        Nepers, ``[columns, 3 * BANDS]``.
+    """
+    levels = np.log(magnitudes + 1e-9, dtype=np.float32)
+    loudest = cv2.dilate(levels.max(1, keepdims=True), _WORD)
+    levels = np.maximum(levels, loudest - _RANGE)
+    held = cv2.blur(levels, (1, 5))
+    floor = cv2.morphologyEx(held, cv2.MORPH_OPEN, _WORD, borderType=cv2.BORDER_REFLECT)
+    stripes = cv2.blur(np.abs(held - cv2.blur(held, (5, 1))), (7, 1))
+    return np.hstack([levels - floor, levels - loudest + _RANGE / 2, 5 * stripes - 1])
+
+
+def voice_excess(magnitudes: np.ndarray) -> np.ndarray:
+    """Estimate the nepers by which a voice raises each cell of ``[columns, BANDS]``."""
+    weights, given = _weights(), voice_input(magnitudes)
+
+    def layer(name: str, x: np.ndarray) -> np.ndarray:
+        return x @ weights[f"{name}.weight"] + weights[f"{name}.bias"]
+
+    x = layer("first", given)
+    for number, gap in enumerate(DILATIONS):
+        padded = np.pad(x.clip(0), ((gap, gap), (0, 0)))
+        taps = np.hstack([padded[tap * gap :][: len(x)] for tap in range(3)])
+        x += layer(f"layers.{number}", taps)
+    gate, rise = np.hsplit(layer("last", x.clip(0)), 2)
+    return sigmoid(gate) * (given[:, :BANDS] + rise).clip(0)
+
+
+@cache
+def _weights() -> dict[str, np.ndarray]:
+    with reading_weights(VOICES_FILE, "the ear") as weights:
+        return {n: x.T.reshape(-1, len(x)) if x.ndim > 1 else x for n, x in weights.items()}

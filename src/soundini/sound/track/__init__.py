@@ -1,0 +1,1 @@
+"""The sound of each frame: its timing, class, level, push and onsets."""

@@ -1,0 +1,432 @@
+"""Align a sound with frames: where it starts, how strong it is at each frame, and what it is."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Protocol
+
+import numpy as np
+
+from soundini.config.pointing import parse_during, parse_times
+from soundini.config.sound import SoundConfig
+from soundini.config.written import parse_band, parse_envelope, parse_points
+from soundini.errors import UnheardError
+from soundini.media.decoding import AUDIBLE_PEAK
+from soundini.media.loudness import (
+    ONSET_LEAD,
+    envelope,
+    full_level,
+    levelled,
+    onset_levels,
+    onset_times,
+)
+from soundini.media.meter import MOMENT
+from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
+from soundini.sound.hearing.ambience import FAINTER
+from soundini.sound.hearing.bands import apply_gains
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
+from soundini.sound.hearing.tagger import CONTEXT_SECONDS, Tagger
+from soundini.sound.hearing.triggers import all_triggers
+from soundini.sound.track.names import named_classes
+from soundini.sound.track.piece import SAMPLE_RATE, Piece
+from soundini.sound.track.speech import speech_gains
+from soundini.sound.track.timeline import CUT, Span, presence, repeated
+
+UNSEEN = 0.01
+"""Strength of an effect that changes no pixel by more than two or three of 255 levels."""
+SHORTEST_PART = 0.1
+"""Seconds of sound that a network gets at least."""
+FAINT_BAND = 0.03
+"""Level of a band, as a fraction of the whole sound's, below which it counts as quiet."""
+MUSIC_AROUND = 10
+"""Seconds before and after the frames in which music is analysed at least."""
+MUSIC_BLOCK = 60
+"""Music is analysed in whole blocks of so many seconds, so that a short edit and its previews hear exactly the same."""
+CLEAR_BEAT = 0.5
+"""Clarity from which a beat counts."""
+GIVEN_STRENGTH = 0.7
+"""Strength that an onset has at least if the user puts it somewhere, so that it shows in silence."""
+UNDERRATED = 0.8
+"""Share of the strength that an onset is due, below which its loudness does not do."""
+
+
+class Loader(Protocol):
+    """Loads a recording between two of its seconds."""
+
+    def __call__(self, *, start: float, end: float) -> Sound: ...
+
+
+@dataclass(frozen=True, eq=False)
+class PlacedSound:
+    """A sound on the clock of a video.
+
+    Args:
+        sound: None for an effect without a sound, which is as strong as its curve says.
+        start: second of the video at which the recording begins.
+        load: loads more of the recording, if ``sound`` is only a part of it.
+    """
+
+    sound: Sound | None
+    config: SoundConfig
+    start: float
+    load: Loader | None = None
+
+    @classmethod
+    def alone(cls, sound: Sound, config: SoundConfig) -> PlacedSound:
+        """Place a sound that has no video by its offset."""
+        return cls(sound, config, config.offset)
+
+    @classmethod
+    def playing(
+        cls, sound: Sound | None, config: SoundConfig, plays: Sequence[Span], until: float
+    ) -> PlacedSound:
+        """Place a whole recording at its :func:`~soundini.sound.track.timeline.plays_of`, up to a second of the video."""
+        if sound is not None and len(plays) > 1:
+            sound = repeated(sound, plays, until, loop=config.loop)
+            config = config.model_copy(update={"loop": False})
+        return cls(sound, config, plays[0][0])
+
+    def along(self, times: Sequence[float] | np.ndarray, span: tuple[float, float]) -> AlignedSound:
+        """Align the sound with moments of the video.
+
+        Args:
+            times: seconds of the video, such as the middle of each frame.
+            span: seconds at which the first frame begins and the last one ends.
+        """
+        begin, end = span
+        offset = self.start - begin
+        loops = self.sound is not None and self.config.loop
+        if self.sound is not None and offset <= 0 and offset + self.sound.duration >= end - begin:
+            loops = False  # its end would be heard before its start
+        config = self.config.model_copy(update={"offset": offset, "loop": loops})
+        times = np.asarray(times, float) - begin
+        return AlignedSound(self.sound, config, times, end - begin, self.load, begin)
+
+
+@dataclass(frozen=True, eq=False)
+class AlignedSound:
+    """A sound along some frames.
+
+    Args:
+        config: its settings. The offset, like ``times``, counts from the start of the first frame.
+        duration: seconds until the end of the last frame.
+        began: second of the video at which the first frame begins.
+        shows_onsets: whether the user has chosen an effect with onsets. Then no bang is taken for a bump on the microphone.
+        after_silence: whether its beginning is an onset.
+        borders: seconds between passages that each have their own range of loudness.
+        ambiences: the numbers of those passages that are clearly no noise, and so count even if they are faint.
+        unchanged: the seconds of passages that change nothing. No picture lingers into them.
+    """
+
+    sound: Sound | None
+    config: SoundConfig
+    times: np.ndarray
+    duration: float
+    load: Loader | None = None
+    began: float = 0.0
+    shows_onsets: bool = False
+    after_silence: bool = True
+    borders: tuple[float, ...] = ()
+    ambiences: tuple[int, ...] = ()
+    unchanged: tuple[Span, ...] = ()
+
+    @cached_property
+    def given_times(self) -> np.ndarray | None:
+        """``sound.times`` in seconds like ``times``, or None if onsets are detected."""
+        given = parse_times(self.config.times)
+        return None if given is None else np.array(given) - self.began
+
+    @property
+    def follows_beat(self) -> bool:
+        return parse_envelope(self.config.envelope)[0] == "beat"
+
+    @property
+    def moments(self) -> np.ndarray:
+        """Seconds into the sound at each of the times."""
+        moments = self.times - self.config.offset
+        return moments % self.sound.duration if self.sound and self.config.loop else moments
+
+    @cached_property
+    def piece(self) -> Piece:
+        """The music around the frames, or a steady beat without a sound. Its seconds go on when the sound repeats."""
+        first = -self.config.offset
+        begin = MUSIC_BLOCK * math.floor((first - MUSIC_AROUND) / MUSIC_BLOCK)
+        end = MUSIC_BLOCK * math.ceil((first + self.duration + MUSIC_AROUND) / MUSIC_BLOCK)
+        if (sound := self.sound) is None:
+            return Piece.steady(begin, end)
+        require_audible(sound)
+        if self.load is not None and self.duration <= MUSIC_BLOCK and end > 0:
+            sound = self.load(start=max(0, begin), end=end)
+        full = _normalised(sound)
+        loaded = 0.0 if sound.stretch is None else sound.stretch.begin
+        if not self.config.loop:
+            begin = max(begin, math.floor(loaded))  # whole seconds keep the grid of the analysis
+            end = max(min(end, loaded + full.duration), begin + SHORTEST_PART)
+        gain = 1 / full_level(full).reference
+        around = fit_sound(
+            full.mono(), end - begin, offset_s=loaded - begin, gain=gain, loop=self.config.loop
+        )
+        return Piece.of(resample(around, SAMPLE_RATE).samples[0], begin)
+
+    def beats(self) -> np.ndarray:
+        """Return the beats that are followed, in seconds like ``times``."""
+        if self.given_times is not None:
+            return self.given_times
+        piece = self.piece
+        followed = piece.every(self.config.every) & (piece.clarity >= CLEAR_BEAT)
+        return piece.beats[followed] + self.config.offset
+
+    @cached_property
+    def during(self) -> list[Span]:
+        """``sound.during`` in seconds like ``times``. What is there when the video begins does not fade in."""
+        spans = parse_during(self.config.during) or [(0.0, math.inf)]
+        return [((begin or -math.inf) - self.began, end - self.began) for begin, end in spans]
+
+    @property
+    def presence(self) -> np.ndarray:
+        """How far each frame is within :attr:`during`, by ``sound.transition``."""
+        return presence(self.during, self.times, self.config.transition, self.config.transition)
+
+    def strength(self) -> tuple[Sound | None, np.ndarray]:
+        """Return the sound as it is heard along the frames, and its strength at each time, in [0, 1].
+
+        The sound is normalised to a peak of 1 once, before the gain, so its changes in loudness survive.
+
+        Raises:
+            MediaError: the sound is silent.
+            UnheardError: the sound is silent along the frames.
+        """
+        heard, loudness = self.loudness
+        return heard, self.shaped(loudness)
+
+    @cached_property
+    def loudness(self) -> tuple[Sound | None, np.ndarray]:
+        """The same before it is :meth:`shaped`."""
+        if self.sound is None:
+            return None, np.ones(len(self.times), np.float32)
+        heard, loudness = self._envelope(self.sound)
+        return self._within_its_time(heard), loudness
+
+    @property
+    def as_recorded(self) -> Sound | None:
+        """The sound along the frames at the level of its recording, without the gain."""
+        if (heard := self.loudness[0]) is None or self.sound is None:
+            return None
+        level = np.float32(full_level(self.sound).peak / self.config.gain)
+        return replace(heard, samples=heard.samples * level)
+
+    @property
+    def without_noise(self) -> Sound | None:
+        """The sound along the frames in which onsets are found. Speech and microphone noise over it are turned down."""
+        if self._ducked is None:
+            return self.loudness[0]
+        return self._within_its_time(self._along_frames(self._ducked))
+
+    @property
+    def recording(self) -> Sound:
+        """The recording around the frames, before the gain. Speech and microphone noise over it are turned down."""
+        return self._ducked or self._context()
+
+    @cached_property
+    def _noises(self) -> tuple[np.ndarray | None, MicrophoneNoise]:
+        """The gains that turn speech down in :meth:`_context`, and the microphone noise in it."""
+        if self.sound is None or self.config.speech == "followed" or self.config.band:
+            return None, MicrophoneNoise()
+        waveform = resample(self._context().mono(), Tagger.sample_rate).samples[0]
+        ear = embedded_ear()
+        of_speech, said = speech_gains(ear, waveform), self.config.heard_as
+        if self.shows_onsets:
+            return of_speech, MicrophoneNoise()
+        named = named_classes(said or self.called, all_triggers())
+        noise = find_microphone_noise(ear, waveform, named, is_said=bool(said), of_speech=of_speech)
+        return of_speech, noise
+
+    @property
+    def microphone_noise(self) -> MicrophoneNoise:
+        return self._noises[1]
+
+    def _context(self) -> Sound:
+        """Return the part of the normalised recording that the tagger hears around the frames."""
+        assert self.sound is not None
+        once, full = self.played_once(), _normalised(self.sound)
+        around, before = once._around(full, CONTEXT_SECONDS / 2, gain=1.0)
+        return replace(around, stretch=Stretch(-once.config.offset - before, full_level(full)))
+
+    @cached_property
+    def _ducked(self) -> Sound | None:
+        """The normalised recording around the frames with speech and microphone noise turned down, or None without any."""
+        of_speech, noise = self._noises
+        if not (gains := [each for each in (of_speech, noise.gains) if each is not None]):
+            return None
+        around = self._context()
+        samples = apply_gains(around.samples, around.sample_rate, np.min(gains, 0))
+        before, after = (
+            full_level(Sound(x, around.sample_rate)) for x in (around.samples, samples)
+        )
+        level = full_level(around)
+        level = replace(level, reference=after.reference / before.reference * level.reference)
+        assert around.stretch is not None
+        return replace(around, samples=samples, stretch=replace(around.stretch, level=level))
+
+    def for_tagger(self) -> AlignedSound:
+        """Return the first play of the sound without its microphone noise, which would be heard as thunder or knocks."""
+        if (gains := self.microphone_noise.gains) is None:
+            return self.played_once()
+        around = self._context()
+        samples = fill_drowned(around.samples, around.sample_rate, gains)
+        return replace(self.played_once(), sound=replace(around, samples=samples))
+
+    @property
+    def called(self) -> str:
+        """The name of the sound, which helps to recognise its kind."""
+        return (
+            self.sound.called if self.sound and self.config.called == "auto" else self.config.called
+        )
+
+    def played_once(self) -> AlignedSound:
+        """Move the frames of a sound that repeats into its first play, so that every play is heard alike."""
+        if self.sound is None or not self.config.loop:
+            return self
+        config = self.config.model_copy(update={"offset": 0.0, "loop": False})
+        return replace(self, config=config, times=self.moments, duration=self.sound.duration)
+
+    def with_brief_onsets(self, loudness: np.ndarray) -> np.ndarray:
+        """Raise a loudness at onsets that are too short to count in it, such as claps between words."""
+        heard, config = self.without_noise, self.config
+        if self.sound is None or heard is None or config.band or self.given_times is not None:
+            return loudness
+        level, onsets = full_level(self._ducked or self.sound), onset_times(heard)
+        decibels = onset_levels(heard, onsets, level.reference / level.peak)
+        due = np.clip(1 + decibels / config.envelope_range, 0, 1) ** config.envelope_curve
+        raised = loudness.copy()
+        for onset, strength in zip(onsets, np.minimum(due, GIVEN_STRENGTH), strict=True):
+            begins = onset + ONSET_LEAD
+            ages = np.array([0, MOMENT, -np.log(UNSEEN) * config.release])
+            first, stop, end = np.searchsorted(self.times, begins + ages)
+            if loudness[first:stop].max(initial=0) < strength * UNDERRATED:
+                left = np.exp((begins - self.times[first:end]) / max(config.release, 1e-3))
+                raised[first:end] = np.maximum(raised[first:end], strength * left)
+        return raised
+
+    @property
+    def follows_loudness(self) -> bool:
+        return parse_envelope(self.config.envelope)[0] == "loudness"
+
+    def shaped(self, strength: np.ndarray) -> np.ndarray:
+        """Apply what the user has asked for to a strength: the beat, a curve, added points, and its time in the film."""
+        strength = self.with_curve(self._pulsed(strength) if self.follows_beat else strength)
+        return strength * presence(self.during, self.times, 0, self.config.transition)
+
+    def with_curve(self, strength: np.ndarray) -> np.ndarray:
+        """Multiply a strength by the curve of ``sound.envelope``, and add ``sound.envelope_points``."""
+        if curve := parse_envelope(self.config.envelope)[1]:
+            at, value = np.array(curve).T
+            strength = strength * np.interp(self.moments, at, value).astype(np.float32)
+        if points := parse_points(self.config.envelope_points):
+            added = np.interp(self.moments, *zip(*points, strict=True), left=0, right=0)
+            strength = np.clip(strength + added, 0, 1).astype(np.float32)
+        return strength
+
+    def _along_frames(self, sound: Sound) -> Sound:
+        config, offset = self.config, self._offset(sound)
+        heard = fit_sound(sound, self.duration, offset_s=offset, gain=config.gain, loop=config.loop)
+        if config.loop and 0 < config.offset <= min(self.during)[0] + CUT:
+            # Rounds before its first are never heard, and must not echo into it.
+            heard.samples[:, : round(config.offset * heard.sample_rate)] = 0
+        return heard
+
+    def _within_its_time(self, heard: Sound) -> Sound:
+        if not self.config.during:
+            return heard
+        times = np.arange(heard.samples.shape[1]) / heard.sample_rate
+        return replace(heard, samples=heard.samples * presence(self.during, times, CUT))
+
+    def _envelope(self, sound: Sound) -> tuple[Sound, np.ndarray]:
+        require_audible(sound)
+        config = self.config
+        full = _normalised(sound)
+        heard = self._along_frames(full)
+        if heard.peak < AUDIBLE_PEAK:
+            raise UnheardError(
+                "nothing is heard along the part that is edited: the sound is silent there, or ends before; "
+                "see sound.offset, sound.gain and sound.loop"
+            )
+        driving = heard if self._ducked is None else self._along_frames(self._ducked)
+        reference = full_level(self._ducked or full).reference
+        if (band := parse_band(config.band)) is not None:
+            driving = in_band(heard, *band)
+            reference = max(full_level(in_band(full, *band)).reference, FAINT_BAND * reference)
+        elif self.borders:
+            numbers = range(len(self.borders) + 1)
+            ranges = [config.envelope_range + FAINTER * (n in self.ambiences) for n in numbers]
+            driving = levelled(driving, self.borders, config.gain * reference, ranges)
+        followed = parse_envelope(config.envelope)[0]
+        return heard, envelope(
+            driving,
+            self.times.tolist(),
+            kind="loudness" if followed == "beat" else followed,
+            reference=reference,
+            attack=0.0 if followed == "beat" else config.attack,
+            release=config.release,
+            range_db=config.envelope_range,
+            curve=config.envelope_curve,
+            floor=config.envelope_floor,
+        )
+
+    def _pulsed(self, loudness: np.ndarray) -> np.ndarray:
+        """Let a strength leap up at each beat, and fall until the next. Where the music has no beat, it stays as it is."""
+        config = self.config
+        beats = np.array([-np.inf, *self.beats()])
+        ages = self.times - beats[np.searchsorted(beats, self.times, "right") - 1]
+        pulse = np.maximum(np.exp(-ages / max(config.release, 1e-3)), config.envelope_floor)
+        if self.given_times is not None:
+            return (np.maximum(loudness, GIVEN_STRENGTH) * pulse).astype(np.float32)
+        piece = self.piece
+        clarity = np.interp(self.times - config.offset, piece.beats, piece.clarity)
+        share = np.minimum(clarity / CLEAR_BEAT, 1)
+        return (loudness * (1 - share * (1 - pulse))).astype(np.float32)
+
+    def for_network(
+        self, sample_rate: int, window_seconds: float, *, inside: bool = False
+    ) -> tuple[np.ndarray, np.ndarray, float | None]:
+        """Return the mono samples around the frames, the times in them, and the window that the settings ask for.
+
+        Sound before and after the video counts too. Where the sound has not begun or is over, its nearest part counts, since
+        silence would hide its kind.
+
+        Args:
+            window_seconds: the network's own window.
+            inside: whether windows must lie wholly inside the sound. To an encoder, its beginning sounds like a bang.
+        """
+        assert self.sound is not None
+        config = self.config
+        half = (config.window or window_seconds) / 2
+        around, before = self._around(_normalised(self.sound), half, config.gain)
+        margin = min(half, around.duration / 2) if inside else 0
+        times = (self.times + before).clip(margin, around.duration - margin)
+        return resample(around.mono(), sample_rate).samples[0], times, config.window or None
+
+    def _around(self, sound: Sound, seconds: float, gain: float) -> tuple[Sound, float]:
+        """Return a sound with up to some seconds on either side of the frames, and how long before them it begins."""
+        offset, loop = self._offset(sound), self.config.loop
+        before = after = seconds
+        if not loop:
+            before = min(before, -offset)
+            after = min(after, offset + sound.duration - self.duration)
+        length = max(before + self.duration + after, SHORTEST_PART)
+        return fit_sound(sound, length, offset_s=offset + before, gain=gain, loop=loop), before
+
+    def _offset(self, sound: Sound) -> float:
+        """Return the offset of the samples, which may begin later than the recording."""
+        return self.config.offset + (0.0 if sound.stretch is None else sound.stretch.begin)
+
+
+def _normalised(sound: Sound) -> Sound:
+    """Normalise a sound to a peak of 1, and remove its DC offset."""
+    level = full_level(sound)
+    centred = sound.centred()
+    scaled = replace(level, peak=1.0, reference=level.reference / level.peak)
+    stretch = replace(sound.stretch or Stretch(0.0, level), level=scaled)
+    return Sound(centred.samples / np.float32(level.peak), sound.sample_rate, stretch)

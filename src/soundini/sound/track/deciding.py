@@ -1,0 +1,137 @@
+"""Decide which class of the table each frame shows: by what is heard and where, or by what the user says."""
+
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from itertools import groupby
+
+import numpy as np
+
+from soundini.config.written import parse_heard_as
+from soundini.errors import ConfigError
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.said import faded_shares, tag_of
+from soundini.sound.hearing.table import MOTIONS, SAMPLED, SoundClass
+from soundini.sound.hearing.triggers import all_triggers, broken_effects
+from soundini.sound.track.names import class_of, sayable, snowy_forms, synonyms
+
+CLOSE = 0.25
+"""Fraction of the likeliest guess from which another is close to it."""
+UNSURE = 0.6
+"""Probability of the likeliest effect below which a passage is unclear: between 0.5 and 0.6, half of the recordings are of
+another."""
+CONCEIVABLE = 0.02
+"""Probability from which a guess that suits the region replaces an unsure one that does not."""
+SHORTEST_PASSAGE = 0.5
+"""Seconds that a kind must lead between two others to be shown."""
+
+Table = Mapping[str, SoundClass]
+
+
+def runs_of(keys: Iterable[Hashable]) -> list[list[int]]:
+    """Group the indices of equal neighbours."""
+    return [[i for i, _ in run] for _, run in groupby(enumerate(keys), lambda item: item[1])]
+
+
+def with_effects(table: Table, effects: Iterable[str]) -> dict[str, SoundClass]:
+    """Add a row for each of some effects that no class has, such as snow or a plug-in's. Its words say what it looks like."""
+    rows = dict(table)
+    known = {row.effect for row in table.values()}
+    for name in effects:
+        if name not in known and (name == NO_EFFECT or name in all_triggers()):
+            words = synonyms(name) or (name.replace("_", " "),)
+            motion = MOTIONS["gale" if name in snowy_forms().values() else "still"]
+            rows[name] = SoundClass(words, ("ground",), motion, name, name, treatment="drawn")
+    return rows
+
+
+def decided(
+    tags: np.ndarray, effects: Sequence[str], times: np.ndarray, table: Table, parts: Sequence[str]
+) -> list[SoundClass]:
+    """Choose one class for each passage, and return that of each frame. A kind that returns keeps its class, if that is close.
+
+    Args:
+        tags: the shares of the table's classes, ``[T, classes]``.
+        effects: the likeliest effect of each frame.
+        parts: the parts of the scene of which the region consists; none if it has no say.
+    """
+    rows = list(table.values())
+    undrawn = (tags * [row.effect == SAMPLED for row in rows]).argmax(1)
+    kinds = [rows[i].name if e == SAMPLED else e for e, i in zip(effects, undrawn, strict=True)]
+    chosen: list[SoundClass] = []
+    first_of_kind: dict[str, SoundClass] = {}
+    for run in runs_of(kinds):
+        # While one sound fades into the next, the second guess of both can lead.
+        is_inside = chosen and run[-1] + 1 < len(times)
+        if is_inside and times[run[-1] + 1] - times[run[0]] < SHORTEST_PASSAGE:
+            chosen += chosen[-1:] * len(run)
+        else:
+            shares = tags[run].mean(0)
+            row = _choose(shares, kinds[run[0]], rows, parts)
+            earlier = first_of_kind.setdefault(row.kind, row)
+            returns = shares[rows.index(earlier)] >= CLOSE * shares[rows.index(row)]
+            chosen += [earlier if returns else row] * len(run)
+    return chosen
+
+
+def _choose(
+    shares: np.ndarray, kind: str, rows: Sequence[SoundClass], parts: Sequence[str]
+) -> SoundClass:
+    """Return the likeliest class of a kind, or of the best guess that suits the region if it is close or the kind is unsure."""
+    kinds = np.array([row.kind for row in rows])
+    suits = np.array([_suits(row, parts) for row in rows])
+    if kind != NO_EFFECT and not suits[kinds == kind].any():
+        # An edit that only draws has no models for the others.
+        barred = {NO_EFFECT, SAMPLED} if kind in all_triggers() else {NO_EFFECT}
+        rivals = [row.kind for row in rows if _suits(row, parts) and row.effect not in barred]
+        share = shares[kinds == kind].sum()
+        totals = {kind: CLOSE * share if share >= UNSURE else min(CLOSE * share, CONCEIVABLE)}
+        totals |= {rival: shares[kinds == rival].sum() for rival in rivals}
+        kind = max(totals, key=totals.__getitem__)
+    return rows[int(np.where(kinds == kind, shares * np.where(suits, 1, CLOSE), -1).argmax())]
+
+
+def _suits(row: SoundClass, parts: Sequence[str]) -> bool:
+    return not parts or not {*parts, "background"}.isdisjoint(row.parts)
+
+
+def meanings(said: str, table: Table) -> dict[str, str]:
+    """Return the effect or the class of the table that each word of ``sound.heard_as`` names.
+
+    Raises:
+        ConfigError: a word names neither.
+    """
+    effects = sayable(sorted({NO_EFFECT, *(row.effect for row in table.values())}))
+    words = (word for part in parse_heard_as(said) for word in part.shares)
+    return {word: _meaning(word, effects, table) for word in words}
+
+
+def _meaning(word: str, effects: Sequence[str], table: Table) -> str:
+    if word in broken_effects() or (tag := tag_of(word, table)) is None:
+        return class_of(word, effects, table)
+    with suppress(ConfigError):  # a user's table may have given the class another effect
+        if (effect := class_of(word, effects)) != table[tag].effect or effect == word.lower():
+            return effect
+    return tag
+
+
+def said_shares(
+    said: str,
+    moments: Sequence[float],
+    table: Table,
+    likeliest: Sequence[str],
+    parts: Sequence[str],
+) -> np.ndarray:
+    """Return the share of each class at some moments as the user gives them, ``[moments, classes]``.
+
+    An effect is shown by its first class that suits the region.
+
+    Args:
+        table: has a row for each effect that is said.
+        likeliest: the classes that are heard, in this order. ``sampled`` means the first of them that no effect draws.
+    """
+    columns = {}
+    for word, name in meanings(said, table).items():
+        among = map(table.__getitem__, likeliest if name == SAMPLED else table)
+        rows = [row for row in among if name in (row.name, row.effect)]
+        columns[word] = list(table).index(max(rows, key=lambda row: _suits(row, parts)).name)
+    return faded_shares(said, moments, columns, len(table))

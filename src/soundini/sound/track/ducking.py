@@ -1,0 +1,98 @@
+"""Turn a new sound down while somebody talks in the video."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from soundini.base.runs import runs
+from soundini.media.decoding import decode, join_blocks
+from soundini.media.file_cache import once_per_file
+from soundini.media.sound import Sound
+from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.spectra import RATE
+
+_STEP = 0.05
+"""Seconds between two measurements of a level."""
+_BREATH = 1.5
+"""Seconds of the longest pause within one talk. The sound stays down through it, or it would pump."""
+_FAINTEST = 10 ** (-50 / 20)
+"""Level (RMS) below which a voice is not what was filmed."""
+_LOUD = 0.8
+"""Quantile of the levels at which a voice and a sound are compared."""
+_MARGIN, _DEEPEST = 12.0, 20.0
+"""Decibels by which a sound stays below a voice, and by which it is turned down at most."""
+_ATTACK, _RELEASE = 0.3, 0.8
+"""Seconds in which the sound goes down before a talk, and in which it comes back after it."""
+
+
+class Talk(NamedTuple):
+    """A time in which somebody talks, in seconds, and the level (RMS) of the syllables."""
+
+    begin: float
+    end: float
+    level: float
+
+
+@once_per_file()
+def talk_of(video: Path, track: int, start: Fraction, end: Fraction) -> list[Talk]:
+    """Find the talk between two seconds of a video. Its times count from the first of them.
+
+    Args:
+        track: as for :func:`soundini.media.decoding.decode`.
+    """
+    blocks = join_blocks(decode(video, track, start, end), start, end, RATE, 2)
+    waveform = np.concatenate([np.zeros(0, np.float32), *(block.mean(0) for block in blocks)])
+    levels = _levels(waveform[None], RATE)
+    if levels.max(initial=0) < _FAINTEST:
+        return []
+    speaks = embedded_ear().speaks_at(waveform, _STEP * (np.arange(len(levels)) + 0.5))
+    breath = np.ones((1, round(_BREATH / _STEP) | 1), np.uint8)
+    is_talk = cv2.morphologyEx(speaks[None].astype(np.uint8), cv2.MORPH_CLOSE, breath)[0] > 0
+    found = (
+        Talk(_STEP * first, _STEP * stop, float(np.quantile(levels[first:stop], _LOUD)))
+        for first, stop in runs(is_talk)
+    )
+    return [talk for talk in found if talk.level >= _FAINTEST]
+
+
+def duck_curve(sound: Sound, talks: Sequence[Talk]) -> list[tuple[float, float]]:
+    """Return the corners of the gain that keeps a sound well below some talks, each as a second and decibels.
+
+    The gain is one for a whole talk, so that a wave still swells under it.
+    """
+    levels = _levels(sound.samples, sound.sample_rate)
+    corners = []
+    for begin, end, voice in talks:
+        under = levels[round(begin / _STEP) : round(end / _STEP)]
+        if under.any():
+            above = 20 * math.log10(np.quantile(under[under > 0], _LOUD) / voice)
+            gain = -min(max(above + _MARGIN, 0), _DEEPEST)
+            corners += [(begin - _ATTACK, 0), (begin, gain), (end, gain), (end + _RELEASE, 0)]
+    return corners
+
+
+def ducked(sound: Sound, talks: Sequence[Talk]) -> Sound:
+    """Return a sound after its :func:`duck_curve`."""
+    if not (corners := duck_curve(sound, talks)):
+        return sound
+    seconds, decibels = np.array(corners).T
+    samples = sound.samples.copy()
+    for first in range(0, samples.shape[1], sound.sample_rate):
+        part = samples[:, first : first + sound.sample_rate]
+        times = (first + np.arange(part.shape[1])) / sound.sample_rate
+        part *= 10 ** (np.interp(times, seconds, decibels) / 20)
+    return replace(sound, samples=samples)
+
+
+def _levels(samples: np.ndarray, rate: int) -> np.ndarray:
+    """Return the RMS of each whole step."""
+    size = round(_STEP * rate)
+    count = samples.shape[1] // size
+    steps = samples[:, : count * size].reshape(len(samples), count, size)
+    return np.sqrt(np.einsum("cst,cst->s", steps, steps) / (size * len(samples)))

@@ -1,0 +1,285 @@
+"""How sampled frames follow a sound through time: its loudness, its onsets, and the motion of what it shows."""
+
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import smoothstep
+from soundini.base.runs import runs
+from soundini.config.pointing import parse_during
+from soundini.config.sound import SoundConfig
+from soundini.config.written import parse_envelope
+from soundini.sound.hearing.looks import ShownLooks, normalised, treatments_of
+from soundini.sound.hearing.triggers import Trigger, builtin_triggers
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.hearing import SoundTrack
+from soundini.sound.track.onsets import (
+    AGE_BEFORE_FIRST_ONSET,
+    FAINT,
+    FULL_AFTER,
+    lingering,
+    onset_ages,
+    without_attack,
+    without_flicker,
+)
+from soundini.sound.track.push import Push
+
+LEAST_RISE = 0.2
+RISE_TIME = 0.3
+"""Of a sound that does not strike, an onset counts if the strength rises so much in so many seconds. Crackles do not."""
+COOLING = (0.1, 1.1)
+"""Seconds after an onset between which an explosion turns to smoke, while the sound is at about half of its peak."""
+BRIEF_ATTACK = 0.05
+"""Seconds in which the envelope of the pipeline rises. Looking further ahead would flatten a swell."""
+LINGERS = 1.5
+"""Seconds for which a picture outlasts its sound before it fades."""
+LEAVING = 0.45
+"""Seconds in which it leaves if a passage follows that changes nothing."""
+QUIET = 0.15
+"""Fraction of the highest strength below which a frame keeps the picture of the sound before."""
+STEADIED = 1.5
+"""Seconds over which the sound is averaged for a picture."""
+FULL_FROM = 0.1
+"""Level below which an edit fades out."""
+FORESIGHT = 1.5
+"""Seconds by which the classifier hears a bang before it happens."""
+LASTING = ("still", "soft")
+"""Pictures that do not follow quick changes of the loudness."""
+STRIKING = ("explosion", "thunderstorm")
+"""Pictures that take the onsets of their effects."""
+
+
+@dataclass(frozen=True, eq=False)
+class Dynamics:
+    """The time, class, level and onset of each of ``T`` frames. A frame is the same in every slice of it.
+
+    Args:
+        times: second of the video at which a frame begins, and ``durations`` the seconds that it lasts.
+        look: its :class:`~soundini.sound.hearing.table.Look`, which is a row of the table unless words replace the sound.
+        heard: the frame in which that was heard. In a pause, it is an earlier one.
+        level: the strength, in [0, 1]. At an onset, and at the beginning, it takes no time to rise.
+        held: the same, held through pauses.
+        is_hit: whether an onset falls into a frame. Jobs store it under this name.
+        age: seconds since the last onset, or since the sound began.
+        peak: the highest level since then.
+        smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
+        flowing: the :class:`~soundini.sound.hearing.looks.Flowing` of a surface.
+        push: None where the sound moves nothing: without our aids, and in jobs that began without it.
+        curve: the user's curve, from 0 to 1, if the envelope has one.
+    """
+
+    times: np.ndarray
+    durations: np.ndarray
+    look: np.ndarray
+    heard: np.ndarray
+    level: np.ndarray
+    held: np.ndarray
+    is_hit: np.ndarray
+    age: np.ndarray
+    peak: np.ndarray
+    smoke: np.ndarray
+    flowing: np.ndarray
+    push: Push | None = None
+    curve: np.ndarray | None = None
+
+    @classmethod
+    def of(
+        cls,
+        shown: ShownLooks,
+        heard: np.ndarray,
+        driver: AlignedSound,
+        edges: np.ndarray,
+        strength: np.ndarray,
+        ages: np.ndarray | None,
+        speed: float,
+        attack: float = FULL_AFTER,
+        push: Push | None = None,
+    ) -> Dynamics:
+        """Follow a sound.
+
+        Args:
+            edges: the times of the frames, and the end of the last.
+            ages: seconds since the last onset of the :func:`striking_effects`, or None to find onsets as in any other sound.
+            attack: seconds by which the level looks ahead at the beginning, and at an onset of a sound that does not strike.
+        """
+        shown, times = shown[heard], edges[:-1]
+        starts, treatments = times - times[0], treatments_of(shown.by_frame)
+        ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
+        peaks = np.array([strength[i:end].max() for i, end in enumerate(ends)])
+        is_onset = np.diff(onset_ages(driver, times), prepend=0) < 0
+        if driver.given_times is None and not driver.follows_beat:
+            is_onset &= peaks - np.interp(starts - RISE_TIME, starts, strength) >= LEAST_RISE
+        first = int(np.argmax(strength > FAINT))
+        is_onset[first] |= 0 < starts[first] <= FULL_AFTER  # too early to be detected
+        strikes = np.isin(treatments, STRIKING) & (ages is not None)
+        ages = np.zeros(len(starts)) if ages is None else ages
+        is_onset = np.where(strikes, np.diff(ages, prepend=0) < 0, is_onset)
+        level = without_attack(
+            strength,
+            times,
+            np.flatnonzero(is_onset).tolist(),
+            np.where(strikes, FULL_AFTER, attack),
+        )
+        level *= (ages < AGE_BEFORE_FIRST_ONSET) | (treatments != "explosion")
+        held = held_strength(level, times, driver)
+        held = _gathering(held, is_onset & (treatments == "thunderstorm"), driver)
+        begins = is_onset | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)
+        spans = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
+        age, peak, smoke = np.concatenate([_since_onset(*span) for span in spans], 1)
+        return cls(
+            times,
+            np.diff(edges),
+            shown.by_frame,
+            heard,
+            level,
+            held,
+            is_onset,
+            np.where(strikes, ages, age),
+            peak,
+            smoke,
+            np.fromiter(shown.flowing(push.clock if push else starts, speed), object),
+            push,
+            _curve_of(driver),
+        )
+
+    def __getitem__(self, rows: slice | list[int]) -> Dynamics:
+        return replace(self, **{n: x[rows] for n, x in vars(self).items() if x is not None})
+
+    def ease_lasting(self, driver: AlignedSound) -> Dynamics:
+        """Let still and soft pictures last through pauses, and grow slowly. A curve that the user drew stays as it is."""
+        lasts = np.isin(treatments_of(self.look), LASTING) & may_linger(driver)
+        eased = limit_rise(self.held, self.times, driver.config.transition).astype(self.held.dtype)
+        level, held = (np.where(lasts, eased, each) for each in (self.level, self.held))
+        return replace(self, level=level, held=held)
+
+    @property
+    def travel(self) -> np.ndarray:
+        """How far the picture has moved by itself (right, down), in sizes of the region, ``[T, 2]``."""
+        return np.array([each.travel for each in self.flowing])
+
+    @property
+    def force(self) -> np.ndarray:
+        """How hard the sound pushes, from -1 to 1."""
+        return self.push.force if self.push else np.zeros(len(self.times))
+
+    @property
+    def clock(self) -> np.ndarray:
+        """The seconds for which the picture has moved."""
+        return self.push.clock if self.push else self.times
+
+
+def _curve_of(driver: AlignedSound) -> np.ndarray | None:
+    if not parse_envelope(driver.config.envelope)[1]:
+        return None
+    return without_flicker(driver.with_curve(np.ones(len(driver.times))).clip(0, 1), driver.times)
+
+
+def striking_effects(shown: ShownLooks) -> list[Trigger]:
+    return [builtin_triggers()[name] for name in STRIKING if name in treatments_of(shown.by_frame)]
+
+
+def wait_for_bangs(shown: ShownLooks, heard: np.ndarray, ages: np.ndarray) -> np.ndarray:
+    """Return :attr:`Dynamics.heard` with the sound before an explosion going on until its bang."""
+    heard = heard.copy()
+    for first, stop in runs(treatments_of(shown.by_frame[heard]) == "explosion"):
+        bang = next((row for row in range(first, stop) if ages[row] < ages[row - 1]), stop)
+        is_due = bang < stop and ages[bang - 1] - ages[first] < min(FORESIGHT, ages[first])
+        if first and (is_due or ages[first] >= AGE_BEFORE_FIRST_ONSET):
+            heard[first:bang] = heard[first - 1]
+    return heard
+
+
+def _since_onset(times: np.ndarray, level: np.ndarray) -> np.ndarray:
+    """Return the age, the peak and the smoke of the frames from one onset to the next."""
+    peak = np.maximum.accumulate(level)
+    cooled = np.cumsum(np.diff(times, prepend=times[0]) * (1.6 - level / np.maximum(peak, 1e-3)))
+    return np.array([times - times[0], peak, smoothstep(cooled, *COOLING)])
+
+
+def last_heard(strength: np.ndarray) -> np.ndarray:
+    """Return for each frame the last one that is loud enough to say what the sound is, or else the first such."""
+    heard = np.flatnonzero(strength >= QUIET * strength.max())
+    return heard[(np.searchsorted(heard, np.arange(len(strength)), "right") - 1).clip(0)]
+
+
+def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound) -> np.ndarray:
+    """Hold a strength through pauses, unless the user drew it or tied it to the beat."""
+    if not may_linger(driver):
+        return strength
+    ends = driver.times.searchsorted([end for _, end in driver.unchanged])
+    stretches = zip(np.split(strength, ends), np.split(times, ends), strict=True)
+    held = np.concatenate([lingering(x, at, np.full(len(x), LINGERS)) for x, at in stretches])
+    for begin, end in driver.unchanged:
+        rows = slice(*driver.times.searchsorted((begin, end)))
+        # Cubed, because water recedes only over the lowest tenth of the strength.
+        held[rows] *= (1 - (driver.times[rows] - begin) / LEAVING).clip(0) ** 3
+    return np.minimum(held, driver.presence)
+
+
+def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.ndarray:
+    """Return how far a picture has arrived in each frame, from 0 to 1. It takes as long as a curve of the user's says.
+
+    Args:
+        is_stem: whether it comes and goes with its passages, so that its loudness does not count here.
+    """
+    times, curve = dynamics.times, dynamics.curve
+    if curve is None:
+        curve = np.ones_like(dynamics.held)
+    elif parse_envelope(config.envelope)[0] == "off":
+        return dynamics.held
+    # The sound arrives as it would without the curve. Where that is nearly 0, the level does not tell how loud the sound is.
+    level = np.divide(dynamics.held, curve, out=np.ones_like(curve), where=curve > FULL_FROM)
+    there = np.minimum(level / FULL_FROM, 1)
+    if is_stem:
+        spans = parse_during(config.during) or [(0.0, np.inf)]
+        there = np.any([(begin <= times) & (times < end) for begin, end in spans], 0) * 1.0
+    has_begun = np.isin(treatments_of(dynamics.look), STRIKING) & dynamics.is_hit
+    arrived = np.zeros(len(times))
+    for first, stop in runs(there > 0):
+        rows = slice(max(0, first - 1), stop + 1)
+        seconds = config.transition
+        if first and stop < len(times):  # a short one is still shown in full
+            seconds = min(seconds, (times[stop] - times[first]) / 3)
+        come = limit_rise(there[rows], times[rows], seconds)
+        come = np.where(has_begun[rows].cumsum(), there[rows], come)  # or a bolt would be faint
+        arrived[rows] = _limit_fall(come, times[rows], seconds)
+    return curve * arrived.clip(0, 1)
+
+
+def limit_rise(values: np.ndarray, times: np.ndarray, seconds: float) -> np.ndarray:
+    """Let values take at least so long to rise by 1."""
+    spread = (times - times[0]) / max(seconds, 1e-6)
+    return np.minimum(values, np.minimum.accumulate(values - spread) + spread + 1e-9)
+
+
+def _limit_fall(values: np.ndarray, times: np.ndarray, seconds: float) -> np.ndarray:
+    return limit_rise(values[::-1], -times[::-1], seconds)[::-1]
+
+
+def _gathering(held: np.ndarray, is_bolt: np.ndarray, driver: AlignedSound) -> np.ndarray:
+    """Let a storm gather before a bolt, so that its sky does not jump."""
+    held, times, seconds = held.copy(), driver.times, driver.config.transition
+    for bolt in np.flatnonzero(is_bolt & may_linger(driver)).tolist():
+        before = slice(times.searchsorted(times[bolt] - seconds, "right"), bolt)
+        ramp = held[bolt] * (1 - (times[bolt] - times[before]) / max(seconds, 1e-6))
+        held[before] = np.maximum(held[before], np.minimum(ramp, driver.presence[before]))
+    return held
+
+
+def may_linger(driver: AlignedSound) -> bool:
+    config = driver.config
+    return parse_envelope(config.envelope) == ("loudness", ()) and not config.envelope_points
+
+
+def class_shares(track: SoundTrack) -> np.ndarray:
+    """Return how much each frame of a material is to show each class of the table, ``[T, classes]``."""
+    return normalised(steadied(track.chosen_classes.shares, track))
+
+
+def steadied(rows: np.ndarray, track: SoundTrack) -> np.ndarray:
+    """Average rows over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound."""
+    count = len(rows)
+    reach = min(round(STEADIED / 2 * count / max(track.aligned.duration, 1e-3)), count)
+    weighted = (rows * (track.strength[:, None] ** 2 + 1e-3)).astype(np.float32)
+    return cv2.blur(weighted, (1, 2 * reach + 1), borderType=cv2.BORDER_CONSTANT)

@@ -1,0 +1,199 @@
+"""Words for kinds of sound: in file names, and as users say them."""
+
+import difflib
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
+
+import numpy as np
+
+from soundini.config.written import parse_heard_as
+from soundini.errors import ConfigError
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.said import faded_shares, plain_word, short_name
+from soundini.sound.hearing.triggers import all_triggers, broken_effects, find_trigger
+
+NEUTRAL_WORDS = """
+a an and as at before behind below between by during from in inside into near of off on onto or outside over
+plus the through under when while with ambience ambient ambiance atmosphere atmos audio background bed burst
+clap claps clip close crack cracks crackle crackles crackling crash crashing distant distance drip dripping
+drips drop drops effect effects falling far faint flowing free fx gentle gust gusts gusting gusty hard heavy
+hissing hit howl howling hum indoor indoors interior lapping light long loop loopable looped looping loops
+loud low medium mono moving noise noises outdoor outdoors pouring quiet raw recording recordings roar roaring
+rolling rumble rumbles rumbling rushing rustle rustling sample samples seamless sfx short slow small soft
+sound sounds soundscape splash splashing steady stereo strike strikes strong take taken test track trickle
+trickling v version wav whistling
+"""
+"""Words after a kind of sound that leave its meaning: it rains in "rain on a roof" and "rain loop", not in "rain stick"."""
+
+
+NEGATIONS = frozenset({"no", "non", "not", "without", "minus", "anti"})
+
+
+CHANGED_BY = {
+    "fire": {"cease", "covering", "friendly", "gun", "open", "machine", "rapid", "rifle", "under"},
+    "bomb": {"bath", "photo"},
+    "bang": {"big"},
+    "boom": {"baby"},
+    "shower": {"baby", "bath", "bathroom"},
+    "storm": {"brain", "twitter"},
+    "stream": {"audio", "bit", "byte", "data", "live", "main", "slip", "up", "video"},
+    "wave": {"brain", "heat", "light", "long", "micro", "new", "radio", "saw", "sawtooth", "short"}
+    | {"sine", "shock", "sound", "square", "triangle"},
+    "waves": {"brain", "light", "micro", "radio", "sine", "sound", "square"},
+    "diving": {"sky"},
+}
+"""Words before a word for a kind that give it another meaning, as in "sine wave"."""
+DRAWN_WORDS = {
+    "fireworks": "firework|firecracker",
+    "applause": "confetti",
+    "snow_wind": "falling snow(flake)?|snow ?(fall|falling|storm)|snowing|blizzard",
+    "siren": "(flashing|police|emergency) (\\w+ )?light",
+    "music": "(disco|stage|strobe) light",
+}
+_MENTIONS = {
+    "explosion": "explosion|blast|boom|bang|bomb|detonation",
+    "thunderstorm": "(thunder)?stormy?|thunder|lightning",
+    "rain": "rain(?! forest)(y|ing|fall|drop|storm)?|drizzle|downpour",
+    **DRAWN_WORDS,
+}
+"""Patterns by which a description asks for an effect. An effect's own words name sounds, such as a shower or snow."""
+
+
+def snowy_forms() -> dict[str, str]:
+    """Return the effects that others turn into in snow, by the names of those. No sound is heard as such a form."""
+    return {each.snowy_form_of: name for name, each in all_triggers().items() if each.snowy_form_of}
+
+
+def synonyms(name: str) -> tuple[str, ...]:
+    if name == NO_EFFECT:
+        return ("nothing", "other", "silence")
+    return all_triggers()[name].words if name in all_triggers() else ()
+
+
+def sayable(classes: Sequence[str]) -> tuple[str, ...]:
+    """Add the other effects to the classes of a pack that knows any effect. Users may say that a sound is one of these."""
+    effects = all_triggers()
+    return tuple(
+        classes if effects.keys().isdisjoint(classes) else dict.fromkeys((*classes, *effects))
+    )
+
+
+def class_of(word: str, classes: Iterable[str], tags: Iterable[str] = ()) -> str:
+    """Return the class that a word means, by its name or a common word for it. An error may also suggest one of the tags."""
+    known = {plain_word(name): name for name in classes}
+    words = {plain_word(other): name for name in known.values() for other in synonyms(name)} | known
+    for plain, snowy in snowy_forms().items():
+        if snowy in known.values():  # some models know only this form
+            words = dict.fromkeys(map(plain_word, synonyms(plain)), snowy) | words
+    found = words.get(plain_word(word))
+    if found is None and word in broken_effects():
+        find_trigger(word)  # raises an error that says why
+    if found is None:
+        words = {plain_word(name): name for name in map(short_name, tags)} | words
+        near = difflib.get_close_matches(plain_word(word), words, 1, 0.0)[0]
+        raise ConfigError(
+            "there is no sound {word!r}; the models know {known}; the nearest is {near}",
+            word=word,
+            known=", ".join(known.values()),
+            near=words[near],
+        )
+    return found
+
+
+def named_classes(text: str, classes: Iterable[str]) -> list[str]:
+    """Return the kinds that a file's name or tags name: ``Rain_on-leaves (2)`` -> ``rain``.
+
+    A word counts only where it names the sound itself. In English the last noun of a compound says what a thing is, so a word
+    before an unknown one does not count: a "fire alarm" is an alarm.
+    """
+    named = _named(text, {name: (name, *synonyms(name)) for name in all_triggers()})
+    return [name for name in classes if name in named]
+
+
+def mentions(description: str, effect: str) -> bool:
+    """Return whether the description of a picture asks for an effect: "a rainy street" does, and "after the rain" does not."""
+    absent = "|".join((*NEGATIONS, "after", "before"))
+    text = re.sub(rf"\b({absent}) ((the|an?) )?((heavy|light) )?\w+", "", plain_word(description))
+    return bool(re.search(rf"\b({_MENTIONS[effect]})s?\b", text))
+
+
+def named_tags(text: str, tags: Iterable[str]) -> tuple[str, ...]:
+    """Return the classes of AudioSet that a file's name or tags name: ``bees`` -> ``Bee, wasp, etc.``."""
+    neutral = set(NEUTRAL_WORDS.split())
+    words = {
+        tag: [word + plural for word in tag.split(", ") for plural in ("", "s")]
+        for tag in tags
+        if not neutral.issuperset(tag.lower().split())  # such as "Sound effect"
+    }
+    return tuple(sorted(_named(text, words)))
+
+
+def _named(text: str, words: Mapping[str, Sequence[str]]) -> set[str]:
+    known = [(name, plain_word(word).split()) for name in words for word in words[name]]
+    parted = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", text).lower().replace("_", " ")
+    phrases = re.split(r"\s[-\N{EN DASH}\N{EM DASH}]\s|[^\w\s'-]|\d+", parted)
+    named: set[str] = set()
+    for phrase in phrases:
+        named |= _named_in(re.findall(r"[^\W\d_]+", phrase), known)
+    return named
+
+
+def _named_in(words: list[str], known: list[tuple[str, list[str]]]) -> set[str]:
+    """Return the kinds that a phrase names. It is read from its end."""
+    named: set[str] = set()
+    neutral = set(NEUTRAL_WORDS.split())
+    counts = {
+        len(words)
+    }  # where a phrase, or something that leaves the meaning of the word before, begins
+    for at in reversed(range(len(words))):
+        if words[at] in neutral:
+            counts.add(at)
+        before = words[at - 1] if at else ""
+        for name, word in known:
+            end = at + len(word)
+            changed = before in NEGATIONS or before in CHANGED_BY.get(" ".join(word), ())
+            if words[at:end] == word and end in counts and not changed:
+                named.add(name)
+                counts.add(at)
+    return named
+
+
+def labelled_shares(text: str, moments: Sequence[float], classes: Sequence[str]) -> np.ndarray:
+    """Return the share of each class at some moments, as the user gives them.
+
+    Shape:
+        returns ``[len(moments), len(classes)]``; rows add up to 1.
+    """
+    if not classes:
+        raise no_classes()
+    words = (word for part in parse_heard_as(text) for word in part.shares)
+    columns = {word: list(classes).index(class_of(word, classes)) for word in words}
+    return faded_shares(text, moments, columns, len(classes))
+
+
+def no_classes() -> ConfigError:
+    return ConfigError(
+        "these models have no list of sounds, so sound.heard_as cannot be used; say in words what to show: guidance.text"
+    )
+
+
+_SCENE = ("sky", "ground", "water", "plants", "building", "mountain", "person", "animal", "vehicle")
+"""Words for what is in most pictures. The mean of their embeddings is what all texts have in common."""
+_LEAST_LIKENESS = 0.3
+"""Cosine between a text and the words for a kind below which the text describes something else."""
+
+
+def described_kind(text: str, embed: Callable[[Sequence[str]], Any]) -> str:
+    """Return the kind whose words a text is most like, such as "fire" for "a burning car".
+
+    It is empty if the text describes something else. ``embed`` turns texts into a tensor with a row for each.
+    """
+    effects = all_triggers()
+    words = [(name.replace("_", " and "), *effect.words) for name, effect in effects.items()]
+    sentences = [f"a photo of {' or '.join(of_effect)}" for of_effect in words]
+    embeds = embed([text, *sentences]) - embed(_SCENE).mean(0)
+    described, *kinds = embeds / embeds.norm(dim=-1, keepdim=True).clamp_min(1e-12)
+    likeness = {name: float(described @ kind) for name, kind in zip(effects, kinds, strict=True)}
+    best = max(likeness, key=likeness.__getitem__)
+    return best if likeness[best] >= _LEAST_LIKENESS else ""

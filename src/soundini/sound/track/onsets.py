@@ -1,0 +1,251 @@
+"""The onsets of a sound, and how strong effects are. Both are limited so that none flashes more than three times a second."""
+
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+
+from soundini.config.pointing import SAME_TIME
+from soundini.config.recipe import Recipe
+from soundini.media.loudness import onset_times, strongest
+from soundini.sound.hearing.triggers import Trigger
+from soundini.sound.track.align import GIVEN_STRENGTH, UNSEEN, AlignedSound
+from soundini.sound.track.timeline import presence
+
+FLASH_GAP = 0.385
+"""Seconds between two flashes at least. WCAG 2.3.1 allows three in a second; the rest is room for the rounding to frames."""
+RIPPLE = 0.05
+"""Swing of the strength that is too small for a flash, as a fraction of its height."""
+PAUSE = 2 * FLASH_GAP
+"""Seconds of a dip through which an effect that flashes by itself keeps its strength, or the dip would be one more flash."""
+EARLIER_ONSETS = 7
+"""Number of onsets before the last one that an effect can still show."""
+LINGERING_FADE = 1.0
+"""Seconds in which an effect fades once it has lingered."""
+FAINT = 0.05
+"""Strength up to which a sound has not begun."""
+FULL_AFTER = 0.15
+"""Seconds after an onset at which the strength tells how loud it is."""
+GIVEN_HOLD = 0.6
+GIVEN_FADE = 0.4
+"""Seconds for which an onset that the user gave keeps its least strength, and in which that then falls to a third."""
+FIRST_AGE = 1 / 24
+"""Most seconds that an onset is old in the first frame that shows it. At a low frame rate, its flash would be over."""
+AGE_BEFORE_FIRST_ONSET = 60.0
+"""Age of the onset before the first one that the user gave, in seconds. Nothing is left of it."""
+ROUNDING = 0.05
+"""Seconds by which onsets that are a gap apart may come closer when they are rounded to frames."""
+
+
+def strength_and_onsets(
+    driver: AlignedSound,
+    times: np.ndarray,
+    effects: Sequence[Trigger],
+    recipe: Recipe,
+    lingers: np.ndarray,
+) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Return the strength of each frame, the frame that holds the last onset before it, or 0, and the second of that onset.
+
+    Args:
+        lingers: seconds for which the loudness of each frame is held. What the user has asked for is applied after that.
+    """
+    starts = times - times[0]
+    pulses = any(effect.has_hits for effect in effects)
+    least = least_strength(driver) * (pulses and not driver.follows_beat)
+    loudness = driver.loudness[1]
+    if driver.follows_loudness:
+        if any(effect.strikes for effect in effects):
+            loudness = driver.with_brief_onsets(loudness)
+        loudness = lingering(np.maximum(loudness, least), times, lingers)
+    envelope = np.maximum(driver.shaped(loudness), least)
+    if not pulses:  # an onset at the beginning of its time is not faded
+        envelope = np.minimum(envelope, driver.presence)
+    strength = scaled_strength(envelope, recipe)
+    if recipe.effect.limit_flashes:
+        strength = without_flicker(strength, starts, PAUSE * pulses)
+    onsets = effect_onsets(driver, starts, effects, recipe)
+    holding = np.searchsorted(starts, onsets, "right") - 1
+    passed = np.searchsorted(onsets, starts, "right")
+    last = np.array([0, *holding])[passed].clip(0)
+    onset_seconds = np.maximum(times[last], times[np.searchsorted(passed, passed)] - FIRST_AGE)
+    # The frame that holds a first, sudden onset is already loud, and would show the smoke of an onset in the first frame.
+    before = strength[starts < min(onsets, default=0) - FULL_AFTER]
+    is_sudden = before.size > 0 and not before.any()
+    waits = is_sudden or (driver.given_times is not None and 0 not in holding)
+    before_first = AGE_BEFORE_FIRST_ONSET * (waits and pulses) * (passed == 0)
+    return strength, last, onset_seconds - before_first
+
+
+def effect_onsets(
+    driver: AlignedSound, times: np.ndarray, effects: Sequence[Trigger], recipe: Recipe
+) -> np.ndarray:
+    """Return the seconds at which effects strike. They count from the first frame, as the starts of frames in ``times`` do."""
+    gaps = [max(effect.strike_gap, FLASH_GAP) for effect in effects if effect.strikes]
+    if not gaps:
+        return np.zeros(0)
+    return find_onsets(driver, times, max(gaps) * recipe.effect.limit_flashes)
+
+
+def onset_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
+    """Return the seconds from the last onset to each frame, for what shows onsets without being an effect."""
+    starts = times - times[0]
+    onsets = find_onsets(driver, starts, FLASH_GAP)
+    if driver.given_times is None and not driver.follows_beat:
+        # A sound that goes on when the part begins has no onset there.
+        onsets = onsets[onsets > FULL_AFTER]
+    passed = np.searchsorted(onsets, starts, "right")
+    return starts - np.array([-AGE_BEFORE_FIRST_ONSET, *onsets])[passed]
+
+
+def without_attack(
+    strength: np.ndarray,
+    times: np.ndarray,
+    onsets: Sequence[int] = (),
+    attack: np.ndarray | float = FULL_AFTER,
+) -> np.ndarray:
+    """Return a strength that takes no time to rise at the beginning and in the frames ``onsets``, as sampling shows it."""
+    starts = times - times[0]
+    ends = np.searchsorted(starts, starts + attack, "right")
+    level = strength.copy()
+    for onset in (0, *onsets):
+        for row in onset + np.flatnonzero(strength[onset : ends[onset]] > FAINT):
+            level[row] = strength[row : ends[row]].max()
+    return level
+
+
+def find_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
+    """Return the seconds of the onsets that every way follows, at least a gap apart: those given, the beats, or those heard."""
+    if (given := driver.given_times) is None:
+        return _heard_onsets(driver, times, gap)
+    given = given[(given > -SAME_TIME) & (given < driver.duration)]
+    holding = times[np.searchsorted(times, given + SAME_TIME, "right") - 1]
+    given = np.where(given - holding < SAME_TIME, holding, given)
+    return given[strongest(holding, np.ones(len(given)), max(0.0, gap - ROUNDING))]
+
+
+def least_strength(driver: AlignedSound) -> np.ndarray:
+    """Return the strength that shows the onsets of ``sound.times`` in each frame, however quiet the sound is."""
+    onsets = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
+    ages = driver.times - onsets[np.searchsorted(onsets, driver.times, "right") - 1]
+    left = np.exp(-np.maximum(ages - GIVEN_HOLD, 0) / GIVEN_FADE)
+    there = presence(driver.during, driver.times, 0, driver.config.transition)
+    return (GIVEN_STRENGTH * left).astype(np.float32) * there
+
+
+def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> np.ndarray:
+    """Hold the strength of each frame for its number of seconds, and then let it fade."""
+    held = strength.copy()
+    for frame in np.flatnonzero(strength * seconds):
+        end = times[frame] + seconds[frame] + LINGERING_FADE
+        after = slice(frame, np.searchsorted(times, end))
+        fade = np.minimum((end - times[after]) / LINGERING_FADE, 1)
+        held[after] = np.maximum(held[after], strength[frame] * fade)
+    return held
+
+
+def earlier_onsets(
+    onsets: np.ndarray,
+    numbers: np.ndarray,
+    times: np.ndarray,
+    onset_seconds: np.ndarray,
+    moved: np.ndarray,
+    begins: np.ndarray,
+    strength: np.ndarray,
+) -> np.ndarray:
+    """Describe the onsets before the last: ``[T, EARLIER_ONSETS, 6]``.
+
+    Each has its number, which is -1 where there is none, its age, the camera's shift since, its highest strength and its last.
+
+    Args:
+        numbers: of an onset in each frame.
+        onset_seconds: second of the last onset at each frame.
+        moved: the camera's shift since ``begins``, the first frame of each frame's shot.
+    """
+    starts, shown, latest = np.unique(onsets, return_index=True, return_inverse=True)
+    strengths = np.column_stack(
+        [np.maximum.reduceat(strength, shown), strength[np.roll(shown, -1) - 1]]
+    )
+    described = []
+    for back in range(EARLIER_ONSETS, 0, -1):
+        earlier = np.maximum(latest - back, 0)
+        rows = starts[earlier]
+        number = np.where(latest >= back, numbers[rows], -1)
+        shift = moved - moved[np.maximum(begins, rows)]
+        described.append(
+            np.column_stack(
+                [number, times - onset_seconds[shown[earlier]], shift, strengths[earlier]]
+            )
+        )
+    return np.stack(described, 1)
+
+
+def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
+    """Apply ``effect.amount``, and cut off the release, which never quite ends."""
+    strength = np.clip(np.float32(recipe.effect.amount) * envelope, 0, 1)
+    return strength * (strength >= UNSEEN)
+
+
+def as_sampled(recipe: Recipe) -> Recipe:
+    """Raise a lower amount to 1, for sampled frames. Their compositor shows less of the same samples."""
+    return recipe.replace(effect__amount=1) if 0 < recipe.effect.amount < 1 else recipe
+
+
+def without_flicker(strength: np.ndarray, times: np.ndarray, pause: float = 0.0) -> np.ndarray:
+    """Keep the falls of a strength a gap apart, and its rises too.
+
+    A short dip that comes too soon is filled, and a long one begins later. So the strength still rises with the sound.
+
+    Args:
+        pause: seconds up to which every dip is filled.
+    """
+    held = strength.copy()
+    fell = rose = -np.inf
+    for top, bottom, next_top in _dips(strength):
+        rises = times[bottom]
+        if top >= 0:
+            falls = max(times[top], fell + FLASH_GAP)
+            if rises <= falls + pause or rises - rose < FLASH_GAP:
+                dip = held[top:next_top]
+                np.maximum(dip, min(strength[top], strength[next_top]), out=dip)
+                continue
+            held[top : np.searchsorted(times, falls, "right")] = strength[top]
+            fell = falls
+        rose = rises
+    return held
+
+
+def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
+    """Yield the last frame of a peak, of the dip after it, and of the next peak. The first dip may follow no peak, but -1."""
+    values = strength.tolist()
+    top, bottom, next_top = -1, 0, None
+    for frame, value in enumerate(values):
+        if next_top is None:
+            if value <= values[bottom]:
+                bottom = frame
+            elif values[bottom] < (1 - RIPPLE) * value:
+                next_top = frame
+        elif value >= values[next_top]:
+            next_top = frame
+        elif value < (1 - RIPPLE) * values[next_top]:
+            yield top, bottom, next_top
+            top, bottom, next_top = next_top, frame, None
+    yield top, bottom, bottom if next_top is None else next_top
+
+
+def _heard_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
+    """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up.
+
+    Within a gap, the loudest onset remains, or the beat that counts most in its bar. Without a sound, an effect strikes
+    when its time in the film begins.
+    """
+    if not driver.follows_beat or not len(beats := driver.beats()):
+        sound, envelope = driver.without_noise, driver.strength()[1]
+        begins = [begin for begin, _ in driver.during if 0 <= begin < driver.duration]
+        onsets = np.array(
+            onset_times(sound, after_silence=driver.after_silence) if sound else begins
+        )
+        return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]
+    piece = driver.piece
+    counts = piece.counts[np.isin(piece.beats + driver.config.offset, beats)]
+    beats = beats[strongest(beats, 1.0 * (counts == 0) + (counts % 2 == 0), gap)]
+    frames = np.searchsorted(driver.times, beats[beats >= -driver.times[0]])
+    return times[frames[frames < len(times)]]

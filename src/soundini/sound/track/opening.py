@@ -1,0 +1,33 @@
+"""Notice that only the quiet opening of a recording lies under the frames."""
+
+import math
+from contextlib import suppress
+
+from soundini.errors import Message, Option, UnheardError
+from soundini.media.loudness import full_level
+from soundini.sound.track.align import AlignedSound
+
+QUIET_PART = 0.3
+"""Strength that a part has to reach for its edit to be worth the wait."""
+
+
+def quiet_opening(aligned: AlignedSound, *, is_own: bool) -> Message | None:
+    """Say where the sound begins and how to move it, if that is after the last frame. This needs no large model.
+
+    Args:
+        is_own: whether it is the video's own sound, which stays with its pictures.
+    """
+    config = aligned.config
+    if aligned.sound is None or not aligned.follows_loudness or aligned.given_times is not None:
+        return None
+    begins = full_level(aligned.sound).begins
+    if begins <= max(0, aligned.moments.max()) or config.loudest_at:
+        return None
+    with suppress(UnheardError):
+        if max(aligned.loudness[1].max(), aligned.strength()[1].max()) >= QUIET_PART:
+            return None
+    second = math.floor(10 * (float(config.part[0]) + begins)) / 10
+    return Message(
+        "the part of the sound under the clip is quiet, and the sound begins at {second:.1f} s; {option} starts there",
+        {"second": second, "option": Option("start" if is_own else "sound.begin", f"{second}s")},
+    )

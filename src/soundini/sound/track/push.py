@@ -1,0 +1,146 @@
+"""How hard a sound pushes at each frame, and where its onsets are.
+
+It is measured in the recording and not along the frames, so an excerpt gets the values that it has in the whole edit.
+"""
+
+import math
+from dataclasses import dataclass
+from itertools import pairwise
+
+import numpy as np
+
+from soundini.config.written import parse_band, parse_envelope
+from soundini.media.loudness import ONSET_LEAD, attack_release, onset_times, strongest
+from soundini.media.meter import HOP, HopStatistics
+from soundini.media.sound import Sound, in_band
+from soundini.sound.track.align import AlignedSound
+from soundini.sound.track.onsets import (
+    AGE_BEFORE_FIRST_ONSET,
+    FLASH_GAP,
+    FULL_AFTER,
+    find_onsets,
+    without_flicker,
+)
+
+PACE = 2.25
+"""Factor on the speed of a picture at the hardest push. At the softest, it is as many times slower."""
+RECENT = 4
+"""Number of onsets that a frame can still show."""
+_BAND = (150.0, math.inf)
+"""Frequencies in Hz that count. Wind on a microphone and its handling lie below."""
+_MOMENT = 0.2
+"""Seconds over which the power is averaged."""
+_REACH, _STEP = 5.0, 0.5
+"""Seconds on either side with which a moment is compared, and the seconds between two such comparisons."""
+_STEADY, _LEAST_SWING, _RANGE = 1.25, 4.0, 16.0
+"""Decibels from the middle that move nothing, the fewest that push fully, and the most between soft and loud."""
+_ATTACK, _RELEASE = 0.09, 0.2
+"""Seconds in which the push rises and falls by 63 %. A wave builds quickly, and runs out."""
+_SHAKING, _SETTLING = 6.0, 0.13
+"""Frequency in Hz at which an onset shakes something, and the seconds in which that falls to a third."""
+_FAINTEST, _SOFTER = 0.3, 15.0
+"""Least force of an onset, and the decibels below the loud moments around it at which its force would be 0."""
+
+
+@dataclass(frozen=True, eq=False)
+class Push:
+    """What moves the pictures of ``T`` frames. A frame is the same in every slice of it.
+
+    Args:
+        force: from -1 in the softest moments of its passage to 1 in the loudest. A steady sound has 0.
+        clock: seconds for which the picture has moved. It runs faster the harder the sound pushes.
+        onsets: the last :data:`RECENT`, the newest first, ``[T, RECENT, 3]``. Each has its age in seconds, its force from
+            0 to 1, and a number that identifies it.
+    """
+
+    force: np.ndarray
+    clock: np.ndarray
+    onsets: np.ndarray
+
+    @classmethod
+    def of(cls, driver: AlignedSound, times: np.ndarray) -> Push:
+        """Measure a sound along frames that begin at some seconds of the video."""
+        followed, curve = parse_envelope(driver.config.envelope)
+        force, strength = np.zeros(len(times)), driver.strength()[1]
+        onsets = _recent(np.zeros(0), np.zeros(0), driver.times)
+        if driver.sound is not None and followed != "off":
+            force, onsets = _measure(driver)
+        if driver.sound is not None and followed == "loudness":
+            force = force + 2 * (strength - driver.loudness[1])  # what the user has drawn
+        elif curve or followed in ("onset", "beat"):
+            force = 2.0 * strength - 1
+        elif driver.config.envelope_points:
+            force = 2.0 * (strength - 1)
+        if driver.given_times is not None or driver.follows_beat:
+            seconds = driver.began + find_onsets(driver, times - times[0], FLASH_GAP)
+            onsets = _recent(seconds, np.ones(len(seconds)), driver.began + driver.times)
+        force = force.clip(-1, 1)
+        if curve or followed != "loudness" or driver.config.envelope_points:
+            force = _unhurried(force, times)
+        steps = np.diff(times, prepend=times[0]) * PACE**force
+        return cls(force, times[0] + steps.cumsum(), onsets)
+
+    def __getitem__(self, rows: slice | list[int]) -> Push:
+        return Push(self.force[rows], self.clock[rows], self.onsets[rows])
+
+    @property
+    def jolts(self) -> np.ndarray:
+        """How far the onsets have shaken something rigid (right, down), up to about 1, ``[T, 2]``."""
+        ages, forces = self.onsets[..., 0], self.onsets[..., 1]
+        swings = forces * np.exp(-ages / _SETTLING) * np.cos(math.tau * _SHAKING * ages)
+        return np.outer(swings.sum(1), (0.3, 1))
+
+
+def _measure(driver: AlignedSound) -> tuple[np.ndarray, np.ndarray]:
+    """Return the force and the recent onsets of each frame."""
+    recording = driver.recording
+    assert recording.stretch is not None
+    rate, begin = recording.sample_rate, recording.stretch.begin
+    # Its hops then lie at the same samples, wherever it was cut.
+    skipped = min(-round(begin * rate) % HOP, recording.samples.shape[1] - 1)
+    band = parse_band(driver.config.band) or _BAND
+    sound = in_band(Sound(recording.mono().samples[:, skipped:], rate), *band)
+    begin += skipped / rate
+    decibels = 20 * np.log10(HopStatistics.of(sound.samples, rate).rms(_MOMENT) + 1e-9)
+    seconds = begin + (np.arange(len(decibels)) + 0.5) * HOP / rate
+    borders = np.sort(np.interp(driver.borders, driver.times, driver.moments))
+    low, high = np.zeros((2, len(seconds)))
+    for first, stop in pairwise(np.unique([0, *seconds.searchsorted(borders), len(seconds)])):
+        low[first:stop], high[first:stop] = _soft_and_loud(
+            decibels[first:stop], seconds[first:stop]
+        )
+    beyond, swing = decibels - (low + high) / 2, np.maximum((high - low) / 2, _LEAST_SWING)
+    force = (beyond - beyond.clip(-_STEADY, _STEADY)) / (swing - _STEADY)
+    force = _unhurried(attack_release(force.clip(-1, 1), HOP / rate, _ATTACK, _RELEASE), seconds)
+
+    onsets = begin + ONSET_LEAD + np.array(onset_times(sound, after_silence=False))
+    levels = np.interp(onsets + FULL_AFTER / 2, seconds, decibels - high)
+    kept = strongest(onsets, levels, FLASH_GAP)
+    forces = (1 + levels[kept] / _SOFTER).clip(_FAINTEST, 1)
+    moments = driver.moments
+    has_ended = np.clip((moments - seconds[-1]) / (2 * _RELEASE), 0, 1)
+    force = np.interp(moments, seconds, force)
+    return force - has_ended * (force + 1), _recent(onsets[kept], forces, moments)
+
+
+def _unhurried(force: np.ndarray, seconds: np.ndarray) -> np.ndarray:
+    """Fill the dips of a force that come so soon after each other that flames or foam would flash."""
+    return without_flicker(force + 1, seconds) - 1
+
+
+def _soft_and_loud(decibels: np.ndarray, seconds: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the 10th and the 90th percentile of the levels around each."""
+    knots = _STEP * np.arange(seconds[0] // _STEP, seconds[-1] // _STEP + 2)
+    spans = seconds.searchsorted(np.add.outer(knots, (-_REACH, _REACH)))
+    low, high = np.array([np.percentile(decibels[a:b], (10, 90)) for a, b in spans]).T
+    low = np.maximum(low, high - _RANGE)
+    return np.interp(seconds, knots, low), np.interp(seconds, knots, high)
+
+
+def _recent(onsets: np.ndarray, forces: np.ndarray, moments: np.ndarray) -> np.ndarray:
+    """Return :attr:`Push.onsets`. Where there are too few, their force is 0."""
+    latest = (onsets.searchsorted(moments, "right")[:, None] - np.arange(RECENT)).clip(0)
+    seconds = np.append(-AGE_BEFORE_FIRST_ONSET, onsets)[latest]
+    forces = np.append(0, forces)[latest]
+    ages = np.where(latest > 0, moments[:, None] - seconds, AGE_BEFORE_FIRST_ONSET)
+    return np.stack([ages, forces, np.abs(100 * seconds).round()], 2)

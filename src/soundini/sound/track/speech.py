@@ -1,0 +1,67 @@
+"""Measure a sound between the words of somebody who talks over it."""
+
+import cv2
+import numpy as np
+
+from soundini.sound.hearing.bands import STEP, band_powers
+from soundini.sound.hearing.course import NATURE
+from soundini.sound.hearing.ear import Ear
+from soundini.sound.hearing.listener import NO_EFFECT
+from soundini.sound.hearing.table import SAMPLED
+
+LASTING = (
+    *("fire", "rain", "thunderstorm", "sea", "river", "gust", "underwater"),
+    *("smoke", "quake", "applause", SAMPLED),
+)
+"""Effects of sounds that go on between words. Bangs are as short as words, and a singer is part of the music."""
+LASTING_SHARE = 0.25
+"""Fraction of a recording that must be of such sounds. Otherwise the voice is what was recorded."""
+WORD_STEPS = 53
+"""Steps within which a voice pauses in every band: 1.2 s. What stays loud for longer, such as a wave or thunder, is kept."""
+FAINTEST = 0.005
+"""Power between words, as a fraction of that with them, below which there is only the noise of a room."""
+
+
+def speech_gains(ear: Ear, waveform: np.ndarray) -> np.ndarray | None:
+    """Compute gains that turn words down to the level of the sound beneath them, one for each :data:`STEP`.
+
+    Args:
+        waveform: mono, at the ear's rate.
+
+    Returns:
+        None if nobody speaks, or if there is no lasting sound beneath the voice.
+    """
+    tags = ear.cached_tags(waveform)
+    speaks = tags.logits[:, ear.classes.index("Speech")] > ear.speech_logit
+    if not speaks.any():
+        return None
+    effects = ear.likeliest_effects(tags)
+    lasts = np.isin(effects, LASTING)
+    if lasts.mean() < LASTING_SHARE or not (speaks & lasts).any():
+        return None
+    power, floor = _power_and_floor(waveform)
+    times = STEP * np.arange(len(power))
+    is_spoken = np.interp(times, tags.times, speaks & (lasts | (effects == NO_EFFECT))) > 0
+    # The ear has listened between the words. The floor of a fire lies far below its crackles.
+    is_no_room = np.isin(effects[speaks], NATURE).any()
+    if not is_no_room and floor[is_spoken].sum() < FAINTEST * power[is_spoken].sum():
+        return None
+    # A fire crackles far above its floor, and rain hardly. Where nobody speaks, that can be measured.
+    is_free = ~is_spoken & (np.interp(times, tags.times, lasts) > 0)
+    excess = _usual_excess(power[is_free], floor[is_free]) if is_free.any() else 1.0
+    return np.sqrt(np.where(is_spoken, excess * floor / power, 1).clip(max=1), dtype=np.float32)
+
+
+def _usual_excess(power: np.ndarray, floor: np.ndarray) -> float:
+    """Return the median ratio of power to floor in blocks of half a word, so that a single bang does not count."""
+    starts = np.arange(0, len(power), WORD_STEPS // 2)
+    return float(np.median(np.add.reduceat(power, starts) / np.add.reduceat(floor + 1e-9, starts)))
+
+
+def _power_and_floor(waveform: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Compute the power of each step, and what is left of it when all peaks as short as words are cut off in each band."""
+    bands = band_powers(waveform)
+    word = np.ones((1, WORD_STEPS), np.uint8)
+    # With silence beyond the ends, the first and the last word are peaks too.
+    floors = cv2.morphologyEx(bands, cv2.MORPH_OPEN, word, borderValue=(0,))
+    return bands.sum(0), floors.sum(0)

@@ -1,0 +1,83 @@
+"""When a sound plays in the video: where it starts, how often, and during which times it is there at all."""
+
+import math
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from fractions import Fraction
+
+import numpy as np
+
+from soundini.config.pointing import AT_TIMES, parse_during, parse_times
+from soundini.config.sound import SoundConfig
+from soundini.config.written import parse_moment
+from soundini.media.sound import Sound, fit_sound
+
+FADE = 0.3
+"""Seconds in which one passage yields to the next, and in which a sound ends with its time."""
+CUT = 0.01
+"""Seconds in which a sound comes, so that it does not click."""
+
+Span = tuple[float, float]
+"""Seconds at which something begins and ends. It may never end."""
+
+
+def plays_of(
+    config: SoundConfig,
+    part_start: float,
+    time_of: Callable[[int], float | Fraction],
+    loudest: Callable[[], float],
+    *,
+    own: bool = False,
+    skipped: float = 0.0,
+) -> list[Span]:
+    """Return the seconds of the video at which a sound starts, each with the one at which it is cut off.
+
+    They are the same for every excerpt of the edit.
+
+    Args:
+        part_start: second of the video at which the edited part begins.
+        time_of: returns the second of a frame of the video.
+        loudest: returns the second of the sound at which its loudest moment begins.
+        own: whether the sound is the video's own, which stays with its pictures unless it is moved.
+        skipped: see :func:`~soundini.editing.request.silence.skipped_silence`.
+    """
+    if place := config.at or config.loudest_at:
+        if place == AT_TIMES:
+            starts = parse_times(config.times) or ()
+        else:
+            moment = parse_moment(place)
+            starts = [float(time_of(moment) if isinstance(moment, int) else moment)]
+        lead = loudest() if config.loudest_at else 0.0
+        return [(config.offset + start - lead, math.inf) for start in starts]
+    offset = config.offset - skipped
+    if own or not config.during:
+        return [(offset + (float(config.part[0]) if own else part_start), math.inf)]
+    return [(offset + begin, end) for begin, end in parse_during(config.during)]
+
+
+def repeated(sound: Sound, plays: Sequence[Span], until: float, *, loop: bool) -> Sound:
+    """Lay out a recording at each of its starts, from the first one to a second of the video."""
+    first = plays[0][0]
+    rate = sound.sample_rate
+    spans = [(a, min(b, until, math.inf if loop else a + sound.duration)) for a, b in plays]
+    count = max(1, round((max(end for _, end in spans) - first) * rate))
+    samples = np.zeros((len(sound.samples), count + 1), np.float32)
+    for begin, end in spans:
+        once = fit_sound(sound, max(0.0, end - begin), loop=loop).samples
+        samples[:, round((begin - first) * rate) :][:, : once.shape[1]] += once
+    return replace(sound, samples=samples, stretch=None)
+
+
+def presence(
+    spans: Iterable[Span], times: np.ndarray, fade_in: float = FADE, fade_out: float = FADE
+) -> np.ndarray:
+    """Return 1 at the times within some spans and 0 at the others, with fades inside their ends."""
+    there = np.zeros(len(times), np.float32)
+    for begin, end in spans:
+        inside = slice(*np.searchsorted(times, (begin, end)))
+        longest = (end - begin) / 3
+        come = (times[inside] - begin) / min(max(fade_in, 1e-6), longest)
+        gone = (end - times[inside]) / min(max(fade_out, 1e-6), longest)
+        share = np.minimum(np.minimum(come, gone), 1)
+        there[inside] = share * share * (3 - 2 * share)
+    return there

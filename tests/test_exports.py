@@ -1,6 +1,7 @@
 import doctest
 import inspect
 import re
+from functools import cached_property
 from pathlib import Path
 
 import numpy as np
@@ -44,6 +45,7 @@ def test_signatures_can_be_inspected(name):
     """An annotation that names what is imported only for the type checker would raise NameError."""
     found = getattr(soundini, name)
     for _, function in [(name, found), *inspect.getmembers(found)]:
+        function = function.func if isinstance(function, cached_property) else function
         is_ours = str(getattr(function, "__module__", "")).startswith("soundini")
         if inspect.isroutine(function) and is_ours:
             assert isinstance(inspect.signature(function), inspect.Signature)

@@ -44,7 +44,7 @@ class LoadedSound:
     driver: PlacedSound | None = None
     track: SoundTrack | None = None
 
-    def along(self, edges: Sequence[Fraction] | np.ndarray) -> AlignedSound:
+    def along(self, edges: Sequence[Fraction | float] | np.ndarray) -> AlignedSound:
         """Align it with some frames. It stays as it was heard, unless they have other times than their packets stated.
 
         Args:

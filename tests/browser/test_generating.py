@@ -10,6 +10,7 @@ import paper_factory
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
+from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, SHADED, TINY
 
 PIXELS = """name => { const canvas = document.querySelector(`.stage .${name}`);
@@ -57,7 +58,7 @@ def downloaded(visitor):
         return download.value.suggested_filename, np.stack([each.rgb for each in film.frames()])
 
 
-@pytest.mark.parametrize("screen", ["desktop", "phone"])
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
 def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe, screen):
     visitor = arrive(screen).bring((field, media[1]))
     page = visitor.page
@@ -97,7 +98,7 @@ def test_late_events_do_not_set_the_progress_back(arrive, server, field, media):
     assert min(shares) > 0.5
 
 
-@pytest.mark.parametrize("screen", ["desktop", "phone"])
+@pytest.mark.parametrize("screen", ["desktop", extra("phone")])
 def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     arrive, server, field, media, axe, screen
 ):
@@ -207,7 +208,7 @@ def bar_is_placed(visitor):
     return begin, end
 
 
-@pytest.mark.parametrize("screen", ["desktop", "phone"])
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
 def test_a_long_clip_is_generated_under_a_short_bar_and_downloaded_whole(
     arrive, long_clip, axe, screen
 ):

@@ -55,9 +55,15 @@ def test_everything_can_be_done_with_the_keyboard(visit, media, axe):
 ZOOM = "c => c.getBoundingClientRect().width / parseFloat(getComputedStyle(c).width)"
 """The hint below the picture changes its number of lines, and with it the picture's own size."""
 
+IS_HEARD = """Promise.all(["heard", "draft"]
+    .map(name => import(document.querySelector("script[type=module]").src.replace("main", name))))
+    .then(([{ answerFor }, { draft }]) => Boolean(answerFor(draft)))"""
+"""Until the server has analysed a changed bar, the line is that of the former one, and its knob may still jump."""
+
 
 def the_line_is_bent_and_the_picture_enlarged(visitor):
     page = visitor.page
+    visitor.until(IS_HEARD)
     knob = page.get_by_label("Pull the line")
     before = int(knob.get_attribute("aria-valuenow"))
     box = knob.bounding_box()

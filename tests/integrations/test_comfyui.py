@@ -109,6 +109,19 @@ def edit(nodes, images, audio, strength=1.0, preset="fast", **optional):
     return do(nodes["SoundiniEdit"], images, 8.0, strength, 3, preset, audio=audio, **optional)
 
 
+@pytest.fixture
+def briefly(module, monkeypatch):
+    """Sample in few steps, and small."""
+    way = module._way
+
+    def brief(*asked):
+        models, recipe = way(*asked)
+        return models, recipe.replace(sampling__steps=2, region__size=32)
+
+    monkeypatch.setattr(module, "_way", brief)
+
+
+@pytest.mark.usefixtures("briefly")
 def test_edit_gives_frames_and_a_layer_that_makes_them(nodes, comfy, inputs):
     images, audio = inputs
     mask = torch.zeros(1, 24, 32)
@@ -123,6 +136,7 @@ def test_edit_gives_frames_and_a_layer_that_makes_them(nodes, comfy, inputs):
     assert comfy.bars[-1] == 1
 
 
+@pytest.mark.usefixtures("briefly")
 def test_strength_is_how_much_of_the_effect_there_is(nodes, inputs):
     images, audio = inputs
     changes = []

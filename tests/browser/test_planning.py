@@ -8,9 +8,10 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini.media.synthetic.sounds import crackle, surf
+from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, SHADED, TINY
 
-pytestmark = pytest.mark.parametrize("screen", ["desktop", "phone"])
+BOTH_SCREENS = pytest.mark.parametrize("screen", ["desktop", "phone"])
 
 MEADOW = "a meadow of colourful wild flowers"
 WAVES = "deep blue ocean waves"
@@ -29,6 +30,11 @@ def media(tmp_path_factory):
     samples = np.hstack([crackle(2.0).samples[:1], surf(2.0).samples[:1]])
     clip = make.write_video(folder / "field.mp4", [make.field()] * 8, fps=2)
     return clip, make.write_sound(folder / "take.wav", samples, 44_100)
+
+
+@pytest.fixture(params=["desktop", extra("phone")])
+def screen(request):
+    return request.param
 
 
 @pytest.fixture
@@ -65,6 +71,7 @@ def border(visitor):
     return float(visitor.page.locator(".border").get_attribute("aria-valuenow"))
 
 
+@BOTH_SCREENS
 def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     page = visitor.page
     visitor.go_to(6)
@@ -128,6 +135,7 @@ def offered(visitor):
     return [" ".join(each.split()) for each in tiles.all_inner_texts()]
 
 
+@BOTH_SCREENS
 def test_one_picker_has_pictures_effects_and_materials(visitor, axe):
     page = visitor.page
     assert not page.locator(".tile:visible").count()
@@ -264,6 +272,7 @@ def test_a_failed_take_says_why_after_a_reload(visitor):
     visitor.page.unroute_all(behavior="ignoreErrors")
 
 
+@BOTH_SCREENS
 def test_a_bar_has_grips_for_a_finger(visitor):
     width = visitor.page.get_by_label("End of the bar").bounding_box()["width"]
     assert width >= (24 if visitor.has_touch else 12)

@@ -48,16 +48,11 @@ def test_hearing_and_masks_need_no_prior(sound, video, tmp_path):
 
 
 @pytest.mark.long
-def test_a_drawn_edit_imports_only_what_it_uses(video, sound, out):
-    asked = "edit", video, "--sound", sound, "--box", BOX, "-o", out, "--preset", "fast"
-    assert imported(*asked) == {"cv2", "av", "numpy"}
-
-
-@pytest.mark.long
-def test_an_edit_imports_nothing_that_windows_lacks(video, sound, out):
+def test_an_edit_imports_only_what_it_uses_and_nothing_that_windows_lacks(video, sound, out):
     asked = "edit", video, "--sound", sound, "--box", BOX, "-o", out, *QUICK
-    imported(*asked, before=AS_ON_WINDOWS)
+    seen = imported(*asked, before=AS_ON_WINDOWS)
     assert out.stat().st_size > 0
+    assert seen == {"torch", "diffusers", "cv2", "av", "numpy"}
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 import torch
-from diffusers import UNet2DModel
 
+from soundini.models.priors.adm import unet_class
 from soundini.models.priors.denoiser import UNetDenoiser
 from soundini.sampling.packs import load_pack
 
@@ -27,7 +27,7 @@ def tiny_pack(pack):
     """The same with a tiny random U-Net of diffusers, for tests that do not judge what is sampled."""
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(0)
-        unet = UNet2DModel(
+        unet = unet_class()(
             in_channels=12,
             out_channels=12,
             layers_per_block=1,

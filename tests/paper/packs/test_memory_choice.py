@@ -2,13 +2,13 @@
 
 import pytest
 import torch
-from diffusers import UNet2DModel
 
 from paper_factory import paper_recipe
 from soundini.base import memory
 from soundini.base.memory import free_bytes
 from soundini.config.recipe import ComputeConfig
 from soundini.models.arithmetic import pick_dtype
+from soundini.models.priors.adm import unet_class
 from soundini.models.priors.denoiser import UNetDenoiser
 from soundini.sampling import cost
 from soundini.sampling.cost import forecast, ways_to_compute
@@ -95,7 +95,7 @@ def test_a_labelled_network_is_counted_too(packs):
 
 def test_a_network_that_sees_the_source_is_counted_too(debug):
     with torch.random.fork_rng(devices=[]):
-        unet = UNet2DModel.from_config({**debug.denoiser.unet.config, "in_channels": 4 * 7})
+        unet = unet_class().from_config({**debug.denoiser.unet.config, "in_channels": 4 * 7})
     prior = UNetDenoiser(unet, debug.denoiser.schedule, unshuffle=2, sees_source=True)
     seeing, plain = (network_bytes(x, SIZE, recompute=False)[0] for x in (prior, debug.denoiser))
     assert seeing > plain > 0

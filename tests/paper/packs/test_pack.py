@@ -2,12 +2,12 @@ import json
 
 import pytest
 import torch
-from diffusers import UNet2DModel
 
 from soundini import ModelError, SoundEditor
 from soundini.config.presets import load_preset, override
 from soundini.models.config import embedded_folder
 from soundini.models.pack import embedded_pack
+from soundini.models.priors.adm import unet_class
 from soundini.sampling.packs import load_pack
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
@@ -18,7 +18,7 @@ def diffusers_folder(tmp_path):
     """An unconditional pixel model as diffusers pipelines save it."""
     from diffusers import DDPMScheduler
 
-    unet = UNet2DModel(
+    unet = unet_class()(
         sample_size=16,
         layers_per_block=1,
         block_out_channels=(8, 16),
@@ -47,7 +47,7 @@ def test_any_unconditional_diffusers_folder_edits(diffusers_folder, clip, hiss):
 def test_the_flat_layout_loads_too(tmp_path):
     from diffusers import DDIMScheduler
 
-    UNet2DModel(
+    unet_class()(
         sample_size=16,
         layers_per_block=1,
         block_out_channels=(8,),

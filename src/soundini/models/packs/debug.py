@@ -2,7 +2,6 @@
 
 import torch
 import torch.nn.functional as F
-from diffusers import UNet2DModel
 from torch import nn
 
 from soundini.method.schedule import NoiseSchedule
@@ -10,6 +9,7 @@ from soundini.models.flow.dis import DISFlow
 from soundini.models.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
 from soundini.models.pack import DEBUG_CLASSES
 from soundini.models.packs.pack import ModelPack
+from soundini.models.priors.adm import unet_class
 from soundini.models.priors.denoiser import UNetDenoiser
 
 
@@ -46,7 +46,7 @@ def debug_pack(device: torch.device | str = "cpu", seed: int = 0) -> ModelPack:
     """Make a pack of random weights from a seed."""
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(seed)
-        unet = UNet2DModel(
+        unet = unet_class()(
             sample_size=32,
             in_channels=12,
             out_channels=12,

@@ -11,7 +11,7 @@ from soundini.base.settings_files import read_json
 from soundini.method.schedule import NoiseSchedule
 from soundini.models.arithmetic import pick_memory_format
 from soundini.models.hub import SLIM_UNET, variant_in
-from soundini.models.priors.adm import TIMESTEP_KEY, WEIGHTS_FILE, load_unet
+from soundini.models.priors.adm import TIMESTEP_KEY, WEIGHTS_FILE, load_unet, unet_class
 from soundini.models.priors.denoiser import (
     ConditionEmbedding,
     UNetDenoiser,
@@ -103,22 +103,20 @@ def _check_settings(settings: Any) -> None:
 
 
 def _load_unet(folder: Path, settings: Mapping[str, Any], layout: torch.memory_format) -> nn.Module:
-    from diffusers import UNet2DModel
-
     try:
         return _copied(load_unet(folder), layout)
     except OSError, RuntimeError:
         if TIMESTEP_KEY in settings:  # an ADM U-Net, which diffusers may not be able to build
             raise
     # the weights are in several files or in half precision, or use the layer names of early checkpoints
-    unet = UNet2DModel.from_pretrained(
+    unet = unet_class().from_pretrained(
         folder,
         variant=variant_in(folder),
         use_safetensors=True,
         torch_dtype=torch.float32,
         low_cpu_mem_usage=False,
     )
-    if not isinstance(unet, UNet2DModel):
+    if not isinstance(unet, unet_class()):
         raise ValueError("it is not a UNet2DModel")
     return unet
 

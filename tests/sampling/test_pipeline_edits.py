@@ -877,11 +877,11 @@ def test_a_plain_edit_loads_hears_and_looks_once(on_lawn, sound, tmp_path, monke
     video = make.write_video(tmp_path / "in.mp4", [view()] * 3, fps=30)
     stages = {}
     for name in (
-        "request.silence.load_sound",
+        "editing.request.silence.load_sound",
         "editing.sounds.load_sound",
-        "hearing.ear._spectrogram",
-        "hearing.passages.find_events",
-        "soundtrack.hearing.choose_classes",
+        "sound.hearing.ear._spectrogram",
+        "sound.hearing.passages.find_events",
+        "sound.track.hearing.choose_classes",
         "scene.footage.CameraPath",
     ):
         stages[name] = Mock(wraps=resolve_name(f"soundini.{name}"))

@@ -1,4 +1,4 @@
-"""Refuses broken containers of which FFmpeg would read only a part, without an error."""
+"""Refuse the broken containers that FFmpeg would silently cut short."""
 
 import re
 import struct

@@ -51,7 +51,7 @@ class Aids:
         return torch.autograd.grad(total, x)[0], losses
 
     def after_losses(self, x_hat: Tensor, t: int) -> Tensor:
-        """Change the x̂ that the preview shows and the step is taken towards."""
+        """Change x̂ once the losses have seen it. Both the preview and the step use the result."""
         return x_hat
 
     def before_step(self, x_hat: Tensor, i: int) -> Tensor:

@@ -1,4 +1,4 @@
-"""What a prior samples in place of frames: the frames themselves, or their latents."""
+"""Convert between frames and what a prior denoises, which is either pixels or latents."""
 
 import torch
 import torch.nn.functional as F

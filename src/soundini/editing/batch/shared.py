@@ -1,4 +1,4 @@
-"""Does work once for all edits that differ only in the files that they write."""
+"""Do work once for all edits that differ only in the files that they write."""
 
 from collections.abc import Callable
 from typing import Any

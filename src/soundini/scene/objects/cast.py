@@ -49,7 +49,7 @@ _SLIGHT = 0.02
 _DROPPED = 0.06
 """Least area of an object that has dropped out of a followed figure, relative to that. A gap between limbs is smaller."""
 _PARTLY = 0.3
-"""Least share of a figure that the parser gives to such an object. It is torn between that and a thing."""
+"""Least probability with which the parser must call a dropped object a figure. It often half takes one for a thing."""
 _MINOR, _BEHIND = 0.12, 0.3
 """A companion has at least this share of the lead's weight, and stands at most this share of its height farther up."""
 _CROWD, _IN_CROWD = 0.3, 0.5
@@ -233,8 +233,8 @@ class View:
     def dropped_from(self, lead: np.ndarray, cast: np.ndarray) -> list[list[Prompt]]:
         """Name the large objects that the parser sees in a followed figure, such as a toy on a lap or a bicycle.
 
-        The network may take one for a part of its figure at first, and drop it later. It is sought between the limbs of
-        the figure, and wherever this view has shown that. In a crowd, it would be a bystander.
+        SAM may include such an object in the figure's mask at first, and drop it later. The search covers the convex hull
+        of the followed mask and of the first one. A crowd is not searched, since that would find bystanders.
 
         Args:
             lead, cast: the logits of that figure, and of all that is followed.

@@ -102,7 +102,7 @@ def without_attack(
     onsets: Sequence[int] = (),
     attack: np.ndarray | float = FULL_AFTER,
 ) -> np.ndarray:
-    """Return a strength that takes no time to rise at the beginning and in the frames ``onsets``, as sampling shows it."""
+    """Return the strength with an instant attack in the first frame and at each onset."""
     starts = times - times[0]
     ends = np.searchsorted(starts, starts + attack, "right")
     level = strength.copy()

@@ -4,13 +4,16 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.config.recipe import Recipe
 from soundini.config.sound import SoundConfig
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.silence import keeping_silence, skipped_silence
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.triggers import find_trigger
 from soundini.sound.track.hearing import hear
+from soundini.sound.track.onsets import strength_and_onsets
 from soundini.sound.track.passages import passages
 from soundini.sound.track.stems import with_own_ranges
 
@@ -67,3 +70,16 @@ def test_faint_crickets_before_thunder_show_a_night_and_hiss_shows_nothing(befor
     assert (night.effect, storm.effect) == ("night", "thunderstorm")
     assert np.median(night.track.strength) > 0.7
     assert not heard("hiss").strength[:10].any()
+
+
+@pytest.mark.parametrize("name", ["night", "rain"])
+def test_a_drawn_edit_shows_a_faint_opening_but_no_bolt_before_the_thunder(before_thunder, name):
+    path = before_thunder(faint(name))
+    assert skipped(path) == 0
+    aligned = hear(load_sound(path), None, SoundConfig()).aligned
+    storm, times = [find_trigger("thunderstorm")], aligned.times
+    strength, _, struck = strength_and_onsets(aligned, times, storm, Recipe(), np.zeros(len(times)))
+    opening = (times > 0.5) & (times < 2.5)
+    assert strength[opening].min() > 0.3
+    assert (times - struck)[times < 2.5].min() > 10
+    assert (times - struck)[times > 2.9].min() < 0.3

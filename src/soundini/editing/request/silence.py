@@ -4,26 +4,23 @@ from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 
-import numpy as np
-
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_envelope
 from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.errors import MediaError, Message, Option
 from soundini.media.file_cache import once_per_file
 from soundini.media.loudness import full_level
-from soundini.media.meter import HOP, MOMENT, SILENT_BELOW, HopStatistics, Level
+from soundini.media.meter import Level
 from soundini.media.opening import contents_of
-from soundini.media.sound import Sound, load_sound, resample
-from soundini.sound.hearing.ambience import FAINTER, is_ambience
-from soundini.sound.hearing.ear import embedded_ear
-from soundini.sound.hearing.table import Kinds
-from soundini.sound.hearing.windows import STEP
+from soundini.media.sound import load_sound
+from soundini.sound.track.faint_opening import (
+    LONG_SILENCE_SECONDS,
+    LONGEST_AMBIENCE_SECONDS,
+    seconds_before_ambience,
+)
 
-_LONG_SILENCE, _LEAD_IN = 1.0, 0.2
-"""An opening silence longer than the first, in seconds, is cut down to the second. A bang needs a moment before it."""
-_LONGEST_AMBIENCE = 60.0
-"""Seconds at the end of a quiet opening in which an ambience is looked for."""
+_LEAD_IN = 0.2
+"""Seconds that remain of a skipped silence. A bang needs a moment before it."""
 _SAME_LENGTH = 0.25
 """Seconds by which the length of a recording may differ from that of a video for which it was cut."""
 
@@ -43,10 +40,10 @@ def skipped_silence(request: EditRequest, video_seconds: float) -> float:
     if abs((contents_of(path).seconds or 0) - video_seconds) < _SAME_LENGTH:
         return 0.0
     silence = level_of(path, config.track, config.part).silence
-    if silence > _LONG_SILENCE:
+    if silence > LONG_SILENCE_SECONDS:
         ambience = _ambience_begins(path, config.track, config.part)
         silence = ambience if silence - ambience + _LEAD_IN < video_seconds else silence
-    return round(silence - _LEAD_IN, 1) if silence > _LONG_SILENCE else 0.0
+    return round(silence - _LEAD_IN, 1) if silence > LONG_SILENCE_SECONDS else 0.0
 
 
 def note_of_silence(file: Path | str, seconds: float) -> Message:
@@ -72,25 +69,9 @@ def keeping_silence(request: EditRequest) -> EditRequest:
 def _ambience_begins(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> float:
     """Return the second at which a faint ambience begins in the quiet opening of a recording, or else the end of that."""
     level = level_of(path, track, part)
-    start = max(0.0, level.silence - _LONGEST_AMBIENCE)
+    start = max(0.0, level.silence - LONGEST_AMBIENCE_SECONDS)
     opening = load_sound(path, start=start, end=level.silence, track=track, part=part)
-    return start + _before_ambience(opening, level.reference)
-
-
-def _before_ambience(opening: Sound, reference: float) -> float:
-    """Return the seconds before the ear recognises an audible ambience, or all of them."""
-    levels = HopStatistics.of(opening.samples, opening.sample_rate).rms(MOMENT)
-    is_audible = levels >= reference * 10 ** (-(SILENT_BELOW + FAINTER) / 20)
-    audible = np.flatnonzero(is_audible) * HOP / opening.sample_rate
-    if not len(audible) or opening.duration - audible[0] < _LONG_SILENCE:
-        return opening.duration
-    ear = embedded_ear()
-    tags = ear.tag_waveform(resample(opening.mono(), ear.sample_rate).samples[0])
-    for each in ear.divide(tags).passages:
-        own = audible[(audible >= each.first * STEP) & (audible < each.stop * STEP)]
-        if len(own) and is_ambience(each.shares, Kinds.of(ear.table)):
-            return float(own[0])
-    return opening.duration
+    return start + seconds_before_ambience(opening, level.reference)
 
 
 @once_per_file()

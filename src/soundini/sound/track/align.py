@@ -29,6 +29,7 @@ from soundini.sound.hearing.ear import embedded_ear
 from soundini.sound.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
 from soundini.sound.hearing.tagger import CONTEXT_SECONDS, Tagger
 from soundini.sound.hearing.triggers import all_triggers
+from soundini.sound.track.faint_opening import LONG_SILENCE_SECONDS, raise_faint_opening
 from soundini.sound.track.names import named_classes
 from soundini.sound.track.piece import SAMPLE_RATE, Piece
 from soundini.sound.track.speech import speech_gains
@@ -141,6 +142,12 @@ class AlignedSound:
     @property
     def follows_beat(self) -> bool:
         return parse_envelope(self.config.envelope)[0] == "beat"
+
+    @property
+    def opens_quietly(self) -> bool:
+        """Whether the first frames lie in a quiet opening of the recording, which has no onsets even if it is shown."""
+        quiet_until = full_level(self.sound).silence if self.sound else 0.0
+        return quiet_until > max(LONG_SILENCE_SECONDS, self.moments[0])
 
     @property
     def moments(self) -> np.ndarray:
@@ -353,7 +360,8 @@ class AlignedSound:
                 "nothing is heard along the part that is edited: the sound is silent there, or ends before; "
                 "see sound.offset, sound.gain and sound.loop"
             )
-        driving = heard if self._ducked is None else self._along_frames(self._ducked)
+        recording = raise_faint_opening(self._ducked or full)
+        driving = heard if recording is full else self._along_frames(recording)
         reference = full_level(self._ducked or full).reference
         if (band := parse_band(config.band)) is not None:
             driving = in_band(heard, *band)

@@ -69,7 +69,7 @@ def strength_and_onsets(
     onset_seconds = np.maximum(times[last], times[np.searchsorted(passed, passed)] - FIRST_AGE)
     # The frame that holds a first, sudden onset is already loud, and would show the smoke of an onset in the first frame.
     before = strength[starts < min(onsets, default=0) - FULL_AFTER]
-    is_sudden = before.size > 0 and not before.any()
+    is_sudden = before.size > 0 and (not before.any() or driver.opens_quietly)
     waits = is_sudden or (driver.given_times is not None and 0 not in holding)
     before_first = AGE_BEFORE_FIRST_ONSET * (waits and pulses) * (passed == 0)
     return strength, last, onset_seconds - before_first

@@ -1,4 +1,4 @@
-"""Check the arguments of the Python API, and warn its callers."""
+"""Turn wrong arguments of the Python API into one-line errors, and define the warning that its callers get."""
 
 import difflib
 import inspect

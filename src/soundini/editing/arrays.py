@@ -1,4 +1,7 @@
-"""Read frames and sounds that are given as arrays, by the same rules as files."""
+"""Prepare frames and sounds that are given as arrays, so that they are edited by the same code as files.
+
+:class:`~soundini.SoundEditor` uses this.
+"""
 
 from collections.abc import Iterator
 from fractions import Fraction
@@ -37,7 +40,9 @@ def chosen_request(
     *,
     has_terms: bool = False,
 ) -> tuple[EditRequest, Message | None]:
-    """Return such a request with the models and the settings of its way, and why a plain edit is drawn, if it is.
+    """Return a request without files that has the models and settings for what was asked.
+
+    The message says why the edit is drawn instead of sampled, if this machine cannot sample.
 
     Args:
         recipe: settings, the name of a preset, or None.
@@ -67,6 +72,7 @@ def array_clip(frames: np.ndarray, frame_rate: float, models: str) -> ClipToMask
 
 
 def placed_sound(sound: Sound | None, recipe: Recipe, count: int, frame_rate: float) -> PlacedSound:
+    """Place a sound on the clock of ``count`` frames, as the recipe says."""
     config = recipe.sound
     used = sound and sound.within(*config.part)
     loudest = full_level(used).loudest if used and config.loudest_at else 0.0

@@ -1,4 +1,8 @@
-"""Estimate the time and memory of an edit, and choose settings that fit into the memory."""
+"""Estimate the time and memory of an edit, and choose settings that fit into the memory.
+
+A *pass* is all the work for one sound, and each of its *stems* shows one of the sound's pictures, such as a sea. The constants
+are processor seconds on a reference machine, which :func:`~soundini.base.pace.slowness` scales to this one.
+"""
 
 import time
 from collections.abc import Callable, Iterator
@@ -31,11 +35,13 @@ _CODEC_FRAMES = 40
 _LIMIT_FRACTION = 0.9
 """Fraction of ``compute.memory`` that is used."""
 _PARSING_SECONDS, _FINE_SECONDS = 0.06, 0.05
-"""Processor time of the mattes of a frame, and what fine ones add. All of these hold at a :func:`slowness` of 1."""
-_OBJECT_SECONDS, _ROUGH_SECONDS, _LOADING_SECONDS = 0.1, 0.08, 6.0
-"""That of following a figure or the ground through a frame, of following an object without the network, and of loading it."""
+"""For the quick mattes of a frame, and what fine ones add."""
+_OBJECT_SECONDS, _ROUGH_SECONDS = 0.1, 0.08
+"""For tracking an object through a frame with SAM, and without it."""
+_LOADING_SECONDS = 6.0
+"""For loading SAM."""
 _DRAWING_SECONDS, _COMPOSITING_SECONDS = 0.05, 0.22
-"""That in which a million pixels are drawn into, and get a sampled picture."""
+"""For drawing an effect into a million pixels, and for compositing samples into as many."""
 
 
 @dataclass(frozen=True)
@@ -60,17 +66,17 @@ def estimate(edit: FileEdit) -> Cost:
     """
     seconds = _timed_seconds(edit)
     memory = max(
-        used_bytes(one.sampler and one.sampler.pack.device) + _memory_need(one)(one.recipe)
-        for one in edit.passes
+        used_bytes(pass_.sampler and pass_.sampler.pack.device) + _memory_need(pass_)(pass_.recipe)
+        for pass_ in edit.passes
     )
     return Cost(seconds, round(memory / _MIB), _matte_seconds(edit))
 
 
 def _matte_seconds(edit: FileEdit) -> float:
-    following = _ROUGH_SECONDS * sum(one.mask.follows_objects for one in edit.request.each)
+    following = _ROUGH_SECONDS * sum(pass_.mask.follows_objects for pass_ in edit.request.each)
     if edit.followed and load_network():
-        surveys = any(one.recipe.effect.figures == "followed" for one in edit.passes)
-        surveys &= not any(one.mask.follows_objects for one in edit.request.each)
+        surveys = any(pass_.recipe.effect.figures == "followed" for pass_ in edit.passes)
+        surveys &= not any(pass_.mask.follows_objects for pass_ in edit.request.each)
         following = SURVEY_SECONDS if surveys else FOLLOWING_SECONDS * edit.followed
     is_fine = edit.request.recipe.mattes == "fine"
     return slowness() * (following + is_fine * _FINE_SECONDS) / thread_count()
@@ -78,22 +84,22 @@ def _matte_seconds(edit: FileEdit) -> float:
 
 def _timed_seconds(edit: FileEdit) -> float:
     seconds = 0.0
-    for one in edit.stems:
-        read = partial(_read, edit, one)
-        if one.drawing is not None:
-            seconds += _time_drawing(one, read) * one.edited_frames
-        if one.painting is not None:
-            height, width = one.region.frame_size
-            seconds += PAINTING_SECONDS * one.edited_frames * height * width / 1e6
-        if one.sampler is not None:
+    for pass_ in edit.stems:
+        read = partial(_read, edit, pass_)
+        if pass_.drawing is not None:
+            seconds += _time_drawing(pass_, read) * pass_.edited_frames
+        if pass_.painting is not None:
+            height, width = pass_.region.frame_size
+            seconds += PAINTING_SECONDS * pass_.edited_frames * height * width / 1e6
+        if pass_.sampler is not None:
             from soundini.sampling.cost import time_sampling
 
-            seconds += time_sampling(one.sampler, lambda frames, read=read: [*read(frames)])
+            seconds += time_sampling(pass_.sampler, lambda frames, read=read: [*read(frames)])
     return seconds
 
 
 def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
-    """Tell the time of an edit at little cost, or return 0 where a step of sampling may take long.
+    """Estimate the time of an edit cheaply, or return 0 for large models, of which even one timed step may take long.
 
     Args:
         is_rough: whether the edit was read roughly, so that its objects have yet to be followed.
@@ -101,22 +107,22 @@ def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
     if edit.steps and edit.pack.name not in LAPTOP_PACKS:
         return 0.0
     megapixels = edit.info.width * edit.info.height / 1e6
-    parsed = np.count_nonzero(np.any([one.needs_mattes for one in edit.stems], 0))
+    parsed = np.count_nonzero(np.any([pass_.needs_mattes for pass_ in edit.stems], 0))
     work = len(edit.frames) * CODING_SECONDS * megapixels
     work += parsed * (_PARSING_SECONDS + _FINE_SECONDS * (edit.request.recipe.mattes == "fine"))
     if unfollowed := edit.unfollowed:
         work += _LOADING_SECONDS + _OBJECT_SECONDS * unfollowed
     work += is_rough * (_LOADING_SECONDS + parsed * edit.followed * FOLLOWING_SECONDS)
-    for one in edit.stems:
-        if one.scene_sampler:
-            work += one.scene_sampler.is_in_window.sum() * _COMPOSITING_SECONDS * megapixels
+    for pass_ in edit.stems:
+        if pass_.scene_sampler:
+            work += pass_.scene_sampler.is_in_window.sum() * _COMPOSITING_SECONDS * megapixels
         elif not edit.steps:
-            each = PAINTING_SECONDS * thread_count() if one.painting else _DRAWING_SECONDS
-            work += one.edited_frames * each * megapixels
+            each = PAINTING_SECONDS * thread_count() if pass_.painting else _DRAWING_SECONDS
+            work += pass_.edited_frames * each * megapixels
     return slowness() * float(work) / thread_count() + (_timed_seconds(edit) if edit.steps else 0)
 
 
-def fit_to_memory(one: Pass) -> Pass:
+def fit_to_memory(pass_: Pass) -> Pass:
     """Choose settings that fit into the memory, and plan a pass by them.
 
     The ways to compute are tried from the fastest to the leanest. Settings of ``compute`` that are ``auto`` are chosen for the
@@ -126,17 +132,17 @@ def fit_to_memory(one: Pass) -> Pass:
     Raises:
         ConfigError: nothing fits into ``compute.memory``.
     """
-    chosen = one.recipe
+    chosen = pass_.recipe
     compute = chosen.compute
     if not compute.memory and "auto" not in (compute.chunk, compute.checkpoint, compute.offload):
-        return one
-    device = one.sampler and one.sampler.pack.device
+        return pass_
+    device = pass_.sampler and pass_.sampler.pack.device
     used = used_bytes(device)
     budget = FREE_FRACTION * free_bytes(device)
     if compute.memory:
         budget = min(budget, _LIMIT_FRACTION * parse_bytes(compute.memory) - used)
-    need = _memory_need(one)
-    if one.sampler is not None:
+    need = _memory_need(pass_)
+    if pass_.sampler is not None:
         from soundini.sampling.cost import first_that_fits
 
         chosen = first_that_fits(chosen, need, budget)
@@ -148,46 +154,46 @@ def fit_to_memory(one: Pass) -> Pass:
             memory=compute.memory,
             option=Option("compute.memory"),
         )
-    return one.planned(chosen)
+    return pass_.planned(chosen)
 
 
-def _memory_need(one: Pass) -> Callable[[Recipe], float]:
+def _memory_need(pass_: Pass) -> Callable[[Recipe], float]:
     """Return a function that counts the additional bytes of a pass with some settings."""
-    height, width = one.region.frame_size
-    drawing = 0 if one.drawing is None else one.drawing.bytes
-    if one.painting is not None:
+    height, width = pass_.region.frame_size
+    drawing = 0 if pass_.drawing is None else pass_.drawing.bytes
+    if pass_.painting is not None:
         drawing = PAINTING_BYTES * height * width
 
     def with_frames(working: int, frames: int) -> float:
         held = _FRAME_BYTES * max(frames, READ_AHEAD * bool(drawing)) + 1.5 * _CODEC_FRAMES
         return max(working, drawing) + height * width * held
 
-    if one.sampler is None:
+    if pass_.sampler is None:
         return lambda _: with_frames(0, 0)
     from soundini.sampling.cost import step_bytes
 
-    steps = [step_bytes(each.sampler) for each in one.stems if each.sampler]
-    if one.sampler.pack.device.type != "cpu":
+    steps = [step_bytes(each.sampler) for each in pass_.stems if each.sampler]
+    if pass_.sampler.pack.device.type != "cpu":
         return lambda recipe: max(step(recipe)[0] for step in steps)
     return lambda recipe: max(with_frames(*step(recipe)) for step in steps)
 
 
-def _read(edit: FileEdit, one: Pass, frames: range) -> Iterator[Frame]:
+def _read(edit: FileEdit, pass_: Pass, frames: range) -> Iterator[Frame]:
     """Decode some frames, and return them so that their mattes are found as they are taken."""
-    few = replace(edit, passes=(one,)).cut(frames, neighbours=False)
-    (own,) = few.passes
-    seen = own.seen([frame.rgb for frame in few.sources()], np.ones(len(frames), bool))
-    return (frame for frame in own.frames(seen) if isinstance(frame, Frame))
+    excerpt = replace(edit, passes=(pass_,)).cut(frames, neighbours=False)
+    (excerpt_pass,) = excerpt.passes
+    seen = excerpt_pass.seen([frame.rgb for frame in excerpt.sources()], np.ones(len(frames), bool))
+    return (frame for frame in excerpt_pass.frames(seen) if isinstance(frame, Frame))
 
 
-def _time_drawing(one: Pass, read: Callable[[range], Iterator[Frame]]) -> float:
-    """Return the seconds that it takes to draw into a frame, once what an effect computes only once is there."""
-    assert one.drawing is not None
-    start = next(i for i, box in enumerate(one.region.bounds) if box is not None)
-    timed = range(start, min(len(one.cues), start + KEYFRAME_STEP))
+def _time_drawing(pass_: Pass, read: Callable[[range], Iterator[Frame]]) -> float:
+    """Time the drawing of one frame, after a warm-up."""
+    assert pass_.drawing is not None
+    start = next(i for i, box in enumerate(pass_.region.bounds) if box is not None)
+    timed = range(start, min(len(pass_.cues), start + KEYFRAME_STEP))
     frames = read(timed)
-    cues = replace(one.cues[list(timed)], strength=np.ones(len(timed), np.float32))
-    list(one.drawing.run(read(timed[:1]), cues[:1]))
+    cues = replace(pass_.cues[list(timed)], strength=np.ones(len(timed), np.float32))
+    list(pass_.drawing.run(read(timed[:1]), cues[:1]))
     began = time.perf_counter()
-    list(one.drawing.run(frames, cues))
+    list(pass_.drawing.run(frames, cues))
     return (time.perf_counter() - began) / len(timed)

@@ -1,4 +1,8 @@
-"""Order the passes of an edit by their depth in the scene, whichever sound was named first."""
+"""Order the passes of an edit from the back of the scene to the front, whichever sound was named first.
+
+A *pass* is all the work for one sound. It has a *stem* for each thing that the sound shows, such as a sea, and may draw an
+*overlay*, such as rain.
+"""
 
 from collections.abc import Sequence
 from enum import IntEnum, auto
@@ -24,7 +28,7 @@ class Depth(IntEnum):
 
 
 class Layer(NamedTuple):
-    """The frames of a stem, or what is drawn over those of a pass."""
+    """One step of compositing: a stem, or the overlay that is drawn over a pass."""
 
     owner: Pass
     is_overlay: bool
@@ -32,44 +36,44 @@ class Layer(NamedTuple):
 
 def by_depth(passes: Sequence[Pass]) -> list[Layer]:
     """Sort the layers of passes from the back to the front. Drawn effects alone keep their order, since they interleave."""
-    layers = [Layer(stem, False) for one in passes for stem in one.stems]
-    is_ordered = len(layers) == 1 or all(one.drawing for one in passes)
-    layers += [Layer(one, True) for one in passes if one.overlay]
-    return layers if is_ordered else sorted(layers, key=_of_layer)
+    layers = [Layer(stem, False) for pass_ in passes for stem in pass_.stems]
+    is_ordered = len(layers) == 1 or all(pass_.drawing for pass_ in passes)
+    layers += [Layer(pass_, True) for pass_ in passes if pass_.overlay]
+    return layers if is_ordered else sorted(layers, key=_layer_depth)
 
 
-def _of_layer(layer: Layer) -> Depth:
-    """Put rain beneath the fire of another passage or sound, which its grey light would turn into a ghost."""
-    one = layer.owner
-    if not (layer.is_overlay and one.overlay):
-        return _of_pass(one)
-    drawn = max(map(_of_effect, one.overlay.effects.values()), default=Depth.WEATHER)
-    return max(drawn, Depth.GRADE if one.others else _of_pass(one))
+def _layer_depth(layer: Layer) -> Depth:
+    """Return the depth of a layer. Rain goes beneath another sound's fire, which its grey light would wash out."""
+    pass_ = layer.owner
+    if not (layer.is_overlay and pass_.overlay):
+        return _pass_depth(pass_)
+    drawn = max(map(_effect_depth, pass_.overlay.effects.values()), default=Depth.WEATHER)
+    return max(drawn, Depth.GRADE if pass_.others else _pass_depth(pass_))
 
 
-def _of_pass(one: Pass) -> Depth:
-    if one.painting:
-        return Depth.THING if one.painting.is_shaded else _of_surface(one.painting.look)
-    if one.drawing:
-        return min(map(_of_effect, one.effects), default=Depth.WEATHER)
-    if (sampler := one.scene_sampler) is None:
+def _pass_depth(pass_: Pass) -> Depth:
+    if pass_.painting:
+        return Depth.THING if pass_.painting.is_shaded else _surface_depth(pass_.painting.look)
+    if pass_.drawing:
+        return min(map(_effect_depth, pass_.effects), default=Depth.WEATHER)
+    if (sampler := pass_.scene_sampler) is None:
         return Depth.GRADE
     row = int(sampler.dynamics.held.argmax())
     kind, look = sampler.entry_kinds[row], sampler.dynamics.look[row]
     if blazes(look):
         return Depth.LIGHT
     if kind == "surface":
-        return _of_surface(look)
+        return _surface_depth(look)
     return Depth.THING if kind == "coat" else Depth.GRADE
 
 
-def _of_surface(look: Look) -> Depth:
+def _surface_depth(look: Look) -> Depth:
     if look.treatment == "thunderstorm":  # it strikes at once, while another sky still recedes
         return Depth.STORM
     return Depth.GROUND if lies(look) and not is_sky(look) else Depth.SKY
 
 
-def _of_effect(effect: Effect) -> Depth:
+def _effect_depth(effect: Effect) -> Depth:
     if effect.moves_picture:
         return Depth.LENS
     if effect.layer == "cover":

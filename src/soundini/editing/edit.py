@@ -1,6 +1,9 @@
-"""An edit: the passes of its sounds, each over the result of the one behind it."""
+"""Run a planned edit: stream the frames through its passes, each over the result of the one behind it.
 
-from collections.abc import Generator, Iterable, Iterator, Sequence
+A *pass* is all the work for one sound. It has a *stem* for each thing that the sound shows, such as a meadow and then a sea.
+"""
+
+from collections.abc import Generator, Iterable, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from itertools import accumulate, count
@@ -47,8 +50,8 @@ def run_passes(
         :class:`MasksReady`, then :class:`MaskMade`, :class:`FitStepDone`, :class:`StepDone` and :class:`FrameDone` as they
         come, then :class:`EditDone` with the figures of the first pass.
     """
-    first, stems = passes[0], [stem for one in passes for stem in one.stems]
-    progress = Progress(store, sum(one.steps for one in stems))
+    first, stems = passes[0], [stem for pass_ in passes for stem in pass_.stems]
+    progress = Progress(store, sum(pass_.steps for pass_ in stems))
     seams = None
     if first.sampler and not first.painting and not first.others:
         shown = [each.window for each in first.sampler.plan if not each.is_draft]
@@ -65,17 +68,17 @@ def run_passes(
             changes.append(change_in(source, item.edited, mask))
         return item
 
-    *firsts, windows = accumulate((one.windows for one in stems), initial=0)
-    stream = _seen(first, frames, np.any([one.needs_mattes for one in stems], 0))
+    *firsts, windows = accumulate((pass_.windows for pass_ in stems), initial=0)
+    stream = _with_mattes(first, frames, np.any([pass_.needs_mattes for pass_ in stems], 0))
     layers = by_depth(passes)
     *_, measured = (x.owner for x in layers if x.owner in first.stems and not x.is_overlay)
-    for one, is_overlay in layers:
+    for pass_, is_overlay in layers:
         if is_overlay:
-            stream = one.run_overlay(stream)
+            stream = pass_.run_overlay(stream)
         else:
-            stream = one.run(stream, progress, firsts[stems.index(one)])
-            stream = map(measure, stream) if one is measured else stream
-    stream = _dissolving(stream, stems)
+            stream = pass_.run(stream, progress, firsts[stems.index(pass_)])
+            stream = map(measure, stream) if pass_ is measured else stream
+    stream = _blend_dissolves(stream, stems)
     size = first.region.frame_size if first.sampler is None else first.sampler.size
     yield MasksReady(len(first.cues), windows, progress.total, size)
     index, is_unchanged = 0, True
@@ -102,16 +105,16 @@ def run_passes(
     )
 
 
-def _dissolving(stream: Stream, stems: Sequence[Pass]) -> Stream:
+def _blend_dissolves(stream: Stream, stems: Sequence[Pass]) -> Stream:
     footage, numbers = stems[0].footage, stems[0].cues.frames
     dissolved = np.concatenate([shot.dissolved for shot in footage.camera.shots])
-    is_shown = np.any([one.cues.strength > 0 for one in stems], 0)
+    is_shown = np.any([pass_.cues.strength > 0 for pass_ in stems], 0)
     rows = numbers - footage.frames.start
     return through_dissolves(stream, numbers.tolist(), dissolved[rows], is_shown)
 
 
-def _seen(first: Pass, frames: Iterable[np.ndarray], is_wanted: np.ndarray) -> Stream:
-    """Yield the frames with their mattes. A window waits long for followed ones, so each is reported, and can be cancelled."""
+def _with_mattes(first: Pass, frames: Iterable[np.ndarray], is_wanted: np.ndarray) -> Stream:
+    """Yield the frames with their mattes. Tracked mattes are slow, so each yields an event for progress and cancelling."""
     is_slow = first.steps and isinstance(first.footage.mattes, FollowedMattes | OutlinedMattes)
     done = count(1)
     for seen in first.seen(frames, is_wanted):
@@ -128,7 +131,7 @@ class FileEdit:
         passes: one for each of ``request.each``.
         times: start of each frame, seconds from the first; and the end of the last.
         began: time of the first frame in the video.
-        spools: the masks, on disk until :meth:`close`.
+        spools: the temporary files that hold the masks until :meth:`close`.
         side: most pixels of a side of the frames, if they are edited smaller than they are.
         notes: what was assumed of the inputs, one line each.
         reading_seconds: wall time of reading the inputs, with the following of objects.
@@ -157,31 +160,31 @@ class FileEdit:
 
     @property
     def stems(self) -> list[Pass]:
-        """The passes of all pictures, in the order in which their windows are numbered."""
-        return [stem for one in self.passes for stem in one.stems]
+        """The stems of all passes, in the order in which their windows are numbered."""
+        return [stem for pass_ in self.passes for stem in pass_.stems]
 
     @property
     def steps(self) -> int:
-        return sum(one.steps for one in self.stems)
+        return sum(pass_.steps for pass_ in self.stems)
 
     @property
     def covers_ground(self) -> bool:
-        return any(one.covers_ground for one in self.passes)
+        return any(pass_.covers_ground for pass_ in self.passes)
 
     @property
     def plugins(self) -> dict[str, Plugin]:
-        effects = (effect for one in self.passes for effect in one.cues.effects.values())
+        effects = (effect for pass_ in self.passes for effect in pass_.cues.effects.values())
         return {e.name: Plugin(package=e.package, version=e.version) for e in effects if e.package}
 
     @property
     def followed(self) -> int:
-        """The number of its sounds for which objects, figures or the ground are followed."""
+        """The number of sounds for which objects, figures or the ground are followed."""
         return sum(
-            alone.mask.follows_objects
-            or one.region.chosen == SUBJECT
-            or one.recipe.effect.figures == "followed"
-            or isinstance(one.footage.mattes, OutlinedMattes)
-            for alone, one in zip(self.request.each, self.passes, strict=True)
+            single.mask.follows_objects
+            or pass_.region.chosen == SUBJECT
+            or pass_.recipe.effect.figures == "followed"
+            or isinstance(pass_.footage.mattes, OutlinedMattes)
+            for single, pass_ in zip(self.request.each, self.passes, strict=True)
         )
 
     @property
@@ -193,7 +196,7 @@ class FileEdit:
 
     @property
     def versions(self) -> dict[str, str]:
-        """The versions of all that influences the output, with what follows objects, and the device that samples."""
+        """The versions of the libraries and networks that influence the output, and the device that samples."""
         parser = self.passes[0].footage.mattes.parser
         parser = LargeParser(parser) if self.request.recipe.mattes == "fine" else parser
         found = (
@@ -212,10 +215,9 @@ class FileEdit:
     @property
     def surprises(self) -> tuple[Message, ...]:
         """The warnings that the edit may show something other than was asked for."""
-        return tuple(each for number in range(len(self.passes)) for each in self._surprises(number))
-
-    def _surprises(self, number: int) -> Iterator[Message]:
-        return surprises(self.passes[number], self.request, number)
+        return tuple(
+            x for n, pass_ in enumerate(self.passes) for x in surprises(pass_, self.request, n)
+        )
 
     def plan(self, number: int) -> list[PlannedPassage]:
         """Say what the paper's method will paint for one sound."""
@@ -226,7 +228,8 @@ class FileEdit:
 
     def warnings_of(self, number: int) -> list[Message]:
         """Return the warnings of one sound."""
-        return [*self._surprises(number), *silences(self.passes[number])]
+        pass_ = self.passes[number]
+        return [*surprises(pass_, self.request, number), *silences(pass_)]
 
     @property
     def warnings(self) -> tuple[Message, ...]:
@@ -254,7 +257,7 @@ class FileEdit:
         edges = [*(self.times[i] for i in picked), self.times[picked[-1] + 1]]
         return replace(
             self,
-            passes=tuple(one.select(picked, neighbours=neighbours) for one in self.passes),
+            passes=tuple(pass_.select(picked, neighbours=neighbours) for pass_ in self.passes),
             times=tuple(time - began for time in edges),
             began=self.began + began,
         )

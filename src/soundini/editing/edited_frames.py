@@ -1,4 +1,7 @@
-"""Tell from the sounds alone in which frames an edit can show. Only those are parsed, followed and outlined."""
+"""Tell from a sound alone in which frames its edit can be visible, so that only those frames get mattes.
+
+Mattes are slow, and a sound often lasts for only a part of the clip.
+"""
 
 import numpy as np
 
@@ -17,7 +20,11 @@ from soundini.sound.track.timeline import FADE, presence
 def find_edited(
     request: EditRequest, pack: Pack, track: SoundTrack, driver: AlignedSound
 ) -> np.ndarray:
-    """Return whether one sound may change each frame. It errs towards yes, and a lower amount gives the same answer."""
+    """Return whether one sound may change each frame. The answer errs towards yes, and is the same for a lower amount.
+
+    Args:
+        driver: the sound that sets the strength of the edit, usually that of ``track``.
+    """
     recipe, times = request.recipe, driver.times
     loudness = driver.shaped(driver.with_brief_onsets(driver.loudness[1]))
     is_heard = np.maximum(loudness, least_strength(driver)) * max(1, recipe.effect.amount) >= UNSEEN

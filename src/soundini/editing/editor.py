@@ -21,7 +21,7 @@ from soundini.editing.arguments import CALLER, EditWarning, checked
 from soundini.editing.arrays import array_clip, chosen_request, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.editing.inputs import planning
+from soundini.editing.inputs import check_names, planning
 from soundini.editing.models import load_with_objects
 from soundini.editing.request.default import Asked, start_of
 from soundini.editing.request.edit import (
@@ -67,7 +67,7 @@ Marks = str | Sequence[int | float | str | Sequence[int | float]]
 Corrections = str | Path | Sequence[int | float] | Sequence[Marks | Path]
 During = str | Sequence[float] | Sequence[Sequence[float]]
 Times = str | Sequence[float]
-_OF_ONE_SOUND = (
+_SETTINGS_OF_EACH_SOUND = (
     "effect",
     "text",
     "amount",
@@ -78,7 +78,7 @@ _OF_ONE_SOUND = (
     "times",
     "during",
 )
-_OF_MASK = ("region", "object", "keep", "add")
+_MASK_ARGUMENTS = ("region", "object", "keep", "add")
 
 
 @dataclass(frozen=True, eq=False)
@@ -281,7 +281,7 @@ class SoundEditor:
             ConfigError: ``heard_as`` cannot be read, or names what the models do not know.
         """
         given = dict(locals())
-        mask_request = settings_from({name: given[name] for name in _OF_MASK}, MaskRequest)
+        mask_request = settings_from({name: given[name] for name in _MASK_ARGUMENTS}, MaskRequest)
         asked = Asked(sound is not None, _settings_in(given))
         request, fallback = chosen_request(
             asked, mask_request, self._models, recipe, has_terms=bool(self.terms)
@@ -303,6 +303,7 @@ class SoundEditor:
         if fallback:
             warnings.warn(str(fallback), EditWarning, stacklevel=2)
         pack = self._pack_for(request)
+        check_names(request, clip)
         notes: list[Message] = []
         work = planning(
             request, clip, [LoadedSound(placed)], lambda: pack, notes, self.terms, array
@@ -523,8 +524,8 @@ def edit_file(
         models=fields["models"],
         prior=fields["prior"],
         listener=fields["listener"],
-        start=_bound(start),
-        end=_bound(end),
+        start=_moment_as_text(start),
+        end=_moment_as_text(end),
         also=tuple(_added_sound(recipe_of_next_sound(first.recipe), **more) for more in also),
     )
     keep_earlier_layer(request, open_source)
@@ -555,7 +556,7 @@ def _added_sound(
     paths = [] if mask is None else [mask]
     if isinstance(mask, Mapping):
         paths = [f"{frame}={path}" for frame, path in mask.items()]
-    own = {name: others.pop(name, None) for name in _OF_ONE_SOUND}
+    own = {name: others.pop(name, None) for name in _SETTINGS_OF_EACH_SOUND}
     return AddedSound(
         sound=str(sound),
         driven_by=None if driven_by is None else str(driven_by),
@@ -564,7 +565,7 @@ def _added_sound(
     )
 
 
-def _bound(bound: int | float | str | None) -> str | None:
+def _moment_as_text(bound: int | float | str | None) -> str | None:
     """Write a frame or a time as text: ``48``, ``2.0s``."""
     if isinstance(bound, float):
         return f"{bound:.6f}".rstrip("0").rstrip(".") + "s"

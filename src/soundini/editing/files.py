@@ -1,4 +1,7 @@
-"""Edit a video file: the part of an edit that reads and writes files."""
+"""Prepare the edit of a video file, run it, and write the video, the transparent layer and the record.
+
+The *record* is the ``.recipe.json`` beside the output, from which the edit can be repeated.
+"""
 
 import time
 from collections import deque
@@ -101,18 +104,18 @@ def run_edit(
         pixels = kept_format(edit.info, request.recipe.output.pixel_format)
         sources = stack.enter_context(closing(edit.sources(pixels)))
         writer = write_layer = None
-        told = edit.warnings  # some need the masks, which are deleted at the end
+        early_warnings = edit.warnings  # some need the masks, which are deleted at the end
         if request.has_film:
-            heard = written_sound(edit)
-            told = (*told, *heard.warnings)
-            writer = stack.enter_context(_writer(edit, heard, pixels, token))
+            sound = written_sound(edit)
+            early_warnings = (*early_warnings, *sound.warnings)
+            writer = stack.enter_context(_writer(edit, sound, pixels, token))
         if request.layer is not None:
             first = edit.frames[0]
             start = edit.began
-            pictures = writing_pictures(
+            layer_writer = writing_pictures(
                 request.layer, edit.info, first=first, start=start, token=token
             )
-            write_layer = stack.enter_context(pictures)
+            write_layer = stack.enter_context(layer_writer)
 
         def frames() -> Iterator[np.ndarray]:
             for frame in sources:
@@ -121,12 +124,12 @@ def run_edit(
 
         for event in stack.enter_context(closing(edit.run(frames(), store))):
             if isinstance(event, FrameDone):
-                here, there = edit.times[event.index : event.index + 2]
+                begins, ends = edit.times[event.index : event.index + 2]
                 source = waiting.popleft()
                 if writer is not None:
-                    writer.write(event.rgb, here, there - here, source)
+                    writer.write(event.rgb, begins, ends - begins, source)
                 if write_layer is not None:
-                    write_layer(layer(source.rgb, event.rgb, event.hidden), here, there - here)
+                    write_layer(layer(source.rgb, event.rgb, event.hidden), begins, ends - begins)
             elif isinstance(event, EditDone):
                 end = event
             yield event
@@ -134,7 +137,7 @@ def run_edit(
     seconds = edit.reading_seconds + time.perf_counter() - began
     record = _record(edit, end, seconds).write(token)
     warnings = (
-        *told,
+        *early_warnings,
         *end.warnings,
         *(writer.warnings if writer is not None else ()),
         *(layer_notes(request.layer, edit.info) if request.layer is not None else ()),
@@ -144,7 +147,7 @@ def run_edit(
 
 
 def _moved_in_layer(edit: FileEdit) -> Iterator[Message]:
-    """Say of each effect that moves the picture what a layer cannot hold."""
+    """Warn about each effect that displaces the footage itself, which a transparent layer cannot do."""
     drawn = (each.cues.effects.values() for each in edit.passes if each.drawing is not None)
     names = {effect.name for effects in drawn for effect in effects if effect.moves_picture}
     for name in sorted(names) if edit.request.layer is not None else ():
@@ -156,7 +159,7 @@ def _moved_in_layer(edit: FileEdit) -> Iterator[Message]:
 
 
 def _writer(
-    edit: FileEdit, heard: WrittenSound, pixel_format: str | None, token: str
+    edit: FileEdit, sound: WrittenSound, pixel_format: str | None, token: str
 ) -> VideoWriter:
     request = edit.request
     recipe = request.recipe
@@ -167,13 +170,13 @@ def _writer(
         pixel_format=pixel_format,
         crf=recipe.output.crf,
         preset=recipe.output.x264_preset,
-        audio=heard.mode,
-        sound=heard.guide,
-        pauses=heard.pauses,
+        audio=sound.mode,
+        sound=sound.guide,
+        pauses=sound.pauses,
         keeps_codecs=recipe.output.audio == "source",
         tags=position if recipe.output.location else {},
         audio_source=None if edit.info.is_photograph else request.video,
-        track=heard.track,
+        track=sound.track,
         start=edit.began,
         end=edit.began + edit.times[-1],
         fields=written_fields(edit.info, pixel_format),

@@ -1,4 +1,8 @@
-"""Read and check the files of an edit, and plan the pass of each sound, before anything is computed."""
+"""Read and check the inputs of an edit, hear its sounds, make its masks, and plan its passes.
+
+A *pass* is all the work for one sound. Nothing is drawn, sampled or written here. Functions whose names end in *-ing* are
+generators: they yield progress, return their result, and are cancelled by no longer iterating.
+"""
 
 import math
 from collections.abc import Callable, Generator, Iterator, MutableMapping, Sequence
@@ -19,7 +23,7 @@ from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import RegionSource, has_world, only_burns
 from soundini.editing.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.editing.request.encoder import with_encoder
-from soundini.editing.request.mattes import with_mattes
+from soundini.editing.request.mattes import chosen_mattes, with_mattes
 from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import refuse_unread
@@ -74,7 +78,7 @@ class Reading:
         is_rough: see :class:`~soundini.scene.masks.clip.ClipToMask`.
         is_whole: whether all frames get their exact masks at once, also where no sound is heard: for an edit that will be
             planned again with other sounds.
-        sounds: those of the whole part, if they are loaded already.
+        sounds: the sounds of the whole part, if they are loaded already.
     """
 
     excerpt: range | None = None
@@ -89,8 +93,8 @@ def check_names(request: EditRequest, clip: ClipToMask) -> None:
     """Refuse regions, masks, effects and kinds of sound that do not exist or cannot be read. No model is loaded."""
     refuse_unread(request)
     has_table = request.models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.listener
-    for alone in request.each:
-        recipe, mask = alone.recipe, alone.mask
+    for single in request.each:
+        recipe, mask = single.recipe, single.mask
         MaskMaker(clip, recipe, []).check(mask)
         GivenMasks(clip, recipe.region, []).files(mask)
         for each in mask.corrections:
@@ -114,7 +118,7 @@ def reading_edit(
         load: loads the models, once the inputs are found good.
 
     Yields:
-        :class:`~soundini.events.MaskMade` for each frame: masks that follow the picture take longer than reading it.
+        :class:`~soundini.events.MaskMade` for each frame: tracking a mask takes longer than decoding.
 
     Raises:
         SoundiniError: an input is missing, damaged, or of the wrong kind.
@@ -130,7 +134,7 @@ def reading_edit(
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
         sounds = reading.sounds or [load_sounds(x, reader, whole[0], span) for x in request.each]
-        notes += (note for alone in request.each for note in sound_notes(alone, reader.info))
+        notes += (note for single in request.each for note in sound_notes(single, reader.info))
         check_names(request, clip)
         footage = reading.known[key[0], clip.first, clip.stop] = yield from clip.reading()
         request, passes = yield from planning(
@@ -145,7 +149,9 @@ def reading_edit(
         passes=tuple(passes),
         times=tuple(time - times[0] for time in times),
         began=times[0],
-        spools=tuple(spool for one in passes for each in one.stems for spool in each.region.spools),
+        spools=tuple(
+            spool for pass_ in passes for each in pass_.stems for spool in each.region.spools
+        ),
         side=reading.side,
         notes=tuple(dict.fromkeys(notes)),
     )
@@ -174,71 +180,116 @@ def planning(
         The request with the mattes and the sound encoder that were chosen, and the passes.
     """
     decided = decided or [None] * len(sounds)
+    # Holding the network keeps it loaded for all that is followed.
+    network = load_network(request.recipe.compute.device)
+    footage = yield from clip.reading()
+    tracks = _hear(request, sounds, decided, footage, load)
+    covers_ground = _may_be_fine(request) and any(
+        map(_covers_ground, request.each, tracks, strict=True)
+    )
+    if request.recipe.samples_frames or request.recipe.joint.sound_encoder != "auto":
+        request = with_encoder(request, load().sound_encoder)
+    request = with_mattes(request, notes, covers_ground=covers_ground)
 
     def pack() -> Pack:
         return load().with_sound_encoder(request.recipe.joint.sound_encoder)
 
-    check_names(request, clip)
-    # Holding the network keeps it loaded for all that is followed.
-    network = load_network(request.recipe.compute.device)
-    footage, covers_ground = (yield from clip.reading()), False
-    tracks: list[SoundTrack] = []
-    for alone, sound, stored in zip(request.each, sounds, decided, strict=True):
-        with _naming_sound(alone, request):
-            track = track_of(load(), alone.recipe, sound.along(footage.times), stored, sound.track)
-        tracks.append(heard_in_stems(track, alone.recipe))
-    if with_mattes(request, [], covers_ground=True).recipe.mattes == "fine":
-        covers_ground = any(map(_covers_ground, request.each, tracks, strict=True))
-    if request.recipe.samples_frames or request.recipe.joint.sound_encoder != "auto":
-        request = with_encoder(request, load().sound_encoder)
-    request = with_mattes(request, notes, covers_ground=covers_ground)
-    is_edited, has_site = np.zeros(len(footage.frames), bool), False
-    drivers = [each.driver for each in sounds]
-    for alone, track, driver in zip(request.each, tracks, drivers, strict=True):
-        with _naming_sound(alone, request):
-            driving = driver.along(*moments_of(footage.times)) if driver else track.aligned
-            is_edited |= find_edited(alone, load(), track, driving)
-        has_site |= any(effect.spot for effect in _effects(alone, track))
+    is_edited = _edited_frames(request, sounds, tracks, footage, load())
     if not is_whole:
         clip.reader.footage = footage.only_where(is_edited)
     if is_edited.any():
         notes += [_WITHOUT_SAM] * (_follows_figures(request) and lacks_library())
-        are_worlds = all(
-            alone.mask.whole_frame and has_world(pack, alone.recipe, track)
-            for alone, track in zip(request.each, tracks, strict=True)
-        )
-        has_ground = covers_ground or any(map(_lies, tracks))
-        yield from _refining(
-            request, clip, with_things=has_site, with_boards=has_ground, has_cast=are_worlds
-        )
-        if covers_ground:
-            yield from clip.segment_ground(request.recipe)
+        yield from _preparing_mattes(request, clip, tracks, pack, covers_ground=covers_ground)
+
     passes: list[Pass] = []
-    resolved: dict[object, MaskSpool] = {}
-    own = (each.mask for each in (request, *request.also))
-    for alone, asked, track, driver, stored in zip(
-        request.each, own, tracks, drivers, decided, strict=True
+    corrections: dict[object, MaskSpool] = {}
+    own_masks = (each.mask for each in (request, *request.also))
+    for single, own_mask, track, sound, stored in zip(
+        request.each, own_masks, tracks, sounds, decided, strict=True
     ):
-        recipe = alone.recipe
-        inherited = [text for text in alone.mask.keep if text not in asked.keep]
-        burns = only_burns(alone, pack, track)
-        may_sketch = recipe.samples_frames and not is_whole
-        maker = MaskMaker(clip, recipe, notes, resolved, not burns, may_sketch)
-        regions = RegionSource(maker, _in_excerpt(alone, clip), pack, array, inherited)
-        suited = stored.regions if stored else (yield from regions.choosing(track))
-        region = yield from regions.reading(suited)
+        recipe = single.recipe
+        inherited = [text for text in single.mask.keep if text not in own_mask.keep]
+        outlines = not only_burns(single, pack, track)
+        maker = MaskMaker(
+            clip, recipe, notes, corrections, outlines, recipe.samples_frames and not is_whole
+        )
+        regions = RegionSource(maker, _in_excerpt(single, clip), pack, array, inherited)
+        region = yield from regions.reading(
+            stored.regions if stored else (yield from regions.choosing(track))
+        )
         footage = clip.reader.read(FLOW_SIDE)
-        with _naming_sound(alone, request):
-            one = plan_pass(pack(), recipe, footage, region, track, driver, terms=terms)
+        with _naming_sound(single, request):
+            pass_ = plan_pass(pack(), recipe, footage, region, track, sound.driver, terms=terms)
         if has_stems(recipe):
-            stems = stored.stems if stored else (yield from choosing_stems(one, regions))
-            one = yield from dividing(one, stems, regions)
-        passes.append(one)
+            stems = stored.stems if stored else (yield from choosing_stems(pass_, regions))
+            pass_ = yield from dividing(pass_, stems, regions)
+        passes.append(pass_)
         if clip.whole is None:
-            quiet = None if driver else quiet_opening(track.aligned, is_own=alone.sound == SELF)
-            notes += filter(None, (quiet, *misses(one)))
+            quiet = (
+                None if sound.driver else quiet_opening(track.aligned, is_own=single.sound == SELF)
+            )
+            notes += filter(None, (quiet, *misses(pass_)))
     del network
     return request, passes
+
+
+def _hear(
+    request: EditRequest,
+    sounds: Sequence[LoadedSound],
+    decided: Sequence[Decided | None],
+    footage: Footage,
+    load: Callable[[], Pack],
+) -> list[SoundTrack]:
+    """Return the track of each sound along the frames. A sound that was heard before is not heard again."""
+    tracks = []
+    for single, sound, stored in zip(request.each, sounds, decided, strict=True):
+        with _naming_sound(single, request):
+            track = track_of(load(), single.recipe, sound.along(footage.times), stored, sound.track)
+        tracks.append(heard_in_stems(track, single.recipe))
+    return tracks
+
+
+def _edited_frames(
+    request: EditRequest,
+    sounds: Sequence[LoadedSound],
+    tracks: Sequence[SoundTrack],
+    footage: Footage,
+    pack: Pack,
+) -> np.ndarray:
+    """Return whether any sound may change each frame."""
+    is_edited = np.zeros(len(footage.frames), bool)
+    for single, track, sound in zip(request.each, tracks, sounds, strict=True):
+        with _naming_sound(single, request):
+            driver = (
+                sound.driver.along(*moments_of(footage.times)) if sound.driver else track.aligned
+            )
+            is_edited |= find_edited(single, pack, track, driver)
+    return is_edited
+
+
+def _may_be_fine(request: EditRequest) -> bool:
+    return chosen_mattes(request.recipe.mattes, True, []) == "fine"
+
+
+def _preparing_mattes(
+    request: EditRequest,
+    clip: ClipToMask,
+    tracks: Sequence[SoundTrack],
+    pack: Callable[[], Pack],
+    *,
+    covers_ground: bool,
+) -> Generator[MaskMade]:
+    """Give a clip the sources of mattes that its sounds need."""
+    pairs = list(zip(request.each, tracks, strict=True))
+    yield from _refining(
+        request,
+        clip,
+        with_things=any(effect.spot for pair in pairs for effect in _effects(*pair)),
+        with_boards=covers_ground or any(map(_lies_on_ground, tracks)),
+        has_cast=all(x.mask.whole_frame and has_world(pack, x.recipe, track) for x, track in pairs),
+    )
+    if covers_ground:
+        yield from clip.segment_ground(request.recipe)
 
 
 def _in_excerpt(request: EditRequest, clip: ClipToMask) -> MaskRequest:
@@ -252,15 +303,15 @@ def _in_excerpt(request: EditRequest, clip: ClipToMask) -> MaskRequest:
 
 
 @contextmanager
-def _naming_sound(alone: EditRequest, request: EditRequest) -> Iterator[None]:
+def _naming_sound(single: EditRequest, request: EditRequest) -> Iterator[None]:
     """Add to an error which of the sounds of a request it is about."""
     try:
         yield
     except SoundiniError as error:
-        if alone.driven_by is not None:
-            error.add_note(f"the effect follows {alone.driven_by}")
-        elif request.also and alone.sound:
-            error.add_note(f"the sound is {alone.sound_path}")
+        if single.driven_by is not None:
+            error.add_note(f"the effect follows {single.driven_by}")
+        elif request.also and single.sound:
+            error.add_note(f"the sound is {single.sound_path}")
         raise
 
 
@@ -309,8 +360,8 @@ def _covers_ground(request: EditRequest, track: SoundTrack) -> bool:
     return any("ground" in effect.needs for effect in _effects(request, track))
 
 
-def _lies(track: SoundTrack) -> bool:
-    """Return whether a sound has a picture that lies on the ground."""
+def _lies_on_ground(track: SoundTrack) -> bool:
+    """Return whether a sound shows something that lies on the ground, such as a meadow."""
     shares = track.chosen_classes.mean if track.table else {}
     return any(lies(track.table[name]) for name, share in shares.items() if share)
 
@@ -332,7 +383,7 @@ def _refining(
 
     Args:
         with_things, with_boards: see :func:`follow_figures`.
-        has_cast: whether the edit follows figures of its own choice, as a world does.
+        has_cast: whether the edit replaces all but its subject, and so chooses by itself which figures to follow.
     """
     if clip.is_rough:
         return

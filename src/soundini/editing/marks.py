@@ -1,4 +1,7 @@
-"""Where and when the effects of a prepared edit are, for a program that lets its user move them."""
+"""Tell where and when the effects of a prepared edit are, so that a program can show handles for them.
+
+The web app uses this for the markers on its timeline, and for the handle by which a fire is dragged.
+"""
 
 from contextlib import closing
 from dataclasses import dataclass, replace
@@ -62,20 +65,20 @@ def markers_of(edit: FileEdit, sound: int = 0) -> Markers | None:
         edit: as it was prepared, not a cut of it.
         sound: its number in the edit, from 0.
     """
-    one = edit.passes[sound]
-    effects = one.effects
+    pass_ = edit.passes[sound]
+    effects = pass_.effects
 
     def found(driver: AlignedSound) -> tuple[float, ...]:
-        hits = onsets_along(driver, one.cues.times, effects, one.recipe)
-        return () if hits is None else tuple(hits.round(DIGITS).tolist())
+        onsets = onsets_along(driver, pass_.cues.times, effects, pass_.recipe)
+        return () if onsets is None else tuple(onsets.round(DIGITS).tolist())
 
-    if not one.follows_times:
+    if not pass_.follows_times:
         return None
-    used = found(one.driver)
-    if one.driver.given_times is None:
+    used = found(pass_.driver)
+    if pass_.driver.given_times is None:
         return Markers(used, used)
-    config = one.driver.config.model_copy(update={"times": DETECTED})
-    return Markers(found(replace(one.driver, config=config)), used)
+    config = pass_.driver.config.model_copy(update={"times": DETECTED})
+    return Markers(found(replace(pass_.driver, config=config)), used)
 
 
 def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
@@ -90,7 +93,7 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
     Raises:
         ConfigError: the frame is not in the edited part.
     """
-    one = edit.passes[sound]
+    pass_ = edit.passes[sound]
     frames = range(edit.frames[0], edit.frames[-1] + 1)
     if frame not in frames:
         raise ConfigError(
@@ -99,16 +102,16 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
             first=frames[0],
             last=frames[-1],
         )
-    if not one.has_place or one.placements.of_frame(frame).is_given:
+    if not pass_.has_place or pass_.placements.of_frame(frame).is_given:
         return None
     row = frames.index(frame)
-    few = edit.cut([row], neighbours=False)
-    with closing(few.sources()) as sources:
-        (seen,) = few.passes[0].seen([next(sources).rgb], np.ones(1, bool))
-    cue, placement = one.cues[[row]], one.placements.of_frame(frame)
+    excerpt = edit.cut([row], neighbours=False)
+    with closing(excerpt.sources()) as sources:
+        (seen,) = excerpt.passes[0].seen([next(sources).rgb], np.ones(1, bool))
+    cue, placement = pass_.cues[[row]], pass_.placements.of_frame(frame)
     shares = dict(zip(cue.names, cue.shares[0].tolist(), strict=True))
     effect = max(
-        (each for each in one.effects if each.spot), key=lambda each: shares.get(each.name, 0)
+        (each for each in pass_.effects if each.spot), key=lambda each: shares.get(each.name, 0)
     )
     if not (
         sites := placement.find_sites(effect, seen, frame, int(cue.strikes[0]), int(cue.onsets[0]))
@@ -122,8 +125,8 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
         nearest = min(max(point.frame_in(frames, edges), 0), len(frames) - 1)
         return point.moment is None or frames[nearest] not in shot
 
-    others = filter(is_elsewhere, filter(str.strip, one.recipe.effect.place.split(";")))
-    size = getattr(effect.read_settings(one.recipe.effect.settings), "size", None)
+    others = filter(is_elsewhere, filter(str.strip, pass_.recipe.effect.place.split(";")))
+    size = getattr(effect.read_settings(pass_.recipe.effect.settings), "size", None)
     return Handle(
         effect.name, sites[0].x, sites[0].y, sites[0].box, size, frame, shot, ";".join(others)
     )

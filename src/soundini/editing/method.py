@@ -1,4 +1,7 @@
-"""Choose the method of a pass, by what its models can do."""
+"""Choose whether one sound is drawn as an effect, painted with a ready-made material, or sampled by diffusion.
+
+That depends on the settings, and on what the loaded models (the *pack*) can do.
+"""
 
 from typing import Literal
 
@@ -15,20 +18,19 @@ from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.track.hearing import SoundTrack, is_drawn
 
 PassMethod = Literal["drawn", "painted", "sampled"]
-"""How a pass makes its picture. Ready materials are painted."""
-PICTURES = ("fire", "explosion", "thunderstorm")
-"""Effects that no material can show."""
-DOUBT = 0.25
-"""Share of sounds without an effect that such a picture may leave out."""
+NO_MATERIALS = ("fire", "explosion", "thunderstorm")
+"""Effects that no tiled material can show."""
+MAX_UNDRAWN_SHARE = 0.25
+"""Share of a sound that may have no effect when the sound is drawn as one of those."""
 
 
 def choose_method(
     pack: Pack, recipe: Recipe, track: SoundTrack, *, has_terms: bool, is_object: bool = False
 ) -> PassMethod:
-    """Choose how a pass makes its picture. Effects that the models do not know are only drawn.
+    """Choose how a sound is shown. An effect that the models do not know is drawn.
 
     Args:
-        pack: without its prior, nothing is sampled.
+        pack: the models. If they were loaded without a diffusion prior, nothing is sampled.
         has_terms: whether the user gives guidance terms.
         is_object: whether the region is a followed object.
 
@@ -50,9 +52,9 @@ def choose_method(
             )
         return "painted"
     may_sample = pack.has_prior and is_asked
-    if may_sample and _knows(pack, recipe, track):
+    if may_sample and _can_sample(pack, recipe, track):
         is_tiled = pack.samples_materials and not is_object and not has_terms
-        return "drawn" if is_tiled and _is_picture(recipe, track) else "sampled"
+        return "drawn" if is_tiled and _is_no_material(recipe, track) else "sampled"
     if not is_asked and all_effects().keys().isdisjoint(track.chosen_effects.names):
         raise ConfigError(
             "these models know no effect that can be drawn; use {option}, or another method",
@@ -61,20 +63,20 @@ def choose_method(
     return "drawn"
 
 
-def _is_picture(recipe: Recipe, track: SoundTrack) -> bool:
-    """Return whether the light pack draws a sound, because it is mostly one of :data:`PICTURES`."""
+def _is_no_material(recipe: Recipe, track: SoundTrack) -> bool:
+    """Return whether a sound is mostly one of :data:`NO_MATERIALS`, so that a pack for materials has to draw it."""
     if recipe.sound.passages != "all" or recipe.guidance.words:
         return False
     names, shares = shown_classes(track.chosen_effects, recipe.sound.typical)
     weights = dict(zip(names, track.strength @ shares, strict=True))
     weights.pop(NO_EFFECT, None)
-    pictures = sum(weights.get(name, 0) for name in PICTURES)
+    no_materials = sum(weights.get(name, 0) for name in NO_MATERIALS)
     undrawn = sum(weight for name, weight in weights.items() if not is_drawn(name))
     total = sum(weights.values())
-    return pictures > total / 2 and undrawn < DOUBT * total
+    return no_materials > total / 2 and undrawn < MAX_UNDRAWN_SHARE * total
 
 
-def _knows(pack: Pack, recipe: Recipe, track: SoundTrack) -> bool:
+def _can_sample(pack: Pack, recipe: Recipe, track: SoundTrack) -> bool:
     joint = with_prior(pack).joint
     if not isinstance(joint, KnowsSoundClasses):
         return not recipe.effect.name

@@ -1,4 +1,8 @@
-"""Load no more of a model pack than an edit needs."""
+"""Load the models of an edit, and no more of them than it needs.
+
+A *pack* is a named set of models: a diffusion prior, a joint space of sounds and images, and a *listener* that classifies
+sounds. Drawn effects need only the small embedded models, and so never import torch.
+"""
 
 from dataclasses import replace
 from functools import lru_cache
@@ -77,7 +81,7 @@ def load_with_objects(request: EditRequest, prior: object, encoder: object) -> P
 
 
 def load_listener(models: str, own: str = "") -> Listener | None:
-    """Load what a pack tells the kinds of sound apart with, if it has words for them, or a CLAP in its place."""
+    """Load the sound classifier of a pack, if it has one, or the CLAP model that ``own`` names."""
     if own:
         return _clap(find_model(own, LISTENERS))
     if models in (EMBEDDED, READY_PACK):
@@ -90,7 +94,7 @@ def load_listener(models: str, own: str = "") -> Listener | None:
 
 @lru_cache(maxsize=1)
 def _clap(folder: Path) -> Listener:
-    """Keep the last one: an edit hears once to choose its models, and again for its frames."""
+    """Load CLAP. It is cached, because an edit listens once to choose its models, and again for its frames."""
     from soundini.sound.hearing.clap import ClapListener
 
     return ClapListener(folder, variant_in(folder))
@@ -106,6 +110,7 @@ def _samples(request: EditRequest) -> bool:
 
 
 def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
+    """Return the sha256 of each file of weights that some recipes use, or of all the pack's files without any."""
     files = {} if recipes else pack.weight_files()
     for recipe in recipes:
         pack = pack.with_sound_encoder(recipe.joint.sound_encoder)

@@ -1,4 +1,8 @@
-"""Choose the sound of an edited video."""
+"""Choose and mix the audio of an edited video.
+
+The *guide* is the mix of the sounds that the user gave for the edit. A *driver* is an optional second sound that only sets how
+strong an effect is. By default, the guide is laid under the video's own audio.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -19,12 +23,12 @@ from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.ducking import ducked, talk_of
 from soundini.sound.track.onsets import least_strength
 
-IN_STEP = 1e-3
+SYNC_SECONDS = 1e-3
 """Seconds by which a sound may be moved and still be in its place."""
 _MUTED = 1e-6
 """Least volume of the video's own sound. At 0 it would be a pause, which the source fills."""
 _MATCH_RATE, _MATCH_SECONDS = 16_000, 20
-_SAME_SOUND = 15
+_MATCH_DEVIATIONS = 15
 """Standard deviations of their correlation from which one sound is in another. Unrelated ones reach about 6."""
 
 
@@ -33,8 +37,8 @@ class WrittenSound(NamedTuple):
 
     Attributes:
         guide: the sounds of its effects.
-        track: of the source, or 0 for the usual one.
-        pauses: seconds between which alone the source is heard, ``[N, 2]``, if the guide holds a changed copy of it.
+        track: the audio track of the source, or 0 for the default one.
+        pauses: if the guide holds a changed copy of the source's audio, the spans in which the original plays, ``[N, 2]``.
     """
 
     mode: AudioMode
@@ -69,7 +73,7 @@ def written_sound(edit: FileEdit) -> WrittenSound:
         else:
             added.append((heard, factor))
     if asked == "synthetic":
-        made = ((_synthetic(one), one.driver.config) for one in edit.passes)
+        made = ((_synthetic(pass_), pass_.driver.config) for pass_ in edit.passes)
         added += [(sound, config.gain * config.volume) for sound, config in made if sound]
     if not (own or added):
         return WrittenSound("source" if has_audio else "none", None, track)
@@ -105,26 +109,26 @@ def _scaled(sound: Sound, gain: float) -> Sound:
 def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound, float]]:
     """Yield each sound that the user gave, once, with the factor on its level.
 
-    A driver is heard as recorded, unless its effect has no other sound. If it is a track of its sound, it is in that already.
+    A driver is heard as recorded, unless its effect has no other sound. A driver that is part of its sound's mix is left out.
     """
     requests = edit.request.each
     pairs = zip(requests, edit.passes, strict=True)
-    given = [(each, one) for each, one in pairs if not any(map(each.completes, requests))]
-    sounds = [(each.sound, one.track.aligned, True) for each, one in given]
+    given = [(each, pass_) for each, pass_ in pairs if not any(map(each.completes, requests))]
+    sounds = [(each.sound, pass_.track.aligned, True) for each, pass_ in given]
     is_synthetic = edit.request.recipe.output.audio == "synthetic"
-    for each, one in given:
-        if each.driven_by not in (None, each.sound) and not _is_driver_heard(each, one):
+    for each, pass_ in given:
+        if each.driven_by not in (None, each.sound) and not _is_driver_heard(each, pass_):
             plays = [(name, s.config.offset, s.during) for name, s, _ in sounds]
-            if (each.driven_by, one.driver.config.offset, one.driver.during) not in plays:
+            if (each.driven_by, pass_.driver.config.offset, pass_.driver.during) not in plays:
                 is_alone = each.sound == NO_SOUND and not is_synthetic
-                sounds.append((each.driven_by or "", one.driver, is_alone))
+                sounds.append((each.driven_by or "", pass_.driver, is_alone))
     for name, sound, is_set in sounds:
         yield name, sound, sound.config.gain * sound.config.volume if is_set else 1.0
 
 
-def _is_driver_heard(request: EditRequest, one: Pass) -> bool:
+def _is_driver_heard(request: EditRequest, pass_: Pass) -> bool:
     """Return whether a driver plays as a track of its sound. Equal length alone does not make it one."""
-    sound, driver = one.track.aligned.loudness[0], one.driver.loudness[0]
+    sound, driver = pass_.track.aligned.loudness[0], pass_.driver.loudness[0]
     if sound is None or driver is None or not request.recipe.sound.volume:
         return False
     return are_one_recording(request) and _contains(sound, driver)
@@ -140,19 +144,22 @@ def _contains(mix: Sound, part: Sound) -> bool:
     count = 1 << (max(map(len, both)) + delay).bit_length()
     cross = np.fft.rfft(both[0], count) * np.fft.rfft(both[1], count).conj()
     # Half whitened, or a note that both happen to play would outweigh all else.
-    likeness = np.fft.irfft(cross / np.sqrt(np.abs(cross) + 1e-12), count)
-    return bool(np.abs(np.roll(likeness, delay)[: 2 * delay]).max() > _SAME_SOUND * likeness.std())
+    correlation = np.fft.irfft(cross / np.sqrt(np.abs(cross) + 1e-12), count)
+    return bool(
+        np.abs(np.roll(correlation, delay)[: 2 * delay]).max()
+        > _MATCH_DEVIATIONS * correlation.std()
+    )
 
 
-def _synthetic(one: Pass) -> Sound | None:
-    """Make up the sound of a built-in effect that has none. It hits when the effect does, and is as strong."""
-    effects = list(one.cues.effects.values())
-    if one.track.sound is not None or not effects or effects[0].name not in SYNTHETIC:
+def _synthetic(pass_: Pass) -> Sound | None:
+    """Synthesise a sound for a built-in effect that has none, with the effect's onsets and strength."""
+    effects = list(pass_.cues.effects.values())
+    if pass_.track.sound is not None or not effects or effects[0].name not in SYNTHETIC:
         return None
-    driver = one.driver
-    hits = onsets_along(driver, one.cues.times, effects, one.recipe)
-    own = [] if hits is None else (hits - driver.began).tolist()
-    sound = sound_of(effects[0].name, driver.duration, own, one.recipe.seed)
+    driver = pass_.driver
+    onsets = onsets_along(driver, pass_.cues.times, effects, pass_.recipe)
+    seconds = [] if onsets is None else (onsets - driver.began).tolist()
+    sound = sound_of(effects[0].name, driver.duration, seconds, pass_.recipe.seed)
     times = np.arange(sound.samples.shape[1]) / sound.sample_rate
     level = np.interp(times, driver.times, np.maximum(driver.strength()[1], least_strength(driver)))
     return replace(sound, samples=(sound.samples * level).astype(np.float32))
@@ -162,4 +169,4 @@ def _is_in_place(sound: AlignedSound) -> bool:
     """Return whether all of a video's own sound plays where it does in the video."""
     config = sound.config
     is_whole = not (config.begin or config.end or config.loop)
-    return is_whole and abs(config.offset + sound.began) < IN_STEP
+    return is_whole and abs(config.offset + sound.began) < SYNC_SECONDS

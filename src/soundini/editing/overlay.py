@@ -1,4 +1,8 @@
-"""Draw what the small priors cannot sample. A drop or a spark is thinner than their pixels, and gone by their next frame."""
+"""Draw what diffusion cannot sample over the sampled frames: raindrops, bubbles, birds, leaves and fireflies.
+
+Such things are thinner than a pixel of the small priors, and gone by the next sampled frame. They come from the drawn effects,
+and follow a *cue sheet*, which holds the strength, the onsets and the position of each effect in every frame.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -40,20 +44,20 @@ _FLYING = {
     night.name: replace(night, draw=draw_fireflies, strikes=True),
     rain.name: replace(rain, draw=draw_drops),
 }
-"""What flies over the sampled picture of a row with one of these effects, and shows where its sound comes from."""
-_SUBDUED = {
+"""Variants of effects that draw only their flying things, which show where the sound comes from."""
+_FLYING_SETTINGS = {
     rain.name: RainSettings(density=0.8, wind=0.25),
     birds.name: BirdSettings(density=0.55),
     gust.name: GustSettings(leaves=0.7, color="#b08c46"),
 }
-_LULL, _GUST_PACE = 0.15, 0.6
+_LULL_SHARE, _GUST_PACE = 0.15, 0.6
 """Share of the leaves that fly in a lull, and their usual speed relative to that in the effect."""
 
 
 def find_drawn(track: SoundTrack, recipe: Recipe) -> Classes:
     """Return the share in each frame of the effects that are drawn, although sampling was asked for.
 
-    Rain falls over what is sampled. The others take its place, and only in the pipeline. Words count instead of the sound.
+    Rain falls over the samples, and the other effects replace them. If there is a text prompt, it counts instead of the sound.
     """
     replaces = recipe.samples_frames and recipe.region.fill is not False
     if words := recipe.guidance.words:
@@ -81,7 +85,7 @@ def with_bubbles(drawn: Classes, kinds: Sequence[Kind]) -> Classes:
 def with_flying(
     drawn: Classes, dynamics: Dynamics, kinds: Sequence[Kind], is_world: Sequence[bool]
 ) -> Classes:
-    """Add the effects of which only what flies is drawn. A thing that takes a texture gets none, and a stormy world gets rain."""
+    """Add flying things to meadows and skies, but not to coated objects. A storm that fills the whole frame gets rain."""
     treatments = treatments_of(dynamics.look)
     is_scene = np.isin(treatments, LASTING) & (np.array(kinds) != "coat")
     effects = np.where(is_scene, [getattr(look, "effect", "") for look in dynamics.look], "")
@@ -121,7 +125,7 @@ def cue_overlay(
 
 
 def cue_flying(cues: Cues, names: Sequence[str], dynamics: Dynamics, shown: np.ndarray) -> Cues:
-    """Let what flies last as long as its picture. More leaves fly, and faster, the harder the wind pushes.
+    """Let flying things last as long as the samples beneath them. More leaves fly, and faster, the harder the wind pushes.
 
     Args:
         shown: a factor for each frame, so that no birds come before their meadow.
@@ -130,7 +134,7 @@ def cue_flying(cues: Cues, names: Sequence[str], dynamics: Dynamics, shown: np.n
     for column in map(cues.names.index, names):
         amount = shown * dynamics.held
         if cues.names[column] == gust.name:
-            amount = amount * np.interp(dynamics.force, (-1, 1), (_LULL, 1))
+            amount = amount * np.interp(dynamics.force, (-1, 1), (_LULL_SHARE, 1))
             positions[:, column] = _GUST_PACE * np.outer(dynamics.clock, cues.velocities[column])
         strength = np.where(cues.shares[:, column] > 0, amount, strength)
     return replace(cues, strength=strength.astype(np.float32), positions=positions)
@@ -147,7 +151,7 @@ def draw_overlay(
     first, size = placements.first, placements.region.frame_size
     flying = {name: _FLYING[name] for name in cues.names if name not in whole}
     settings = effect_settings(cues.effects.values(), {}) | _OVER_SAMPLED
-    settings |= {name: _SUBDUED[name] for name in _SUBDUED.keys() & flying}
+    settings |= {name: _FLYING_SETTINGS[name] for name in _FLYING_SETTINGS.keys() & flying}
     everywhere = first.spills and not first.recipe.region.invert
     everywhere = everywhere and bool(whole or not first.is_given)
     drawing = Drawing(first.recipe, settings, size, size, instead=flying)

@@ -1,4 +1,7 @@
-"""Survey a part of a video without decoding it: its sounds, and the excerpts that a preview or a dry run needs."""
+"""Survey the edited part of a video from its packets and sounds, without decoding all of its frames.
+
+Previews and dry runs use this to choose the excerpts that they read, and the command uses it to announce the wait and the plan.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -33,9 +36,9 @@ from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.hearing import SoundTrack, choose_classes
 from soundini.sound.track.onsets import as_sampled, least_strength, scaled_strength
 
-LEAD = 3.0
+LEAD_SECONDS = 3.0
 """Seconds that are read before a frame, for what moves on or dies away."""
-TAIL = 0.5
+TAIL_SECONDS = 0.5
 """Seconds that are read after it."""
 EXCERPT_FRAMES = 97
 """Fewest frames that a dry run reads of a long part."""
@@ -43,17 +46,17 @@ EXCERPT_FRAMES = 97
 CODING_SECONDS = 0.017
 """Processor time in which a million pixels are decoded and encoded, at a :func:`slowness` of 1."""
 _METHOD_SECONDS = 50.0, 2.2, 0.67
-"""That of the paper's method as it usually is, with its masks: once, for a sampled frame, and for a million edited pixels."""
+"""Processor time of a default sampled edit: once, for each sampled frame, and for each million edited pixels."""
 
 
 @dataclass(frozen=True, eq=False)
 class Overview:
-    """The frames of an edited part, as the packets of the video show them. No picture is decoded.
+    """The frames of an edited part, as the packets of the video show them. No frame is decoded.
 
     Args:
         edges: second of the video at which each begins, and the end of the last.
-        pixels: those of one frame.
-        is_quick: whether all of them are read in a few seconds.
+        pixels: the number of pixels in one frame.
+        is_quick: whether all frames can be read in a few seconds.
     """
 
     request: EditRequest
@@ -77,7 +80,7 @@ class Overview:
 
     @staticmethod
     def guess_seconds(request: EditRequest, loaded: Sequence[LoadedSound] = ()) -> float:
-        """Guess the time of the paper's method on the CPU, before any picture is decoded or a model is loaded.
+        """Guess the time of the paper's method on the CPU, before any frame is decoded or a model is loaded.
 
         It is 0 for other ways, and for other models than ``paper-small``, of which only a timed step tells.
         """
@@ -114,7 +117,7 @@ class Overview:
         request = self.request
         with open_source(request) as reader:
             span = span_of(request, reader, *key_of(reader, request.start, request.end)[1:])
-            return [load_sounds(alone, reader, span[0], span) for alone in request.each]
+            return [load_sounds(single, reader, span[0], span) for single in request.each]
 
     def sounds(self, loaded: Sequence[LoadedSound] = ()) -> list[tuple[AlignedSound, AlignedSound]]:
         """Return each sound along the frames, and the one that drives it. They are loaded unless they are given."""
@@ -122,7 +125,7 @@ class Overview:
         return [(x, driver.along(*moments_of(self.edges)) if driver else x) for x, driver in pairs]
 
     def regions(self, pack: Pack) -> tuple[str, ...]:
-        """Name the region that the first sound gets in each frame if it has none. This alone reads the pictures."""
+        """Name the region that the first sound gets in each frame if it has none. This decodes the frames."""
         request = self.request
         with open_source(request) as reader:
             bounds = part_bounds(reader, request.start, request.end)
@@ -135,8 +138,8 @@ class Overview:
         """Return what the paper's method will paint in each passage of the first sound, and where.
 
         Args:
-            pack: the embedded one will do, unless words say what to show.
-            footage: of the part. Without it, the places are the usual ones.
+            pack: the embedded models will do, unless there is a text prompt.
+            footage: the analysis of the part. Without it, the places are the usual ones.
             zone: the parts of the scene in which the user's region lies. They decide between close guesses.
         """
         request, recipe, reader = with_mattes(self.request, []), self.request.recipe, None
@@ -157,7 +160,7 @@ class Overview:
         return foresee(track, driver, recipe, reader, mask=request.mask, described=described)
 
     def name_effect(self, pack: Pack) -> str:
-        """Name the effect at whose site the first sound is sampled, if any."""
+        """Return ``fire`` or ``explosion`` if the first sound is sampled as one, and otherwise an empty string."""
         track = self._hear(pack)
         shown = looks_of(track, pack, self.request.recipe.guidance.words)
         look = shown.looks[shown.main_look(track.strength)]
@@ -179,17 +182,19 @@ class Overview:
         An object is followed through all of its shot, which the edit then finds stored.
         """
         requests = self.request.each
-        if any(alone.mask.object or alone.mask.corrections for alone in requests):
+        if any(single.mask.object or single.mask.corrections for single in requests):
             return None
-        tracked = [alone.mask.paths for alone in requests if alone.recipe.region.track]
+        tracked = [single.mask.paths for single in requests if single.recipe.region.track]
         seconds = self.edges[-1] - self.edges[0]
-        is_parsed = any(alone.mask.region for alone in requests) and seconds > 2 * (LEAD + TAIL)
+        is_parsed = any(single.mask.region for single in requests) and seconds > 2 * (
+            LEAD_SECONDS + TAIL_SECONDS
+        )
         if self.is_quick and not tracked and not is_parsed:
             return None
         first = self.frames.start
         begin, end = self.edges[[shown.start - first, shown.stop - first]]
-        start = first + int(np.searchsorted(self.edges, begin - LEAD))
-        stop = first + min(int(np.searchsorted(self.edges, end + TAIL)), len(self.frames))
+        start = first + int(np.searchsorted(self.edges, begin - LEAD_SECONDS))
+        stop = first + min(int(np.searchsorted(self.edges, end + TAIL_SECONDS)), len(self.frames))
         for paths in tracked:
             keyed = (keyed_path(text)[0] for text in paths)
             keyframes = [first if frame is None else frame for frame in keyed] or [first]
@@ -197,7 +202,7 @@ class Overview:
                 return None  # reading the whole part says what is wrong
             start = min(start, max((f for f in keyframes if f <= shown.start), default=start))
             stop = max(stop, min((f + 1 for f in keyframes if f >= shown[-1]), default=stop))
-        points = [point for alone in requests for point in parse_place(alone.recipe.effect.place)]
+        points = [point for single in requests for point in parse_place(single.recipe.effect.place)]
         for frame in (first + point.frame_in(self.frames, self.edges.tolist()) for point in points):
             if frame in self.frames and abs(frame - shown.start) <= QUICK_FRAMES:
                 start, stop = min(start, frame), max(stop, frame + 1)
@@ -205,7 +210,9 @@ class Overview:
 
     def around_loudest(self, count: int) -> list[range | None]:
         """Return an excerpt around the loudest moment in each of some equal stretches, or None alone for all frames."""
-        if len(self.frames) < 2 or self.edges[-1] - self.edges[0] < 2 * count * (LEAD + TAIL):
+        if len(self.frames) < 2 or self.edges[-1] - self.edges[0] < 2 * count * (
+            LEAD_SECONDS + TAIL_SECONDS
+        ):
             return [None]
         if self.around(self.frames[:1]) is None and self.around(self.frames[-1:]) is None:
             return [None]

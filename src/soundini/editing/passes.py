@@ -1,4 +1,9 @@
-"""The pass of one sound over the frames: its cue sheet, and what it draws, samples and paints."""
+"""Plan and run the *pass* of one sound: all that the sound draws, samples and paints into the frames.
+
+Its *cue sheet* holds the strength, the onsets and the position for every frame. A sound that shows several things in turn has a
+*stem*, a pass of its own, for each. A *staging* says how a surface is fitted into a shot, and a *world* replaces all but the
+subject.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -75,15 +80,15 @@ class Pass:
     """Everything that one sound does to the frames.
 
     Args:
-        painting: with ready materials, or with those that the sampler makes.
-        overlay: the cue sheet of what is drawn over its sampled frames.
+        painting: paints ready-made materials, or those that the sampler makes.
+        overlay: the cue sheet of what is drawn over the sampled frames.
         unsampled: the effects that are drawn, although sampling was asked for.
-        placements: in all that was read, even if the pass is over a few of its frames.
-        driver: the sound that sets its strength and its hits, along all frames that were read.
-        is_driven: whether that is another sound.
+        placements: where the edit goes in each shot that was read, even if the pass covers only a few frames.
+        driver: the sound that sets the strength and the onsets, along all frames that were read.
+        is_driven: whether the driver is another sound than that of ``track``.
         replaces_material: whether a material was asked for, and the sound is drawn because none can show it.
-        sparse_mattes: finds the mattes as if its frames followed each other, for a quick preview of every few.
-        others: a pass for each further picture of its sound, see :mod:`soundini.sound.track.stems`.
+        sparse_mattes: finds the mattes as if the frames were consecutive, for a quick preview that skips frames.
+        others: the further stems of the sound, see :mod:`soundini.sound.track.stems`.
     """
 
     method: PassMethod
@@ -105,7 +110,7 @@ class Pass:
 
     @property
     def stems(self) -> tuple[Pass, ...]:
-        """Itself and the others. Each has its own region, windows and steps."""
+        """The pass itself and its further stems. Each has its own region, windows and steps."""
         return self, *self.others
 
     @property
@@ -114,7 +119,7 @@ class Pass:
 
     @property
     def scene_sampler(self) -> SceneSampler | None:
-        """Its sampler, if that samples frames."""
+        """The sampler, if it samples frames and not only textures."""
         if self.sampler is None:
             return None
         from soundini.sampling.windows.scene_sampler import SceneSampler  # which imports torch
@@ -123,7 +128,7 @@ class Pass:
 
     @cached_property
     def effects(self) -> list[Effect]:
-        """The effects that are drawn, or else those whose sites and hits a sampler takes."""
+        """The effects that are drawn, or else those whose positions and onsets the sampler uses."""
         samplers = filter(None, (each.scene_sampler for each in self.stems))
         placement_effects = {
             effect.name: effect for each in samplers for effect in each.placement_effects
@@ -146,13 +151,9 @@ class Pass:
     @property
     def label(self) -> str:
         """The material or the kind of sound that is shown, if that has a name."""
-        return (
-            self.painting.name
-            if self.painting
-            else self.scene_sampler.label
-            if self.scene_sampler
-            else ""
-        )
+        if self.painting:
+            return self.painting.name
+        return self.scene_sampler.label if self.scene_sampler else ""
 
     @property
     def windows(self) -> int:
@@ -169,22 +170,19 @@ class Pass:
 
     @property
     def has_place(self) -> bool:
-        """Whether it shows an effect that can be put at a place."""
-        is_placed = (
-            self.drawing
-            or (self.scene_sampler and self.scene_sampler.placement_effects)
-            or self.others
-        )
+        """Whether the pass shows an effect that ``effect.place`` can move."""
+        is_sampled_at_site = self.scene_sampler and self.scene_sampler.placement_effects
+        is_placed = self.drawing or is_sampled_at_site or self.others
         return bool(is_placed) and any(each.spot for each in self.effects)
 
     @property
     def has_region(self) -> bool:
-        """Whether the user has chosen a part of the picture as its place, in every shot."""
+        """Whether the user has given a region in every shot."""
         return all(each.is_given for each in self.placements.shots)
 
     @property
     def takes_added(self) -> bool:
-        """Whether what is added can change more. An edit of the whole frame has no more to take, unless it chooses its place."""
+        """Whether ``--add`` can change anything. It cannot if the edit fills the whole frame already."""
         chooses = self.drawing and any(each.spot or covered_part(each) for each in self.effects)
         is_placed = self.has_place or any(each.mode != "surface" for each in self.stagings)
         return bool(chooses) or is_placed or self.placements.has_edge
@@ -198,7 +196,7 @@ class Pass:
 
     @cached_property
     def stagings(self) -> set[Staging]:
-        """Those of the surfaces that it shows."""
+        """The stagings of the surfaces that the pass shows."""
         if self.painting:
             looks = [None if self.painting.is_shaded else self.painting.look] * len(self.cues)
         else:
@@ -216,21 +214,19 @@ class Pass:
 
     @property
     def follows_times(self) -> bool:
-        """Whether it follows hits or beats, which ``sound.times`` replaces."""
+        """Whether the pass follows onsets or beats, which ``sound.times`` replaces."""
         return self.driver.follows_beat or any(each.has_hits for each in self.effects)
 
     @property
     def shows_hits(self) -> bool:
-        """Whether hits show in it: as those of an effect, as sampled frames, or as ripples through a material on a thing."""
+        """Whether onsets are visible: in an effect, in sampled frames, or as ripples through the material on an object."""
         if self.painting is not None:
             return self.follows_times or self.painting.is_shaded
-        return self.follows_times or (
-            self.scene_sampler is not None and self.scene_sampler.shows_hits
-        )
+        return self.follows_times or bool(self.scene_sampler and self.scene_sampler.shows_hits)
 
     @property
     def follows_plan(self) -> bool:
-        """Whether the table or words choose the pictures of the paper's method, so that they can be told beforehand."""
+        """Whether what will be sampled can be announced beforehand, from the sound's classes or the text prompt."""
         is_named = self.track.table or (self.recipe.guidance.words and self.scene_sampler)
         return bool(self.recipe.samples_frames and is_named and not self.recipe.effect.name)
 
@@ -245,7 +241,7 @@ class Pass:
 
     @property
     def needs_mattes(self) -> np.ndarray:
-        """Whether it reads the mattes of each frame."""
+        """Whether the pass reads the mattes of each frame."""
         is_masked = np.array([box is not None for box in self.region.bounds])
         is_drawn = self.overlay.strength > 0 if self.overlay else np.zeros_like(is_masked)
         if self.painting is not None:
@@ -258,7 +254,7 @@ class Pass:
         return (self.cues.strength > 0) & is_masked
 
     def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
-        """Give its masks to the frames of the source, or to the results of the pass before."""
+        """Attach this pass's masks to the frames of the source, or to the results of the pass before."""
         rows = count()
         for item in stream:
             if isinstance(item, Seen):
@@ -291,7 +287,7 @@ class Pass:
         return staging if (staging := sampler.staging_of(row)).is_world else None
 
     def _as_shown(self, seen: Seen, row: int) -> Seen:
-        """Give a world mattes of its own, in which only the subject and what is kept remain. Later passes read those too."""
+        """Replace the mattes of a world by ones that hold only the subject and what is kept. Later passes read those too."""
         if not (world := self._world_at(row)) or not (seen.mattes or self.region.cast):
             return seen
         number, cast = int(self.cues.frames[row]), self.region.cast
@@ -309,7 +305,7 @@ class Pass:
         return replace(seen, mattes=Mattes.of_empty_land(figures, horizon, size))
 
     def _without_whole(self, alpha: np.ndarray, number: int) -> np.ndarray:
-        """Take all that is kept whole in a frame of the video out of an alpha."""
+        """Remove from an alpha the kept objects that must stay whole, and so do not wade in water."""
         row = number - self.footage.frames.start
         for each in self.region.each_kept:
             if each.is_whole:
@@ -337,15 +333,15 @@ class Pass:
         assert self.overlay
         return draw_overlay(self.frames(stream), self.overlay, self.placements, self.unsampled)
 
-    def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
-        """Look at the source of its frames, and find the mattes of those that are wanted."""
+    def seen(self, images: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
+        """Analyse the source frames, and find the mattes of those that are wanted."""
         slates = self.cues.slates(is_wanted.tolist())
         if self.sparse_mattes:
             slates = [replace(each, number=n) for n, each in enumerate(slates, slates[0].number)]
-        return seen_along(self.sparse_mattes or self.footage.mattes, pictures, slates)
+        return seen_along(self.sparse_mattes or self.footage.mattes, images, slates)
 
     def cued(self, cues: Cues) -> Pass:
-        """Return the same pass by another cue sheet of its frames."""
+        """Return the same pass with another cue sheet for its frames."""
         drawing = self.drawing and replace(self.drawing, settings=_settings(cues, self.recipe))
         sampler = self.sampler and replace(self.sampler, cues=cues)
         return replace(self, cues=cues, drawing=drawing, sampler=sampler)
@@ -374,7 +370,7 @@ class Pass:
         span = cues.edges[[0, -1]] - self.cues.times[0]
         region = self.region.select(frames)
         sampler = self.sampler.select(frames) if self.sampler and any(region.bounds) else None
-        few = replace(
+        selected = replace(
             self,
             track=self.track.select(frames, tuple(span.tolist())),
             cues=cues,
@@ -384,7 +380,7 @@ class Pass:
             painting=self.painting and self.painting.select(frames, neighbours=neighbours),
             others=tuple(each.select(frames, neighbours=neighbours) for each in self.others),
         )
-        return few.planned(self.recipe) if neighbours else few
+        return selected.planned(self.recipe) if neighbours else selected
 
 
 def plan_pass(
@@ -399,7 +395,7 @@ def plan_pass(
     """Write the cue sheet of a sound, and plan what is drawn and sampled.
 
     Args:
-        pack: without its prior, nothing is sampled.
+        pack: the models. If they were loaded without a diffusion prior, nothing is sampled.
         driver: a sound that says when the effect is strong and strikes, in place of that of ``track``.
         terms: guidance terms in addition to the recipe's.
 
@@ -420,7 +416,7 @@ def plan_pass(
     if method == "sampled" and not terms and (only_drawn := as_only_drawn(track, recipe)):
         method, track, unsampled = "drawn", only_drawn, find_drawn(track, recipe).names
     is_drawn = method == "drawn"
-    classes, is_heard = track.chosen_effects, _followed(track)
+    classes, is_heard = track.chosen_effects, _in_own_passages(track)
     if not is_drawn:  # no effect is shown
         classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
@@ -449,7 +445,7 @@ def plan_pass(
         fades = {int(cues.frames[row]): float(shown[row]) for row in np.flatnonzero(shown < 1)}
         speeds = velocities_of(region.bounds, region.frame_size, cues) if region.is_object else {}
         drawing = Drawing(recipe, settings, region.frame_size, size, speeds, fades, placements)
-    one = Pass(
+    pass_ = Pass(
         unsampled=unsampled,
         method=method,
         recipe=recipe,
@@ -464,30 +460,32 @@ def plan_pass(
         is_driven=driver is not None,
         replaces_material=method == "drawn" and _asks_for_material(pack, recipe),
     )
-    return _with_overlay(one)
+    return _with_overlay(pass_)
 
 
-def _with_overlay(one: Pass) -> Pass:
+def _with_overlay(pass_: Pass) -> Pass:
     """Add the effects that are drawn over a sampled pass. No rain falls on a followed object."""
     is_needed = (
-        one.scene_sampler.needs_overlay if one.scene_sampler else one.sampler and one.painting
+        pass_.scene_sampler.needs_overlay
+        if pass_.scene_sampler
+        else pass_.sampler and pass_.painting
     )
     if not is_needed:
-        return one
-    drawn = whole = find_drawn(one.track, one.recipe)
-    if sampler := one.scene_sampler:
+        return pass_
+    drawn = whole = find_drawn(pass_.track, pass_.recipe)
+    if sampler := pass_.scene_sampler:
         whole = with_bubbles(drawn, sampler.entry_kinds)
-        is_world = [sampler.staging_of(row).is_world for row in range(len(one.cues))]
+        is_world = [sampler.staging_of(row).is_world for row in range(len(pass_.cues))]
         drawn = with_flying(whole, sampler.dynamics, sampler.entry_kinds, is_world)
-    if not (one.cues.strength @ drawn.shares).any() or (
-        one.region.is_object and drawn.names == ("rain",)
+    if not (pass_.cues.strength @ drawn.shares).any() or (
+        pass_.region.is_object and drawn.names == ("rain",)
     ):
-        return one
-    overlay = cue_overlay(drawn, one.placements, one.driver, one.cues.strength)
+        return pass_
+    overlay = cue_overlay(drawn, pass_.placements, pass_.driver, pass_.cues.strength)
     if sampler:
         flying = drawn.names[len(whole.names) :]
         overlay = cue_flying(overlay, flying, sampler.dynamics, sampler.amount * sampler.arrived**2)
-    return replace(one, overlay=overlay, unsampled=whole.names)
+    return replace(pass_, overlay=overlay, unsampled=whole.names)
 
 
 def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
@@ -505,7 +503,7 @@ def track_of(
 
     Args:
         decided: what a job heard when it began, which takes the place of listening.
-        heard: what the ear has just heard, which does so too if it is of the same aligned sound.
+        heard: a track that was heard earlier in this run. It is reused if it belongs to the same aligned sound.
     """
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
@@ -522,7 +520,7 @@ def track_of(
         track = heard
     else:
         track = _listen_with(pack, recipe, sound)
-    return replace(track, strength=track.strength * _followed(track))
+    return replace(track, strength=track.strength * _in_own_passages(track))
 
 
 def _listen_with(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
@@ -539,8 +537,8 @@ def _listen_with(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
     return replace(track, described=described)
 
 
-def _followed(track: SoundTrack) -> np.ndarray:
-    """Return how far each frame is in a passage that ``sound.passages`` leaves to a pass."""
+def _in_own_passages(track: SoundTrack) -> np.ndarray:
+    """Return for each frame how far it lies in the passages that ``sound.passages`` assigns to this pass, from 0 to 1."""
     if track.aligned.config.passages == "all":
         return np.ones_like(track.strength)
     return presence(times_of(track, lambda each: each.is_sampled), track.aligned.times)

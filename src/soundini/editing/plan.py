@@ -1,4 +1,8 @@
-"""Say what the paper's method will paint for each passage of a sound, and where. The command and the web app both show this."""
+"""Describe in words what a sampled edit will show for each passage of a sound, and where in the frame.
+
+The command and the web app both show this *plan*. A *picture* is what is shown for a sound, such as a sea, a *look* is the
+table's description of a picture, and a *staging* says how it is fitted into a shot.
+"""
 
 from collections import Counter
 from collections.abc import Callable
@@ -49,7 +53,7 @@ PLACES = {
 _DRAWN = "", "drawn"
 """The region and the place of what an effect draws."""
 _UNLIKE_EFFECT = ("still", "soft", "other")
-"""Kinds of picture whose subject is not that of their drawn effect. Birdsong draws birds, and samples a meadow."""
+"""Treatments whose picture differs from the drawn effect of the same sound. Birdsong draws birds, and samples a meadow."""
 
 
 @dataclass(frozen=True)
@@ -57,11 +61,11 @@ class PlannedPassage:
     """What is painted from one second of the video to another.
 
     Args:
-        shown: what the passage is taken for. If words say what to show, they are its picture, and it has no name.
+        shown: what the passage is taken for. With a text prompt, the text is the picture, and the name is empty.
         guesses: the three likeliest kinds, by the ear alone.
         region: the parts of the scene that were chosen, with commas between them; empty if none were.
         place: a key of :data:`PLACES`; empty if nothing changes.
-        sketch: a drawn effect with the same subject; empty if there is none.
+        sketch: a drawn effect that can preview the picture; empty if there is none.
     """
 
     begin: float
@@ -84,26 +88,26 @@ StagingsOf = Callable[[SoundTrack, Look], list[Staging] | None]
 """Returns the staging of a passage in each of its frames that is edited, or None if the user has given its region."""
 
 
-def plan_of(one: Pass) -> list[PlannedPassage]:
+def plan_of(pass_: Pass) -> list[PlannedPassage]:
     """Return the plan of a pass that is ready to run."""
 
     def stagings_of(track: SoundTrack, look: Look) -> list[Staging] | None:
-        if one.has_region and not one.region.chosen:
+        if pass_.has_region and not pass_.region.chosen:
             return None
-        rows = np.isin(one.track.aligned.times, track.aligned.times)
-        stem = max(one.stems, key=lambda each: _presence(each)[rows].sum())
-        shots = map(stem.placements.of_frame, one.cues.frames[rows].tolist())
+        rows = np.isin(pass_.track.aligned.times, track.aligned.times)
+        stem = max(pass_.stems, key=lambda each: _presence(each)[rows].sum())
+        shots = map(stem.placements.of_frame, pass_.cues.frames[rows].tolist())
         return [x.staging(look) for x in shots if x.is_edited]
 
     look = None
-    if one.recipe.guidance.words and one.scene_sampler:
-        look = one.scene_sampler.dynamics.look[one.cues.strength.argmax()]
-    return _planned(one.track, one.driver, one.recipe, look, stagings_of)
+    if pass_.recipe.guidance.words and pass_.scene_sampler:
+        look = pass_.scene_sampler.dynamics.look[pass_.cues.strength.argmax()]
+    return _plan_passages(pass_.track, pass_.driver, pass_.recipe, look, stagings_of)
 
 
 def _presence(stem: Pass) -> np.ndarray:
-    own = stem.scene_sampler and stem.scene_sampler.stem
-    return own.presence if own else np.ones(len(stem.cues))
+    timing = stem.scene_sampler and stem.scene_sampler.stem
+    return timing.presence if timing else np.ones(len(stem.cues))
 
 
 def foresee(
@@ -122,7 +126,7 @@ def foresee(
         described: the looks of the recipe's words, if it has any.
     """
 
-    def stagings_of(own: SoundTrack, look: Look) -> list[Staging] | None:
+    def stagings_of(passage: SoundTrack, look: Look) -> list[Staging] | None:
         if mask.whole_frame and makes_worlds(recipe) and can_be_world(look):
             return [Staging("place", WORLD)]
         if mask.whole_frame:
@@ -132,9 +136,12 @@ def foresee(
         if reader is None:  # few videos have the water that a sea would prefer
             region = "ground,water" if lies(look) else next(iter(look.parts), "")
             return [Staging("site" if blazes(look) else "surface", region)]
-        shown = ShownLooks({"": look}, np.ones((len(own.strength), 1)))
-        regions, footage = regions_for(shown, own, recipe, reader).by_frame, reader.read(FLOW_SIDE)
-        rows = np.flatnonzero(np.isin(track.aligned.times, own.aligned.times)).tolist()
+        shown = ShownLooks({"": look}, np.ones((len(passage.strength), 1)))
+        regions, footage = (
+            regions_for(shown, passage, recipe, reader).by_frame,
+            reader.read(FLOW_SIDE),
+        )
+        rows = np.flatnonzero(np.isin(track.aligned.times, passage.aligned.times)).tolist()
         framings = (
             (reader.mattes.framing(footage.shot_of(n)), regions[n])
             for n in rows
@@ -145,10 +152,10 @@ def foresee(
     if reader and reader.footage:
         track = with_wind(track, reader.footage, recipe)
     look = described.looks[described.main_look(track.strength)] if described else None
-    return _planned(track, driver, recipe, look, stagings_of)
+    return _plan_passages(track, driver, recipe, look, stagings_of)
 
 
-def _planned(
+def _plan_passages(
     track: SoundTrack,
     driver: AlignedSound,
     recipe: Recipe,
@@ -158,7 +165,7 @@ def _planned(
     if words := recipe.guidance.words:
         where = _DRAWN
         if described and not as_only_drawn(track, recipe):
-            where = _placed(described, stagings_of(track, described))
+            where = _region_and_place(described, stagings_of(track, described))
         said, began = Guess("", words, words, 1), driver.began
         return [
             PlannedPassage(began + begin, began + end, said, (), True, *where, "")
@@ -168,7 +175,9 @@ def _planned(
     for each, (begin, end) in as_shown(track, driver) if track.table else ():
         row = each.track.main_class
         assert row is not None
-        region, place = _placed(row, stagings_of(each.track, row)) if phrase_of(row) else ("", "")
+        region, place = (
+            _region_and_place(row, stagings_of(each.track, row)) if phrase_of(row) else ("", "")
+        )
         guesses = guesses_of(each, row)
         is_alike = is_drawn(row.effect) and row.treatment not in _UNLIKE_EFFECT
         plan.append(
@@ -186,7 +195,7 @@ def _planned(
     return plan
 
 
-def _placed(look: Look, stagings: list[Staging] | None) -> tuple[str, str]:
+def _region_and_place(look: Look, stagings: list[Staging] | None) -> tuple[str, str]:
     """Return the region and the place of a picture: its usual one, unless it replaces the background in any shot."""
     if look.treatment == "drawn":
         return _DRAWN

@@ -1,4 +1,9 @@
-"""The region of a sound. If the user names none for a description, one is chosen for each shot."""
+"""Give each sound its region. If the user names none, choose in each shot the parts of the scene that suit the sound.
+
+A *look* describes what is shown for a sound and where it belongs, and a *framing* says how much of a shot each part fills. A
+*world* replaces all but the subject, whose figures are its *cast*. Methods whose names end in *-ing* yield progress and return
+their result.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Generator, Sequence
@@ -52,10 +57,10 @@ from soundini.sound.hearing.looks import ShownLooks, blazes, treatments_of
 from soundini.sound.hearing.table import SAMPLED, Look, SoundClass
 from soundini.sound.track.hearing import SoundTrack
 
-LEAST_FIGURE = 0.01
+MIN_FIGURE_SHARE = 0.01
 """Smallest share of the video that figures must fill for a ready material to take them."""
 PLAIN_BORDER = 0.8
-"""Share of the border of a picture from which a plain backdrop surrounds its subject."""
+"""Share of the border of a frame from which a plain backdrop surrounds its subject."""
 
 
 @dataclass(frozen=True)
@@ -149,8 +154,8 @@ def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]
     """Give all frames of a shot the box around all its rough masks. Those cannot tell in which frame a part is first seen."""
     united: list[Box | None] = []
     for shot in footage.camera.shots:
-        own = {*filter(None, bounds[shot.first : shot.first + len(shot)])}
-        united += [reduce(Box.union, own) if own else None] * len(shot)
+        boxes = {*filter(None, bounds[shot.first : shot.first + len(shot)])}
+        united += [reduce(Box.union, boxes) if boxes else None] * len(shot)
     return united
 
 
@@ -169,7 +174,7 @@ def suited_regions(
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
 ) -> SuitedRegions:
-    """Name the parts of each shot that suit what a pack for laptops samples or paints, see :func:`regions_for`."""
+    """Name the parts of each shot that suit what is sampled or painted, see :func:`regions_for`."""
     is_drawn = recipe.effect.name or recipe.method == "drawn"
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
         return SuitedRegions()
@@ -184,10 +189,10 @@ def regions_for(
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
 ) -> SuitedRegions:
-    """Name the parts of each shot that suit some looks, or without any a ready material.
+    """Name the parts of each shot that suit some looks, or that suit a ready material if ``shown`` is None.
 
-    A shot in which a picture would only veil the background is spared, if something suits another. A title gets nothing but
-    its figures. A ready material takes a thing in front of a plain backdrop. What is kept does not count.
+    A shot without a suitable part stays unedited if another shot has one. In a title card, only figures are
+    edited. A ready material takes a thing in front of a plain backdrop. What is kept does not count.
     """
     if as_only_drawn(track, recipe):
         return SuitedRegions()
@@ -200,7 +205,7 @@ def regions_for(
         if surrounds and not any(x.is_card for x in shots):
             return SuitedRegions()  # water lies in front of the figures too
     framings = [_without_kept(reader, shot, kept) for shot in shots]
-    regions = [_suited(track, recipe, look, each) for each in framings]
+    regions = [_suited_parts(track, recipe, look, each) for each in framings]
     for shot, framing, region in zip(shots, framings, regions, strict=True):
         staging = look and SUBJECT not in regions and stage(framing, look, recipe, region)
         has_place = staging and (staging.part or staging.mode != "surface")
@@ -245,7 +250,7 @@ def _has_figure(region: str) -> bool:
 
 
 def _shows_lone_thing(shot: ShotFootage, reader: FootageReader) -> bool:
-    """Return whether a shot shows something with a plain backdrop all around it, as the picture of a product does."""
+    """Return whether a shot shows something with a plain backdrop all around it, as a product photo does."""
     plain = find_backdrop(shot.picture(next(iter(shot.copies))))
     border = np.concatenate([plain[0], plain[-1], plain[:, 0], plain[:, -1]])
     return border.mean() > PLAIN_BORDER and bool(subjects_of(shot, reader.mattes))
@@ -263,14 +268,20 @@ def _without_kept(reader: FootageReader, shot: ShotFootage, kept: Sequence[MaskS
     return replace(framing, shares=Framing.of(glimpses).shares) if kept else framing
 
 
-def _suited(track: SoundTrack, recipe: Recipe, look: Look | None, framing: Framing) -> str:
+def _suited_parts(track: SoundTrack, recipe: Recipe, look: Look | None, framing: Framing) -> str:
     """Name those of a shot's parts that suit an edit's text, or else its sound.
 
     Outside the pipeline, a sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.
     """
     if look is None:  # a ready material
-        leasts = {"person,animal": LEAST_FIGURE, "vehicle": LEAST_FIGURE, "ground,water": SCRAP}
-        return next((x for x in leasts if framing.share(*x.split(",")) >= leasts[x]), BACKGROUND)
+        min_shares = {
+            "person,animal": MIN_FIGURE_SHARE,
+            "vehicle": MIN_FIGURE_SHARE,
+            "ground,water": SCRAP,
+        }
+        return next(
+            (x for x in min_shares if framing.share(*x.split(",")) >= min_shares[x]), BACKGROUND
+        )
     heard = None if recipe.guidance.words else track.main_class
     if heard and heard.effect == NO_EFFECT and isinstance(look, SoundClass):
         heard = look

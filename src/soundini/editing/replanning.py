@@ -1,4 +1,7 @@
-"""Plan an edit again with other sounds and settings, without reading its video or making its masks again."""
+"""Plan an edit again with other sounds and settings, without reading its video or making its masks again.
+
+The web app's live preview does this whenever a setting changes, and shrinks the plan to the size of its player.
+"""
 
 import math
 from collections.abc import Sequence
@@ -39,7 +42,7 @@ class ReadEdit:
     @staticmethod
     def shrunk(passes: Sequence[Pass], size: tuple[int, int]) -> tuple[Pass, ...]:
         """Return the same passes over frames of a smaller height and width."""
-        return tuple(_shrunk(one, size) for one in passes)
+        return tuple(_shrunk(pass_, size) for pass_ in passes)
 
     def _load(self, number: int, request: EditRequest) -> LoadedSound:
         """Load the sounds of a pass, unless they are those that it had last."""
@@ -52,19 +55,19 @@ class ReadEdit:
         return self._sounds[number][1]
 
 
-def _shrunk(one: Pass, size: tuple[int, int]) -> Pass:
-    if size == one.region.frame_size:
-        return one
-    masks = _ShrunkMasks(one.region, size)
-    bounds = [box and masks.box_of(box) for box in one.region.bounds]
-    inside = region_size(bounds, size, one.recipe.region)
+def _shrunk(pass_: Pass, size: tuple[int, int]) -> Pass:
+    if size == pass_.region.frame_size:
+        return pass_
+    masks = _ShrunkMasks(pass_.region, size)
+    bounds = [box and masks.box_of(box) for box in pass_.region.bounds]
+    inside = region_size(bounds, size, pass_.recipe.region)
     return replace(
-        one,
-        region=replace(one.region, masks=masks, bounds=bounds, frame_size=size),
-        drawing=one.drawing and replace(one.drawing, frame_size=size, region_size=inside),
-        sampler=one.sampler and replace(one.sampler, frame_size=size),
-        others=ReadEdit.shrunk(one.others, size),
-    ).planned(one.recipe)
+        pass_,
+        region=replace(pass_.region, masks=masks, bounds=bounds, frame_size=size),
+        drawing=pass_.drawing and replace(pass_.drawing, frame_size=size, region_size=inside),
+        sampler=pass_.sampler and replace(pass_.sampler, frame_size=size),
+        others=ReadEdit.shrunk(pass_.others, size),
+    ).planned(pass_.recipe)
 
 
 class _ShrunkMasks:

@@ -1,4 +1,8 @@
-"""Load the sounds of an edit, and place them on the clock of its video."""
+"""Load the sounds of an edit, and place them on the clock of its video.
+
+A *driver* is an optional second sound (``--driven-by``) that sets the strength of the effect, while the first says what is
+shown.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -36,7 +40,7 @@ class LoadedSound:
     """One sound of an edit. The stage that loads or hears it hands it to the next.
 
     Args:
-        driver: another sound that sets its strength.
+        driver: another sound that sets the strength of its effect.
         track: what the ear has heard before the video was decoded, if it has listened.
     """
 
@@ -45,10 +49,10 @@ class LoadedSound:
     track: SoundTrack | None = None
 
     def along(self, edges: Sequence[Fraction | float] | np.ndarray) -> AlignedSound:
-        """Align it with some frames. It stays as it was heard, unless they have other times than their packets stated.
+        """Align the sound with some frames. An earlier alignment is reused if the frames still have the same times.
 
         Args:
-            edges: second of the video at which each begins, and the end of the last.
+            edges: second of the video at which each frame begins, and the end of the last.
         """
         aligned = self.placed.along(*moments_of(edges))
         if self.track is None:
@@ -80,8 +84,8 @@ def span_of(request: EditRequest, reader: Video, first: int, stop: int | None) -
 def load_sounds(request: EditRequest, reader: Video, part_start: float, span: Span) -> LoadedSound:
     """Load the sound of a request, and the one that drives its strength, if any.
 
-    The video's own sound stays with its pictures. Another driver starts where the sound starts. If both have the same length,
-    they are taken for tracks of one recording and cut alike.
+    The video's own sound stays in step with its frames. Another driver starts where the sound starts. If both have the same
+    length, they are taken for tracks of one recording and cut alike.
 
     Args:
         part_start: second of the video at which the edited part begins.
@@ -101,6 +105,7 @@ def load_sounds(request: EditRequest, reader: Video, part_start: float, span: Sp
 
 
 def driver_config(request: EditRequest) -> SoundConfig:
+    """Return the settings of the driver: those of the sound, without what only concerns the sound's own file."""
     changes: dict[str, object] = {"track": 0, "speech": "followed"}
     if not are_one_recording(request):
         changes |= {"begin": "", "end": ""}

@@ -1,4 +1,4 @@
-"""Open the pictures of an edit: a video, or a photograph that lasts as long as the sounds."""
+"""Open the footage of an edit: a video, or a photograph that becomes a film as long as the sounds."""
 
 import math
 from collections.abc import Iterator
@@ -15,7 +15,7 @@ from soundini.sound.track.timeline import plays_of
 
 SILENT_SECONDS = 5
 """Length of a photograph's film if the effect has no sound."""
-AFTER_LAST_HIT = 2
+AFTER_LAST_ONSET_SECONDS = 2
 """Seconds for which such a film goes on after the last of ``sound.times``."""
 
 
@@ -31,8 +31,8 @@ def open_source(request: EditRequest) -> Video:
         return Photograph(request.video, _frames_before(request.end))
     first = _frames_before(request.start or "0")
     Photograph(request.video, first)  # its errors come before those of the sounds
-    ends = [end for alone in request.each for end in _ends(alone, float(first / FRAME_RATE))]
-    last = max([end for end, is_own in ends if is_own] or [end for end, _ in ends])
+    ends = [end for single in request.each for end in _ends(single, float(first / FRAME_RATE))]
+    last = max([end for end, is_fixed in ends if is_fixed] or [end for end, _ in ends])
     return Photograph(request.video, max(first + 1, math.ceil(round(last * FRAME_RATE, 3))))
 
 
@@ -45,9 +45,9 @@ def _frames_before(text: str) -> int:
 
 
 def _ends(request: EditRequest, part_start: float) -> Iterator[tuple[float, bool]]:
-    """Yield the seconds of the film at which the sounds or the effect of a request end, and whether that end is their own.
+    """Yield the seconds of the film at which the sounds or the effect of a request end, and whether each end is fixed.
 
-    What repeats, or has no sound, goes on for as long as anything else does.
+    A sound that loops, or an effect without a sound, has no fixed end. It goes on for as long as anything else does.
     """
     config = request.recipe.sound
     times = parse_during(config.during)
@@ -56,14 +56,16 @@ def _ends(request: EditRequest, part_start: float) -> Iterator[tuple[float, bool
         yield last, True
         return
     sounds = [(request.sound, config), (request.driven_by, driver_config(request))]
-    for number, (name, own) in enumerate(each for each in sounds if each[0]):
+    for number, (name, settings) in enumerate(each for each in sounds if each[0]):
         path = request.video if name == SELF else Path(name or "")
-        level = level_of(path, own.track, own.part)
-        plays = plays_of(own, part_start, lambda n: n / FRAME_RATE, lambda at=level.loudest: at)
+        level = level_of(path, settings.track, settings.part)
+        plays = plays_of(
+            settings, part_start, lambda n: n / FRAME_RATE, lambda at=level.loudest: at
+        )
         yield plays[-1][0] + level.seconds, number > 0 or not config.loop
     if not (request.sound or request.driven_by):
         usual = (times[-1][0] if times else part_start) + SILENT_SECONDS
-        hits = parse_times(config.times)
+        onsets = parse_times(config.times)
         yield usual, False
-        if hits:
-            yield max(usual, hits[-1] + AFTER_LAST_HIT), True
+        if onsets:
+            yield max(usual, onsets[-1] + AFTER_LAST_ONSET_SECONDS), True

@@ -1,4 +1,8 @@
-"""Give each picture of a soundtrack a pass of its own, in the region that it would have alone."""
+"""Split the pass of a soundtrack into *stems*, one for each picture that it shows.
+
+A *pass* is all the work for one sound, and a *picture* is what is shown for a kind of sound. Birdsong that turns into surf gets
+one stem for a meadow and one for a sea. Each stem gets the region that its sound would have alone.
+"""
 
 from collections.abc import Generator
 from dataclasses import replace
@@ -22,7 +26,7 @@ from soundini.sound.track.stems import (
 
 
 def has_stems(recipe: Recipe) -> bool:
-    """Return whether each picture of a sound gets a pass of its own. That is an aid, and a text shows only one picture."""
+    """Return whether a sound is split into stems. That needs ``sampling.aids``, and no text prompt, which shows one picture."""
     return recipe.samples_frames and recipe.sampling.aids and not recipe.guidance.words
 
 
@@ -31,46 +35,50 @@ def heard_in_stems(track: SoundTrack, recipe: Recipe) -> SoundTrack:
     return with_own_ranges(with_drawn_knocks(track)) if has_stems(recipe) else track
 
 
-def choosing_stems(one: Pass, regions: RegionSource) -> Generator[MaskMade, None, list[PlacedStem]]:
+def choosing_stems(
+    pass_: Pass, regions: RegionSource
+) -> Generator[MaskMade, None, list[PlacedStem]]:
     """Return the stems of a pass of the pipeline with the region of each, the most prominent first."""
-    if not (one.scene_sampler and one.track.table):
+    if not (pass_.scene_sampler and pass_.track.table):
         return []
-    dynamics = one.scene_sampler.dynamics
-    stems = sorted(find_stems(one.track, dynamics), key=lambda x: -x.presence @ one.cues.strength)
+    dynamics = pass_.scene_sampler.dynamics
+    stems = sorted(
+        find_stems(pass_.track, dynamics), key=lambda x: -x.presence @ pass_.cues.strength
+    )
     placed: list[PlacedStem] = []
     for stem in stems:
-        alone = one.track.at(dynamics.heard[stem.nearest].tolist())
-        placed.append((stem, (yield from regions.choosing(alone))))
+        stem_track = pass_.track.at(dynamics.heard[stem.nearest].tolist())
+        placed.append((stem, (yield from regions.choosing(stem_track))))
     return placed
 
 
 def dividing(
-    one: Pass, stems: list[PlacedStem], regions: RegionSource
+    pass_: Pass, stems: list[PlacedStem], regions: RegionSource
 ) -> Generator[MaskMade, None, Pass]:
     """Divide a pass into stems. Those with the same region share its masks. Stop iterating to cancel."""
     if not stems:
-        return one
+        return pass_
     from soundini.sampling.pictures.plan import plan_stem  # which imports torch
 
-    places, passes = {tuple(one.region.suited): one.placements}, []
-    for stem, suited in stems:
-        if suited not in places:
-            region = yield from regions.reading(suited)
-            places[suited] = Placements(one.footage, one.recipe, region)
-        placements = places[suited]
+    places, passes = {tuple(pass_.region.suited): pass_.placements}, []
+    for stem, parts in stems:
+        if parts not in places:
+            region = yield from regions.reading(parts)
+            places[parts] = Placements(pass_.footage, pass_.recipe, region)
+        placements = places[parts]
         _ = placements.has_edge  # kept for the warnings, as in plan_pass
-        sampler = plan_stem(one.sampler, stem, one.track, one.driver, placements)
+        sampler = plan_stem(pass_.sampler, stem, pass_.track, pass_.driver, placements)
         passes.append(
-            replace(one, region=placements.region, placements=placements, sampler=sampler)
+            replace(pass_, region=placements.region, placements=placements, sampler=sampler)
         )
-    effects = [one.track.table[each.label].effect for each in passes]
-    overlay = one.overlay and _along_stems(one.overlay, [stem for stem, _ in stems], effects)
+    effects = [pass_.track.table[each.label].effect for each in passes]
+    overlay = pass_.overlay and _along_stems(pass_.overlay, [stem for stem, _ in stems], effects)
     others = tuple(replace(each, overlay=None) for each in passes[1:])
     return replace(passes[0], overlay=overlay, others=others)
 
 
 def _along_stems(overlay: Cues, stems: list[Stem], effects: list[str]) -> Cues:
-    """Let what is drawn over a stem come and go with it. Daylight would otherwise flash up between rain and a night."""
+    """Let a drawn overlay come and go with its stem. Daylight would otherwise flash up between rain and a night."""
     shares, strength = overlay.shares * ~np.isin(overlay.names, effects), overlay.strength.copy()
     for stem, effect in zip(stems, effects, strict=True):
         if effect in overlay.names:

@@ -1,4 +1,7 @@
-"""Warn that a pass may not do what its user expects, one line each."""
+"""Warn that an edit may not do what its user expects, one line each.
+
+A *pass* is all the work for one sound, and its *driver* is the sound that sets the strength and the onsets.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -35,12 +38,12 @@ from soundini.sound.track.hearing import is_drawn
 from soundini.sound.track.passages import NOTICED, passages, sound_doubts, timed
 from soundini.sound.track.timeline import presence
 
-MOST_NAMED = 3
+MAX_LISTED = 3
 """Passages of a sound that get a warning of one kind."""
-ONE_HIT = 6.0
-"""Seconds that a recording of one hit lasts at most."""
-ON_TIME = 0.25
-"""Seconds by which a hit may be heard beside its time."""
+MAX_SINGLE_ONSET_SECONDS = 6.0
+"""Seconds that a recording of one bang lasts at most."""
+ONSET_TOLERANCE_SECONDS = 0.25
+"""Seconds by which an onset may be heard beside the time that the user gave."""
 UNCHANGED = Message(
     "the edit has changed no frame; check its sound and its region, or choose an effect with {option}",
     {"option": Option("effect.name")},
@@ -52,49 +55,53 @@ def warnings_of(
     passes: Sequence[Pass], request: EditRequest, notes: Iterable[Message]
 ) -> tuple[Message, ...]:
     """Return all that is known to be doubtful before an edit runs. Every entrance reports this list."""
-    surprising = (x for number, one in enumerate(passes) for x in surprises(one, request, number))
-    silent = (message for one in passes for message in silences(one))
+    surprising = (
+        x for number, pass_ in enumerate(passes) for x in surprises(pass_, request, number)
+    )
+    silent = (message for pass_ in passes for message in silences(pass_))
     return tuple(dict.fromkeys((*notes, *surprising, *silent)))
 
 
-def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]:
+def surprises(pass_: Pass, request: EditRequest, number: int) -> Iterator[Message]:
     """Say why the pass of one of a request's sounds may show something other than was asked for."""
     yield from overruled(request, number)
-    if one.sampler is not None and number == 0:
-        yield from one.sampler.pack.substitutes()
-        yield from _idle_gpu(one.recipe)
-    yield from unused_options(one, request.each[number].mask)
-    yield from _stand_ins(one)
-    if not (one.others and one.follows_times):  # a bang with a stem of its own is meant
-        yield from _followed_rumble(one.driver)
-    if one.recipe.effect.tones == "auto" and keeps_tones(one.cues, one.recipe):
+    if pass_.sampler is not None and number == 0:
+        yield from pass_.sampler.pack.substitutes()
+        yield from _idle_gpu(pass_.recipe)
+    yield from unused_options(pass_, request.each[number].mask)
+    yield from _stand_ins(pass_)
+    if not (pass_.others and pass_.follows_times):  # a bang with a stem of its own is meant
+        yield from _followed_rumble(pass_.driver)
+    if pass_.recipe.effect.tones == "auto" and keeps_tones(pass_.cues, pass_.recipe):
         yield Message(
             "the footage is monochrome, so the effect takes its tones; {option} keeps the effect's colours",
             {"option": Option("effect.tones", "own")},
         )
-    track = one.track
-    meant = track.mean_chosen
-    if _shows_no_effect(one):
-        if _is_only_speech(one):
+    track = pass_.track
+    chosen = track.mean_chosen
+    if _shows_no_effect(pass_):
+        if _is_only_speech(pass_):
             yield Message("the sound is heard as speech or silence, which change nothing")
-        elif track.table and not one.recipe.guidance.words and one.recipe.sound.passages == "all":
+        elif (
+            track.table and not pass_.recipe.guidance.words and pass_.recipe.sound.passages == "all"
+        ):
             yield from sound_doubts(track)
         return
     yield from sound_doubts(track)
     if not any(other.completes(request.each[number]) for other in request.each):
-        is_forced = one.recipe.method == "drawn" and request.models == EMBEDDED
+        is_forced = pass_.recipe.method == "drawn" and request.models == EMBEDDED
         remedy = Option("method", "auto") if is_forced else Option("models", LIGHT_PACK)
-        yield from _undrawn(one, remedy)
-    if one.recipe.guidance.words and meant and not track.is_labelled:
+        yield from _undrawn(pass_, remedy)
+    if pass_.recipe.guidance.words and chosen and not track.is_labelled:
         yield Message(
             "the text describes no effect that can be drawn, so the sound chooses the effect; "
             "choose it yourself with {option}",
-            {"option": Option("sound.heard_as", next(iter(meant)))},
+            {"option": Option("sound.heard_as", next(iter(chosen)))},
         )
         yield Message(
             "{option} samples the text as a material", {"option": Option("models", LIGHT_PACK)}
         )
-    if one.cues.effects and not one.recipe.effect.limit_flashes:
+    if pass_.cues.effects and not pass_.recipe.effect.limit_flashes:
         yield Message(
             "the effect may flash more than three times a second, which can cause seizures; "
             "warn your viewers, or use {option}",
@@ -112,12 +119,12 @@ def _idle_gpu(recipe: Recipe) -> Iterator[Message]:
         )
 
 
-def _stand_ins(one: Pass) -> Iterator[Message]:
+def _stand_ins(pass_: Pass) -> Iterator[Message]:
     """Say what takes the place of something that the scene lacks, or that the prior cannot sample."""
     yield from (
-        MISSING[part] for part in sorted({x for each in one.stems for x in each.missing_parts})
+        MISSING[part] for part in sorted({x for each in pass_.stems for x in each.missing_parts})
     )
-    yield from map(note_drawn, one.unsampled)
+    yield from map(note_drawn, pass_.unsampled)
 
 
 def _followed_rumble(driver: AlignedSound) -> Iterator[Message]:
@@ -130,15 +137,15 @@ def _followed_rumble(driver: AlignedSound) -> Iterator[Message]:
         )
 
 
-def _shows_no_effect(one: Pass) -> bool:
-    return bool(one.painting or (one.sampler and one.sampler.pack.reads_texts))
+def _shows_no_effect(pass_: Pass) -> bool:
+    return bool(pass_.painting or (pass_.sampler and pass_.sampler.pack.reads_texts))
 
 
-def _is_only_speech(one: Pass) -> bool:
+def _is_only_speech(pass_: Pass) -> bool:
     """Return whether a material or sampling has nothing to show."""
-    if not (_shows_no_effect(one) and one.track.table) or one.recipe.guidance.words:
+    if not (_shows_no_effect(pass_) and pass_.track.table) or pass_.recipe.guidance.words:
         return False
-    return all(each.effect == NO_EFFECT for each in passages(one.track))
+    return all(each.effect == NO_EFFECT for each in passages(pass_.track))
 
 
 def overruled(request: EditRequest, number: int) -> Iterator[Message]:
@@ -194,11 +201,11 @@ def _unsuited_to_pipeline(recipe: Recipe, models: str) -> Iterator[Message]:
         )
 
 
-def _undrawn(one: Pass, remedy: Option) -> Iterator[Message]:
-    found = passages(one.track) if one.track.table else []
+def _undrawn(pass_: Pass, remedy: Option) -> Iterator[Message]:
+    found = passages(pass_.track) if pass_.track.table else []
     left = [each for each in found if each.is_clear and not is_drawn(each.effect)]
     left = [e for e in left if e.effect != NO_EFFECT and (e.is_sampled or e.weight >= NOTICED)]
-    for each in sorted(left, key=lambda passage: -passage.weight)[:MOST_NAMED]:
+    for each in sorted(left, key=lambda passage: -passage.weight)[:MAX_LISTED]:
         undrawn = Message(
             "the sound is heard as {name}, which no effect draws; {option} samples it",
             {"name": each.name, "option": remedy},
@@ -211,13 +218,13 @@ def _undrawn(one: Pass, remedy: Option) -> Iterator[Message]:
         )
 
 
-def unused_options(one: Pass, mask: MaskRequest) -> Iterator[Message]:
+def unused_options(pass_: Pass, mask: MaskRequest) -> Iterator[Message]:
     """Say why settings, a place, times or options of the region change nothing, or may be misread."""
-    yield from _unused_by_region(one, mask)
-    drawn = one.drawing.settings.values() if one.drawing else ()
+    yield from _unused_by_region(pass_, mask)
+    drawn = pass_.drawing.settings.values() if pass_.drawing else ()
     # What is sampled takes only the size of its effect.
-    has_size = one.has_place and not one.drawing
-    for name in one.recipe.effect.settings:
+    has_size = pass_.has_place and not pass_.drawing
+    for name in pass_.recipe.effect.settings:
         if not (has_size and name == "size") and not any(
             name in type(x).model_fields for x in drawn
         ):
@@ -226,52 +233,56 @@ def unused_options(one: Pass, mask: MaskRequest) -> Iterator[Message]:
                 {"setting": f"effect.settings.{name}"},
             )
     place = {"option": Option("effect.place")}
-    if one.recipe.effect.place and not (one.has_place or one.drawing):
+    if pass_.recipe.effect.place and not (pass_.has_place or pass_.drawing):
         yield Message(
             "{option} changes nothing: this edit fills its region; choose that with {region}",
             {**place, "region": Option("region")},
         )
-    elif one.recipe.effect.place and not one.has_place:
+    elif pass_.recipe.effect.place and not pass_.has_place:
         names = ", ".join(name for name, effect in all_effects().items() if effect.spot)
         yield Message(
             "{option} changes nothing: this effect has no place; these have one: {names}",
             {**place, "names": names},
         )
-    elif one.recipe.effect.place and all(x.is_given for x in one.placements.shots if x.point):
+    elif pass_.recipe.effect.place and all(x.is_given for x in pass_.placements.shots if x.point):
         yield Message(
             "{option} changes nothing: the effect goes into the chosen region; give one of the two",
             place,
         )
-    elif one.has_place and any(each.is_hidden(one.effects) for each in one.placements.shots):
+    elif pass_.has_place and any(each.is_hidden(pass_.effects) for each in pass_.placements.shots):
         yield Message("what is kept hides the effect; move it with {option}", place)
-    if typed := doubtful_comma(one.recipe.sound.times):
+    if typed := doubtful_comma(pass_.recipe.sound.times):
         yield Message(
             "{option}: {typed} is read as two times; for one, write {time}",
             {"option": Option("sound.times"), "typed": typed, "time": typed.replace(",", ".")},
         )
-    is_played_then = AT_TIMES in (one.recipe.sound.at, one.recipe.sound.loudest_at)
-    if one.driver.given_times is not None and not one.shows_hits and not is_played_then:
+    is_played_then = AT_TIMES in (pass_.recipe.sound.at, pass_.recipe.sound.loudest_at)
+    if pass_.driver.given_times is not None and not pass_.shows_hits and not is_played_then:
         yield Message(
             "{option} changes nothing: this effect has no hits; {beat} lets it pulse at those times",
             {"option": Option("sound.times"), "beat": Option("sound.envelope", "beat")},
         )
 
 
-def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
+def _unused_by_region(pass_: Pass, mask: MaskRequest) -> Iterator[Message]:
     """Say which options of the region have nothing to act on."""
-    config, region = one.recipe.region, one.placements.region
+    config, region = pass_.recipe.region, pass_.placements.region
     has_files = any(each.paths for each in (mask, *mask.corrections))
     is_found = region.chosen or mask.region or mask.object
     # A sampled fire stands in its region, but is not cut off at its edge.
     stands = (
-        one.has_place and not one.drawing and "thunderstorm" not in (x.name for x in one.effects)
+        pass_.has_place
+        and not pass_.drawing
+        and "thunderstorm" not in (x.name for x in pass_.effects)
     )
-    has_edge = mask.has_region or (one.placements.has_edge and not (stands and not one.has_region))
-    only_bursts = one.scene_sampler and {*one.scene_sampler.entry_kinds} == {"explosion"}
-    has_rim = has_edge and not (only_bursts and all(x.spills for x in one.placements.shots))
+    has_edge = mask.has_region or (
+        pass_.placements.has_edge and not (stands and not pass_.has_region)
+    )
+    only_bursts = pass_.scene_sampler and {*pass_.scene_sampler.entry_kinds} == {"explosion"}
+    has_rim = has_edge and not (only_bursts and all(x.spills for x in pass_.placements.shots))
     unused = {
         "label": config.label and not has_files,
-        "track": config.track and not (has_files or (one.placements.has_edge and not is_found)),
+        "track": config.track and not (has_files or (pass_.placements.has_edge and not is_found)),
         "dilate": config.dilate and not has_edge,
         "feather": config.explicit_feather and config.feather and not has_rim,
         "spread": config.spread and (region.chosen or not has_edge),
@@ -281,26 +292,26 @@ def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
             "{option} changes nothing: there is no mask that it could act on; give one with {mask}",
             {"option": Option(f"region.{name}"), "mask": Option("mask")},
         )
-    stays = one.drawing and not (region.is_object or any(each.spreads for each in one.effects))
-    if config.spread and stays and one.placements.has_edge and not is_found:
+    stays = pass_.drawing and not (region.is_object or any(each.spreads for each in pass_.effects))
+    if config.spread and stays and pass_.placements.has_edge and not is_found:
         yield Message(
             "{option} changes little: this effect stays in its region",
             {"option": Option("region.spread")},
         )
-    if mask.add and not (mask.has_region or one.takes_added):
+    if mask.add and not (mask.has_region or pass_.takes_added):
         yield Message(
             "{option} changes nothing: the edit already takes the whole frame; to confine it, use {region}",
             {"option": Option("add"), "region": Option("region")},
         )
 
 
-def misses(one: Pass) -> Iterator[Message]:
+def misses(pass_: Pass) -> Iterator[Message]:
     """Say which of the user's moments are outside the part, or too close together. The pass must hold all of the part."""
-    cues = one.cues
+    cues = pass_.cues
     edges = cues.edges.tolist()
     frames = range(cues.frames[0], cues.frames[-1] + 1)
     part = {"begin": float(edges[0]), "end": float(edges[-1])}
-    points = [each for each in parse_place(one.recipe.effect.place) if each.moment is not None]
+    points = [each for each in parse_place(pass_.recipe.effect.place) if each.moment is not None]
     if any(not 0 <= point.frame_in(frames, edges) < len(frames) for point in points):
         yield Message(
             "{option} names a moment outside the edited part, {begin:.1f} to {end:.1f} s of the video; "
@@ -309,43 +320,46 @@ def misses(one: Pass) -> Iterator[Message]:
         )
     rows = [point.frame_in(frames, edges) for point in points]
     shots = [int(cues.shots[row]) for row in rows if 0 <= row < len(frames)]
-    if len(set(shots)) < len(shots) or len(parse_place(one.recipe.effect.place)) > len(points) + 1:
+    if (
+        len(set(shots)) < len(shots)
+        or len(parse_place(pass_.recipe.effect.place)) > len(points) + 1
+    ):
         yield Message(
             "{option} names several points for one shot, and only the last is used; add the effect again for each other one",
             {"option": Option("effect.place")},
         )
-    spans = parse_during(one.recipe.sound.during)
+    spans = parse_during(pass_.recipe.sound.during)
     outside = [begin for begin, end in spans if end <= part["begin"] or begin >= part["end"]]
     if 0 < len(outside) < len(spans):
         yield Message(
             "{option}: the time from {times} s on is outside the edited part, {begin:.1f} to {end:.1f} s of the video",
             {"option": Option("sound.during"), "times": _listed(outside), **part},
         )
-    given = one.driver.given_times
-    if given is None or not one.shows_hits:
+    given = pass_.driver.given_times
+    if given is None or not pass_.shows_hits:
         return
-    if len(absent := given[presence(one.driver.during, given + SAME_TIME, 0) == 0]):
+    if len(absent := given[presence(pass_.driver.during, given + SAME_TIME, 0) == 0]):
         yield Message(
             "{option}: {times} s is outside {during}, so that hit is not shown; change one of the two",
             {
                 "option": Option("sound.times"),
-                "times": _listed((absent + one.driver.began).tolist()),
+                "times": _listed((absent + pass_.driver.began).tolist()),
                 "during": Option("sound.during"),
             },
         )
-    inside = np.count_nonzero((given > -SAME_TIME) & (given < one.driver.duration))
+    inside = np.count_nonzero((given > -SAME_TIME) & (given < pass_.driver.duration))
     if inside < len(given):
         yield Message(
             "{option}: times outside the edited part, {begin:.1f} to {end:.1f} s of the video, are left out",
             {"option": Option("sound.times"), **part},
         )
-    if _is_heard_apart(one, given):
+    if _is_out_of_sync(pass_, given):
         yield Message(
             "the recording has one hit, which is not heard at each of the times; {option} plays it there",
             {"option": Option("sound.loudest_at", AT_TIMES)},
         )
-    used = onsets_along(one.driver, cues.times, one.effects, one.recipe)
-    if used is not None and len(used) < inside and one.recipe.effect.limit_flashes:
+    used = onsets_along(pass_.driver, cues.times, pass_.effects, pass_.recipe)
+    if used is not None and len(used) < inside and pass_.recipe.effect.limit_flashes:
         yield Message(
             "{option}: times that follow another too soon are left out, because fast flashes can cause seizures; "
             "move them apart, or use {limit}",
@@ -354,66 +368,79 @@ def misses(one: Pass) -> Iterator[Message]:
 
 
 def _listed(seconds: list[float]) -> str:
-    return first_few((f"{round(each, 3):g}" for each in seconds), MOST_NAMED)
+    return first_few((f"{round(each, 3):g}" for each in seconds), MAX_LISTED)
 
 
-def _is_heard_apart(one: Pass, times: np.ndarray) -> bool:
-    sound, config = one.driver.sound, one.driver.config
-    if sound is None or sound.duration > ONE_HIT or config.loop or config.at or config.loudest_at:
+def _is_out_of_sync(pass_: Pass, times: np.ndarray) -> bool:
+    """Return whether a recording has a single onset, which is not heard at all the given times."""
+    sound, config = pass_.driver.sound, pass_.driver.config
+    if (
+        sound is None
+        or sound.duration > MAX_SINGLE_ONSET_SECONDS
+        or config.loop
+        or config.at
+        or config.loudest_at
+    ):
         return False
-    hits = onset_times(sound) if sound.stretch is None or not sound.stretch.begin else []
-    return len(hits) == 1 and bool((np.abs(times - hits[0] - config.offset) > ON_TIME).any())
+    onsets = onset_times(sound) if sound.stretch is None or not sound.stretch.begin else []
+    return len(onsets) == 1 and bool(
+        (np.abs(times - onsets[0] - config.offset) > ONSET_TOLERANCE_SECONDS).any()
+    )
 
 
-def silences(one: Pass) -> Iterator[Message]:
+def silences(pass_: Pass) -> Iterator[Message]:
     """Say when the sound ends early, or why no frame is edited."""
-    frames = one.cues.frames
-    covered = frames[[box is not None for box in one.region.bounds]].tolist()
-    audible = frames[np.flatnonzero(one.cues.strength)].tolist()
-    follows_sound = not one.is_driven and one.driver.given_times is None
-    yield from one.cues.standstills([box is not None for box in one.region.bounds])
-    if not presence(one.driver.during, one.driver.times, 0).any():
+    frames = pass_.cues.frames
+    covered = frames[[box is not None for box in pass_.region.bounds]].tolist()
+    audible = frames[np.flatnonzero(pass_.cues.strength)].tolist()
+    follows_sound = not pass_.is_driven and pass_.driver.given_times is None
+    yield from pass_.cues.standstills([box is not None for box in pass_.region.bounds])
+    if not presence(pass_.driver.during, pass_.driver.times, 0).any():
         yield Message(
             "no frame is edited: {option} is outside the edited part, {begin:.1f} to {end:.1f} s of the video",
             {
                 "option": Option("sound.during"),
-                "begin": one.driver.began,
-                "end": one.driver.began + one.driver.duration,
+                "begin": pass_.driver.began,
+                "end": pass_.driver.began + pass_.driver.duration,
             },
         )
-    elif not one.driver.shaped(np.ones_like(one.driver.times)).any():
+    elif not pass_.driver.shaped(np.ones_like(pass_.driver.times)).any():
         yield Message(
             "no frame is edited: {option} is 0 from {begin:.1f} to {end:.1f} s of the sound, which lie under the clip; "
             "move its points, which count the seconds of the sound",
             {
                 "option": Option("sound.envelope"),
-                "begin": float(one.driver.moments.min()),
-                "end": float(one.driver.moments.max()),
+                "begin": float(pass_.driver.moments.min()),
+                "end": float(pass_.driver.moments.max()),
             },
         )
-    elif not audible and not _is_only_speech(one):
+    elif not audible and not _is_only_speech(pass_):
         yield Message(
             "no frame is edited: the sound is too quiet along the part; "
             "raise sound.gain or sound.envelope_range, or use sound.envelope=off"
         )
-    elif audible and covered and not one.edited_frames:
+    elif audible and covered and not pass_.edited_frames:
         yield Message(
             "no frame is edited: the mask covers frames {first} to {last}, "
             "and the sound is heard in frames {begin} to {end}; "
             "move the mask, or see sound.offset and sound.loop",
             {"first": covered[0], "last": covered[-1], "begin": audible[0], "end": audible[-1]},
         )
-    elif follows_sound and (until := one.heard_until) is not None:
+    elif follows_sound and (until := pass_.heard_until) is not None:
         yield Message(
             "nothing is heard after {until:.1f} s of {total:.1f} s, so the edit fades out; "
             "sound.loop=true repeats a short sound",
-            {"until": until, "total": float(one.cues.durations.sum())},
+            {"until": until, "total": float(pass_.cues.durations.sum())},
         )
-    elif one.driver.given_times is None and one.recipe.sound.during and not one.recipe.sound.loop:
-        yield from islice(_unfilled(one.driver), MOST_NAMED)
+    elif (
+        pass_.driver.given_times is None
+        and pass_.recipe.sound.during
+        and not pass_.recipe.sound.loop
+    ):
+        yield from islice(_silent_spans(pass_.driver), MAX_LISTED)
 
 
-def _unfilled(driver: AlignedSound) -> Iterator[Message]:
+def _silent_spans(driver: AlignedSound) -> Iterator[Message]:
     """Say which times of ``sound.during`` go on after their sound."""
     if (heard := driver.loudness[0]) is None:
         return

@@ -1,4 +1,8 @@
-"""Decide the way of each sound: an effect, a material, or diffusion. No picture is decoded for that."""
+"""Decide the *way* of each sound: a drawn effect, a material, or the paper's diffusion. No frame is decoded for that.
+
+The way decides which *pack* of models is loaded, and an edit has only one pack. A *ready* material ships with soundini, and any
+other has to be sampled with CLIP. ``single`` is the request for one of the edit's sounds.
+"""
 
 from collections.abc import Sequence
 
@@ -61,34 +65,42 @@ def choose_ways(
         request = EditRequest.model_validate(dict(request.with_recipes(recipes), models=pack))
         any_models = False
     recipes = [
-        _with_names_resolved(recipe, one, any_models=any_models)
-        for one, recipe in zip(request.each, request.recipes, strict=True)
+        _with_names_resolved(recipe, single, any_models=any_models)
+        for single, recipe in zip(request.each, request.recipes, strict=True)
     ]
     request = request.with_recipes(recipes)
     if not any_models:
         return request
-    ways: list[Way | None] = [_asked_way(one) for one in request.each]
+    ways: list[Way | None] = [_asked_way(single) for single in request.each]
     if any(way == "material" and r.guidance.words for way, r in zip(ways, recipes, strict=True)):
-        ways = [_way_beside_material(one) for one in request.each]
+        ways = [_way_beside_material(single) for single in request.each]
     elif "paper" in ways:
         return request
-    heard = _heard(request, ways) if hears else [[] for _ in ways]
-    named = [one for one, way in zip(request.each, ways, strict=True) if way == "material"]
-    undrawn = [one for one, own in zip(request.each, heard, strict=True) if _has_material(own)]
+    heard = _heard_passages(request, ways) if hears else [[] for _ in ways]
+    named = [single for single, way in zip(request.each, ways, strict=True) if way == "material"]
+    undrawn = [
+        single
+        for single, found_in in zip(request.each, heard, strict=True)
+        if _needs_material(found_in)
+    ]
     if not named and not undrawn:
         refuse_unread(request)  # before the settings of sampling are left behind
-        return _on(EMBEDDED, request, ways, heard) if request.models in PRESET_PACKS else request
+        return (
+            _with_models(EMBEDDED, request, ways, heard)
+            if request.models in PRESET_PACKS
+            else request
+        )
     if request.models != LIGHT_PACK and all(map(_is_ready, (*named, *undrawn))):
-        return _on(READY_PACK, request, ways, heard)
+        return _with_models(READY_PACK, request, ways, heard)
     if (lack := find_lack(offer)) is None:
-        return _on(LIGHT_PACK, request, ways, heard)
-    found = [each for own in heard for each in own]
+        return _with_models(LIGHT_PACK, request, ways, heard)
+    found = [each for found_in in heard for each in found_in]
     if named or not ([] in heard or any(each.weight and is_drawn(each.effect) for each in found)):
         raise _needs_clip(named, found, lack["remedy"])
     return request
 
 
-def _with_names_resolved(recipe: Recipe, one: EditRequest, *, any_models: bool) -> Recipe:
+def _with_names_resolved(recipe: Recipe, single: EditRequest, *, any_models: bool) -> Recipe:
     """Move the name of a material to the text, and that of an effect to ``effect.name``, wherever it was given.
 
     Beside a sound, a name of both, such as snow, means the effect, unless the region is an object.
@@ -96,8 +108,8 @@ def _with_names_resolved(recipe: Recipe, one: EditRequest, *, any_models: bool) 
     Raises:
         ConfigError: the text would not be shown.
     """
-    models, has_sound = one.models, bool(one.sound)
-    needs_object = has_sound and not one.mask.object
+    models, has_sound = single.models, bool(single.sound)
+    needs_object = has_sound and not single.mask.object
     name, words = recipe.effect.name, recipe.guidance.words.strip()
     if not words and is_only_material(name):
         recipe, name, words = recipe.replace(effect__name="", guidance__text=name), "", name
@@ -141,44 +153,44 @@ def _names_material(recipe: Recipe, *, has_sound: bool) -> bool:
 def _pack_asked_for(request: EditRequest) -> str | None:
     """Return the pack that the settings of a request ask for, by their preset or by a method that samples."""
     first = request.recipe
-    own = None if first.method == "drawn" else named_models(None, first.preset)
-    return own or (SMALL_PACK if any(x.samples_frames for x in request.recipes) else None)
+    named = None if first.method == "drawn" else named_models(None, first.preset)
+    return named or (SMALL_PACK if any(x.samples_frames for x in request.recipes) else None)
 
 
 def _is_made_for(recipe: Recipe, pack: str) -> bool:
     return recipe.method == "drawn" or named_models(None, recipe.preset) == pack
 
 
-def _asked_way(one: EditRequest) -> Way | None:
+def _asked_way(single: EditRequest) -> Way | None:
     """Return the way that the settings of a sound ask for, or None if the sound decides."""
-    if one.models == EMBEDDED and _names_material(one.recipe, has_sound=bool(one.sound)):
+    if single.models == EMBEDDED and _names_material(single.recipe, has_sound=bool(single.sound)):
         return "material"
-    way = way_of(one.recipe, one.models)
-    return None if way == "effect" and _is_open(one) else way
+    way = way_of(single.recipe, single.models)
+    return None if way == "effect" and _depends_on_sound(single) else way
 
 
-def _way_beside_material(one: EditRequest) -> Way | None:
+def _way_beside_material(single: EditRequest) -> Way | None:
     """Return the way of a sound when some sound of the edit names a material.
 
     Its settings of sampling do not count, because it may only have inherited them from that one.
     """
-    recipe = one.recipe
+    recipe = single.recipe
     if recipe.method == "drawn" or recipe.effect.name:
         return "effect"
     if recipe.guidance.words or recipe.method not in OWN_METHODS or recipe.sound.passages != "all":
         return "material"
-    return None if _is_open(one) else "effect"
+    return None if _depends_on_sound(single) else "effect"
 
 
-def _is_open(one: EditRequest) -> bool:
+def _depends_on_sound(single: EditRequest) -> bool:
     """Return whether a sound may need a material, by what it is or is said to be."""
-    recipe = one.recipe
-    if not one.sound or recipe.method == "drawn" or recipe.effect.name:
+    recipe = single.recipe
+    if not single.sound or recipe.method == "drawn" or recipe.effect.name:
         return False
     return not recipe.sound.heard_as or says_undrawn(recipe.sound)
 
 
-def _heard(request: EditRequest, ways: Sequence[Way | None]) -> list[list[Passage]]:
+def _heard_passages(request: EditRequest, ways: Sequence[Way | None]) -> list[list[Passage]]:
     """Return the passages of each sound that decides its way, and none of the others."""
     if None not in ways:
         return [[] for _ in ways]
@@ -190,24 +202,24 @@ def _heard(request: EditRequest, ways: Sequence[Way | None]) -> list[list[Passag
     ]
 
 
-def _has_material(heard: Sequence[Passage]) -> bool:
+def _needs_material(heard: Sequence[Passage]) -> bool:
     return any(each.is_sampled for each in heard)
 
 
-def _is_ready(one: EditRequest) -> bool:
-    """Return whether ready materials serve a sound. On a surface, it shows phrases, which are sampled."""
-    recipe = one.recipe
-    if recipe.seed or recipe.method not in OWN_METHODS or is_tuned(recipe, one.models):
+def _is_ready(single: EditRequest) -> bool:
+    """Return whether a ready material can show a sound. Without a text, that is only so on an object, and not on a surface."""
+    recipe = single.recipe
+    if recipe.seed or recipe.method not in OWN_METHODS or is_tuned(recipe, single.models):
         return False
     if recipe.guidance.words:
         return find_ready(recipe.guidance.words) is not None
-    is_object = bool(one.mask.object) and not recipe.region.invert
+    is_object = bool(single.mask.object) and not recipe.region.invert
     rows = read_table(recipe.sound.table).values()
     is_listed = all(find_ready(row.thing or row.phrases[0]) for row in rows)
-    return one.models == READY_PACK or (is_object and is_listed)
+    return single.models == READY_PACK or (is_object and is_listed)
 
 
-def _on(
+def _with_models(
     models: str,
     request: EditRequest,
     ways: Sequence[Way | None],
@@ -216,33 +228,37 @@ def _on(
     """Return a request for other models, with the settings that suit the way of each sound."""
     recipes, added = [], []
     masks = (request.mask, *(more.mask for more in request.also))  # without what they inherit
-    for one, way, own, mask in zip(request.each, ways, heard, masks, strict=True):
-        is_partly_drawn = any(e.weight and e.effect != NO_EFFECT and not e.is_sampled for e in own)
-        if way == "material" or (_has_material(own) and not is_partly_drawn):
-            recipes.append(carried_over(one.recipe, one.models, models))
+    for single, way, sound_passages, mask in zip(request.each, ways, heard, masks, strict=True):
+        is_partly_drawn = any(
+            e.weight and e.effect != NO_EFFECT and not e.is_sampled for e in sound_passages
+        )
+        if way == "material" or (_needs_material(sound_passages) and not is_partly_drawn):
+            recipes.append(carried_over(single.recipe, single.models, models))
             continue
         # Settings of sampling that it cannot have inherited stay, and are refused if nothing reads them.
-        is_own = one.models == EMBEDDED and not is_tuned(request.recipe, EMBEDDED)
-        drawn = carried_over(one.recipe, one.models, EMBEDDED, with_sampling=is_own)
+        keeps_sampling = single.models == EMBEDDED and not is_tuned(request.recipe, EMBEDDED)
+        drawn = carried_over(single.recipe, single.models, EMBEDDED, with_sampling=keeps_sampling)
         recipes.append(drawn if models == EMBEDDED else drawn.replace(method="drawn"))
-        if _has_material(own):
-            rest = carried_over(one.recipe, one.models, models).replace(sound__passages="undrawn")
+        if _needs_material(sound_passages):
+            rest = carried_over(single.recipe, single.models, models).replace(
+                sound__passages="undrawn"
+            )
             added.append(
-                AddedSound(sound=one.sound, driven_by=one.driven_by, mask=mask, recipe=rest)
+                AddedSound(sound=single.sound, driven_by=single.driven_by, mask=mask, recipe=rest)
             )
     request = request.with_recipes(recipes)
     return request.model_copy(update={"models": models, "also": (*request.also, *added)})
 
 
 def _needs_clip(named: Sequence[EditRequest], heard: Sequence[Passage], remedy: str) -> ModelError:
-    unready = [one for one in named if not _is_ready(one)]
+    unready = [single for single in named if not _is_ready(single)]
     undrawn = [each for each in heard if each.is_sampled]
     if unready or not undrawn:
-        one = (unready or named)[0]
+        single = (unready or named)[0]
         return ModelError(
             "sampling {text!r} needs CLIP; name a material that soundini effects lists, without a seed or "
             "settings of sampling, or {remedy}",
-            text=one.recipe.guidance.words or one.sound,
+            text=single.recipe.guidance.words or single.sound,
             remedy=remedy,
         )
     return ModelError(

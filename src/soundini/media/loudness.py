@@ -1,4 +1,7 @@
-"""Measures loudness as people perceive it, and derives from it how strong an effect is at each moment."""
+"""Measure loudness as people perceive it, and derive from it the strength of an effect and its onsets.
+
+A sound's *full level* is the loudness that gives a strength of 1. A *hop* is a block of 512 samples.
+"""
 
 from collections.abc import Sequence
 from itertools import pairwise
@@ -6,26 +9,24 @@ from typing import Literal
 
 import numpy as np
 
-from soundini.media.meter import HOP, MOMENT, HopStatistics, Level, LevelMeter
+from soundini.media.meter import HOP, MOMENT, SILENT_BELOW, HopStatistics, Level, LevelMeter
 from soundini.media.sound import Sound
 
 _MAX_LEAD = 1.25
 """The loudness around a moment counts as at most this factor above the loudest sound just before it."""
 _ONSET_SECONDS = 0.06
 """Seconds over which the level is averaged to find onsets."""
-_CLAP = 0.02
+_CLAP_SECONDS = 0.02
 """Seconds that a clap of the hands lasts."""
 ONSET_LEAD = _ONSET_SECONDS / 2
-"""Seconds by which the onset of a sharp hit is found before it."""
+"""Seconds by which the onset of a sharp bang is found too early."""
 _ONSET_REFERENCE = 0.25
 """Seconds before a moment with which its level is compared."""
 _ONSET_DB = 6.0
 """Decibels. A larger rise is an onset."""
-_AUDIBLE_DB = 30.0
-"""Decibels below the full level at which nothing is heard."""
 _ONSET_GAP = 0.35
 """Seconds between two onsets at least."""
-_BLEED = 0.12
+_BLEED_SECONDS = 0.12
 """Seconds at each end of a passage that may belong to its neighbour."""
 
 
@@ -46,13 +47,13 @@ def levelled(
     sound: Sound, borders: Sequence[float], reference: float, ranges_db: Sequence[float]
 ) -> Sound:
     """Raise each passage between some seconds to a full level. One that lies more than its range below it is only noise."""
-    samples, margin = sound.samples.copy(), round(_BLEED * sound.sample_rate)
+    samples, margin = sound.samples.copy(), round(_BLEED_SECONDS * sound.sample_rate)
     ends = [-margin, *(round(x * sound.sample_rate) for x in borders), samples.shape[1] + margin]
     for (first, stop), range_db in zip(pairwise(ends), ranges_db, strict=True):
         inner = samples[:, first + margin : max(0, stop - margin)]
-        own = full_level(Sound(inner, sound.sample_rate)).reference if inner.size else 0
-        if reference * 10 ** (-range_db / 20) < own < reference:
-            inner *= reference / own
+        level = full_level(Sound(inner, sound.sample_rate)).reference if inner.size else 0
+        if reference * 10 ** (-range_db / 20) < level < reference:
+            inner *= reference / level
     return Sound(samples, sound.sample_rate)
 
 
@@ -141,10 +142,10 @@ def onset_times(sound: Sound, *, after_silence: bool = True) -> list[float]:
     if len(levels) == 0 or reference <= 0:
         return []
     seconds = HOP / sound.sample_rate
-    decibels = np.maximum(_decibels(levels, reference), -_AUDIBLE_DB)
+    decibels = np.maximum(_decibels(levels, reference), -SILENT_BELOW)
     hops = max(1, round(_ONSET_REFERENCE / seconds))
     padded = np.pad(
-        decibels, (hops, 0), constant_values=-_AUDIBLE_DB if after_silence else decibels[0]
+        decibels, (hops, 0), constant_values=-SILENT_BELOW if after_silence else decibels[0]
     )
     before = np.lib.stride_tricks.sliding_window_view(padded[:-1], hops).mean(1)
     found: list[float] = []
@@ -156,7 +157,7 @@ def onset_times(sound: Sound, *, after_silence: bool = True) -> list[float]:
 
 def onset_levels(sound: Sound, onsets: Sequence[float], reference: float) -> np.ndarray:
     """Return the highest brief level after each onset, in decibels above a reference. Over a :data:`MOMENT`, a clap is quiet."""
-    levels = HopStatistics.of(sound.samples, sound.sample_rate).rms(_CLAP)
+    levels = HopStatistics.of(sound.samples, sound.sample_rate).rms(_CLAP_SECONDS)
     spans = np.add.outer(onsets, (0, _ONSET_GAP)) * sound.sample_rate / HOP
     return _decibels(
         np.array([levels[a:b].max(initial=0) for a, b in spans.astype(int)]), reference

@@ -1,4 +1,8 @@
-"""Measure the level of samples, block by block."""
+"""Measure the level of a sound block by block, so that a recording of any length needs little memory.
+
+The samples are reduced to statistics of *hops* of 512 samples. A sound's *full level* is the loudness that gives an effect a
+strength of 1.
+"""
 
 from dataclasses import dataclass
 

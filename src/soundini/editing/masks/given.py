@@ -1,4 +1,7 @@
-"""The masks that a user gives: shapes, files and arrays. They are held still, or tracked through their shots."""
+"""Read the masks that a user gives as shapes, files or arrays, and hold them still or track them through their shots.
+
+A *correction* is a mask for ``--keep`` or ``--add``.
+"""
 
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from dataclasses import dataclass
@@ -21,13 +24,13 @@ from soundini.scene.masks.masks import Masks, listed
 from soundini.scene.masks.shapes import ShapeKind, box_doubts, shape_mask
 from soundini.scene.tracking import FLOW_SIDE, track_masks
 
-SMALL_SHAPE = 8
+SMALL_SHAPE_PIXELS = 8
 """Side of a shape, in pixels, below which there is a warning."""
-LEAST_LIKENESS = 0.85
+MIN_COLOUR_OVERLAP = 0.85
 """Bhattacharyya's coefficient of two colour histograms from which a mask still covers the same object."""
 
 Making = Generator[MaskMade, None, Iterator[np.ndarray]]
-"""Does what has to come before the first mask, and returns the masks, which are made as they are asked for."""
+"""A generator that yields the progress of preparing, and then returns a lazy iterator over the masks."""
 
 
 def shapes_in(request: MaskRequest) -> list[ShapeKind]:
@@ -40,7 +43,7 @@ class GivenMasks:
 
     Args:
         notes: a list to which assumptions are added, one line each.
-        option: by which they were given: ``mask``, or ``keep`` or ``add`` for a correction.
+        option: the option by which the masks were given: ``mask``, or ``keep`` or ``add`` for a correction.
     """
 
     clip: ClipToMask
@@ -88,7 +91,7 @@ class GivenMasks:
         mask = shape_mask(kind, text, self.clip.given_size)
         self.notes.extend(box_doubts(text, self.clip.given_size) if kind == "box" else ())
         covered = bounds(mask)
-        if covered is not None and min(covered.width, covered.height) < SMALL_SHAPE:
+        if covered is not None and min(covered.width, covered.height) < SMALL_SHAPE_PIXELS:
             self.notes.append(
                 Message(
                     "the {kind} {numbers} covers only {width}x{height} pixels; "
@@ -131,16 +134,16 @@ class GivenMasks:
         if not gaps:  # frames come first: when they end, no mask is asked for
             pairs = zip(clip.each_frame(), masks.frames(clip.first), strict=False)
             return (mask for _, mask in pairs)
-        known = masks.files.keys() & set(part)
-        if not self.region.track or not known:
-            raise masks.lacking(gaps, lacks_all=not known)
+        present = masks.files.keys() & set(part)
+        if not self.region.track or not present:
+            raise masks.lacking(gaps, lacks_all=not present)
         self.notes.append(
             Message(
                 "the mask folder {folder} has no image for frames {frames}, counted from 0; the others are carried there",
                 {"folder": masks.path, "frames": listed(gaps)},
             )
         )
-        return (yield from self._tracked(known, masks.at))
+        return (yield from self._tracked(present, masks.at))
 
     def _tracked(
         self,
@@ -164,8 +167,10 @@ class GivenMasks:
             for shot in footage.camera.shots:
                 frames = footage.frames[shot.first : shot.first + len(shot)]
                 edited = range(max(frames.start, part.start), min(frames.stop, part.stop))
-                if edited and (own := {frame for frame in keyframes if frame in frames}):
-                    yield from self._track_shot(clip.reader, frames, edited, own, mask_at)
+                if edited and (shot_keyframes := {frame for frame in keyframes if frame in frames}):
+                    yield from self._track_shot(
+                        clip.reader, frames, edited, shot_keyframes, mask_at
+                    )
                 elif edited:
                     if warns_of_cuts:
                         self._report_cut(edited)
@@ -192,9 +197,9 @@ class GivenMasks:
             if frame in edited:
                 yield mask
         painted = np.array([colours[frame] for frame in keyframes])
-        likeness = (np.sqrt(painted * colours[frame]).sum(1) for frame in edited)
-        least = LEAST_LIKENESS * painted.sum(1)
-        if lost := [n for n, each in zip(edited, likeness, strict=True) if (each < least).all()]:
+        overlaps = (np.sqrt(painted * colours[frame]).sum(1) for frame in edited)
+        needed = MIN_COLOUR_OVERLAP * painted.sum(1)
+        if lost := [n for n, each in zip(edited, overlaps, strict=True) if (each < needed).all()]:
             # A second correction would not take the first one away, so its object has to be marked.
             remedy = f"{lost[0]}=mask.png" if self.option == "mask" else f"X,Y@{min(keyframes)}"
             self.notes.append(

@@ -1,4 +1,8 @@
-"""Make the finished masks that a user asks for. Edits, exports, previews and the page's outline all do it here."""
+"""Make the finished masks of a request: find or read the region, apply what is kept and added, and feather the edge.
+
+Edits, exports and previews all do this here. A *correction* is something that the user keeps or adds, and a *spool* holds the
+masks of all frames in a temporary file. Methods whose names end in *-ing* yield progress and return their result.
+"""
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
@@ -34,13 +38,13 @@ from soundini.scene.tracking import FLOW_SIDE
 
 WEAK_MASK = 0.5
 """A mask that is nowhere brighter than this gives a warning."""
-WIDEST_THING = 0.9
+MAX_OBJECT_WIDTH = 0.9
 """Share of the frame's width from which an outline is scenery, such as the sky or the ground."""
 TIGHT_FEATHER = 0.05
-"""The feather of the presets of materials, which have tight parts."""
-SLIVER = 0.018
-"""Half the width of what two mattes of one figure differ by, as a fraction of the frame's shorter side."""
-OWN_REGION = 0.5
+"""The feather in the presets of materials, whose regions follow the outlines of the scene's parts."""
+SLIVER_RADIUS = 0.018
+"""Half the width of the rim by which two mattes of one figure differ, as a fraction of the frame's shorter side."""
+SAME_REGION_SHARE = 0.5
 """Share of a later sound's region from which a matte that hides it is taken for that region."""
 HIDDEN = 0.95
 """Share of a region that is kept, from which there is a warning."""
@@ -88,7 +92,7 @@ class MaskMaker:
         notes: a list to which assumptions and doubts are added, one line each.
         resolved: the mattes of corrections, which the sounds of an edit share.
         outlines: whether the edge of a chosen ground will show, so that SAM has to outline it.
-        may_sketch: whether rough masks of the scenery will do, because each frame gets its own as it is edited.
+        may_sketch: whether rough masks will do for planning, because each frame gets its exact one while it is edited.
     """
 
     clip: ClipToMask
@@ -133,18 +137,20 @@ class MaskMaker:
         if by_frame:
             nothing = np.zeros(self.clip.frame_size, np.float32)
             masks = (m if name else nothing for name, m in zip(by_frame, masks, strict=True))
-        own, region = [], self.recipe.region
+        own_regions, region = [], self.recipe.region
         if inherited and request.has_region and not by_frame:
-            own.append((yield from self.spooling(masks)))
-            masks = iter(own[0])
+            own_regions.append((yield from self.spooling(masks)))
+            masks = iter(own_regions[0])
         if (added := _unite((yield from self.resolving(request.add, "add")))) is not None:
             edge = RegionConfig(feather=region.feather if region.explicit_feather else 0)
             masks = map(np.maximum, masks, refine_masks(added, edge, []), strict=False)
-            own.append(added)
+            own_regions.append(added)
         each = yield from self._keeping([t for t in request.keep if t not in inherited])
         named = "" if by_frame or region.invert else request.region or ""
         shared = yield from self._keeping(_without_parts(inherited, [named, *request.add]))
-        each += [replace(matte, alpha=reduce(_release, own, matte.alpha)) for matte in shared]
+        each += [
+            replace(matte, alpha=reduce(_release, own_regions, matte.alpha)) for matte in shared
+        ]
         kept = _unite([matte.alpha for matte in each])
         keeps_object = any(MaskRequest.of_correction(text).object for text in request.keep)
         if (
@@ -285,9 +291,9 @@ def _without_parts(items: Sequence[str], named: Sequence[str]) -> list[str]:
 
 def _release(kept: MaskSpool, region: MaskSpool) -> MaskSpool:
     """Take a region out of a matte that would hide most of it: the two show the same thing."""
-    if hidden_share(region, kept) < OWN_REGION:
+    if hidden_share(region, kept) < SAME_REGION_SHARE:
         return kept
-    grown = (cv2.dilate((mask > 0).astype(np.float32), _sliver(mask)) for mask in region)
+    grown = (cv2.dilate((mask > 0).astype(np.float32), _sliver_kernel(mask)) for mask in region)
     return MaskSpool(matte * (1 - mask) for matte, mask in zip(kept, grown, strict=True))
 
 
@@ -301,14 +307,14 @@ def hidden_share(region: MaskSpool, kept: MaskSpool) -> float:
     return float(np.mean(shares or 1))
 
 
-def _sliver(mask: np.ndarray) -> np.ndarray:
-    side = 1 + 2 * max(1, round(SLIVER * min(mask.shape)))
+def _sliver_kernel(mask: np.ndarray) -> np.ndarray:
+    side = 1 + 2 * max(1, round(SLIVER_RADIUS * min(mask.shape)))
     return np.ones((side, side), np.uint8)
 
 
 def _slivers(figures: np.ndarray, kept: np.ndarray) -> np.ndarray:
     """Return where the parser's figures are only a rim around a kept object, whose own outline is tighter."""
-    square = _sliver(kept)
+    square = _sliver_kernel(kept)
     solid = cv2.dilate(cv2.erode(figures * (1 - kept), square), square, iterations=2)
     return cv2.dilate(kept, square, iterations=2) * (1 - solid)
 
@@ -324,8 +330,8 @@ def takes_outlines(recipe: Recipe) -> bool:
 
 
 def is_thing(covered: Iterable[Box | None], width: int) -> bool:
-    """Return whether masks outline a thing and no scenery, by the first box that they cover in frames of some width."""
-    return next((box.width < WIDEST_THING * width for box in covered if box is not None), False)
+    """Return whether masks outline an object and not scenery, judging by the width of the first box that they cover."""
+    return next((box.width < MAX_OBJECT_WIDTH * width for box in covered if box is not None), False)
 
 
 def _has_preset_feather(region: RegionConfig) -> bool:

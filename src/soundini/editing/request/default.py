@@ -1,4 +1,7 @@
-"""Decide what the options of an edit are applied to: the paper's method, unless they or this machine say otherwise."""
+"""Choose the models and the preset from which an edit starts, before its options are applied.
+
+That is the paper's method, unless the options name something else or this machine lacks PyTorch or CLIP.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -33,7 +36,7 @@ class Asked(NamedTuple):
     """What the options say of one sound.
 
     Args:
-        values: its settings by their dotted names. A further sound does not repeat those that it inherits from the first.
+        values: the settings by their dotted names. A further sound does not repeat those that it inherits from the first.
     """
 
     has_sound: bool
@@ -42,11 +45,11 @@ class Asked(NamedTuple):
 
 @dataclass(frozen=True)
 class Start:
-    """The models and the preset to which the options of an edit are applied, see :func:`start_of`. None names none.
+    """The models and the preset to which the options of an edit are applied, see :func:`start_of`. None leaves one open.
 
     Args:
         any_models: whether :func:`~soundini.editing.way.choose_ways` may choose others.
-        is_default: whether it is the paper's method only because nothing else was asked for.
+        is_default: whether the paper's method was chosen only because nothing else was asked for.
         fallback: why a plain edit does not get the paper's method here, and the command that brings it.
     """
 
@@ -57,7 +60,7 @@ class Start:
     fallback: Message | None = None
 
     def here(self, offer: Offer | None = None) -> Start:
-        """Return the same start, or that of the preset ``fast`` for a plain edit if this machine lacks the paper's method."""
+        """Adapt the start to this machine: a default edit falls back to drawing if PyTorch or CLIP is missing."""
         if not self.is_default or (lack := find_lack(offer)) is None:
             return self
         note = Message(
@@ -151,6 +154,7 @@ def find_lack(offer: Offer | None) -> dict[str, str] | None:
 
 
 def effect_named(words: str) -> str:
+    """Return the name of the effect that some words ask for, or an empty string."""
     with suppress(ConfigError):
         return find_effect(words).name
     return ""

@@ -1,4 +1,8 @@
-"""The request for an edit of one video file."""
+"""The *request* for an edit of one video file: its inputs, outputs, region, models and settings.
+
+The command, Python, batches and HTTP all make this same request. A *recipe* is all the settings of one sound, a *pack* is a
+named set of models, and a *correction* is something that the user keeps or adds.
+"""
 
 import re
 from collections.abc import Callable, Sequence
@@ -129,7 +133,7 @@ class MaskRequest(Section):
 
     @property
     def has_region(self) -> bool:
-        """Whether a part of the picture is chosen."""
+        """Whether a part of the frame is chosen."""
         return any((self.paths, self.box, self.ellipse, self.polygon, self.region, self.object))
 
     @field_validator("box", "ellipse", "polygon", "region", mode="before")
@@ -150,7 +154,7 @@ class MaskRequest(Section):
     @field_validator("keep", "add", mode="before")
     @classmethod
     def _as_corrections(cls, given: Any) -> Any:
-        """Take one for several, and join a point that takes away to the object before it."""
+        """Accept a single correction or several, and join each ``not:`` point to the object before it."""
         is_many = isinstance(given, list | tuple)
         if not is_many or (given and all(isinstance(each, int | float) for each in given)):
             given = [given] if given else []
@@ -249,11 +253,14 @@ class EditRequest(Section):
     @property
     def each(self) -> tuple[EditRequest, ...]:
         """The requests for an edit by each sound alone, in their order."""
-        alone = self.model_copy(update={"also": ()})
-        return (alone, *(EditRequest(**dict(alone) | dict(self._keeping(m))) for m in self.also))
+        single = self.model_copy(update={"also": ()})
+        return (
+            single,
+            *(EditRequest(**dict(single) | dict(self._with_inherited_keep(m))) for m in self.also),
+        )
 
-    def _keeping(self, more: AddedSound) -> AddedSound:
-        """Let a later sound keep what the first one keeps, but for painted keyframes."""
+    def _with_inherited_keep(self, more: AddedSound) -> AddedSound:
+        """Let a later sound keep what the first one keeps, except for painted keyframes."""
         shared = tuple(text for text in self.mask.keep if keyed_path(text)[0] is None)
         return more.model_copy(update={"mask": more.mask.corrected(MaskRequest(keep=shared))})
 
@@ -289,7 +296,7 @@ class EditRequest(Section):
         return paths
 
     def completes(self, drawn: EditRequest) -> bool:
-        """Return whether this request by one sound takes the passages of another's that no effect draws."""
+        """Return whether this request samples the passages of a sound that another request cannot draw."""
         passages = self.recipe.sound.passages, drawn.recipe.sound.passages
         return self.sound == drawn.sound and passages == ("undrawn", "all")
 
@@ -322,7 +329,7 @@ class EditRequest(Section):
 
 
 def _with_method(recipe: Recipe, models: str) -> Recipe:
-    """Name the paper's method if the models sample frames, and never for materials. A baseline stages nothing."""
+    """Resolve ``method`` for some models: the paper's if they sample frames. A baseline is confined to its region."""
     if recipe.method in BASELINES and recipe.region.fill == "auto":
         return recipe.replace(region__fill=False)
     method = "auto" if models in MATERIAL_PACKS else "soundini"

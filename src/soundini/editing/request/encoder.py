@@ -1,4 +1,4 @@
-"""Decide which of our sound encoders an edit takes."""
+"""Resolve the setting ``joint.sound_encoder`` from ``auto`` to the encoder that runs, so that the stored recipe names it."""
 
 from soundini.config.recipe import Recipe
 from soundini.editing.request.edit import EditRequest
@@ -10,7 +10,7 @@ from soundini.models.store import (
 
 
 def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
-    """Return a request that names the sound encoder of the pipeline, given that of the pack. The first recipe chooses for all."""
+    """Return a request that names its sound encoder, given the one that the models loaded. The first sound chooses for all."""
     recipe = request.recipe
     name = recipe.joint.sound_encoder
     if (

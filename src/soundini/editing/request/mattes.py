@@ -1,4 +1,7 @@
-"""Decide between quick and fine mattes."""
+"""Resolve the setting ``mattes`` to ``quick`` (the small scene parser) or ``fine`` (with DINOv2).
+
+Fine mattes are slower and need a download, so ``auto`` takes them only where the edges of the scene's parts will be visible.
+"""
 
 from soundini.config.recipe import Recipe
 from soundini.editing.request.edit import EditRequest, MaskRequest, way_of

@@ -1,4 +1,7 @@
-"""Recognises the files that soundini wrote, so that it replaces no others."""
+"""Recognise the files that soundini wrote, so that it overwrites no others.
+
+Such a file has a mark in its first bytes, or is named by a *record*: the ``.recipe.json`` beside an output.
+"""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -10,10 +13,10 @@ from soundini.base.settings_files import read_json
 from soundini.editing.request.paths import is_record_of, sidecar_path
 from soundini.errors import ConfigError, Option
 
-_HEAD = 512
+_HEAD_BYTES = 512
 """Bytes in which a mark is searched."""
 _MARKS = re.compile(
-    rb"Software\0soundini"  # a picture
+    rb"Software\0soundini"  # an image
     rb"|\Atime,value,sound_time\n0\.0,"  # a curve; spreadsheets write 0.0 as 0
     rb'|\A\[\{"time": 0\.0, "value": [\d.]+, "sound_time": '
     rb'|\A\{\n "sound": "[^"\n]*",\n "region": '  # figures of an edit
@@ -28,7 +31,7 @@ def keep_other_files(paths: Sequence[Path], inputs: Iterable[Path] = ()) -> None
 
     Args:
         paths: the files of one output. A record among them can name the others.
-        inputs: files for which other checks give a better reason, as they do for links.
+        inputs: the edit's inputs. They are skipped, like links, because other checks refuse them with a better reason.
     """
     read = [path for path in inputs if path.exists()]
     records = {sidecar_path(path) for path in paths}
@@ -63,7 +66,7 @@ def _other_output(record: Path, paths: Sequence[Path]) -> Path | None:
 def _is_own(path: Path, records: Iterable[Path]) -> bool:
     """Return whether soundini wrote a file, by a mark in it or by a record of it."""
     with path.open("rb") as file:
-        if _MARKS.search(file.read(_HEAD)):
+        if _MARKS.search(file.read(_HEAD_BYTES)):
             return True
     if path in records:
         return _record(path) is not None

@@ -1,4 +1,4 @@
-"""The part of a video that is edited."""
+"""Turn ``--start`` and ``--end`` into the range of frames that is edited, which is called the *part*."""
 
 from collections.abc import Callable
 from itertools import takewhile
@@ -56,7 +56,7 @@ def part_frames(reader: Video, start: str | None, end: str | None) -> range:
 
 
 def keep_earlier_layer(request: EditRequest, open_source: Callable[[EditRequest], Video]) -> None:
-    """Refuse the folder of a layer if it holds pictures that the part does not make again."""
+    """Refuse the folder of a layer if it holds images of other frames than those of the part."""
     if request.layer is not None and request.layer.is_dir():
         check_folder(request.layer, request.inputs)
         with open_source(request) as video:
@@ -79,6 +79,7 @@ def _bound(reader: Video, text: str, name: str) -> int:
 
 
 def key_of(reader: Video, start: str | None, end: str | None) -> FootageKey:
+    """Return the key under which the analysis of a part is cached."""
     first, stop = part_bounds(reader, start, end)
     # The length of a photograph's film depends on the sound.
     return reader.info.path, first, len(reader) if reader.info.is_photograph else stop

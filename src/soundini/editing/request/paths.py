@@ -1,4 +1,7 @@
-"""Paths that a request and its record name."""
+"""Resolve the paths in a request and in its *record*, the ``.recipe.json`` beside an output.
+
+A record must still find its inputs after the project was moved, or copied from another operating system.
+"""
 
 import os
 import re

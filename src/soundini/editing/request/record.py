@@ -1,4 +1,4 @@
-"""The record that is written next to an output: the request and the results."""
+"""Read and write the *record* of an edit: the ``.recipe.json`` beside its output, with its request and its results."""
 
 import base64
 import hashlib
@@ -97,7 +97,7 @@ class Record(BaseModel):
     temporal: dict[str, float] | None = None
     seams: dict[str, int | float] | None = None
     carried_masks: Any = None
-    """Pictures in base64 by their sha256, see :func:`soundini.web.exported.exported_recipe`."""
+    """Mask images in base64 by their sha256, see :func:`soundini.web.exported.exported_recipe`."""
 
     @classmethod
     def read(cls, path: Path) -> Record | None:
@@ -120,19 +120,19 @@ class Record(BaseModel):
         """Write the record next to its output, by atomic rename."""
         path = sidecar_path(self.request.output)
 
-        def near(name: str) -> str:
+        def relative(name: str) -> str:
             return relative_path(path.parent, name)
 
         content = self.model_dump(mode="json", exclude={"carried_masks"})
         content["ways"] = self.request.ways
-        content["request"] = change_paths(content["request"], near)
-        content["inputs"] = {near(name): digest for name, digest in self.inputs.items()}
+        content["request"] = change_paths(content["request"], relative)
+        content["inputs"] = {relative(name): digest for name, digest in self.inputs.items()}
         write_whole(path, json.dumps(content, indent=1) + "\n", token)
         return path
 
     @property
     def masks(self) -> dict[str, bytes]:
-        """The embedded mask pictures by the sha256 of their bytes, without damaged ones."""
+        """The embedded mask images by the sha256 of their bytes, without damaged ones."""
         masks = {}
         carried = self.carried_masks if isinstance(self.carried_masks, dict) else {}
         for sha256, text in carried.items():

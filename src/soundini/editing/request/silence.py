@@ -1,4 +1,4 @@
-"""Decide how much of the silence with which a recording opens is skipped."""
+"""Decide how much of the silence with which a recording opens is skipped, so that the edit does not begin with nothing."""
 
 from contextlib import suppress
 from fractions import Fraction
@@ -54,13 +54,13 @@ def note_of_silence(file: Path | str, seconds: float) -> Message:
 
 
 def keeping_silence(request: EditRequest) -> EditRequest:
-    """Say in a request that its sounds keep their opening silence, because somebody has already seen where they lie."""
+    """Return a request whose sounds keep their opening silence, because the user has already seen them on a timeline."""
 
-    def kept(alone: EditRequest) -> Recipe:
-        with suppress(MediaError):  # whoever edits says what is wrong
-            if skipped_silence(alone, 0.0):  # the shortest video skips the most
-                return alone.recipe.replace(sound__begin="0s")
-        return alone.recipe
+    def kept(single: EditRequest) -> Recipe:
+        with suppress(MediaError):  # the edit itself will report the error
+            if skipped_silence(single, 0.0):  # the shortest video skips the most
+                return single.recipe.replace(sound__begin="0s")
+        return single.recipe
 
     return request.with_recipes([*map(kept, request.each)])
 

@@ -1,4 +1,8 @@
-"""The models and settings from which a request starts: those of a preset, or of a stored recipe."""
+"""Build the models and settings from which a request starts: those of a preset, or of a stored recipe.
+
+A *recipe* is all the settings of one sound, and a *pack* is a named set of models. When a stored recipe moves to another pack
+or preset, only what its user had changed is *carried over*. A recipe is *tuned* if it changes how frames are sampled.
+"""
 
 from collections.abc import Collection, Mapping
 from typing import Any
@@ -88,7 +92,7 @@ def starting_fields(
 
 
 def for_other_way(request: EditRequest, given: Collection[str]) -> EditRequest:
-    """Reset what only the stored recipe of a request holds, if the given settings show something else that does not read it."""
+    """Reset the stored settings that nothing reads any more, if the ``given`` options change what is shown."""
     is_other = any(name in given for name in (*SUBJECTS, "method"))
     return without_unread(request, given) if is_other else request
 
@@ -130,8 +134,10 @@ def carried_over(
     preset = preset or (name if name == "quality" and has_quality else preset_of(new))
     if changes.get("method") in OWN_METHODS:
         del changes["method"]
-    own = {n: v for n, v in changes.items() if not (is_tuning(n) or (n, v) in SURROUNDINGS.items())}
-    kept = changes if with_sampling else own
+    without_sampling = {
+        n: v for n, v in changes.items() if not (is_tuning(n) or (n, v) in SURROUNDINGS.items())
+    }
+    kept = changes if with_sampling else without_sampling
     return with_values(preset_for(new, preset, prior), kept)
 
 

@@ -1,4 +1,7 @@
-"""Refuse settings that would change nothing."""
+"""Refuse a changed setting that nothing in the edit reads, such as the number of steps for a drawn effect.
+
+If it were ignored, an ablation would silently compare two equal edits. ``single`` is the request for one of the edit's sounds.
+"""
 
 from collections.abc import Collection
 
@@ -14,47 +17,51 @@ _READERS = {"effect": "a drawn effect", "material": "a material"}
 
 def refuse_unread(request: EditRequest) -> None:
     """Raise a :class:`ConfigError` for a changed setting that no sound of an edit reads. Later sounds inherit from the first."""
-    for one in request.each:
-        if unread := _unread(one, request):
-            way = way_of(one.recipe, one.models)
+    for single in request.each:
+        if unread := _unread(single, request):
+            way = way_of(single.recipe, single.models)
             raise ConfigError(
                 "{reader} does not read {names} here; leave that out, or choose the method or the models that it is for",
-                reader=_READERS.get(way, f"the method {one.recipe.method}"),
+                reader=_READERS.get(way, f"the method {single.recipe.method}"),
                 names=", ".join(unread),
             )
 
 
 def without_unread(request: EditRequest, given: Collection[str]) -> EditRequest:
-    """Reset the settings of a stored recipe that options have left unread, unless these name them too."""
+    """Reset the unread settings of a stored recipe to their preset's values, except those that the user has just ``given``."""
     recipes = []
-    for one in request.each:
-        unread = [name for name in _unread(one, request) if name not in given]
-        usual = preset_for(one.models, one.recipe.preset, one.prior) if unread else one.recipe
-        recipes.append(with_values(one.recipe, {name: setting(usual, name) for name in unread}))
+    for single in request.each:
+        unread = [name for name in _unread(single, request) if name not in given]
+        usual = (
+            preset_for(single.models, single.recipe.preset, single.prior)
+            if unread
+            else single.recipe
+        )
+        recipes.append(with_values(single.recipe, {name: setting(usual, name) for name in unread}))
     return request.with_recipes(recipes)
 
 
-def _unread(one: EditRequest, request: EditRequest) -> list[str]:
+def _unread(single: EditRequest, request: EditRequest) -> list[str]:
     return [
         name
-        for name, value in _changes(one).items()
+        for name, value in _changes(single).items()
         if not any(_reads(x, name) and setting(x.recipe, name) == value for x in request.each)
     ]
 
 
-def _changes(one: EditRequest) -> dict[str, object]:
+def _changes(single: EditRequest) -> dict[str, object]:
     """Return the settings that come neither from a recipe's preset, nor from what its models make of that."""
-    recipe = one.recipe
+    recipe = single.recipe
     changes = differing(recipe, load_preset(recipe.preset))
-    if not (unread := {name: value for name, value in changes.items() if not _reads(one, name)}):
+    if not (unread := {name: value for name, value in changes.items() if not _reads(single, name)}):
         return {}
-    adapted = preset_for(one.models, recipe.preset, one.prior)
+    adapted = preset_for(single.models, recipe.preset, single.prior)
     return {name: value for name, value in unread.items() if value != setting(adapted, name)}
 
 
-def _reads(one: EditRequest, name: str) -> bool:
-    way = way_of(one.recipe, one.models)
-    samples_textures = way == "material" and one.models == LIGHT_PACK
+def _reads(single: EditRequest, name: str) -> bool:
+    way = way_of(single.recipe, single.models)
+    samples_textures = way == "material" and single.models == LIGHT_PACK
     return is_read(
-        name, one.recipe, samples_frames=way == "paper", samples_textures=samples_textures
+        name, single.recipe, samples_frames=way == "paper", samples_textures=samples_textures
     )

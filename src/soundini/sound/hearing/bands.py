@@ -1,4 +1,7 @@
-"""Measure a sound in a few bands and short steps, and turn some of the steps down."""
+"""Measure a sound's power in 24 mel bands every 23 ms, and apply a gain to each of those time steps.
+
+Speech and microphone noise are found and turned down on this grid.
+"""
 
 import cv2
 import numpy as np

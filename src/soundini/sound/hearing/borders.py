@@ -1,4 +1,8 @@
-"""Tell a change of sound from a change of guess."""
+"""Decide whether the sound really changes at a proposed border between two passages.
+
+The classifier's best guess can change although the sound stays the same. A logistic model weighs a few cues to tell these
+apart.
+"""
 
 import numpy as np
 
@@ -15,27 +19,30 @@ WEIGHTS = {
     "unrest": -0.6,
     "pause": -3.7,
 }
-"""Of the :func:`cues_of_change`, as ``bench/hearing_borders.py`` fits them."""
-_BENEFIT = 1.0
+"""Weight of each of the :func:`cues_of_change`, as ``bench/hearing_borders.py`` fits them."""
+_CHANGE_BIAS = 1.0
 """Log odds that are added, because a missed change is worse than a false one."""
-_SHORTEST = 0.6
-"""Seconds that a passage lasts at least."""
-_NEAR, _FAR = round(0.2 / STEP), round(3 / STEP)
-"""Steps on either side of a border in which a cut shows, and in which the spectra are compared."""
-_FADE_SECONDS, _FADE_LIKENESS, _FADE_EXCESS = 1.6, 0.35, 1.0
-"""The longest middle of a crossfade, its least cosine with its neighbours, and its mean decibels outside their range."""
-_CERTAINLY_NOT = -100.0
+_IMPOSSIBLE_LOG_ODDS = -100.0
+_MIN_PASSAGE_SECONDS = 0.6
+_CUT_STEPS = round(0.2 / STEP)
+"""Steps on either side of a border in which a hard cut shows."""
+_COMPARED_STEPS = round(3 / STEP)
+_MAX_FADE_SECONDS = 1.6
+_MIN_FADE_COSINE = 0.35
+"""Between the features of the middle of a crossfade and those of its neighbours."""
+_MAX_FADE_EXCESS_DB = 1.0
+"""Mean distance of the spectrum of a crossfade from the range that its neighbours span."""
 
 
 def evidence_of_change(windows: Windows, kinds: Kinds, before: Span, after: Span) -> float:
-    """Return the log odds that two neighbours are different sounds."""
+    """Return the log odds that two neighbouring spans are different sounds."""
     cues = cues_of_change(windows, kinds, before, after)
-    odds = _BENEFIT + sum(weight * cues[name] for name, weight in WEIGHTS.items())
-    return odds if may_change(kinds, before, after) else odds + _CERTAINLY_NOT
+    odds = _CHANGE_BIAS + sum(weight * cues[name] for name, weight in WEIGHTS.items())
+    return odds if may_change(kinds, before, after) else odds + _IMPOSSIBLE_LOG_ODDS
 
 
 def may_change(kinds: Kinds, before: Span, after: Span) -> bool:
-    are_long = min(before.seconds, after.seconds) >= _SHORTEST
+    are_long = min(before.seconds, after.seconds) >= _MIN_PASSAGE_SECONDS
     return are_long and kinds.likeliest(before.shares) != kinds.likeliest(after.shares)
 
 
@@ -44,19 +51,22 @@ def cues_of_change(windows: Windows, kinds: Kinds, before: Span, after: Span) ->
 
     ``likeness`` compares their features, ``overlap`` their guesses and ``balance`` their lengths. ``jump`` is how the shape of
     the spectrum changes at the border, and ``unrest`` how it varies anyway. ``pause`` counts the bels by which one is quieter,
-    beyond the first. Crickets are no pause, however quiet they are.
+    after the first bel. Crickets are no pause, however quiet they are.
     """
-    old, new = windows.decibels[before.steps][-_FAR:], windows.decibels[after.steps][:_FAR]
+    old, new = (
+        windows.decibels[before.steps][-_COMPARED_STEPS:],
+        windows.decibels[after.steps][:_COMPARED_STEPS],
+    )
     lengths = np.minimum([before.seconds, after.seconds], 8)
-    jump = new[:_NEAR].mean(0) - old[-_NEAR:].mean(0)
+    jump = new[:_CUT_STEPS].mean(0) - old[-_CUT_STEPS:].mean(0)
     louder = np.log10((10 ** (new / 10)).mean() / (10 ** (old / 10)).mean())
-    one, two = kinds.totals(before.shares), kinds.totals(after.shares)
+    kinds_before, kinds_after = kinds.totals(before.shares), kinds.totals(after.shares)
     quieter = (before if louder > 0 else after).shares
     is_night = kinds.likeliest(quieter) == "night" and is_ambience(quieter, kinds)
     return {
         "constant": 1.0,
         "likeness": float(before.features @ after.features),
-        "overlap": np.sqrt(one * two).sum(),
+        "overlap": np.sqrt(kinds_before * kinds_after).sum(),
         "balance": np.log(lengths.min() / lengths.max()),
         "jump": np.log1p(jump.std()),
         "unrest": np.log1p(max(old.std(0).mean(), new.std(0).mean())),
@@ -67,9 +77,11 @@ def cues_of_change(windows: Windows, kinds: Kinds, before: Span, after: Span) ->
 def is_crossfade(windows: Windows, before: Span, middle: Span, after: Span) -> bool:
     """Return whether a short passage lies between its neighbours, both in its features and in every band."""
     both = before.features + after.features
-    if middle.seconds > _FADE_SECONDS or middle.features @ both < _FADE_LIKENESS * np.linalg.norm(
-        both
-    ):
+    is_unlike = middle.features @ both < _MIN_FADE_COSINE * np.linalg.norm(both)
+    if middle.seconds > _MAX_FADE_SECONDS or is_unlike:
         return False
-    old, own, new = (np.median(windows.decibels[x.steps], 0) for x in (before, middle, after))
-    return np.abs(own - own.clip(np.minimum(old, new), np.maximum(old, new))).mean() < _FADE_EXCESS
+    old, between, new = (np.median(windows.decibels[x.steps], 0) for x in (before, middle, after))
+    return (
+        np.abs(between - between.clip(np.minimum(old, new), np.maximum(old, new))).mean()
+        < _MAX_FADE_EXCESS_DB
+    )

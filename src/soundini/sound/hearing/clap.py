@@ -1,4 +1,7 @@
-"""CLAP (arXiv 2211.06687) as a listener. It has only run with random weights."""
+"""Classify sounds with CLAP (arXiv 2211.06687) in place of the built-in classifier, the ear.
+
+The option ``--listener`` selects this. It has only run with random weights.
+"""
 
 from dataclasses import replace
 from pathlib import Path
@@ -23,15 +26,15 @@ SHARPNESS = 3.0
 """Exponent of the scores, which share a total of 1 among many similar classes."""
 SPEECH_WEIGHT = 0.4
 """Factor on the scores of classes without an effect, so that speech hides no other sound."""
-_LEAST = 1e-6
+_MIN_PROBABILITY = 1e-6
 
 
 class ClapListener(Ear):
-    """Scores the classes of the table by their names, on the CPU. Shares and changes follow from that as with the ear.
+    """Scores each sound class by its name, on the CPU. The ear's code then finds passages from those scores.
 
     Args:
         folder: a ``ClapModel`` and its processor, as transformers saves them.
-        variant: of its weights.
+        variant: the variant of the weights, such as ``fp16``.
     """
 
     def __init__(self, folder: Path, variant: str | None = None) -> None:
@@ -66,7 +69,9 @@ class ClapListener(Ear):
         centres = (starts + length / 2) / self.sample_rate
         curves = np.stack([np.interp(tags.times, centres, each) for each in scores.T], 1)
         curves *= np.where(np.equal(self.effects, NO_EFFECT), SPEECH_WEIGHT, 1)
-        return replace(tags, scores=SHARPNESS * np.log(curves.clip(_LEAST), dtype=np.float32))
+        return replace(
+            tags, scores=SHARPNESS * np.log(curves.clip(_MIN_PROBABILITY), dtype=np.float32)
+        )
 
 
 def _load(folder: Path, variant: str | None) -> tuple[Any, Any]:

@@ -1,6 +1,7 @@
-"""Tell fire, the waters and the weather apart by their course: surf swells, rain ticks, and a river does neither.
+"""Tell fire, water and weather apart by their temporal texture: surf swells, rain ticks, and a river does neither.
 
-The ear's network hears one second at a time. A small second one reads how the spectrogram moves over several.
+The main classifier hears one second at a time. This small second network reads the *course* of a sound: statistics of how its
+spectrogram changes over two to eight seconds. A *column* is one time step of the spectrogram, 10 ms.
 """
 
 from dataclasses import replace
@@ -17,24 +18,24 @@ from soundini.sound.hearing.windows import STEP_COLUMNS, Span, Windows
 
 COURSE_FILE = Path(__file__).with_name("course.safetensors")
 NATURE = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
-"""The effects that the course tells apart. Its last answer is any other sound."""
+"""The effects that the network tells apart. Its last output stands for any other sound."""
 SHORTEST, LONGEST = 2 * COLUMN_RATE, 8 * COLUMN_RATE
-"""Columns that are judged at once."""
-_SCALES = (3, 9, 27, 81, 243)
+"""The fewest and the most columns that are classified at once."""
+_SMOOTHING_COLUMNS = (3, 9, 27, 81, 243)
 """Columns over which the spectrogram is smoothed. What lies between two of these is described on its own."""
-_GROUP = 8
+_BANDS_IN_GROUP = 8
 """Bands that are described together."""
 _WEIGHT = 0.5
-"""Of the course's logits beside the ear's."""
+"""Weight of this network's logits beside those of the main classifier."""
 
 
 def describe_course(columns: np.ndarray) -> np.ndarray:
     """Compute the shape of a spectrogram ``[columns, BANDS]``, and the moments of its motion at each scale of time."""
     magnitudes = columns.astype(np.float32)
     finer = np.log(magnitudes + np.float32(1e-3 * np.median(magnitudes.max(1)) + 1e-9))
-    shape = finer.mean(0).reshape(-1, _GROUP // 2).mean(1)
+    shape = finer.mean(0).reshape(-1, _BANDS_IN_GROUP // 2).mean(1)
     described = [shape - shape.max()]
-    for coarser in [*(cv2.blur(finer, (1, scale)) for scale in _SCALES), finer.mean(0)]:
+    for coarser in [*(cv2.blur(finer, (1, scale)) for scale in _SMOOTHING_COLUMNS), finer.mean(0)]:
         described += _moments(finer - coarser)
         finer = coarser
     return np.concatenate(described)
@@ -42,11 +43,11 @@ def describe_course(columns: np.ndarray) -> np.ndarray:
 
 def _moments(motion: np.ndarray) -> list[np.ndarray]:
     """Compute the moments of the motion that neighbouring bands share (a raindrop), and of each band's own (a bubble)."""
-    common = cv2.resize(motion, None, fx=1 / _GROUP, fy=1, interpolation=cv2.INTER_AREA)
-    own = motion - cv2.blur(motion, (_GROUP - 1, 1))
+    common = cv2.resize(motion, None, fx=1 / _BANDS_IN_GROUP, fy=1, interpolation=cv2.INTER_AREA)
+    residual = motion - cv2.blur(motion, (_BANDS_IN_GROUP - 1, 1))
     overall = common[:, 1:-2].mean(1, keepdims=True)
     described = []
-    for x, width in ((common, 1), (own, _GROUP)):
+    for x, width in ((common, 1), (residual, _BANDS_IN_GROUP)):
         square = x * x
         variance, third, fourth = (
             each.mean(0).reshape(-1, width).mean(1)
@@ -72,18 +73,20 @@ def course_logits(columns: np.ndarray) -> np.ndarray:
 
 
 def named_by_course(windows: Windows, span: Span) -> Span:
-    """Weigh the ear's guesses for a span with its course, if it is long enough. Silenced windows are left out."""
+    """Reweight the class probabilities of a span by its course, if the span is long enough. Muted windows are left out."""
     rows = np.arange(span.first * STEP_COLUMNS, span.stop * STEP_COLUMNS)
     rows = rows[np.interp(rows / COLUMN_RATE, windows.times, windows.power) > 0]
     if len(rows) < SHORTEST:
         return span
-    shares = span.shares * softmax(_WEIGHT * course_logits(windows.columns[rows]), 0)[_answers()]
+    shares = (
+        span.shares * softmax(_WEIGHT * course_logits(windows.columns[rows]), 0)[_output_of_class()]
+    )
     return replace(span, shares=(shares / shares.sum()).astype(np.float32))
 
 
 @cache
-def _answers() -> np.ndarray:
-    """Return the index of the answer that each class belongs to."""
+def _output_of_class() -> np.ndarray:
+    """Return the index of the network's output that each sound class belongs to."""
     effects = (row.effect for row in read_table().values())
     return np.array([NATURE.index(x) if x in NATURE else len(NATURE) for x in effects])
 

@@ -1,4 +1,8 @@
-"""The ear: one small network that names sounds second by second. ``soundini train ear`` trains it."""
+"""The *ear*: a small network that classifies a recording second by second, into classes of AudioSet.
+
+It hears overlapping windows of a spectrogram, whose time steps of 10 ms are called *columns*. *Shares* are class probabilities,
+and a *passage* is a stretch with one kind of sound. ``soundini train ear`` trains the network.
+"""
 
 import json
 from collections.abc import Sequence
@@ -39,11 +43,11 @@ OUTPUTS = ("logits", "features", "scores")
 """The linear layers that read the hidden one, named after the fields of :class:`~soundini.sound.hearing.windows.Windows`."""
 _CHUNK_COLUMNS = 40 * HOP_COLUMNS
 """Columns that are analysed at once, which limits the memory."""
-_BATCH = 40
+_BATCH_WINDOWS = 40
 """Windows that are heard at once, for the same reason."""
-_MARGIN = 2
+_MARGIN_COLUMNS = 2
 """Columns at the ends of a chunk that would hear its padding."""
-_FADE = 0.2
+_FADE_SECONDS = 0.2
 """Seconds in which the shares of one passage turn into those of the next."""
 
 
@@ -63,7 +67,11 @@ class Ear(Tagger[Windows]):
         return len(self._layers["features"][1])
 
     def tag_waveform(self, waveform: np.ndarray) -> Windows:
-        """Hear a sound. Where another goes on under a voice, only the logit of ``Speech`` is that of the words."""
+        """Classify each window of a sound.
+
+        Where another sound goes on under a voice, that sound is classified without the words, and only the logit of ``Speech``
+        comes from the mix.
+        """
         mixed, speech = self._tag_columns(_spectrogram(waveform)), self.classes.index("Speech")
         if not (speaks := mixed.logits[:, speech] > self.speech_logit).any():
             return mixed
@@ -86,7 +94,7 @@ class Ear(Tagger[Windows]):
 
     def shares(self, tags: Windows) -> np.ndarray:
         passages = self.divide(tags).passages
-        return np.array([each.shares for each in passages])[_numbers_at(passages, tags.times)]
+        return np.array([each.shares for each in passages])[_span_indices(passages, tags.times)]
 
     def shares_at(
         self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None
@@ -97,7 +105,7 @@ class Ear(Tagger[Windows]):
             means = (_running_mean(x, weights, reach) for x in (tags.scores, tags.logits))
             return interpolated(times, tags.times, class_shares(*means))
         spans = self.divide(tags).foreground
-        fades = [min(_FADE, each.seconds) / 2 for each in spans]
+        fades = [min(_FADE_SECONDS, each.seconds) / 2 for each in spans]
         ends = [(x.first * STEP + n, x.stop * STEP - n) for x, n in zip(spans, fades, strict=True)]
         return interpolated(times, np.ravel(ends), np.repeat([x.shares for x in spans], 2, 0))
 
@@ -111,7 +119,7 @@ class Ear(Tagger[Windows]):
         """Average the features for some seconds on either side of each time, but never across a change of sound: ``[T, F]``."""
         tags = self.cached_tags(waveform)
         spans = self.divide(tags).foreground
-        numbers = _numbers_at(spans, times)
+        numbers = _span_indices(spans, times)
         features = np.zeros((len(times), self.feature_count), np.float32)
         for number in np.unique(numbers):
             rows, weights = tags.weights_in(spans[number].first, spans[number].stop)
@@ -123,25 +131,27 @@ class Ear(Tagger[Windows]):
         hidden = self._network(network_input(windows))
         return {name: hidden @ weight + bias for name, (weight, bias) in self._layers.items()}
 
-    def _tag_columns(self, columns: np.ndarray, known: Windows | None = None) -> Windows:
-        """Hear a spectrogram. Windows that are the same in a known one of its length are not heard again."""
+    def _tag_columns(self, columns: np.ndarray, earlier: Windows | None = None) -> Windows:
+        """Classify each window of a spectrogram, reusing the windows that are unchanged from an earlier one."""
         last = len(columns) - WINDOW_COLUMNS
         starts = np.append(np.arange(0, last - HOP_COLUMNS // 2, HOP_COLUMNS), last)
         windows = sliding_window_view(columns, (WINDOW_COLUMNS, BANDS))[:, 0]
         widths = {name: (len(starts), len(bias)) for name, (_, bias) in self._layers.items()}
-        heard = {n: np.empty(x, np.float32) for n, x in (widths | {"power": starts.shape}).items()}
+        outputs = {
+            n: np.empty(x, np.float32) for n, x in (widths | {"power": starts.shape}).items()
+        }
         rows = np.arange(len(starts))
-        if known:
-            heard = {name: getattr(known, name).copy() for name in heard}
-            differs = sliding_window_view((columns != known.columns).any(1), WINDOW_COLUMNS)
+        if earlier:
+            outputs = {name: getattr(earlier, name).copy() for name in outputs}
+            differs = sliding_window_view((columns != earlier.columns).any(1), WINDOW_COLUMNS)
             rows = rows[differs[starts].any(1)]
-        for first in range(0, len(rows), _BATCH):
-            own = rows[first : first + _BATCH]
-            batch = windows[starts[own]].astype(np.float32)
+        for first in range(0, len(rows), _BATCH_WINDOWS):
+            batch_rows = rows[first : first + _BATCH_WINDOWS]
+            batch = windows[starts[batch_rows]].astype(np.float32)
             for name, x in (self._listen(batch) | {"power": np.square(batch).mean((1, 2))}).items():
-                heard[name][own] = x
+                outputs[name][batch_rows] = x
         times = (starts + WINDOW_COLUMNS / 2) / COLUMN_RATE
-        return Windows(times=times, spectra=pooled_spectra(columns), columns=columns, **heard)
+        return Windows(times=times, spectra=pooled_spectra(columns), columns=columns, **outputs)
 
 
 def _spectrogram(waveform: np.ndarray) -> np.ndarray:
@@ -151,13 +161,15 @@ def _spectrogram(waveform: np.ndarray) -> np.ndarray:
     peak = max(waveform.max(), -waveform.min(), 1e-9)
     columns = np.empty((len(waveform) // COLUMN_SAMPLES, BANDS), np.float16)
     for first in range(0, len(columns), _CHUNK_COLUMNS):
-        before, own = min(first, _MARGIN), columns[first : first + _CHUNK_COLUMNS]
-        begin, end = np.multiply((first - before, first + len(own) + _MARGIN), COLUMN_SAMPLES)
-        own[:] = band_magnitudes(waveform[begin:end])[before:][: len(own)] / peak
+        before, chunk = min(first, _MARGIN_COLUMNS), columns[first : first + _CHUNK_COLUMNS]
+        begin, end = np.multiply(
+            (first - before, first + len(chunk) + _MARGIN_COLUMNS), COLUMN_SAMPLES
+        )
+        chunk[:] = band_magnitudes(waveform[begin:end])[before:][: len(chunk)] / peak
     return columns
 
 
-def _numbers_at(spans: Sequence[Span], times: np.ndarray) -> np.ndarray:
+def _span_indices(spans: Sequence[Span], times: np.ndarray) -> np.ndarray:
     return np.searchsorted([each.first * STEP for each in spans[1:]], times, "right")
 
 

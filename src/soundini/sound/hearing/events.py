@@ -1,4 +1,8 @@
-"""Find short events over an ambience, such as a bang in birdsong."""
+"""Find short, loud events over a steady ambience, such as a bang in birdsong.
+
+A *burst* is a sudden rise of the power that dies away again. It becomes an event if the classifier hears something in it that
+is not in the ambience. Times are counted in *steps* of 50 ms, and *shares* are class probabilities.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -17,44 +21,49 @@ STORM = ("rain", "thunderstorm")
 RUSHING = (*STORM, "sea", "river", "gust")
 """Kinds that fill all bands, so that they mask what a short sound is."""
 _SWELLING = ("sea", "gust")
-_BEFORE, _SHORTEST, _LONGEST = (round(seconds / STEP) for seconds in (1.0, 0.8, 3.0))
-"""Steps of ambience that an event needs beside it, and the steps that it lasts."""
-_CUT_OFF = round(1.5 / STEP)
-"""Steps before the end of a sound from which an event may outlast it."""
-_TAIL = 4.0
+_TAPS = ("Tick-tock", "Clicking", "Drip", "Walk, footsteps")
+"""Soft sounds for which a bang is mistaken when an ambience masks its tail."""
+_MASKED = (*_TAPS, "rain", "sea", "river", "gust", "fire", "underwater")
+"""Sounds for which a bang is mistaken in a :data:`RUSHING` ambience."""
+
+_AMBIENCE_STEPS = round(1.0 / STEP)
+"""Length of the ambience that an event needs beside it."""
+_MIN_EVENT_STEPS, _MAX_EVENT_STEPS = round(0.8 / STEP), round(3.0 / STEP)
+_CUT_OFF_STEPS = round(1.5 / STEP)
+"""An event that begins so close to the end of a recording need not die away."""
+_LEAD_STEPS = 2
+"""An event begins so long before its onset, so that it has faded in there."""
+_ATTACK_STEPS = 5
+_CONTEXT_STEPS = round(8 / STEP)
+
+_TAIL_DECAY = 4.0
 """Factor by which the power falls from one half of a bang's own tail to the other."""
-_LEAD_IN = 0.25
-"""Fraction of the calmest power of an ambience below which it has not yet begun."""
-_ABRUPT = 5.0
-"""Mean decibels by which the bands of an abrupt event rise from one column to the next."""
-_LEAD, _ATTACK = 2, 5
-"""Steps by which an event begins before its onset, so that it has faded in there, and over which its power is taken."""
-_RISE = (6.0, 28.0)
-"""Decibels by which an event exceeds its ambience. Beneath a louder one there is only the noise of a room."""
-_AROUND, _OUTSTANDING = round(8 / STEP), 5.0
-"""Steps on either side of an event, and the factor by which it exceeds most of them. A wave or a footstep does not."""
-_PAUSE = 0.01
+_LEAD_IN_POWER = 0.25
+"""Fraction of the calmest power of an ambience below which the ambience has not yet begun."""
+_ABRUPT_DB = 5.0
+"""Mean rise of the bands of an abrupt event within 10 ms."""
+_RISE_DB = (6.0, 28.0)
+"""Range by which an event exceeds its ambience. Beneath a louder event there is only the noise of a room."""
+_OUTSTANDING_POWER = 5.0
+"""Factor by which an event exceeds most of its context. A wave or a footstep does not."""
+_PAUSE_POWER = 0.01
 """Fraction of the power around an event below which its ambience pauses."""
-_OVER = 2.5
-"""Power, as a multiple of that of the ambience, below which an event is over."""
-_PEAK = 0.2
-"""Share of its highest power that an event reaches at once. A chirp before a bang is not its beginning."""
-_DIP = 2.0
-"""Mean decibels by which the bands may fall below the ambience. Otherwise it has stopped."""
-_ALIKE, _GAIN = 0.6, 0.1
-"""An event whose features have a higher cosine, and whose kind gains a smaller share, is a part of its ambience."""
-_SURE = 0.4
+_END_POWER = 2.5
+"""Multiple of the power of the ambience below which an event is over."""
+_ONSET_POWER = 0.2
+"""Fraction of its highest power that an event reaches at once. A chirp before a bang is not its beginning."""
+_MAX_DIP_DB = 2.0
+"""Mean fall of the bands below the ambience, beyond which the ambience has stopped."""
+
+_SAME_COSINE, _MIN_SHARE_GAIN = 0.6, 0.1
+"""A burst whose features have a higher cosine with the ambience, and whose kind gains less, is a part of the ambience."""
+_MIN_EVENT_SHARE = 0.4
 _BANG_ODDS, _SWELL_ODDS, _MASKED_ODDS = 25.0, 8.0, 400.0
 """Factors on the share of bangs: in any burst, in a slow rise of surf or wind, and in an abrupt burst that is masked."""
-_OWN = 0.005
+_AMBIENT_SHARE = 0.005
 """Share in the ambience from which a class counts less in the event, where the ambience is heard too."""
-_TAPS = ("Tick-tock", "Clicking", "Drip", "Walk, footsteps")
-"""Soft sounds for which a bang is taken when an ambience masks its tail."""
-_MASKED = (*_TAPS, "rain", "sea", "river", "gust", "fire", "underwater")
-"""What it is taken for in a rushing ambience."""
-_FAINTEST_THUNDER = 0.1
-"""Share of an event that thunder needs to count as a bang."""
-_NAMED = 0.3
+_MIN_THUNDER_SHARE = 0.1
+_IDENTIFIED_SHARE = 0.3
 """Share from which any other guess, such as a cough, shows that an event is not masked."""
 
 
@@ -73,14 +82,16 @@ def find_events(windows: Windows, kinds: Kinds) -> Iterator[Event]:
         sound = windows.span(first, stop)
         ambience = _ambience(windows, first, stop)
         beneath, is_abrupt = kinds.likeliest(ambience.shares), _is_abrupt(windows, first)
-        is_masked = is_abrupt and beneath in RUSHING and _is_unnamed(sound, kinds)
+        is_masked = is_abrupt and beneath in RUSHING and _is_unidentified(sound, kinds)
         swells = beneath in _SWELLING and not is_abrupt
         odds = _MASKED_ODDS if is_masked else _SWELL_ODDS if swells else _BANG_ODDS
-        shares = sound.shares * _OWN / (_OWN + ambience.shares)
+        shares = sound.shares * _AMBIENT_SHARE / (_AMBIENT_SHARE + ambience.shares)
         bangs = STORM[1:] if _thunders(windows, first, stop, kinds) else BANGS
         shares *= np.where(np.isin(kinds.of_class, bangs), odds, 1)
         shares *= np.where(
-            np.isin(kinds.of_class, (beneath, *(_MASKED if is_masked else _TAPS))), _OWN, 1
+            np.isin(kinds.of_class, (beneath, *(_MASKED if is_masked else _TAPS))),
+            _AMBIENT_SHARE,
+            1,
         )
         shares /= shares.sum()
         kind = kinds.likeliest(shares)
@@ -89,8 +100,10 @@ def find_events(windows: Windows, kinds: Kinds) -> Iterator[Event]:
         if beneath in (kind, NO_EFFECT, *BANGS) or kind == NO_EFFECT or is_thunder:
             continue
         members = np.isin(kinds.of_class, bangs if is_bang else kind)
-        is_new = is_masked or (sound.shares - ambience.shares) @ members > _GAIN
-        if shares @ members >= _SURE and (is_new or sound.features @ ambience.features < _ALIKE):
+        is_new = is_masked or (sound.shares - ambience.shares) @ members > _MIN_SHARE_GAIN
+        if shares @ members >= _MIN_EVENT_SHARE and (
+            is_new or sound.features @ ambience.features < _SAME_COSINE
+        ):
             yield Event(
                 replace(sound, shares=shares), replace(ambience, first=first, stop=stop), is_bang
             )
@@ -98,17 +111,19 @@ def find_events(windows: Windows, kinds: Kinds) -> Iterator[Event]:
 
 def _ambience(windows: Windows, first: int, stop: int) -> Span:
     """Hear what goes on before an event, or after its tail if the sound begins with it."""
-    if first >= _BEFORE:
-        return windows.span(max(0, first - _LONGEST), first)
-    end = min(stop + _BEFORE + _LONGEST, len(windows.spectra))
-    return windows.span(max(stop, end - _LONGEST), end)
+    if first >= _AMBIENCE_STEPS:
+        return windows.span(max(0, first - _MAX_EVENT_STEPS), first)
+    end = min(stop + _AMBIENCE_STEPS + _MAX_EVENT_STEPS, len(windows.spectra))
+    return windows.span(max(stop, end - _MAX_EVENT_STEPS), end)
 
 
 def _is_abrupt(windows: Windows, first: int) -> bool:
     """Return whether most bands rise within a hundredth of a second, as they do in no wave or gust."""
-    columns = windows.columns[first * STEP_COLUMNS :][: (_LEAD + _ATTACK) * STEP_COLUMNS]
+    columns = windows.columns[first * STEP_COLUMNS :][
+        : (_LEAD_STEPS + _ATTACK_STEPS) * STEP_COLUMNS
+    ]
     decibels = 20 * np.log10(cv2.blur(columns.astype(np.float32), (5, 1))[:, MIDDLE] + 1e-6)
-    return bool(np.diff(decibels, axis=0).mean(1).max() > _ABRUPT)
+    return bool(np.diff(decibels, axis=0).mean(1).max() > _ABRUPT_DB)
 
 
 def _thunders(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
@@ -116,7 +131,7 @@ def _thunders(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
     if kinds.likeliest(_ambience(windows, first, stop).shares) in RUSHING:
         return False
     totals = dict(zip(kinds.names, kinds.totals(windows.span(first, stop).shares), strict=True))
-    return totals.get(STORM[1], 0) > max(_FAINTEST_THUNDER, *(totals.get(x, 0) for x in BANGS))
+    return totals.get(STORM[1], 0) > max(_MIN_THUNDER_SHARE, *(totals.get(x, 0) for x in BANGS))
 
 
 def _thunders_by_night(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
@@ -125,9 +140,9 @@ def _thunders_by_night(windows: Windows, first: int, stop: int, kinds: Kinds) ->
     return is_night and _thunders(windows, first, stop, kinds)
 
 
-def _is_unnamed(sound: Span, kinds: Kinds) -> bool:
+def _is_unidentified(sound: Span, kinds: Kinds) -> bool:
     is_other = ~np.isin(kinds.names, (*_MASKED, *BANGS))
-    return kinds.totals(sound.shares)[is_other].max() < _NAMED
+    return kinds.totals(sound.shares)[is_other].max() < _IDENTIFIED_SHARE
 
 
 def _bursts(windows: Windows, kinds: Kinds) -> Iterator[tuple[int, int]]:
@@ -137,60 +152,73 @@ def _bursts(windows: Windows, kinds: Kinds) -> Iterator[tuple[int, int]]:
     """
     power, decibels, stop = windows.spectra.sum(1), windows.decibels, 0
     for onset in np.flatnonzero(power[2:] > 3 * power[:-2]) + 2:
-        first = int(onset) - _LEAD
+        first = int(onset) - _LEAD_STEPS
         if first < stop:
             continue
-        is_early = first < _BEFORE
-        after = slice(first + _SHORTEST, first + _SHORTEST + 2 * _LONGEST)
+        is_early = first < _AMBIENCE_STEPS
+        after = slice(first + _MIN_EVENT_STEPS, first + _MIN_EVENT_STEPS + 2 * _MAX_EVENT_STEPS)
         if is_early and (
             _is_only_tail(power[after]) or _is_lead_in(power[: first + 1], power[after])
         ):
             continue
-        usual = np.quantile(power[max(0, first - 2 * _BEFORE) : max(1, first)], 0.75) + 1e-20
+        usual = (
+            np.quantile(power[max(0, first - 2 * _AMBIENCE_STEPS) : max(1, first)], 0.75) + 1e-20
+        )
         usual = max(usual, np.quantile(power[after], 0.6)) if is_early else usual
-        rise = 10 * np.log10(power[onset : onset + _ATTACK].mean() / usual + 1e-20)
-        if not _RISE[0] < rise < _RISE[1] or power[onset] < _OVER * usual:
+        rise = 10 * np.log10(power[onset : onset + _ATTACK_STEPS].mean() / usual + 1e-20)
+        if not _RISE_DB[0] < rise < _RISE_DB[1] or power[onset] < _END_POWER * usual:
             continue
-        end = _end_of(power, first, _OVER * usual)
+        end = _end_of(power, first, _END_POWER * usual)
         is_brief = (
             end is not None
             and _stands_out(windows, first, end)
-            and power[onset : onset + _LEAD + 1].max() >= _PEAK * power[first:end].max()
+            and power[onset : onset + _LEAD_STEPS + 1].max()
+            >= _ONSET_POWER * power[first:end].max()
         )
-        end = end or min(first + _LONGEST, len(power))
+        end = end or min(first + _MAX_EVENT_STEPS, len(power))
         if not is_brief and (is_early or not _thunders(windows, first, end, kinds)):
             continue
         # Surf ebbs, so its floor is that of a whole wave.
-        wave = after if is_early else slice(max(0, first - _AROUND // 2), first)
+        wave = after if is_early else slice(max(0, first - _CONTEXT_STEPS // 2), first)
         floor = np.quantile(decibels[wave], 0.15, 0)
-        later = decibels[first:end], decibels[end : end + _BEFORE]
-        goes_on = all((floor - np.median(x, 0)).clip(0).mean() < _DIP for x in later if len(x))
+        later = decibels[first:end], decibels[end : end + _AMBIENCE_STEPS]
+        goes_on = all(
+            (floor - np.median(x, 0)).clip(0).mean() < _MAX_DIP_DB for x in later if len(x)
+        )
         if goes_on or (not is_early and _thunders_by_night(windows, first, end, kinds)):
             yield first, (stop := end)
 
 
 def _is_only_tail(power: np.ndarray) -> bool:
     early, late = np.array_split(power, 2)
-    return len(late) < _BEFORE or np.median(early) > _TAIL * np.median(late)
+    return len(late) < _AMBIENCE_STEPS or np.median(early) > _TAIL_DECAY * np.median(late)
 
 
 def _is_lead_in(before: np.ndarray, after: np.ndarray) -> bool:
     """Return whether it is far quieter before a rise than in the ambience after it, so that the recording only begins there."""
-    return np.median(before) < _LEAD_IN * np.quantile(after, 0.15)
+    return np.median(before) < _LEAD_IN_POWER * np.quantile(after, 0.15)
 
 
 def _end_of(power: np.ndarray, first: int, calm: float) -> int | None:
     """Return the step from which an event is over. The end of the sound may cut it off."""
-    ends = range(first + _SHORTEST, min(first + _LONGEST, len(power) - _ATTACK))
-    is_cut_off = _ATTACK < len(power) - first <= _CUT_OFF and first >= 2 * _BEFORE
-    quiet = (n for n in ends if power[n : n + _ATTACK].mean() < calm)
+    ends = range(
+        first + _MIN_EVENT_STEPS, min(first + _MAX_EVENT_STEPS, len(power) - _ATTACK_STEPS)
+    )
+    is_cut_off = (
+        _ATTACK_STEPS < len(power) - first <= _CUT_OFF_STEPS and first >= 2 * _AMBIENCE_STEPS
+    )
+    quiet = (n for n in ends if power[n : n + _ATTACK_STEPS].mean() < calm)
     return next(quiet, len(power) if is_cut_off else None)
 
 
 def _stands_out(windows: Windows, first: int, stop: int) -> bool:
     """Return whether an event is far louder than most of what is around it. An abrupt one need not top the crests of surf."""
-    power, most = windows.spectra.sum(1), 0.6 if _is_abrupt(windows, first) else 0.75
-    around = np.append(power[max(0, first - _AROUND) : first], power[stop : stop + _AROUND])
-    around = around[around >= _PAUSE * np.quantile(around, 0.75)]
-    own, others = (np.convolve(x, np.ones(2 * _ATTACK)) for x in (power[first:stop], around))
-    return own.max() > _OUTSTANDING * np.quantile(others, most)
+    power, quantile = windows.spectra.sum(1), 0.6 if _is_abrupt(windows, first) else 0.75
+    around = np.append(
+        power[max(0, first - _CONTEXT_STEPS) : first], power[stop : stop + _CONTEXT_STEPS]
+    )
+    around = around[around >= _PAUSE_POWER * np.quantile(around, 0.75)]
+    event, others = (
+        np.convolve(x, np.ones(2 * _ATTACK_STEPS)) for x in (power[first:stop], around)
+    )
+    return event.max() > _OUTSTANDING_POWER * np.quantile(others, quantile)

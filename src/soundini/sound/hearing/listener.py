@@ -1,4 +1,4 @@
-"""The probability of each class of sounds at any moment of a recording."""
+"""The protocol of a *listener*: a classifier that gives the probability of each sound class at any moment of a recording."""
 
 from typing import Protocol
 

@@ -1,6 +1,7 @@
-"""What a sound can look like: where each belongs in a scene, how it moves, and how much of each a frame shows.
+"""Classify *looks*, and follow their motion through the frames of an edit.
 
-The table was written by a language model.
+A look describes what is shown for a sound, such as waves on the ground: its phrases, its place in the scene, its motion, and
+its *treatment*, which selects how it is sampled and composited. A language model wrote :data:`LOOKS`.
 """
 
 from collections.abc import Iterable, Mapping
@@ -59,7 +60,7 @@ LOOKS = {
     "mist": Look(("fog", "smoke", "a dust storm"), (), MOTIONS["waft"], treatment="soft"),
 }
 """The looks of texts and of the embeddings of published sound encoders, by the name under which a command reports them."""
-_STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
+_STANDING_MOTIONS = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
 
 
 def is_water(look: Look) -> bool:
@@ -71,17 +72,17 @@ def is_rain(look: Look) -> bool:
 
 
 def floods(look: Look) -> bool:
-    """Return whether it is water in which figures wade."""
+    """Return whether a look is water in which figures wade."""
     return look.treatment == "water"
 
 
 def only_ripples(look: Look) -> bool:
-    """Return whether it stays calm however loud its sound is, as a pond does."""
+    """Return whether a look stays calm however loud its sound is, as a pond does."""
     return look.motion == MOTIONS["ripple"]
 
 
 def submerges(look: Look) -> bool:
-    """Return whether it is a view under water."""
+    """Return whether a look is a view under water."""
     return look.treatment == "underwater" or (
         look.treatment == "soft" and look.motion == MOTIONS["float"]
     )
@@ -141,10 +142,10 @@ class ShownLooks:
         motions = [look.motion for look in self.looks.values()]
         right, down, ripple, frequency = (shares @ [(*m.velocity, *m.ripple) for m in motions]).T
         steps = speed * np.diff(times, prepend=times[0])
-        ways = (np.stack([right, down, frequency]) * steps).cumsum(1).T.tolist()
+        totals_by_frame = (np.stack([right, down, frequency]) * steps).cumsum(1).T.tolist()
         return [
             Flowing((x, y), min(speed, 1) * amplitude, phase)
-            for (x, y, phase), amplitude in zip(ways, ripple.tolist(), strict=True)
+            for (x, y, phase), amplitude in zip(totals_by_frame, ripple.tolist(), strict=True)
         ]
 
 
@@ -153,8 +154,8 @@ def normalised(shares: np.ndarray) -> np.ndarray:
 
 
 def stands(look: Look) -> bool:
-    """Return whether something has an outline of its own, as flames, smoke and falling rain do."""
-    return look.motion in _STANDING
+    """Return whether a look has an outline of its own, as flames, smoke and falling rain do."""
+    return look.motion in _STANDING_MOTIONS
 
 
 def blazes(look: Look) -> bool:
@@ -162,6 +163,7 @@ def blazes(look: Look) -> bool:
 
 
 def lies(look: Look) -> bool:
+    """Return whether a look lies flat on the ground or the water."""
     return not {"ground", "water"}.isdisjoint(look.parts[:2]) and not stands(look)
 
 

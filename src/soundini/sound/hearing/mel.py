@@ -1,4 +1,4 @@
-"""Mel spectrograms."""
+"""Compute mel spectrograms as librosa does, with NumPy alone."""
 
 import math
 from dataclasses import dataclass

@@ -1,4 +1,7 @@
-"""The ear's network, run by OpenCV. It is trained as ``EarNetwork`` of ``soundini_lab.ear.network``."""
+"""Run the sound classifier's convolutional network with OpenCV, so that hearing needs no torch.
+
+The same network is trained as ``EarNetwork`` of ``soundini_lab.ear.network``.
+"""
 
 from collections.abc import Mapping
 

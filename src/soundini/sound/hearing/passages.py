@@ -1,7 +1,8 @@
-"""Divide a sound of any length into passages of one kind each.
+"""Divide a recording into *passages*: stretches with one kind of sound each.
 
-Viterbi proposes a border wherever the guess of the windows changes, and the spectrum places it exactly. Then the weakest
-borders are removed one by one, and each joined passage is named anew, until the sound itself changes at all that remain.
+Viterbi proposes a border wherever the classifier's guess changes, and the spectrum places it exactly. Then the weakest borders
+are removed one by one, and each joined passage is classified anew, until the sound itself changes at all that remain. Last,
+rain near a clap of thunder becomes a thunderstorm. Times are counted in *steps* of 50 ms, and *shares* are class probabilities.
 """
 
 from collections.abc import Iterator, Sequence
@@ -21,30 +22,35 @@ from soundini.sound.hearing.segments import segment_steps, sharpen
 from soundini.sound.hearing.table import Kinds, read_table
 from soundini.sound.hearing.windows import HOP, STEP, WINDOW, Span, Windows
 
-_PENALTY = 2.0
+_BORDER_PENALTY = 2.0
 """Log likelihood in nats that a proposed border must gain."""
-_DOUBT = 0.01
+_SHARE_FLOOR = 0.01
 """Share that every kind is given, so that a single certain window proposes nothing."""
-_REACH = round(0.6 / STEP)
-"""Steps by which a proposed border may move."""
-_AROUND, _AUDIBLE = round(4 / HOP) + 1, 0.1
-"""Windows among which the loudest is found, and the fraction of its amplitude below which a window counts less."""
-_CLAP, _FAINT_CLAP, _RUMBLE = 0.5, 0.02, 4.5
-"""Shares of thunder from which a second of rain holds a clap: in any case, and if its bass rises by this factor."""
-_RISE = 1.5
-"""Factor by which the bass of a clap rises in spite of a gain control."""
-_GUSTY = 1.15
+_MAX_SHIFT_STEPS = round(0.6 / STEP)
+"""Distance by which a proposed border may move."""
+_NEIGHBOUR_WINDOWS = round(4 / HOP) + 1
+_AUDIBLE_AMPLITUDE = 0.1
+"""Fraction of the loudest neighbouring window below which a window counts less."""
+_SILENT_POWER = 1e-7
+_PAUSE_STEPS = round(1.5 / STEP)
+"""Length of a silence that still belongs to the sound beside it."""
+
+_THUNDER_SHARE, _FAINT_THUNDER_SHARE = 0.5, 0.02
+"""Shares from which a second of rain holds thunder: in any case, and if its bass rises by :data:`_RUMBLE_FACTOR`."""
+_RUMBLE_FACTOR = 4.5
+_MIN_BASS_RISE = 1.5
+"""Factor by which the bass of thunder rises in spite of a phone's automatic gain control."""
+_GUSTY_SPREAD = 1.15
 """Spread of the bass within its calmest third, as a ratio, above which there may be wind on the microphone."""
-_BODY = slice(2, 5)
-"""The pooled bands just above the rumble of wind on the microphone, which a clap fills too."""
-_TREBLE, _DUCKED = slice(7, 13), 0.1
-"""The pooled bands from about 1.4 to 4 kHz, which every phone keeps, and the least that its gain control leaves of them."""
-_SILENT, _PAUSE = 1e-7, round(1.5 / STEP)
-"""Fraction of the highest power below which there is silence, and the steps of it that belong to the sound beside it."""
+_LOW_MID_BANDS = slice(2, 5)
+"""The pooled bands just above the rumble of wind on the microphone. Thunder fills them too."""
+_TREBLE_BANDS = slice(7, 13)
+"""The pooled bands from about 1.4 to 4 kHz, which every phone keeps."""
+_MIN_AUTOMATIC_GAIN = 0.1
 _STORM_STEPS = round(10 / STEP)
-"""Steps on either side of a clap in which rain is a thunderstorm."""
+"""Distance from a clap of thunder within which rain is a thunderstorm."""
 _STORM_SHARE = 0.85
-"""Most of the rain that becomes a thunderstorm. With the rest, a file that is called rain stays rain."""
+"""Fraction of the rain's share that moves to the thunderstorm. With the rest, a file that is called rain stays rain."""
 
 
 @dataclass(frozen=True)
@@ -67,7 +73,7 @@ def divide(windows: Windows, kinds: Kinds) -> Division:
     events = list(find_events(windows, kinds))
     calm = _without_bangs(windows, events)
     one_storm = with_one_storm(kinds)
-    joined = _joined(calm, one_storm, propose_passages(calm, one_storm))
+    joined = _join_passages(calm, one_storm, propose_passages(calm, one_storm))
     named = (named_by_course(calm, each) for each in joined)
     passages = [part for each in named for part in _with_storms(calm, kinds, each)]
     foreground, background = passages, []
@@ -92,9 +98,9 @@ def _interrupted(spans: Sequence[Span], by: Span) -> list[Span]:
 def _silences(windows: Windows) -> Iterator[Span]:
     """Yield the middle of each silence that is too long for a pause."""
     power, shares = windows.spectra.sum(1), np.equal([*read_table()], "Silence").astype(np.float32)
-    for first, stop in runs(power <= _SILENT * power.max()):
-        begin, end = first + _PAUSE * (first > 0), stop - _PAUSE * (stop < len(power))
-        if stop - first > 2.5 * _PAUSE:
+    for first, stop in runs(power <= _SILENT_POWER * power.max()):
+        begin, end = first + _PAUSE_STEPS * (first > 0), stop - _PAUSE_STEPS * (stop < len(power))
+        if stop - first > 2.5 * _PAUSE_STEPS:
             yield replace(windows.span(begin, end), shares=shares)
 
 
@@ -114,17 +120,17 @@ def _without_bangs(windows: Windows, events: Sequence[Event]) -> Windows:
 
 def propose_passages(windows: Windows, kinds: Kinds) -> list[Span]:
     amplitudes = np.sqrt(windows.power)[:, None]
-    loudest = cv2.dilate(amplitudes, np.ones((_AROUND, 1), np.uint8))
-    weights = (amplitudes / (_AUDIBLE * loudest + 1e-12)).clip(max=1)
+    loudest = cv2.dilate(amplitudes, np.ones((_NEIGHBOUR_WINDOWS, 1), np.uint8))
+    weights = (amplitudes / (_AUDIBLE_AMPLITUDE * loudest + 1e-12)).clip(max=1)
     weights[[0, -1]] *= 2  # they alone hear the ends
     shares = kinds.totals(softmax(windows.scores, 1))
-    rows = segment_steps(weights * np.log(shares + _DOUBT), _PENALTY)[1:]
+    rows = segment_steps(weights * np.log(shares + _SHARE_FLOOR), _BORDER_PENALTY)[1:]
     firsts = [0, *(round((windows.times[row] - HOP / 2) / STEP) for row in rows)]
-    borders = {*sharpen(windows.decibels.T, firsts, _REACH), len(windows.spectra)}
+    borders = {*sharpen(windows.decibels.T, firsts, _MAX_SHIFT_STEPS), len(windows.spectra)}
     return [windows.span(*ends) for ends in pairwise(sorted(borders))]
 
 
-def _joined(windows: Windows, kinds: Kinds, spans: list[Span]) -> list[Span]:
+def _join_passages(windows: Windows, kinds: Kinds, spans: list[Span]) -> list[Span]:
     """Remove the weakest border until all are evident, and then the passages that only mix their neighbours."""
 
     @lru_cache(maxsize=4 * len(spans))
@@ -145,12 +151,12 @@ def _joined(windows: Windows, kinds: Kinds, spans: list[Span]) -> list[Span]:
     return spans
 
 
-def _claps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
-    """Yield the steps at which it thunders in rain, or in what may be taken for it.
+def _thunder_steps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
+    """Yield the steps at which it thunders in rain, or in a sound that rain may be mistaken for.
 
-    A phone turns the rain down during a clap, so the bass is measured as if the treble had stayed. In what is rather another
-    water, it has to rise alone, as it does in no wave. It must also rise from a calm that wind on the microphone does not
-    leave, unless it reaches higher than such wind while the treble ducks: a slow gain control leaves no even calm either.
+    A phone turns its gain down during thunder, so the bass is measured as if the treble had stayed. In a sea or a river, the
+    bass has to rise without the treble, which no wave does. Wind on the microphone also raises the bass, so the bass must
+    either be steady between the claps, or reach into the low mids while the treble falls.
     """
     kind, is_thunder = kinds.likeliest(passage.shares), np.equal(kinds.of_class, STORM[1])
     if kind not in RUSHING:
@@ -162,19 +168,24 @@ def _claps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
     if not firsts:
         return
     spectra = np.array([windows.spectra[steps[n : n + second]].mean(0) for n in firsts]) + 1e-20
-    treble = spectra[:, _TREBLE].sum(1)
-    gains = (treble / np.median(treble)).clip(_DUCKED, 1 if is_rain else None)
+    treble = spectra[:, _TREBLE_BANDS].sum(1)
+    gains = (treble / np.median(treble)).clip(_MIN_AUTOMATIC_GAIN, 1 if is_rain else None)
     bass = spectra[:, :3].sum(1)
-    rises, bass = bass > _RISE * np.median(bass), bass / gains  # in an ebb, only the treble falls
+    rises, bass = (
+        bass > _MIN_BASS_RISE * np.median(bass),
+        bass / gains,
+    )  # in an ebb, only the treble falls
     calm = bass + 0.1 * np.median(spectra.sum(1))
-    is_gusty = np.quantile(calm, 0.35) > _GUSTY * np.quantile(calm, 0.05)
-    body, before = spectra[:, _BODY].sum(1), (np.arange(len(firsts)) - 2).clip(0)
-    ducks = (body > body[before]) & (treble < treble[before])
-    ducks &= body / gains > _RUMBLE * np.median(body / gains)
-    rumbles = rises & (bass > _RUMBLE * np.median(calm)) & (ducks | (is_rain or not is_gusty))
+    is_gusty = np.quantile(calm, 0.35) > _GUSTY_SPREAD * np.quantile(calm, 0.05)
+    low_mids, before = spectra[:, _LOW_MID_BANDS].sum(1), (np.arange(len(firsts)) - 2).clip(0)
+    ducks = (low_mids > low_mids[before]) & (treble < treble[before])
+    ducks &= low_mids / gains > _RUMBLE_FACTOR * np.median(low_mids / gains)
+    rumbles = (
+        rises & (bass > _RUMBLE_FACTOR * np.median(calm)) & (ducks | (is_rain or not is_gusty))
+    )
     for first, is_deep in zip(steps[firsts].tolist(), rumbles, strict=True):
         thunder = windows.span(first, min(first + second, passage.stop)).shares @ is_thunder
-        if thunder > (_FAINT_CLAP if is_deep else _CLAP if is_rain else 1):
+        if thunder > (_FAINT_THUNDER_SHARE if is_deep else _THUNDER_SHARE if is_rain else 1):
             yield first - passage.first
 
 
@@ -183,7 +194,7 @@ def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span
     waters = [*{STORM[0], kinds.likeliest(passage.shares)} - {STORM[1]}]
     is_rain, length = np.isin(kinds.of_class, waters), passage.stop - passage.first
     is_thunder, is_stormy = np.equal(kinds.of_class, STORM[1]), np.zeros(length, bool)
-    for step in _claps(windows, kinds, passage):
+    for step in _thunder_steps(windows, kinds, passage):
         is_stormy[max(0, step - _STORM_STEPS) : step + _STORM_STEPS] = True
     if not is_stormy.any():
         yield passage

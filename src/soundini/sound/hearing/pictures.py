@@ -1,4 +1,7 @@
-"""The distinct pictures of the table of sounds, for a user to choose from."""
+"""List the *pictures* that sounds can get, such as a sea or a meadow, for a user to choose from.
+
+Many rows of the table of sound classes share one picture, which is named by their first phrase.
+"""
 
 from dataclasses import dataclass
 
@@ -9,7 +12,12 @@ from soundini.sound.hearing.table import SoundClass, read_table
 
 @dataclass(frozen=True)
 class Picture:
-    """A picture, the first row that shows it, if possible without birds, and the names of all classes that do."""
+    """What is shown for one or more sound classes.
+
+    Args:
+        row: the first class that shows the picture, if possible one that adds no drawn birds.
+        classes: the names of all classes that show the picture.
+    """
 
     phrase: str
     row: SoundClass
@@ -17,7 +25,7 @@ class Picture:
 
     @property
     def word(self) -> str:
-        """The value of ``sound.heard_as`` that asks for it."""
+        """The value of ``sound.heard_as`` that asks for this picture."""
         return short_name(self.row.name)
 
 
@@ -34,8 +42,10 @@ def table_pictures() -> list[Picture]:
         rows.setdefault(phrase_of(row), []).append(row)
     return [
         Picture(
-            phrase, min(own, key=lambda row: row.effect == "birds"), tuple(row.name for row in own)
+            phrase,
+            min(alike, key=lambda row: row.effect == "birds"),
+            tuple(row.name for row in alike),
         )
-        for phrase, own in rows.items()
+        for phrase, alike in rows.items()
         if phrase
     ]

@@ -1,4 +1,7 @@
-"""Read the names of classes, and the timelines in which a user says what a sound is."""
+"""Read the setting ``sound.heard_as``, by which a user says what a sound is.
+
+Its words name classes of AudioSet, and it can be a timeline whose parts fade into each other.
+"""
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -25,7 +28,10 @@ def short_name(name: str) -> str:
 def faded_shares(
     text: str, moments: Sequence[float], columns: Mapping[str, int], count: int
 ) -> np.ndarray:
-    """Put the share of each word into its column, cross-faded between the parts of a timeline: ``[moments, count]``."""
+    """Return the weight of each class at some seconds of a timeline, ``[moments, count]``.
+
+    ``columns`` gives the class of each word.
+    """
     parts = parse_heard_as(text)
     shares = np.zeros((len(parts), count), np.float32)
     for row, part in zip(shares, parts, strict=True):

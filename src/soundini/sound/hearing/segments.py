@@ -1,4 +1,4 @@
-"""Cut a sound into segments of one class, and crossfade between them."""
+"""Cut a sequence of class probabilities into segments by Viterbi, and smooth or interpolate such sequences."""
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view

@@ -1,4 +1,8 @@
-"""The ear's input: the 64 mel bands of its teacher, YAMNet, and 16 more for the bass and the treble that those leave out."""
+"""Compute the spectrogram that the sound classifier reads.
+
+It has the 64 mel bands of YAMNet, from which the classifier was distilled, and 16 more for the bass and the treble that those
+leave out. A *column* is one time step of 10 ms.
+"""
 
 from functools import cache
 

@@ -1,4 +1,9 @@
-"""The table that says what each class of sound looks like."""
+"""Read ``classes.csv``, the table that says what is shown for each class of sound.
+
+Each row names a class of AudioSet, the drawn effect for it, and its *look*: phrases for CLIP, the parts of the scene that suit
+it, and its motion. Users can replace rows by a table of their own. Motion is measured in *tiles*, the square textures that
+cover a surface.
+"""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -23,10 +28,10 @@ TREATMENTS = (
     *("fire", "explosion", "thunderstorm", "water", "puddles", "drops", "underwater"),
     *("still", "soft", "drawn", "other"),
 )
-"""How a picture is sampled and composited. The first three take the sites and the onsets of the effects with their names.
+"""How a look is sampled and composited. The first three take the positions and the onsets of the effects with their names.
 
-Only the pipeline tells the last four apart. Flowers and stones are ``still``, and clouds and mist are ``soft``. What it cannot
-sample is ``drawn`` by the effect of its row.
+Flowers and stones are ``still``, and clouds and mist are ``soft``. What diffusion cannot sample is ``drawn`` by the effect of
+its row.
 """
 SAMPLED = "sampled"
 """Stands for the effect of classes that have no drawn one."""
@@ -81,14 +86,14 @@ MOTIONS = {
 
 @dataclass(frozen=True)
 class Look:
-    """The description of a picture: what it shows, where it belongs, and how it moves.
+    """What is shown for a sound, where in the scene it belongs, and how it moves.
 
     Args:
         phrases: descriptions of a good shot, for CLIP, the best first.
         parts: parts of the scene that suit it, the best first. Without any of them it takes the background.
-        thing: what a thing would be made of; if it is empty, the first phrase says so.
+        thing: the material that coats a selected object; if empty, the first phrase is used.
         treatment: one of :data:`TREATMENTS`. Tables and stored jobs call it ``picture``.
-        colour: from which the pipeline starts, as RGB in [0, 1]. Without one, CLIP estimates it from the target.
+        colour: the colour from which sampling starts, as RGB in [0, 1]. Without one, CLIP estimates it from the target.
     """
 
     phrases: tuple[str, ...]
@@ -101,7 +106,7 @@ class Look:
 
     @property
     def kind(self) -> str:
-        """What tells it from the look of another passage."""
+        """The key by which the looks of two passages are compared."""
         return self.phrases[0]
 
 
@@ -124,11 +129,14 @@ class SoundClass(Look):
 
 
 @lru_cache(maxsize=8)
-def read_table(own: str = "", effect_named: Callable[[str], str] = str) -> Mapping[str, SoundClass]:
+def read_table(
+    user_table: str = "", effect_named: Callable[[str], str] = str
+) -> Mapping[str, SoundClass]:
     """Read the shipped table, by the names of its classes.
 
     Args:
-        own: a table of the same form, whose rows replace those of their classes. A row without phrases keeps the shipped look.
+        user_table: a table of the same form, whose rows replace those of their classes. A row without phrases keeps the
+            shipped look.
         effect_named: returns the name of the effect that a word in that table means, or raises an error.
     """
     table: dict[str, SoundClass] = {}
@@ -136,7 +144,7 @@ def read_table(own: str = "", effect_named: Callable[[str], str] = str) -> Mappi
         table[cells["class"]] = _parse(line, cells, None, str)
     shipped = dict(table)
     try:
-        for line, cells in _rows(own):
+        for line, cells in _rows(user_table):
             if (name := cells["class"]) not in shipped:
                 raise ConfigError(
                     "the table of sounds names {name!r}, which is no class that is heard; {suggest}",
@@ -149,14 +157,14 @@ def read_table(own: str = "", effect_named: Callable[[str], str] = str) -> Mappi
     return MappingProxyType(table)
 
 
-def check_typing(own: str) -> None:
+def check_typing(user_table: str) -> None:
     """Refuse what :func:`read_table` passes over: surplus cells, unclosed quotes, repeated classes and misspelt columns.
 
     A table that a recipe holds runs with them. Columns with other names may hold the user's notes.
     """
     seen: set[str] = set()
     try:
-        for line, cells in _rows(own, lenient=False):
+        for line, cells in _rows(user_table, lenient=False):
             for column in cells.keys() - COLUMNS:
                 for meant in get_close_matches(column, set(COLUMNS) - cells.keys(), 1, 0.8):
                     raise ValueError(Message("it has no column {column}", {"column": meant}))

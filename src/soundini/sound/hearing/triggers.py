@@ -1,4 +1,8 @@
-"""Which sounds call for which effect, and whether it strikes with them. Hearing needs this, and nothing that draws."""
+"""Register the part of each effect that concerns sound: its name, its synonyms, and whether it reacts to onsets.
+
+Built-in effects come from ``triggers.csv``, and plug-ins from entry points. Hearing needs this much of an effect, and must not
+import the code that draws it.
+"""
 
 import csv
 import re
@@ -15,8 +19,9 @@ from soundini.sound.hearing.listener import NO_EFFECT
 
 ENTRY_POINTS = "soundini.effects"
 _TABLE = Path(__file__).with_name("triggers.csv")
-"""A row for each built-in effect, in the order in which users see them. An empty ``strike_gap`` means that it does not strike.
-The gap is above 0 where a second flash follows the first, such as an explosion's fireball."""
+"""A row for each built-in effect, in the order in which users see them. ``strike_gap`` is the least time between two onsets
+that it shows, and empty if it ignores onsets. The gap is above 0 where a second flash follows the first, such as
+an explosion's fireball."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -24,8 +29,8 @@ class Trigger:
     """The part of an effect's declaration that concerns the sound. :func:`soundini.kit.effect` explains the fields.
 
     Args:
-        package: the distribution that brings it, or "" if it is built in.
-        version: of that distribution.
+        package: the distribution that brings the effect, or "" if it is built in.
+        version: the version of that distribution.
     """
 
     name: str
@@ -61,7 +66,7 @@ def builtin_triggers() -> Mapping[str, Trigger]:
 
 
 def all_triggers() -> Mapping[str, Trigger]:
-    """Return those of the built-in effects, and then the working effects of installed packages and of the program."""
+    """Return the triggers of the built-in effects, of the working plug-ins, and of the program's own effects."""
     return {**builtin_triggers(), **_plugins()[0], **_registered}
 
 
@@ -73,10 +78,12 @@ def broken_effects() -> Mapping[str, Message]:
 def find_trigger(word: str) -> Trigger:
     """Look up an effect's name or synonym. Raise a :class:`ConfigError` if there is none, or if its plug-in is broken."""
     effects = all_triggers().values()
-    names = {_plain(each.name): each for each in effects}
-    words = {_plain(synonym): each for each in reversed([*effects]) for synonym in each.words}
-    broken = {_plain(name): why for name, why in broken_effects().items()}
-    key = _plain(word)
+    names = {_normalised_name(each.name): each for each in effects}
+    words = {
+        _normalised_name(synonym): each for each in reversed([*effects]) for synonym in each.words
+    }
+    broken = {_normalised_name(name): why for name, why in broken_effects().items()}
+    key = _normalised_name(word)
     if key in broken and key not in names:
         raise ConfigError(broken[key])
     known = words | names
@@ -92,7 +99,7 @@ def find_trigger(word: str) -> Trigger:
 def add_trigger(effect: Trigger) -> None:
     """Register an effect of the program. Raise a :class:`ConfigError` if a built-in effect or a plug-in has its name."""
     if effect.name in {NO_EFFECT, *builtin_triggers(), *_plugins()[0]}:
-        raise ConfigError(_taken(effect))
+        raise ConfigError(_name_is_taken(effect))
     _registered[effect.name] = effect
 
 
@@ -114,7 +121,7 @@ def _plugins() -> tuple[dict[str, Trigger], dict[str, Message]]:
         if isinstance(loaded, Message):
             broken[entry.name] = loaded
         elif loaded.name in {NO_EFFECT, *builtin_triggers(), *working}:
-            broken[entry.name] = _taken(loaded)
+            broken[entry.name] = _name_is_taken(loaded)
         else:
             working[loaded.name] = loaded
     return working, broken
@@ -140,12 +147,12 @@ def _load(entry: EntryPoint) -> Trigger | Message:
     return replace(loaded, package=package or entry.module, version=version or "")
 
 
-def _taken(effect: Trigger) -> Message:
+def _name_is_taken(effect: Trigger) -> Message:
     return Message(
         "the effect {name} of {package} has a name that is taken; rename it",
         {"name": effect.name, "package": effect.package},
     )
 
 
-def _plain(word: str) -> str:
+def _normalised_name(word: str) -> str:
     return re.sub(r"[\s_-]+", "_", word.strip().lower())

@@ -1,4 +1,8 @@
-"""Take the words of somebody who talks out of a spectrogram, so that the ear hears what goes on beneath them."""
+"""Estimate how much a voice raises each cell of a spectrogram, with a small dilated convolutional network.
+
+:mod:`soundini.sound.hearing.talk` uses that to classify the sound beneath speech. A *column* is one time step of 10 ms, and a
+neper is the natural logarithm of a ratio of amplitudes.
+"""
 
 from functools import cache
 from pathlib import Path
@@ -14,41 +18,44 @@ DILATIONS = (1, 2, 4, 8, 16, 32)
 """Columns between the taps of each residual layer."""
 DEEPEST = 4.6
 """Most that a cell is turned down, in nepers: 40 dB."""
-_WORD = np.ones((121, 1), np.uint8)
+_WORD_KERNEL = np.ones((121, 1), np.uint8)
 """Columns within which a voice pauses in every band: 1.2 s."""
-_RANGE = 8.0
+_RANGE_NEPERS = 8.0
 """Nepers below the loudest cell of a word's length that are told apart."""
 
 
 def voice_input(magnitudes: np.ndarray) -> np.ndarray:
-    """Measure each cell against its band between words and against the loudest nearby, and how striped its surroundings are.
+    """Compute the network's input.
+
+    Each cell gets its level above its band's floor between words, its level below the loudest cell nearby, and the strength of
+    harmonic stripes around it.
 
     Returns:
         Nepers, ``[columns, 3 * BANDS]``.
     """
     levels = np.log(magnitudes + 1e-9, dtype=np.float32)
-    loudest = cv2.dilate(levels.max(1, keepdims=True), _WORD)
-    levels = np.maximum(levels, loudest - _RANGE)
+    loudest = cv2.dilate(levels.max(1, keepdims=True), _WORD_KERNEL)
+    levels = np.maximum(levels, loudest - _RANGE_NEPERS)
     held = cv2.blur(levels, (1, 5))
-    floor = cv2.morphologyEx(held, cv2.MORPH_OPEN, _WORD, borderType=cv2.BORDER_REFLECT)
+    floor = cv2.morphologyEx(held, cv2.MORPH_OPEN, _WORD_KERNEL, borderType=cv2.BORDER_REFLECT)
     stripes = cv2.blur(np.abs(held - cv2.blur(held, (5, 1))), (7, 1))
-    return np.hstack([levels - floor, levels - loudest + _RANGE / 2, 5 * stripes - 1])
+    return np.hstack([levels - floor, levels - loudest + _RANGE_NEPERS / 2, 5 * stripes - 1])
 
 
 def voice_excess(magnitudes: np.ndarray) -> np.ndarray:
     """Estimate the nepers by which a voice raises each cell of ``[columns, BANDS]``."""
-    weights, given = _weights(), voice_input(magnitudes)
+    weights, inputs = _weights(), voice_input(magnitudes)
 
     def layer(name: str, x: np.ndarray) -> np.ndarray:
         return x @ weights[f"{name}.weight"] + weights[f"{name}.bias"]
 
-    x = layer("first", given)
+    x = layer("first", inputs)
     for number, gap in enumerate(DILATIONS):
         padded = np.pad(x.clip(0), ((gap, gap), (0, 0)))
         taps = np.hstack([padded[tap * gap :][: len(x)] for tap in range(3)])
         x += layer(f"layers.{number}", taps)
     gate, rise = np.hsplit(layer("last", x.clip(0)), 2)
-    return sigmoid(gate) * (given[:, :BANDS] + rise).clip(0)
+    return sigmoid(gate) * (inputs[:, :BANDS] + rise).clip(0)
 
 
 @cache

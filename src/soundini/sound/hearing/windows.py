@@ -1,4 +1,8 @@
-"""What the ear hears in the windows of a sound, and in any span of them."""
+"""Hold the sound classifier's output for the overlapping windows of a recording, and pool it over any span of time.
+
+Windows last about a second and begin every 250 ms. A *step* lasts 50 ms, and a *column* of the spectrogram 10 ms. A *kind* is a
+group of classes that get the same effect, and *shares* are class probabilities.
+"""
 
 from dataclasses import dataclass
 from functools import cache, cached_property
@@ -20,7 +24,11 @@ _POOLED_BANDS = 4
 
 
 def class_shares(scores: np.ndarray, logits: np.ndarray) -> np.ndarray:
-    """Weigh the kinds by their scores, and the classes within each by their logits. The labels never told those apart."""
+    """Return class probabilities.
+
+    The scores decide between kinds, and the logits between the classes of one kind, which the training labels did not tell
+    apart.
+    """
     within = softmax(logits, -1) + 1e-20
     return softmax(scores, -1) @ _same_kind() * within / (within @ _same_kind())
 
@@ -70,7 +78,7 @@ class Windows(Tags):
         """Return the windows that describe some steps, and weights that add up to 1.
 
         Louder windows count more, so the pause between two knocks is still heard as knocking. Those that also hear the
-        neighbours only count if there are no others.
+        neighbouring spans only count if there are no others.
         """
         begin, end = first * STEP, stop * STEP
         rows = slice(*np.searchsorted(self.times, (begin - WINDOW, end + WINDOW)))
@@ -89,11 +97,11 @@ class Windows(Tags):
 
 @dataclass(frozen=True, eq=False)
 class Span:
-    """Some steps of a sound, heard as a whole.
+    """The steps of a sound from ``first`` to before ``stop``, classified as a whole.
 
     Args:
         shares: the probability of each class.
-        features: of unit length.
+        features: the mean of the classifier's features, of unit length.
     """
 
     first: int

@@ -1,1 +1,1 @@
-"""The sound of each frame: its timing, class, level, push and onsets."""
+"""Give each frame of a video the class, the level and the onsets of its sound."""

@@ -1,4 +1,8 @@
-"""Align a sound with frames: where it starts, how strong it is at each frame, and what it is."""
+"""Align a recording with the frames of a video, and measure the strength of the edit in each frame.
+
+The *strength* is an envelope from 0 to 1. It follows the loudness, unless the user draws a curve or ties it to the beat. The
+*full level* of a recording is the loudness that counts as 1. The *tagger* is the sound classifier.
+"""
 
 import math
 from collections.abc import Sequence
@@ -37,11 +41,11 @@ from soundini.sound.track.timeline import CUT, Span, presence, repeated
 
 UNSEEN = 0.01
 """Strength of an effect that changes no pixel by more than two or three of 255 levels."""
-SHORTEST_PART = 0.1
+MIN_NETWORK_SECONDS = 0.1
 """Seconds of sound that a network gets at least."""
 FAINT_BAND = 0.03
 """Level of a band, as a fraction of the whole sound's, below which it counts as quiet."""
-MUSIC_AROUND = 10
+MUSIC_CONTEXT_SECONDS = 10
 """Seconds before and after the frames in which music is analysed at least."""
 MUSIC_BLOCK = 60
 """Music is analysed in whole blocks of so many seconds, so that a short edit and its previews hear exactly the same."""
@@ -49,8 +53,8 @@ CLEAR_BEAT = 0.5
 """Clarity from which a beat counts."""
 GIVEN_STRENGTH = 0.7
 """Strength that an onset has at least if the user puts it somewhere, so that it shows in silence."""
-UNDERRATED = 0.8
-"""Share of the strength that an onset is due, below which its loudness does not do."""
+UNDERRATED_SHARE = 0.8
+"""An onset is raised if its loudness gives less than this share of the strength that its peak deserves."""
 
 
 class Loader(Protocol):
@@ -111,14 +115,14 @@ class AlignedSound:
     """A sound along some frames.
 
     Args:
-        config: its settings. The offset, like ``times``, counts from the start of the first frame.
+        config: the settings of the sound. The offset, like ``times``, counts from the start of the first frame.
         duration: seconds until the end of the last frame.
         began: second of the video at which the first frame begins.
         shows_onsets: whether the user has chosen an effect with onsets. Then no bang is taken for a bump on the microphone.
-        after_silence: whether its beginning is an onset.
+        after_silence: whether the beginning of the sound is an onset.
         borders: seconds between passages that each have their own range of loudness.
         ambiences: the numbers of those passages that are clearly no noise, and so count even if they are faint.
-        unchanged: the seconds of passages that change nothing. No picture lingers into them.
+        unchanged: the seconds of passages that change nothing, such as talk. The edit does not linger into them.
     """
 
     sound: Sound | None
@@ -159,8 +163,8 @@ class AlignedSound:
     def piece(self) -> Piece:
         """The music around the frames, or a steady beat without a sound. Its seconds go on when the sound repeats."""
         first = -self.config.offset
-        begin = MUSIC_BLOCK * math.floor((first - MUSIC_AROUND) / MUSIC_BLOCK)
-        end = MUSIC_BLOCK * math.ceil((first + self.duration + MUSIC_AROUND) / MUSIC_BLOCK)
+        begin = MUSIC_BLOCK * math.floor((first - MUSIC_CONTEXT_SECONDS) / MUSIC_BLOCK)
+        end = MUSIC_BLOCK * math.ceil((first + self.duration + MUSIC_CONTEXT_SECONDS) / MUSIC_BLOCK)
         if (sound := self.sound) is None:
             return Piece.steady(begin, end)
         require_audible(sound)
@@ -170,7 +174,7 @@ class AlignedSound:
         loaded = 0.0 if sound.stretch is None else sound.stretch.begin
         if not self.config.loop:
             begin = max(begin, math.floor(loaded))  # whole seconds keep the grid of the analysis
-            end = max(min(end, loaded + full.duration), begin + SHORTEST_PART)
+            end = max(min(end, loaded + full.duration), begin + MIN_NETWORK_SECONDS)
         gain = 1 / full_level(full).reference
         around = fit_sound(
             full.mono(), end - begin, offset_s=loaded - begin, gain=gain, loop=self.config.loop
@@ -210,11 +214,11 @@ class AlignedSound:
 
     @cached_property
     def loudness(self) -> tuple[Sound | None, np.ndarray]:
-        """The same before it is :meth:`shaped`."""
+        """The result of :meth:`strength` before the user's settings have :meth:`shaped` it."""
         if self.sound is None:
             return None, np.ones(len(self.times), np.float32)
         heard, loudness = self._envelope(self.sound)
-        return self._within_its_time(heard), loudness
+        return self._muted_outside_during(heard), loudness
 
     @property
     def as_recorded(self) -> Sound | None:
@@ -229,7 +233,7 @@ class AlignedSound:
         """The sound along the frames in which onsets are found. Speech and microphone noise over it are turned down."""
         if self._ducked is None:
             return self.loudness[0]
-        return self._within_its_time(self._along_frames(self._ducked))
+        return self._muted_outside_during(self._along_frames(self._ducked))
 
     @property
     def recording(self) -> Sound:
@@ -306,15 +310,15 @@ class AlignedSound:
             return loudness
         level, onsets = full_level(self._ducked or self.sound), onset_times(heard)
         decibels = onset_levels(heard, onsets, level.reference / level.peak)
-        due = np.clip(1 + decibels / config.envelope_range, 0, 1) ** config.envelope_curve
+        deserved = np.clip(1 + decibels / config.envelope_range, 0, 1) ** config.envelope_curve
         raised = loudness.copy()
-        for onset, strength in zip(onsets, np.minimum(due, GIVEN_STRENGTH), strict=True):
+        for onset, strength in zip(onsets, np.minimum(deserved, GIVEN_STRENGTH), strict=True):
             begins = onset + ONSET_LEAD
             ages = np.array([0, MOMENT, -np.log(UNSEEN) * config.release])
             first, stop, end = np.searchsorted(self.times, begins + ages)
-            if loudness[first:stop].max(initial=0) < strength * UNDERRATED:
-                left = np.exp((begins - self.times[first:end]) / max(config.release, 1e-3))
-                raised[first:end] = np.maximum(raised[first:end], strength * left)
+            if loudness[first:stop].max(initial=0) < strength * UNDERRATED_SHARE:
+                decay = np.exp((begins - self.times[first:end]) / max(config.release, 1e-3))
+                raised[first:end] = np.maximum(raised[first:end], strength * decay)
         return raised
 
     @property
@@ -322,7 +326,7 @@ class AlignedSound:
         return parse_envelope(self.config.envelope)[0] == "loudness"
 
     def shaped(self, strength: np.ndarray) -> np.ndarray:
-        """Apply what the user has asked for to a strength: the beat, a curve, added points, and its time in the film."""
+        """Apply the user's settings to a strength: the beat, a curve, added points, and ``sound.during``."""
         strength = self.with_curve(self._pulsed(strength) if self.follows_beat else strength)
         return strength * presence(self.during, self.times, 0, self.config.transition)
 
@@ -344,7 +348,7 @@ class AlignedSound:
             heard.samples[:, : round(config.offset * heard.sample_rate)] = 0
         return heard
 
-    def _within_its_time(self, heard: Sound) -> Sound:
+    def _muted_outside_during(self, heard: Sound) -> Sound:
         if not self.config.during:
             return heard
         times = np.arange(heard.samples.shape[1]) / heard.sample_rate
@@ -423,7 +427,7 @@ class AlignedSound:
         if not loop:
             before = min(before, -offset)
             after = min(after, offset + sound.duration - self.duration)
-        length = max(before + self.duration + after, SHORTEST_PART)
+        length = max(before + self.duration + after, MIN_NETWORK_SECONDS)
         return fit_sound(sound, length, offset_s=offset + before, gain=gain, loop=loop), before
 
     def _offset(self, sound: Sound) -> float:

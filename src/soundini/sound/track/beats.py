@@ -17,7 +17,7 @@ MULTIPLES = ((0.25, 0.25), (0.5, 0.5), (1, 1.0), (2, 1.0), (4, 1.0))  # of a bea
 TEMPO_CHANGE = 6.0  # cost of a change by an octave
 TEMPO_JUMP = 1.2  # largest cost of any change
 TIGHTNESS = 400.0  # cost of a beat that is early or late, by the squared logarithm of its length
-FAINT = 0.05  # deviation of an onset curve below which nothing in it counts
+MIN_DEVIATION = 0.05  # deviation of an onset curve below which nothing in it counts
 
 
 def find_beats(onsets: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -27,12 +27,12 @@ def find_beats(onsets: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """
     rises = onsets - moving_mean(onsets, RATE // 2)
     repeats = _repeats(moving_mean(rises, 3))
-    liked = np.exp(-0.5 * (np.log2(TEMPOS / USUAL_TEMPO) / TEMPO_SPREAD) ** 2)
+    tempo_prior = np.exp(-0.5 * (np.log2(TEMPOS / USUAL_TEMPO) / TEMPO_SPREAD) ** 2)
     octaves = np.abs(np.log2(TEMPOS[:, None] / TEMPOS))
-    path = best_path(repeats * liked, np.minimum(TEMPO_CHANGE * octaves, TEMPO_JUMP))
+    path = best_path(repeats * tempo_prior, np.minimum(TEMPO_CHANGE * octaves, TEMPO_JUMP))
     seconds = np.minimum((np.arange(len(onsets)) + RATE // 2) // RATE, len(path) - 1)
     deviation = np.sqrt(moving_mean(rises**2, WINDOW))
-    beats = _track(rises / (deviation + FAINT), 60 * RATE / TEMPOS[path][seconds])
+    beats = _track(rises / (deviation + MIN_DEVIATION), 60 * RATE / TEMPOS[path][seconds])
     return beats, repeats[np.arange(len(path)), path][seconds[beats]]
 
 
@@ -58,9 +58,11 @@ def _repeats(rises: np.ndarray) -> np.ndarray:
     rows = []
     for window in windows:
         power = np.abs(np.fft.rfft(window * taper, 2 * WINDOW)) ** 2
-        likeness = np.fft.irfft(power)[:WINDOW]
-        likeness /= likeness[0] + WINDOW * FAINT**2
-        rows.append(sum(weight * np.interp(n * periods, lags, likeness) for n, weight in MULTIPLES))
+        autocorrelation = np.fft.irfft(power)[:WINDOW]
+        autocorrelation /= autocorrelation[0] + WINDOW * MIN_DEVIATION**2
+        rows.append(
+            sum(weight * np.interp(n * periods, lags, autocorrelation) for n, weight in MULTIPLES)
+        )
     return np.array(rows) / sum(weight for _, weight in MULTIPLES)
 
 
@@ -74,10 +76,10 @@ def _track(rises: np.ndarray, periods: np.ndarray) -> np.ndarray:
     for start in range(0, len(rises), shortest):
         at = np.arange(start, min(start + shortest, len(rises)))
         earlier = at[:, None] - steps
-        ways = np.where(earlier < 0, 0, totals[earlier.clip(0)])
-        ways -= TIGHTNESS * np.log(steps / periods[at, None]) ** 2
-        totals[at] += ways.max(1)
-        before[at] = at - steps[ways.argmax(1)]
+        scores = np.where(earlier < 0, 0, totals[earlier.clip(0)])
+        scores -= TIGHTNESS * np.log(steps / periods[at, None]) ** 2
+        totals[at] += scores.max(1)
+        before[at] = at - steps[scores.argmax(1)]
     last = max(0, len(rises) - round(periods[-1]))
     beats = [last + int(totals[last:].argmax())]
     while before[beats[-1]] >= 0:

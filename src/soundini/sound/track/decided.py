@@ -1,4 +1,7 @@
-"""What a job has heard and chosen, which takes the place of listening when it resumes."""
+"""The classes and regions that a job chose for a sound when it began.
+
+A resumed job uses these instead of classifying the sound again, so that its finished frames still fit.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -15,7 +18,7 @@ class Decided:
 
     Args:
         regions: the parts of the scene that were chosen for each frame, if the user named none.
-        stems: each with its own regions, if the sound was divided.
+        stems: if the sound shows several things in turn, such as a meadow and a sea, the timing and the regions of each.
     """
 
     predicted_effects: Classes
@@ -29,6 +32,6 @@ class Decided:
     stems: list[PlacedStem]
 
     def along(self, aligned: AlignedSound) -> SoundTrack:
-        """Measure a sound again, and give it these classes."""
+        """Return the track of a sound with these classes. Only its loudness is measured again."""
         kept = {n: value for n, value in vars(self).items() if n not in ("regions", "stems")}
         return SoundTrack(aligned, *aligned.strength(), **kept, is_final=True)

@@ -1,4 +1,9 @@
-"""Decide which class of the table each frame shows: by what is heard and where, or by what the user says."""
+"""Decide which row of the table of sound classes each frame shows.
+
+The classifier's probabilities (*shares*) decide, unless the user says what the sound is. Between close guesses, the one that
+suits the user's region wins. A *kind* is a group of classes that get the same effect, and a *passage* is a stretch with one
+kind.
+"""
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -14,12 +19,11 @@ from soundini.sound.hearing.table import MOTIONS, SAMPLED, SoundClass
 from soundini.sound.hearing.triggers import all_triggers, broken_effects
 from soundini.sound.track.names import class_of, sayable, snowy_forms, synonyms
 
-CLOSE = 0.25
+CLOSE_RATIO = 0.25
 """Fraction of the likeliest guess from which another is close to it."""
 UNSURE = 0.6
-"""Probability of the likeliest effect below which a passage is unclear: between 0.5 and 0.6, half of the recordings are of
-another."""
-CONCEIVABLE = 0.02
+"""Probability of the likeliest effect below which a passage is unclear. Between 0.5 and 0.6, half of the guesses are wrong."""
+MIN_RIVAL_SHARE = 0.02
 """Probability from which a guess that suits the region replaces an unsure one that does not."""
 SHORTEST_PASSAGE = 0.5
 """Seconds that a kind must lead between two others to be shown."""
@@ -52,7 +56,7 @@ def decided(
     Args:
         tags: the shares of the table's classes, ``[T, classes]``.
         effects: the likeliest effect of each frame.
-        parts: the parts of the scene of which the region consists; none if it has no say.
+        parts: the parts of the scene of which the region consists; empty if the region is not to count.
     """
     rows = list(table.values())
     undrawn = (tags * [row.effect == SAMPLED for row in rows]).argmax(1)
@@ -68,7 +72,7 @@ def decided(
             shares = tags[run].mean(0)
             row = _choose(shares, kinds[run[0]], rows, parts)
             earlier = first_of_kind.setdefault(row.kind, row)
-            returns = shares[rows.index(earlier)] >= CLOSE * shares[rows.index(row)]
+            returns = shares[rows.index(earlier)] >= CLOSE_RATIO * shares[rows.index(row)]
             chosen += [earlier if returns else row] * len(run)
     return chosen
 
@@ -76,7 +80,7 @@ def decided(
 def _choose(
     shares: np.ndarray, kind: str, rows: Sequence[SoundClass], parts: Sequence[str]
 ) -> SoundClass:
-    """Return the likeliest class of a kind, or of the best guess that suits the region if it is close or the kind is unsure."""
+    """Return the likeliest class of a kind. If no class of that kind suits the region, a rival that does may replace it."""
     kinds = np.array([row.kind for row in rows])
     suits = np.array([_suits(row, parts) for row in rows])
     if kind != NO_EFFECT and not suits[kinds == kind].any():
@@ -84,10 +88,14 @@ def _choose(
         barred = {NO_EFFECT, SAMPLED} if kind in all_triggers() else {NO_EFFECT}
         rivals = [row.kind for row in rows if _suits(row, parts) and row.effect not in barred]
         share = shares[kinds == kind].sum()
-        totals = {kind: CLOSE * share if share >= UNSURE else min(CLOSE * share, CONCEIVABLE)}
+        totals = {
+            kind: CLOSE_RATIO * share
+            if share >= UNSURE
+            else min(CLOSE_RATIO * share, MIN_RIVAL_SHARE)
+        }
         totals |= {rival: shares[kinds == rival].sum() for rival in rivals}
         kind = max(totals, key=totals.__getitem__)
-    return rows[int(np.where(kinds == kind, shares * np.where(suits, 1, CLOSE), -1).argmax())]
+    return rows[int(np.where(kinds == kind, shares * np.where(suits, 1, CLOSE_RATIO), -1).argmax())]
 
 
 def _suits(row: SoundClass, parts: Sequence[str]) -> bool:

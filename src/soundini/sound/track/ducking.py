@@ -19,16 +19,16 @@ from soundini.sound.hearing.spectra import RATE
 
 _STEP = 0.05
 """Seconds between two measurements of a level."""
-_BREATH = 1.5
-"""Seconds of the longest pause within one talk. The sound stays down through it, or it would pump."""
-_FAINTEST = 10 ** (-50 / 20)
-"""Level (RMS) below which a voice is not what was filmed."""
-_LOUD = 0.8
+_BREATH_SECONDS = 1.5
+"""Length of the longest pause within one talk. The sound stays down through the pause, or it would pump."""
+_MIN_VOICE_RMS = 10 ** (-50 / 20)
+"""A fainter voice belongs to the background."""
+_LEVEL_QUANTILE = 0.8
 """Quantile of the levels at which a voice and a sound are compared."""
-_MARGIN, _DEEPEST = 12.0, 20.0
-"""Decibels by which a sound stays below a voice, and by which it is turned down at most."""
-_ATTACK, _RELEASE = 0.3, 0.8
-"""Seconds in which the sound goes down before a talk, and in which it comes back after it."""
+_MARGIN_DB = 12.0
+"""Distance by which a sound stays below a voice."""
+_MAX_REDUCTION_DB = 20.0
+_ATTACK_SECONDS, _RELEASE_SECONDS = 0.3, 0.8
 
 
 class Talk(NamedTuple):
@@ -41,7 +41,7 @@ class Talk(NamedTuple):
 
 @once_per_file()
 def talk_of(video: Path, track: int, start: Fraction, end: Fraction) -> list[Talk]:
-    """Find the talk between two seconds of a video. Its times count from the first of them.
+    """Find the talk between two seconds of a video. The times in the result count from ``start``.
 
     Args:
         track: as for :func:`soundini.media.decoding.decode`.
@@ -49,31 +49,36 @@ def talk_of(video: Path, track: int, start: Fraction, end: Fraction) -> list[Tal
     blocks = join_blocks(decode(video, track, start, end), start, end, RATE, 2)
     waveform = np.concatenate([np.zeros(0, np.float32), *(block.mean(0) for block in blocks)])
     levels = _levels(waveform[None], RATE)
-    if levels.max(initial=0) < _FAINTEST:
+    if levels.max(initial=0) < _MIN_VOICE_RMS:
         return []
     speaks = embedded_ear().speaks_at(waveform, _STEP * (np.arange(len(levels)) + 0.5))
-    breath = np.ones((1, round(_BREATH / _STEP) | 1), np.uint8)
+    breath = np.ones((1, round(_BREATH_SECONDS / _STEP) | 1), np.uint8)
     is_talk = cv2.morphologyEx(speaks[None].astype(np.uint8), cv2.MORPH_CLOSE, breath)[0] > 0
     found = (
-        Talk(_STEP * first, _STEP * stop, float(np.quantile(levels[first:stop], _LOUD)))
+        Talk(_STEP * first, _STEP * stop, float(np.quantile(levels[first:stop], _LEVEL_QUANTILE)))
         for first, stop in runs(is_talk)
     )
-    return [talk for talk in found if talk.level >= _FAINTEST]
+    return [talk for talk in found if talk.level >= _MIN_VOICE_RMS]
 
 
 def duck_curve(sound: Sound, talks: Sequence[Talk]) -> list[tuple[float, float]]:
     """Return the corners of the gain that keeps a sound well below some talks, each as a second and decibels.
 
-    The gain is one for a whole talk, so that a wave still swells under it.
+    The gain is constant during a whole talk, so that a wave still swells under it.
     """
     levels = _levels(sound.samples, sound.sample_rate)
     corners = []
     for begin, end, voice in talks:
         under = levels[round(begin / _STEP) : round(end / _STEP)]
         if under.any():
-            above = 20 * math.log10(np.quantile(under[under > 0], _LOUD) / voice)
-            gain = -min(max(above + _MARGIN, 0), _DEEPEST)
-            corners += [(begin - _ATTACK, 0), (begin, gain), (end, gain), (end + _RELEASE, 0)]
+            above = 20 * math.log10(np.quantile(under[under > 0], _LEVEL_QUANTILE) / voice)
+            gain = -min(max(above + _MARGIN_DB, 0), _MAX_REDUCTION_DB)
+            corners += [
+                (begin - _ATTACK_SECONDS, 0),
+                (begin, gain),
+                (end, gain),
+                (end + _RELEASE_SECONDS, 0),
+            ]
     return corners
 
 

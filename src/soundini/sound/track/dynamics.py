@@ -1,4 +1,8 @@
-"""How sampled frames follow a sound through time: its loudness, its onsets, and the motion of what it shows."""
+"""Compute how a sampled edit follows its sound from frame to frame: its level, its onsets and its motion.
+
+The sound's *picture* is what is shown for it, such as a sea, and a *look* is the table's description of a picture. The *driver*
+is the sound that sets the *strength* of the edit, from 0 to 1.
+"""
 
 from dataclasses import dataclass, replace
 
@@ -25,47 +29,46 @@ from soundini.sound.track.onsets import (
 )
 from soundini.sound.track.push import Push
 
-LEAST_RISE = 0.2
-RISE_TIME = 0.3
-"""Of a sound that does not strike, an onset counts if the strength rises so much in so many seconds. Crackles do not."""
-COOLING = (0.1, 1.1)
-"""Seconds after an onset between which an explosion turns to smoke, while the sound is at about half of its peak."""
+MIN_ONSET_RISE = 0.2
+RISE_SECONDS = 0.3
+"""In a steady sound, an onset counts if the strength rises so much in so long. The crackles of a fire do not."""
+COOLING_SECONDS = (0.1, 1.1)
+"""Times after an onset between which an explosion turns to smoke, while the sound is at about half of its peak."""
 BRIEF_ATTACK = 0.05
 """Seconds in which the envelope of the pipeline rises. Looking further ahead would flatten a swell."""
 LINGERS = 1.5
 """Seconds for which a picture outlasts its sound before it fades."""
-LEAVING = 0.45
-"""Seconds in which it leaves if a passage follows that changes nothing."""
-QUIET = 0.15
+FADE_OUT_SECONDS = 0.45
+"""Time in which a picture leaves if talk or silence follows."""
+QUIET_SHARE = 0.15
 """Fraction of the highest strength below which a frame keeps the picture of the sound before."""
-STEADIED = 1.5
-"""Seconds over which the sound is averaged for a picture."""
+AVERAGED_SECONDS = 1.5
 FULL_FROM = 0.1
 """Level below which an edit fades out."""
-FORESIGHT = 1.5
-"""Seconds by which the classifier hears a bang before it happens."""
+FORESIGHT_SECONDS = 1.5
+"""Time by which the classifier reports a bang before it happens."""
 LASTING = ("still", "soft")
-"""Pictures that do not follow quick changes of the loudness."""
+"""Treatments of the pictures that do not follow quick changes of the loudness, such as meadows and clouds."""
 STRIKING = ("explosion", "thunderstorm")
-"""Pictures that take the onsets of their effects."""
+"""Treatments of the pictures that use the onsets of the drawn effects with the same names."""
 
 
 @dataclass(frozen=True, eq=False)
 class Dynamics:
-    """The time, class, level and onset of each of ``T`` frames. A frame is the same in every slice of it.
+    """The time, class, level and onset of each of ``T`` frames. Slicing changes no frame's values.
 
     Args:
         times: second of the video at which a frame begins, and ``durations`` the seconds that it lasts.
-        look: its :class:`~soundini.sound.hearing.table.Look`, which is a row of the table unless words replace the sound.
-        heard: the frame in which that was heard. In a pause, it is an earlier one.
+        look: the frame's :class:`~soundini.sound.hearing.table.Look`, which is a row of the table unless words replace the sound.
+        heard: the frame from whose sound the look was chosen. In a pause, that is an earlier frame.
         level: the strength, in [0, 1]. At an onset, and at the beginning, it takes no time to rise.
-        held: the same, held through pauses.
+        held: the level, held through pauses.
         is_hit: whether an onset falls into a frame. Jobs store it under this name.
         age: seconds since the last onset, or since the sound began.
         peak: the highest level since then.
         smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
         flowing: the :class:`~soundini.sound.hearing.looks.Flowing` of a surface.
-        push: None where the sound moves nothing: without our aids, and in jobs that began without it.
+        push: how hard the sound drives the motion; None if ``sampling.aids`` is off, or if a job began without it.
         curve: the user's curve, from 0 to 1, if the envelope has one.
     """
 
@@ -96,12 +99,12 @@ class Dynamics:
         attack: float = FULL_AFTER,
         push: Push | None = None,
     ) -> Dynamics:
-        """Follow a sound.
+        """Compute the dynamics of a sound along some frames.
 
         Args:
             edges: the times of the frames, and the end of the last.
             ages: seconds since the last onset of the :func:`striking_effects`, or None to find onsets as in any other sound.
-            attack: seconds by which the level looks ahead at the beginning, and at an onset of a sound that does not strike.
+            attack: seconds by which the level looks ahead at the beginning, and at an onset of a steady sound.
         """
         shown, times = shown[heard], edges[:-1]
         starts, treatments = times - times[0], treatments_of(shown.by_frame)
@@ -109,22 +112,24 @@ class Dynamics:
         peaks = np.array([strength[i:end].max() for i, end in enumerate(ends)])
         is_onset = np.diff(onset_ages(driver, times), prepend=0) < 0
         if driver.given_times is None and not driver.follows_beat:
-            is_onset &= peaks - np.interp(starts - RISE_TIME, starts, strength) >= LEAST_RISE
+            is_onset &= peaks - np.interp(starts - RISE_SECONDS, starts, strength) >= MIN_ONSET_RISE
         first = int(np.argmax(strength > FAINT))
         is_onset[first] |= 0 < starts[first] <= FULL_AFTER  # too early to be detected
-        strikes = np.isin(treatments, STRIKING) & (ages is not None)
+        uses_effect_onsets = np.isin(treatments, STRIKING) & (ages is not None)
         ages = np.zeros(len(starts)) if ages is None else ages
-        is_onset = np.where(strikes, np.diff(ages, prepend=0) < 0, is_onset)
+        is_onset = np.where(uses_effect_onsets, np.diff(ages, prepend=0) < 0, is_onset)
         level = without_attack(
             strength,
             times,
             np.flatnonzero(is_onset).tolist(),
-            np.where(strikes, FULL_AFTER, attack),
+            np.where(uses_effect_onsets, FULL_AFTER, attack),
         )
         level *= (ages < AGE_BEFORE_FIRST_ONSET) | (treatments != "explosion")
         held = held_strength(level, times, driver)
-        held = _gathering(held, is_onset & (treatments == "thunderstorm"), driver)
-        begins = is_onset | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)
+        held = _gather_storm(held, is_onset & (treatments == "thunderstorm"), driver)
+        begins = is_onset | (
+            np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~uses_effect_onsets
+        )
         spans = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
         age, peak, smoke = np.concatenate([_since_onset(*span) for span in spans], 1)
         return cls(
@@ -135,7 +140,7 @@ class Dynamics:
             level,
             held,
             is_onset,
-            np.where(strikes, ages, age),
+            np.where(uses_effect_onsets, ages, age),
             peak,
             smoke,
             np.fromiter(shown.flowing(push.clock if push else starts, speed), object),
@@ -180,11 +185,11 @@ def striking_effects(shown: ShownLooks) -> list[Trigger]:
 
 
 def wait_for_bangs(shown: ShownLooks, heard: np.ndarray, ages: np.ndarray) -> np.ndarray:
-    """Return :attr:`Dynamics.heard` with the sound before an explosion going on until its bang."""
+    """Return :attr:`Dynamics.heard`, changed so that the look before an explosion lasts until the bang itself."""
     heard = heard.copy()
     for first, stop in runs(treatments_of(shown.by_frame[heard]) == "explosion"):
         bang = next((row for row in range(first, stop) if ages[row] < ages[row - 1]), stop)
-        is_due = bang < stop and ages[bang - 1] - ages[first] < min(FORESIGHT, ages[first])
+        is_due = bang < stop and ages[bang - 1] - ages[first] < min(FORESIGHT_SECONDS, ages[first])
         if first and (is_due or ages[first] >= AGE_BEFORE_FIRST_ONSET):
             heard[first:bang] = heard[first - 1]
     return heard
@@ -194,12 +199,12 @@ def _since_onset(times: np.ndarray, level: np.ndarray) -> np.ndarray:
     """Return the age, the peak and the smoke of the frames from one onset to the next."""
     peak = np.maximum.accumulate(level)
     cooled = np.cumsum(np.diff(times, prepend=times[0]) * (1.6 - level / np.maximum(peak, 1e-3)))
-    return np.array([times - times[0], peak, smoothstep(cooled, *COOLING)])
+    return np.array([times - times[0], peak, smoothstep(cooled, *COOLING_SECONDS)])
 
 
 def last_heard(strength: np.ndarray) -> np.ndarray:
-    """Return for each frame the last one that is loud enough to say what the sound is, or else the first such."""
-    heard = np.flatnonzero(strength >= QUIET * strength.max())
+    """Return for each frame the latest frame that is loud enough to classify. Frames before the first loud one get that one."""
+    heard = np.flatnonzero(strength >= QUIET_SHARE * strength.max())
     return heard[(np.searchsorted(heard, np.arange(len(strength)), "right") - 1).clip(0)]
 
 
@@ -213,7 +218,7 @@ def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound)
     for begin, end in driver.unchanged:
         rows = slice(*driver.times.searchsorted((begin, end)))
         # Cubed, because water recedes only over the lowest tenth of the strength.
-        held[rows] *= (1 - (driver.times[rows] - begin) / LEAVING).clip(0) ** 3
+        held[rows] *= (1 - (driver.times[rows] - begin) / FADE_OUT_SECONDS).clip(0) ** 3
     return np.minimum(held, driver.presence)
 
 
@@ -221,7 +226,7 @@ def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.nda
     """Return how far a picture has arrived in each frame, from 0 to 1. It takes as long as a curve of the user's says.
 
     Args:
-        is_stem: whether it comes and goes with its passages, so that its loudness does not count here.
+        is_stem: whether the picture is one of several, and comes and goes with its passages, whatever the loudness.
     """
     times, curve = dynamics.times, dynamics.curve
     if curve is None:
@@ -230,20 +235,22 @@ def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.nda
         return dynamics.held
     # The sound arrives as it would without the curve. Where that is nearly 0, the level does not tell how loud the sound is.
     level = np.divide(dynamics.held, curve, out=np.ones_like(curve), where=curve > FULL_FROM)
-    there = np.minimum(level / FULL_FROM, 1)
+    present = np.minimum(level / FULL_FROM, 1)
     if is_stem:
         spans = parse_during(config.during) or [(0.0, np.inf)]
-        there = np.any([(begin <= times) & (times < end) for begin, end in spans], 0) * 1.0
+        present = np.any([(begin <= times) & (times < end) for begin, end in spans], 0) * 1.0
     has_begun = np.isin(treatments_of(dynamics.look), STRIKING) & dynamics.is_hit
     arrived = np.zeros(len(times))
-    for first, stop in runs(there > 0):
+    for first, stop in runs(present > 0):
         rows = slice(max(0, first - 1), stop + 1)
         seconds = config.transition
         if first and stop < len(times):  # a short one is still shown in full
             seconds = min(seconds, (times[stop] - times[first]) / 3)
-        come = limit_rise(there[rows], times[rows], seconds)
-        come = np.where(has_begun[rows].cumsum(), there[rows], come)  # or a bolt would be faint
-        arrived[rows] = _limit_fall(come, times[rows], seconds)
+        rising = limit_rise(present[rows], times[rows], seconds)
+        rising = np.where(
+            has_begun[rows].cumsum(), present[rows], rising
+        )  # or a bolt would be faint
+        arrived[rows] = _limit_fall(rising, times[rows], seconds)
     return curve * arrived.clip(0, 1)
 
 
@@ -257,7 +264,7 @@ def _limit_fall(values: np.ndarray, times: np.ndarray, seconds: float) -> np.nda
     return limit_rise(values[::-1], -times[::-1], seconds)[::-1]
 
 
-def _gathering(held: np.ndarray, is_bolt: np.ndarray, driver: AlignedSound) -> np.ndarray:
+def _gather_storm(held: np.ndarray, is_bolt: np.ndarray, driver: AlignedSound) -> np.ndarray:
     """Let a storm gather before a bolt, so that its sky does not jump."""
     held, times, seconds = held.copy(), driver.times, driver.config.transition
     for bolt in np.flatnonzero(is_bolt & may_linger(driver)).tolist():
@@ -268,6 +275,7 @@ def _gathering(held: np.ndarray, is_bolt: np.ndarray, driver: AlignedSound) -> n
 
 
 def may_linger(driver: AlignedSound) -> bool:
+    """Return whether the strength follows the loudness alone, without a curve or a beat."""
     config = driver.config
     return parse_envelope(config.envelope) == ("loudness", ()) and not config.envelope_points
 
@@ -278,8 +286,8 @@ def class_shares(track: SoundTrack) -> np.ndarray:
 
 
 def steadied(rows: np.ndarray, track: SoundTrack) -> np.ndarray:
-    """Average rows over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound."""
+    """Average rows over :data:`AVERAGED_SECONDS` seconds, the loud moments most. A pause is not another sound."""
     count = len(rows)
-    reach = min(round(STEADIED / 2 * count / max(track.aligned.duration, 1e-3)), count)
+    reach = min(round(AVERAGED_SECONDS / 2 * count / max(track.aligned.duration, 1e-3)), count)
     weighted = (rows * (track.strength[:, None] ** 2 + 1e-3)).astype(np.float32)
     return cv2.blur(weighted, (1, 2 * reach + 1), borderType=cv2.BORDER_CONSTANT)

@@ -1,4 +1,7 @@
-"""Name what a passage may be, with the word that asks for each and the picture that it would get."""
+"""List the classifier's best guesses for a passage of a sound, so that a user can pick another.
+
+Each guess has the word that asks for it, and its *picture*: what the edit would show, such as a sea.
+"""
 
 from dataclasses import dataclass
 
@@ -8,7 +11,7 @@ from soundini.sound.hearing.said import short_name
 from soundini.sound.hearing.table import SoundClass, read_table
 from soundini.sound.track.passages import Passage
 
-_GUESSES = 3
+_MAX_GUESSES = 3
 _LEAST_SHARE = 0.01
 
 
@@ -17,8 +20,8 @@ class Guess:
     """What a passage may be.
 
     Args:
-        name: of its kind, as ``soundini hear`` prints it.
-        word: the value of ``sound.heard_as`` that asks for its picture.
+        name: the kind of sound, as ``soundini hear`` prints it.
+        word: the value of ``sound.heard_as`` that asks for this guess.
         picture: the phrase of the table, or the name of an effect that is drawn. It is empty if nothing changes.
     """
 
@@ -35,16 +38,18 @@ class Guess:
 
     @property
     def said(self) -> str:
-        """Its name if that asks for the same picture, and otherwise its word. Both crickets and an owl are a night."""
+        """The text to print. That is the name, unless ``--heard-as`` with the name would give another picture."""
         first = next((row for row in read_table().values() if row.effect == self.name), None)
         return self.name if first is None or phrase_of(first) == self.picture else self.word
 
 
 def guesses_of(passage: Passage, chosen: SoundClass) -> tuple[Guess, ...]:
-    """Return the likeliest kinds, each with its likeliest class, or with the one that the ear has chosen."""
+    """Return the likeliest kinds, each with its likeliest class, or with ``chosen`` if that is of the kind."""
     track = passage.track
     rows: dict[str, SoundClass] = {} if track.is_labelled else {chosen.kind: chosen}
     for name in track.predicted_classes.weighted(track.strength):
         rows.setdefault(track.table[name].kind, track.table[name])
     likely = ((rows[kind], share) for kind, share in track.summary.items() if kind in rows)
-    return tuple(Guess.of(row, share) for row, share in likely if share >= _LEAST_SHARE)[:_GUESSES]
+    return tuple(Guess.of(row, share) for row, share in likely if share >= _LEAST_SHARE)[
+        :_MAX_GUESSES
+    ]

@@ -1,4 +1,8 @@
-"""Classify a sound over time."""
+"""Classify a sound along the frames of a video, and choose the effect and the sound class that each frame shows.
+
+A *listener* is a sound classifier, and *shares* are its probabilities. The *table* says what is shown for each class. Classes
+that no effect can draw have the effect ``SAMPLED``, since only diffusion can show them.
+"""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -24,7 +28,7 @@ from soundini.sound.track.names import (
     snowy_forms,
 )
 
-NAMED_EVERY = 0.25
+MOMENT_SECONDS = 0.25
 """Seconds between two moments whose classes are listed, in a sound of up to two minutes."""
 MAX_MOMENTS = 480
 UNNAMED_WEIGHT = 0.03
@@ -69,12 +73,12 @@ class SoundTrack:
         predicted_classes: the probabilities of the listener's own classes.
         chosen_effects: the effects that are applied: those that the user names, otherwise ``predicted_effects``.
         chosen_classes: the classes of the table that are applied: one for each passage, unless the user mixes them.
-        named: effects that the sound's name mentions, or else classes without one.
+        named: the effects that the file's name mentions, or else the classes that it mentions.
         is_labelled: whether the user or a text says what the sound is.
         table: what each class looks like; empty if the listener has no table.
         described: class that the edit's text describes, if any.
         also_heard: the classes of a second sound, such as the ambience beneath a bang; 0 where there is none.
-        is_final: whether it comes from a job, so that nothing is chosen again.
+        is_final: whether the track comes from a stored job, so that nothing is chosen again.
     """
 
     aligned: AlignedSound
@@ -174,8 +178,10 @@ def listen(
         if isinstance(listener, Tagger):
             listener = listener.with_table(aligned.config.table, _effect_named)
             table = listener.table
-        once = aligned.for_tagger() if table else aligned
-        waveform, times, window = once.for_network(listener.sample_rate, listener.window_seconds)
+        first_play = aligned.for_tagger() if table else aligned
+        waveform, times, window = first_play.for_network(
+            listener.sample_rate, listener.window_seconds
+        )
         shares = listener(waveform, times, window)
         if isinstance(listener, Tagger) and window is None:
             also_heard = Classes(listener.classes, listener.also_heard(waveform, times))
@@ -209,7 +215,7 @@ def choose_classes(track: SoundTrack, said: str, parts: Sequence[str]) -> SoundT
         chosen_effects = _by_effect(chosen_classes, table, sayable(predicted_effects.names))
     elif table:
         chosen_effects = (
-            _without_guesses(predicted_effects, predicted_classes, table)
+            _without_weak_guesses(predicted_effects, predicted_classes, table)
             if SAMPLED in predicted_effects.names
             else predicted_effects
         )
@@ -274,10 +280,10 @@ def says_undrawn(config: SoundConfig) -> bool:
     return any((table[name].effect if name in table else name) == SAMPLED for name in names)
 
 
-def _without_guesses(
+def _without_weak_guesses(
     predicted_effects: Classes, predicted_classes: Classes, table: Mapping[str, SoundClass]
 ) -> Classes:
-    """Take out the classes that no effect draws where an effect is likelier than each of them. Many guesses add up to none."""
+    """Drop ``SAMPLED`` where it leads only as a sum of many classes that are each less likely than a drawn effect."""
     undrawn = predicted_classes.shares[
         :, [table[name].effect == SAMPLED for name in predicted_classes.names]
     ].max(1)
@@ -319,7 +325,7 @@ def _weighted_by_name(
 
 def hear(sound: Sound, listener: Listener | None, config: SoundConfig) -> SoundTrack:
     """Classify a whole sound at evenly spaced moments, whatever ``heard_as`` says."""
-    count = max(1, min(MAX_MOMENTS, round(sound.duration / NAMED_EVERY)))
+    count = max(1, min(MAX_MOMENTS, round(sound.duration / MOMENT_SECONDS)))
     times = (np.arange(count) + 0.5) * sound.duration / count
     return listen(PlacedSound.alone(sound, config).along(times, (0, sound.duration)), listener)
 

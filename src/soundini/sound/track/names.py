@@ -1,4 +1,7 @@
-"""Words for kinds of sound: in file names, and as users say them."""
+"""Find the kind of sound that some words name: a file's name, the value of ``sound.heard_as``, or a text prompt.
+
+The classifier's guesses are weighted by a file's name, so that ``rain_on_leaves.wav`` is more likely rain.
+"""
 
 import difflib
 import re
@@ -24,13 +27,13 @@ rolling rumble rumbles rumbling rushing rustle rustling sample samples seamless 
 sound sounds soundscape splash splashing steady stereo strike strikes strong take taken test track trickle
 trickling v version wav whistling
 """
-"""Words after a kind of sound that leave its meaning: it rains in "rain on a roof" and "rain loop", not in "rain stick"."""
+"""Words that leave the meaning of a name before them: it rains in "rain on a roof" and "rain loop", not in "rain stick"."""
 
 
 NEGATIONS = frozenset({"no", "non", "not", "without", "minus", "anti"})
 
 
-CHANGED_BY = {
+MEANING_CHANGERS = {
     "fire": {"cease", "covering", "friendly", "gun", "open", "machine", "rapid", "rifle", "under"},
     "bomb": {"bath", "photo"},
     "bang": {"big"},
@@ -61,7 +64,7 @@ _MENTIONS = {
 
 
 def snowy_forms() -> dict[str, str]:
-    """Return the effects that others turn into in snow, by the names of those. No sound is heard as such a form."""
+    """Map each effect that looks different in snow, such as wind, to its snowy variant. No sound is heard as such a variant."""
     return {each.snowy_form_of: name for name, each in all_triggers().items() if each.snowy_form_of}
 
 
@@ -72,7 +75,7 @@ def synonyms(name: str) -> tuple[str, ...]:
 
 
 def sayable(classes: Sequence[str]) -> tuple[str, ...]:
-    """Add the other effects to the classes of a pack that knows any effect. Users may say that a sound is one of these."""
+    """Return what ``sound.heard_as`` may name: a classifier's classes and, if any of those is an effect, all effects."""
     effects = all_triggers()
     return tuple(
         classes if effects.keys().isdisjoint(classes) else dict.fromkeys((*classes, *effects))
@@ -143,19 +146,18 @@ def _named_in(words: list[str], known: list[tuple[str, list[str]]]) -> set[str]:
     """Return the kinds that a phrase names. It is read from its end."""
     named: set[str] = set()
     neutral = set(NEUTRAL_WORDS.split())
-    counts = {
-        len(words)
-    }  # where a phrase, or something that leaves the meaning of the word before, begins
+    # A name counts only if it ends at the end of the phrase, at a neutral word, or at another name.
+    valid_ends = {len(words)}
     for at in reversed(range(len(words))):
         if words[at] in neutral:
-            counts.add(at)
+            valid_ends.add(at)
         before = words[at - 1] if at else ""
         for name, word in known:
             end = at + len(word)
-            changed = before in NEGATIONS or before in CHANGED_BY.get(" ".join(word), ())
-            if words[at:end] == word and end in counts and not changed:
+            changed = before in NEGATIONS or before in MEANING_CHANGERS.get(" ".join(word), ())
+            if words[at:end] == word and end in valid_ends and not changed:
                 named.add(name)
-                counts.add(at)
+                valid_ends.add(at)
     return named
 
 
@@ -178,9 +180,19 @@ def no_classes() -> ConfigError:
     )
 
 
-_SCENE = ("sky", "ground", "water", "plants", "building", "mountain", "person", "animal", "vehicle")
+_COMMON_SCENE_WORDS = (
+    "sky",
+    "ground",
+    "water",
+    "plants",
+    "building",
+    "mountain",
+    "person",
+    "animal",
+    "vehicle",
+)
 """Words for what is in most pictures. The mean of their embeddings is what all texts have in common."""
-_LEAST_LIKENESS = 0.3
+_MIN_COSINE = 0.3
 """Cosine between a text and the words for a kind below which the text describes something else."""
 
 
@@ -192,8 +204,8 @@ def described_kind(text: str, embed: Callable[[Sequence[str]], Any]) -> str:
     effects = all_triggers()
     words = [(name.replace("_", " and "), *effect.words) for name, effect in effects.items()]
     sentences = [f"a photo of {' or '.join(of_effect)}" for of_effect in words]
-    embeds = embed([text, *sentences]) - embed(_SCENE).mean(0)
+    embeds = embed([text, *sentences]) - embed(_COMMON_SCENE_WORDS).mean(0)
     described, *kinds = embeds / embeds.norm(dim=-1, keepdim=True).clamp_min(1e-12)
     likeness = {name: float(described @ kind) for name, kind in zip(effects, kinds, strict=True)}
     best = max(likeness, key=likeness.__getitem__)
-    return best if likeness[best] >= _LEAST_LIKENESS else ""
+    return best if likeness[best] >= _MIN_COSINE else ""

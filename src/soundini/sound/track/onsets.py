@@ -1,4 +1,8 @@
-"""The onsets of a sound, and how strong effects are. Both are limited so that none flashes more than three times a second."""
+"""Find the onsets that an edit follows, and compute its strength in each frame, from 0 to 1.
+
+The *driver* is the sound that sets both. They are limited so that no effect flashes more than three times a second. An effect
+*strikes* if it reacts to onsets, as lightning does.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -13,7 +17,7 @@ from soundini.sound.track.timeline import presence
 
 FLASH_GAP = 0.385
 """Seconds between two flashes at least. WCAG 2.3.1 allows three in a second; the rest is room for the rounding to frames."""
-RIPPLE = 0.05
+MIN_FLASH_SWING = 0.05
 """Swing of the strength that is too small for a flash, as a fraction of its height."""
 PAUSE = 2 * FLASH_GAP
 """Seconds of a dip through which an effect that flashes by itself keeps its strength, or the dip would be one more flash."""
@@ -25,14 +29,14 @@ FAINT = 0.05
 """Strength up to which a sound has not begun."""
 FULL_AFTER = 0.15
 """Seconds after an onset at which the strength tells how loud it is."""
-GIVEN_HOLD = 0.6
-GIVEN_FADE = 0.4
+GIVEN_HOLD_SECONDS = 0.6
+GIVEN_FADE_SECONDS = 0.4
 """Seconds for which an onset that the user gave keeps its least strength, and in which that then falls to a third."""
 FIRST_AGE = 1 / 24
 """Most seconds that an onset is old in the first frame that shows it. At a low frame rate, its flash would be over."""
 AGE_BEFORE_FIRST_ONSET = 60.0
 """Age of the onset before the first one that the user gave, in seconds. Nothing is left of it."""
-ROUNDING = 0.05
+ROUNDING_SECONDS = 0.05
 """Seconds by which onsets that are a gap apart may come closer when they are rounded to frames."""
 
 
@@ -43,25 +47,25 @@ def strength_and_onsets(
     recipe: Recipe,
     lingers: np.ndarray,
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Return the strength of each frame, the frame that holds the last onset before it, or 0, and the second of that onset.
+    """Return the strength of each frame, and the frame and the second of its latest onset. Without one, that is frame 0.
 
     Args:
         lingers: seconds for which the loudness of each frame is held. What the user has asked for is applied after that.
     """
     starts = times - times[0]
-    pulses = any(effect.has_hits for effect in effects)
-    least = least_strength(driver) * (pulses and not driver.follows_beat)
+    has_onsets = any(effect.has_hits for effect in effects)
+    least = least_strength(driver) * (has_onsets and not driver.follows_beat)
     loudness = driver.loudness[1]
     if driver.follows_loudness:
         if any(effect.strikes for effect in effects):
             loudness = driver.with_brief_onsets(loudness)
         loudness = lingering(np.maximum(loudness, least), times, lingers)
     envelope = np.maximum(driver.shaped(loudness), least)
-    if not pulses:  # an onset at the beginning of its time is not faded
+    if not has_onsets:  # an onset at the beginning of its time is not faded
         envelope = np.minimum(envelope, driver.presence)
     strength = scaled_strength(envelope, recipe)
     if recipe.effect.limit_flashes:
-        strength = without_flicker(strength, starts, PAUSE * pulses)
+        strength = without_flicker(strength, starts, PAUSE * has_onsets)
     onsets = effect_onsets(driver, starts, effects, recipe)
     holding = np.searchsorted(starts, onsets, "right") - 1
     passed = np.searchsorted(onsets, starts, "right")
@@ -71,7 +75,7 @@ def strength_and_onsets(
     before = strength[starts < min(onsets, default=0) - FULL_AFTER]
     is_sudden = before.size > 0 and (not before.any() or driver.opens_quietly)
     waits = is_sudden or (driver.given_times is not None and 0 not in holding)
-    before_first = AGE_BEFORE_FIRST_ONSET * (waits and pulses) * (passed == 0)
+    before_first = AGE_BEFORE_FIRST_ONSET * (waits and has_onsets) * (passed == 0)
     return strength, last, onset_seconds - before_first
 
 
@@ -86,7 +90,7 @@ def effect_onsets(
 
 
 def onset_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
-    """Return the seconds from the last onset to each frame, for what shows onsets without being an effect."""
+    """Return the seconds from the latest onset to each frame, for materials and sampled frames."""
     starts = times - times[0]
     onsets = find_onsets(driver, starts, FLASH_GAP)
     if driver.given_times is None and not driver.follows_beat:
@@ -119,16 +123,16 @@ def find_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarr
     given = given[(given > -SAME_TIME) & (given < driver.duration)]
     holding = times[np.searchsorted(times, given + SAME_TIME, "right") - 1]
     given = np.where(given - holding < SAME_TIME, holding, given)
-    return given[strongest(holding, np.ones(len(given)), max(0.0, gap - ROUNDING))]
+    return given[strongest(holding, np.ones(len(given)), max(0.0, gap - ROUNDING_SECONDS))]
 
 
 def least_strength(driver: AlignedSound) -> np.ndarray:
-    """Return the strength that shows the onsets of ``sound.times`` in each frame, however quiet the sound is."""
+    """Return the minimum strength of each frame, which shows the onsets of ``sound.times`` however quiet the sound is."""
     onsets = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
     ages = driver.times - onsets[np.searchsorted(onsets, driver.times, "right") - 1]
-    left = np.exp(-np.maximum(ages - GIVEN_HOLD, 0) / GIVEN_FADE)
-    there = presence(driver.during, driver.times, 0, driver.config.transition)
-    return (GIVEN_STRENGTH * left).astype(np.float32) * there
+    left = np.exp(-np.maximum(ages - GIVEN_HOLD_SECONDS, 0) / GIVEN_FADE_SECONDS)
+    present = presence(driver.during, driver.times, 0, driver.config.transition)
+    return (GIVEN_STRENGTH * left).astype(np.float32) * present
 
 
 def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> np.ndarray:
@@ -156,7 +160,7 @@ def earlier_onsets(
     Each has its number, which is -1 where there is none, its age, the camera's shift since, its highest strength and its last.
 
     Args:
-        numbers: of an onset in each frame.
+        numbers: the number that an onset would get in each frame.
         onset_seconds: second of the last onset at each frame.
         moved: the camera's shift since ``begins``, the first frame of each frame's shot.
     """
@@ -185,12 +189,12 @@ def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
 
 
 def as_sampled(recipe: Recipe) -> Recipe:
-    """Raise a lower amount to 1, for sampled frames. Their compositor shows less of the same samples."""
+    """Raise ``effect.amount`` to 1 for sampling. A lower amount is applied when the samples are composited."""
     return recipe.replace(effect__amount=1) if 0 < recipe.effect.amount < 1 else recipe
 
 
 def without_flicker(strength: np.ndarray, times: np.ndarray, pause: float = 0.0) -> np.ndarray:
-    """Keep the falls of a strength a gap apart, and its rises too.
+    """Keep the falls of a strength :data:`FLASH_GAP` apart, and its rises too.
 
     A short dip that comes too soon is filled, and a long one begins later. So the strength still rises with the sound.
 
@@ -214,18 +218,18 @@ def without_flicker(strength: np.ndarray, times: np.ndarray, pause: float = 0.0)
 
 
 def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
-    """Yield the last frame of a peak, of the dip after it, and of the next peak. The first dip may follow no peak, but -1."""
+    """Yield the last frame of a peak, of the dip after it, and of the next peak. If no peak precedes a dip, the first is -1."""
     values = strength.tolist()
     top, bottom, next_top = -1, 0, None
     for frame, value in enumerate(values):
         if next_top is None:
             if value <= values[bottom]:
                 bottom = frame
-            elif values[bottom] < (1 - RIPPLE) * value:
+            elif values[bottom] < (1 - MIN_FLASH_SWING) * value:
                 next_top = frame
         elif value >= values[next_top]:
             next_top = frame
-        elif value < (1 - RIPPLE) * values[next_top]:
+        elif value < (1 - MIN_FLASH_SWING) * values[next_top]:
             yield top, bottom, next_top
             top, bottom, next_top = next_top, frame, None
     yield top, bottom, bottom if next_top is None else next_top

@@ -1,4 +1,4 @@
-"""Notice that only the quiet opening of a recording lies under the frames."""
+"""Warn when a video ends before its recording gets loud, so that the edit would show almost nothing."""
 
 import math
 from contextlib import suppress
@@ -7,15 +7,15 @@ from soundini.errors import Message, Option, UnheardError
 from soundini.media.loudness import full_level
 from soundini.sound.track.align import AlignedSound
 
-QUIET_PART = 0.3
+MIN_STRENGTH = 0.3
 """Strength that a part has to reach for its edit to be worth the wait."""
 
 
 def quiet_opening(aligned: AlignedSound, *, is_own: bool) -> Message | None:
-    """Say where the sound begins and how to move it, if that is after the last frame. This needs no large model.
+    """Return a message that says where the sound begins and how to start there, if that is after the last frame.
 
     Args:
-        is_own: whether it is the video's own sound, which stays with its pictures.
+        is_own: whether it is the video's own sound, which stays in step with its frames.
     """
     config = aligned.config
     if aligned.sound is None or not aligned.follows_loudness or aligned.given_times is not None:
@@ -24,7 +24,7 @@ def quiet_opening(aligned: AlignedSound, *, is_own: bool) -> Message | None:
     if begins <= max(0, aligned.moments.max()) or config.loudest_at:
         return None
     with suppress(UnheardError):
-        if max(aligned.loudness[1].max(), aligned.strength()[1].max()) >= QUIET_PART:
+        if max(aligned.loudness[1].max(), aligned.strength()[1].max()) >= MIN_STRENGTH:
             return None
     second = math.floor(10 * (float(config.part[0]) + begins)) / 10
     return Message(

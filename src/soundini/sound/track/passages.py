@@ -1,4 +1,7 @@
-"""Divide a sound into passages of one kind each, and say where it is doubtful or changes nothing."""
+"""Group the frames of a classified sound into *passages* of one kind each, and warn about doubtful ones.
+
+A *kind* is a drawn effect, such as fire, or a sound class that no effect draws and that is therefore sampled by diffusion.
+"""
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
@@ -13,11 +16,11 @@ from soundini.sound.track.deciding import UNSURE, runs_of
 from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.names import snowy_forms
 
-UNSURE_CLASS = 0.2
+MIN_CLASS_SHARE = 0.2
 """Probability of the likeliest class below which there is only a heap of guesses to sample."""
-RIVAL = 0.5
+RIVAL_RATIO = 0.5
 """Fraction of a guess's probability from which another guess casts doubt on it."""
-SHORTEST_SAMPLED = 1.0
+MIN_SAMPLED_SECONDS = 1.0
 """Seconds that a sound must last to be sampled unasked. A cough in a speech changes nothing."""
 NOTICED = 0.1
 """Fraction of a sound's strength from which a passage is worth a doubt."""
@@ -31,8 +34,8 @@ class Passage:
 
     Args:
         begin: with ``end``, seconds from the first frame.
-        track: the sound at its moments.
-        weight: its fraction of the strength of the whole sound.
+        track: the rows of the whole track that lie in the passage.
+        weight: the passage's fraction of the total strength.
     """
 
     begin: float
@@ -46,67 +49,70 @@ class Passage:
 
     @property
     def name(self) -> str:
-        """Its effect, or its likeliest class if no effect draws it."""
+        """The effect, or the likeliest class if no effect draws the passage."""
         heard = self.track.main_class if self.effect == SAMPLED else None
         return heard.name if heard else self.effect
 
     @property
     def is_clear(self) -> bool:
+        """Whether the user has named the sound, or the best guess is likely enough to act on."""
         track = self.track
         if track.is_labelled or not self.weight:
             return True
-        if self.effect == SAMPLED and track.summary.get(self.name, 0) < UNSURE_CLASS:
+        if self.effect == SAMPLED and track.summary.get(self.name, 0) < MIN_CLASS_SHARE:
             return False
         is_named = self.effect == SAMPLED and self.name in track.named
         return (
             is_named
-            or track.mean_predicted.get(_base_class(self.effect, track.summary), 0) >= UNSURE
+            or track.mean_predicted.get(_without_snow(self.effect, track.summary), 0) >= UNSURE
         )
 
     @property
     def is_sure(self) -> bool:
-        """Whether it is clear, and no other class is nearly as likely."""
+        """Whether the passage is clear, and no other class is nearly as likely."""
         if self.track.is_labelled or not self.weight or self.name in self.track.named:
             return self.is_clear
         (_, share), *others = self.guesses.items()
-        return self.is_clear and (share >= UNSURE or all(s < RIVAL * share for _, s in others))
+        return self.is_clear and (
+            share >= UNSURE or all(s < RIVAL_RATIO * share for _, s in others)
+        )
 
     @property
     def is_doubtful(self) -> bool:
-        """Whether it is unsure, and would show enough for that to matter."""
+        """Whether the guess is unsure, and the passage would show enough for that to matter."""
         return self.effect != NO_EFFECT and self.weight >= NOTICED and not self.is_sure
 
     @property
     def guesses(self) -> dict[str, float]:
-        """The probability of what it is taken for, and then those of the other kinds, the likeliest first."""
+        """The probability of the chosen kind, and then those of the other kinds, the likeliest first."""
         shares = self.track.summary
-        name = _base_class(self.name, shares)
+        name = _without_snow(self.name, shares)
         return {name: shares.get(name, 0)} | shares
 
     @property
     def is_sampled(self) -> bool:
-        """Whether it is to be sampled although nobody asked for that."""
+        """Whether a drawn edit must sample the passage, because it is clearly a sound that no effect draws."""
         if self.track.is_labelled:
             return self.effect == SAMPLED and self.weight > 0
         aligned = self.track.aligned
-        lasts = self.end - self.begin >= min(SHORTEST_SAMPLED, aligned.duration)
+        lasts = self.end - self.begin >= min(MIN_SAMPLED_SECONDS, aligned.duration)
         is_there = (
             self.weight > 0
             and lasts
             and aligned.sound is not None
-            and aligned.sound.duration >= SHORTEST_SAMPLED
+            and aligned.sound.duration >= MIN_SAMPLED_SECONDS
         )
         return self.effect == SAMPLED and is_there and self.is_clear
 
 
-def _base_class(name: str, heard: Mapping[str, float]) -> str:
+def _without_snow(name: str, heard: Mapping[str, float]) -> str:
     """Return the effect that was heard, which is the plain one for a snowy form."""
     forms = (plain for plain, snowy in snowy_forms().items() if snowy == name and heard.get(plain))
     return next(forms, name)
 
 
 def passages(track: SoundTrack) -> list[Passage]:
-    """Divide a sound, or return nothing if its kinds are unknown."""
+    """Divide a track into passages, or return nothing if it has not been classified."""
     if not track.chosen_effects.names:
         return []
     times = track.aligned.times
@@ -132,7 +138,7 @@ def passages(track: SoundTrack) -> list[Passage]:
 
 
 def times_of(track: SoundTrack, is_wanted: Callable[[Passage], bool]) -> list[tuple[float, float]]:
-    """Return the seconds from the first frame between which some passages follow each other. The sound's ends are open."""
+    """Return the start and the end of each run of wanted passages, in seconds. At the ends of the track they are infinite."""
     found = passages(track)
     ends = [(found[run[0]], found[run[-1]]) for run in runs_of(map(is_wanted, found))]
     return [

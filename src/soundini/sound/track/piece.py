@@ -1,4 +1,4 @@
-"""What happens in a piece of music: beats and bars, kicks, drops, loudness and harmony."""
+"""Analyse a piece of music for the effects that follow it: beats and bars, kicks, drops, loudness and harmony."""
 
 from dataclasses import dataclass
 
@@ -23,10 +23,10 @@ CHORD_RATE = 10  # chords that are measured in a second
 CHORD_WINDOW = 4096
 CHORD_HZ = (80, 2000)
 
-REGULAR = (0.09, 0.17)  # regularity of onsets between which music comes to have a beat
+REGULARITY_RANGE = (0.09, 0.17)  # regularity of onsets between which music comes to have a beat
 FAINT_ONSET = 0.15  # onset curve around a beat from which it can be heard
-BAR_SLIP = 6.0  # cost of a bar with too few or too many beats
-WALTZ = 0.15  # by how much beats must be more alike in threes than in fours
+BAR_SLIP_COST = 6.0  # cost of a bar with too few or too many beats
+WALTZ_MARGIN = 0.15  # by how much beats must be more alike in threes than in fours
 
 KICK_RISE = 0.3  # of the bass's amplitude, as a fraction of the full level
 KICK_GAP = 0.1  # seconds
@@ -77,10 +77,12 @@ class Piece:
         onsets = 4 * flux.mean(1) + low
         beats, regularity = find_beats(onsets)
         around = moving_mean(_moving_max(onsets, 3)[beats], 3)
-        clarity = np.interp(regularity, REGULAR, (0, 1)) * np.clip(around / FAINT_ONSET - 1, 0, 1)
+        clarity = np.interp(regularity, REGULARITY_RANGE, (0, 1)) * np.clip(
+            around / FAINT_ONSET - 1, 0, 1
+        )
         notes = _notes(samples)
         drops = _drops(beats, levels, bass)
-        accents = _accents(beats, low, flux[:, SNARE].mean(1), notes) + BAR_SLIP * drops
+        accents = _accents(beats, low, flux[:, SNARE].mean(1), notes) + BAR_SLIP_COST * drops
         kicks, forces = _kicks(bass)
         fifths = np.exp(2j * np.pi * 7 * np.arange(12) / 12)
         return cls(
@@ -189,13 +191,18 @@ def _accents(
 def _counts(accents: np.ndarray) -> np.ndarray:
     """Count beats in bars of four, or of three if their accents clearly repeat so."""
 
-    def likeness(lag: int) -> float:
+    def autocorrelation(lag: int) -> float:
         return float(accents[lag:] @ accents[:-lag]) / (float(accents @ accents) + 1e-6)
 
-    meter = 3 if likeness(3) + likeness(6) > likeness(4) + likeness(8) + 2 * WALTZ else 4
+    meter = (
+        3
+        if autocorrelation(3) + autocorrelation(6)
+        > autocorrelation(4) + autocorrelation(8) + 2 * WALTZ_MARGIN
+        else 4
+    )
     first = np.arange(meter) == 0
     follows = np.roll(np.eye(meter), 1, 0)
-    return best_path(accents[:, None] * (first - 1 / meter), BAR_SLIP * (1 - follows))
+    return best_path(accents[:, None] * (first - 1 / meter), BAR_SLIP_COST * (1 - follows))
 
 
 def _kicks(bass: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

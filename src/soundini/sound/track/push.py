@@ -1,6 +1,7 @@
-"""How hard a sound pushes at each frame, and where its onsets are.
+"""Compute the *push* of a sound: how hard it drives the motion in each frame, so that waves surge when they are loud.
 
-It is measured in the recording and not along the frames, so an excerpt gets the values that it has in the whole edit.
+The push is the loudness relative to the seconds around it. It is measured in the recording and not along the frames, so an
+excerpt gets the values that it has in the whole edit. The *driver* is the sound that the edit follows.
 """
 
 import math
@@ -23,32 +24,35 @@ from soundini.sound.track.onsets import (
 )
 
 PACE = 2.25
-"""Factor on the speed of a picture at the hardest push. At the softest, it is as many times slower."""
+"""Factor on the speed of the motion at the hardest push. At the softest, the motion is as many times slower."""
 RECENT = 4
 """Number of onsets that a frame can still show."""
-_BAND = (150.0, math.inf)
-"""Frequencies in Hz that count. Wind on a microphone and its handling lie below."""
-_MOMENT = 0.2
-"""Seconds over which the power is averaged."""
-_REACH, _STEP = 5.0, 0.5
-"""Seconds on either side with which a moment is compared, and the seconds between two such comparisons."""
-_STEADY, _LEAST_SWING, _RANGE = 1.25, 4.0, 16.0
-"""Decibels from the middle that move nothing, the fewest that push fully, and the most between soft and loud."""
-_ATTACK, _RELEASE = 0.09, 0.2
-"""Seconds in which the push rises and falls by 63 %. A wave builds quickly, and runs out."""
-_SHAKING, _SETTLING = 6.0, 0.13
-"""Frequency in Hz at which an onset shakes something, and the seconds in which that falls to a third."""
-_FAINTEST, _SOFTER = 0.3, 15.0
-"""Least force of an onset, and the decibels below the loud moments around it at which its force would be 0."""
+_BAND_HZ = (150.0, math.inf)
+"""Frequencies that count. Wind on a microphone and handling noise lie below."""
+_RMS_SECONDS = 0.2
+_CONTEXT_SECONDS = 5.0
+"""Time on either side of a moment with which its level is compared."""
+_KNOT_SECONDS = 0.5
+_DEAD_ZONE_DB = 1.25
+"""Distance from the middle level within which the sound counts as steady."""
+_MIN_SWING_DB = 4.0
+"""Least distance from the middle level that pushes fully."""
+_MAX_RANGE_DB = 16.0
+_ATTACK_SECONDS, _RELEASE_SECONDS = 0.09, 0.2
+"""Time constants of the push. A wave builds quickly, and runs out slowly."""
+_SHAKE_HZ, _SHAKE_DECAY_SECONDS = 6.0, 0.13
+_MIN_ONSET_FORCE = 0.3
+_ONSET_RANGE_DB = 15.0
+"""Distance below the loud moments nearby at which the force of an onset would be 0."""
 
 
 @dataclass(frozen=True, eq=False)
 class Push:
-    """What moves the pictures of ``T`` frames. A frame is the same in every slice of it.
+    """The push in ``T`` frames. Slicing changes no frame's values.
 
     Args:
         force: from -1 in the softest moments of its passage to 1 in the loudest. A steady sound has 0.
-        clock: seconds for which the picture has moved. It runs faster the harder the sound pushes.
+        clock: the time of the animation, in seconds. It runs faster the harder the sound pushes.
         onsets: the last :data:`RECENT`, the newest first, ``[T, RECENT, 3]``. Each has its age in seconds, its force from
             0 to 1, and a number that identifies it.
     """
@@ -62,7 +66,7 @@ class Push:
         """Measure a sound along frames that begin at some seconds of the video."""
         followed, curve = parse_envelope(driver.config.envelope)
         force, strength = np.zeros(len(times)), driver.strength()[1]
-        onsets = _recent(np.zeros(0), np.zeros(0), driver.times)
+        onsets = _recent_onsets(np.zeros(0), np.zeros(0), driver.times)
         if driver.sound is not None and followed != "off":
             force, onsets = _measure(driver)
         if driver.sound is not None and followed == "loudness":
@@ -73,10 +77,10 @@ class Push:
             force = 2.0 * (strength - 1)
         if driver.given_times is not None or driver.follows_beat:
             seconds = driver.began + find_onsets(driver, times - times[0], FLASH_GAP)
-            onsets = _recent(seconds, np.ones(len(seconds)), driver.began + driver.times)
+            onsets = _recent_onsets(seconds, np.ones(len(seconds)), driver.began + driver.times)
         force = force.clip(-1, 1)
         if curve or followed != "loudness" or driver.config.envelope_points:
-            force = _unhurried(force, times)
+            force = _without_flashes(force, times)
         steps = np.diff(times, prepend=times[0]) * PACE**force
         return cls(force, times[0] + steps.cumsum(), onsets)
 
@@ -87,7 +91,7 @@ class Push:
     def jolts(self) -> np.ndarray:
         """How far the onsets have shaken something rigid (right, down), up to about 1, ``[T, 2]``."""
         ages, forces = self.onsets[..., 0], self.onsets[..., 1]
-        swings = forces * np.exp(-ages / _SETTLING) * np.cos(math.tau * _SHAKING * ages)
+        swings = forces * np.exp(-ages / _SHAKE_DECAY_SECONDS) * np.cos(math.tau * _SHAKE_HZ * ages)
         return np.outer(swings.sum(1), (0.3, 1))
 
 
@@ -96,12 +100,12 @@ def _measure(driver: AlignedSound) -> tuple[np.ndarray, np.ndarray]:
     recording = driver.recording
     assert recording.stretch is not None
     rate, begin = recording.sample_rate, recording.stretch.begin
-    # Its hops then lie at the same samples, wherever it was cut.
+    # The level is then measured at the same samples, wherever the recording was cut.
     skipped = min(-round(begin * rate) % HOP, recording.samples.shape[1] - 1)
-    band = parse_band(driver.config.band) or _BAND
+    band = parse_band(driver.config.band) or _BAND_HZ
     sound = in_band(Sound(recording.mono().samples[:, skipped:], rate), *band)
     begin += skipped / rate
-    decibels = 20 * np.log10(HopStatistics.of(sound.samples, rate).rms(_MOMENT) + 1e-9)
+    decibels = 20 * np.log10(HopStatistics.of(sound.samples, rate).rms(_RMS_SECONDS) + 1e-9)
     seconds = begin + (np.arange(len(decibels)) + 0.5) * HOP / rate
     borders = np.sort(np.interp(driver.borders, driver.times, driver.moments))
     low, high = np.zeros((2, len(seconds)))
@@ -109,35 +113,37 @@ def _measure(driver: AlignedSound) -> tuple[np.ndarray, np.ndarray]:
         low[first:stop], high[first:stop] = _soft_and_loud(
             decibels[first:stop], seconds[first:stop]
         )
-    beyond, swing = decibels - (low + high) / 2, np.maximum((high - low) / 2, _LEAST_SWING)
-    force = (beyond - beyond.clip(-_STEADY, _STEADY)) / (swing - _STEADY)
-    force = _unhurried(attack_release(force.clip(-1, 1), HOP / rate, _ATTACK, _RELEASE), seconds)
+    beyond, swing = decibels - (low + high) / 2, np.maximum((high - low) / 2, _MIN_SWING_DB)
+    force = (beyond - beyond.clip(-_DEAD_ZONE_DB, _DEAD_ZONE_DB)) / (swing - _DEAD_ZONE_DB)
+    force = _without_flashes(
+        attack_release(force.clip(-1, 1), HOP / rate, _ATTACK_SECONDS, _RELEASE_SECONDS), seconds
+    )
 
     onsets = begin + ONSET_LEAD + np.array(onset_times(sound, after_silence=False))
     levels = np.interp(onsets + FULL_AFTER / 2, seconds, decibels - high)
     kept = strongest(onsets, levels, FLASH_GAP)
-    forces = (1 + levels[kept] / _SOFTER).clip(_FAINTEST, 1)
+    forces = (1 + levels[kept] / _ONSET_RANGE_DB).clip(_MIN_ONSET_FORCE, 1)
     moments = driver.moments
-    has_ended = np.clip((moments - seconds[-1]) / (2 * _RELEASE), 0, 1)
+    has_ended = np.clip((moments - seconds[-1]) / (2 * _RELEASE_SECONDS), 0, 1)
     force = np.interp(moments, seconds, force)
-    return force - has_ended * (force + 1), _recent(onsets[kept], forces, moments)
+    return force - has_ended * (force + 1), _recent_onsets(onsets[kept], forces, moments)
 
 
-def _unhurried(force: np.ndarray, seconds: np.ndarray) -> np.ndarray:
+def _without_flashes(force: np.ndarray, seconds: np.ndarray) -> np.ndarray:
     """Fill the dips of a force that come so soon after each other that flames or foam would flash."""
     return without_flicker(force + 1, seconds) - 1
 
 
 def _soft_and_loud(decibels: np.ndarray, seconds: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """Return the 10th and the 90th percentile of the levels around each."""
-    knots = _STEP * np.arange(seconds[0] // _STEP, seconds[-1] // _STEP + 2)
-    spans = seconds.searchsorted(np.add.outer(knots, (-_REACH, _REACH)))
+    knots = _KNOT_SECONDS * np.arange(seconds[0] // _KNOT_SECONDS, seconds[-1] // _KNOT_SECONDS + 2)
+    spans = seconds.searchsorted(np.add.outer(knots, (-_CONTEXT_SECONDS, _CONTEXT_SECONDS)))
     low, high = np.array([np.percentile(decibels[a:b], (10, 90)) for a, b in spans]).T
-    low = np.maximum(low, high - _RANGE)
+    low = np.maximum(low, high - _MAX_RANGE_DB)
     return np.interp(seconds, knots, low), np.interp(seconds, knots, high)
 
 
-def _recent(onsets: np.ndarray, forces: np.ndarray, moments: np.ndarray) -> np.ndarray:
+def _recent_onsets(onsets: np.ndarray, forces: np.ndarray, moments: np.ndarray) -> np.ndarray:
     """Return :attr:`Push.onsets`. Where there are too few, their force is 0."""
     latest = (onsets.searchsorted(moments, "right")[:, None] - np.arange(RECENT)).clip(0)
     seconds = np.append(-AGE_BEFORE_FIRST_ONSET, onsets)[latest]

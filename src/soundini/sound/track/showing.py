@@ -1,4 +1,8 @@
-"""When the picture of each passage shows in the film. The edit and its printed plan both follow this."""
+"""Compute the seconds in which each passage of a sound is visible in the result.
+
+A passage is a stretch with one kind of sound, and the *driver* is the sound that sets the strength of the edit. Both the edit
+and its printed plan use these times.
+"""
 
 from dataclasses import replace
 
@@ -15,13 +19,13 @@ from soundini.sound.track.timeline import Span, presence
 
 
 def beside_speech(track: SoundTrack) -> np.ndarray:
-    """Return 0 for each frame of speech or silence, and 1 for other sounds. These begin at once, and fade at their end."""
+    """Return 0 for each frame of speech or silence, and 1 for other sounds, which begin at once and fade at their end."""
     return presence(times_of(track, lambda each: each.effect != NO_EFFECT), track.aligned.times, 0)
 
 
 def without_lingering(driver: AlignedSound, track: SoundTrack) -> AlignedSound:
-    """Mark the passages of talk and silence in a driver, so that no picture lingers into them."""
-    found = _with_smoke(passages(track))
+    """Mark the passages of talk and silence in a driver, so that the edit does not linger into them."""
+    found = _passage_times(passages(track))
     return replace(driver, unchanged=tuple(x for each, x in found if each.effect == NO_EFFECT))
 
 
@@ -29,7 +33,7 @@ def as_shown(track: SoundTrack, driver: AlignedSound) -> list[tuple[Passage, Spa
     """Return the passages with the seconds of the video in which they show. One may show several times, or never."""
     shown, began = times_shown(driver), driver.began
     found = []
-    for each, (begin, end) in _with_smoke(passages(track)):
+    for each, (begin, end) in _passage_times(passages(track)):
         for first, last in driver.during if each.effect == NO_EFFECT else shown:
             if max(begin, first) < min(end, last):
                 found.append((each, (began + max(begin, first), began + min(end, last))))
@@ -50,8 +54,8 @@ def times_shown(driver: AlignedSound) -> list[Span]:
     return [(begin, end) for begin, end in within if begin < end]
 
 
-def _with_smoke(found: list[Passage]) -> list[tuple[Passage, Span]]:
-    """Give an explosion the seconds that its smoke takes from a passage without a picture."""
+def _passage_times(found: list[Passage]) -> list[tuple[Passage, Span]]:
+    """Return each passage with its seconds. An explosion lasts a little into following talk or silence, for its smoke."""
     spans = [[each.begin, each.end] for each in found]
     for n, each in enumerate(found[1:]):
         if each.effect == NO_EFFECT and found[n].effect == "explosion":

@@ -1,4 +1,7 @@
-"""Measure a sound between the words of somebody who talks over it."""
+"""Turn down the words of somebody who talks over a sound, so that the edit follows the sound and not the voice.
+
+The *ear* is the sound classifier, and a *step* lasts 23 ms.
+"""
 
 import cv2
 import numpy as np
@@ -9,16 +12,16 @@ from soundini.sound.hearing.ear import Ear
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.table import SAMPLED
 
-LASTING = (
+CONTINUOUS_EFFECTS = (
     *("fire", "rain", "thunderstorm", "sea", "river", "gust", "underwater"),
     *("smoke", "quake", "applause", SAMPLED),
 )
 """Effects of sounds that go on between words. Bangs are as short as words, and a singer is part of the music."""
-LASTING_SHARE = 0.25
+MIN_CONTINUOUS_SHARE = 0.25
 """Fraction of a recording that must be of such sounds. Otherwise the voice is what was recorded."""
 WORD_STEPS = 53
 """Steps within which a voice pauses in every band: 1.2 s. What stays loud for longer, such as a wave or thunder, is kept."""
-FAINTEST = 0.005
+ROOM_POWER = 0.005
 """Power between words, as a fraction of that with them, below which there is only the noise of a room."""
 
 
@@ -36,19 +39,19 @@ def speech_gains(ear: Ear, waveform: np.ndarray) -> np.ndarray | None:
     if not speaks.any():
         return None
     effects = ear.likeliest_effects(tags)
-    lasts = np.isin(effects, LASTING)
-    if lasts.mean() < LASTING_SHARE or not (speaks & lasts).any():
+    is_continuous = np.isin(effects, CONTINUOUS_EFFECTS)
+    if is_continuous.mean() < MIN_CONTINUOUS_SHARE or not (speaks & is_continuous).any():
         return None
     power, floor = _power_and_floor(waveform)
     times = STEP * np.arange(len(power))
-    is_spoken = np.interp(times, tags.times, speaks & (lasts | (effects == NO_EFFECT))) > 0
+    is_spoken = np.interp(times, tags.times, speaks & (is_continuous | (effects == NO_EFFECT))) > 0
     # The ear has listened between the words. The floor of a fire lies far below its crackles.
-    is_no_room = np.isin(effects[speaks], NATURE).any()
-    if not is_no_room and floor[is_spoken].sum() < FAINTEST * power[is_spoken].sum():
+    is_nature = np.isin(effects[speaks], NATURE).any()
+    if not is_nature and floor[is_spoken].sum() < ROOM_POWER * power[is_spoken].sum():
         return None
     # A fire crackles far above its floor, and rain hardly. Where nobody speaks, that can be measured.
-    is_free = ~is_spoken & (np.interp(times, tags.times, lasts) > 0)
-    excess = _usual_excess(power[is_free], floor[is_free]) if is_free.any() else 1.0
+    is_unspoken = ~is_spoken & (np.interp(times, tags.times, is_continuous) > 0)
+    excess = _usual_excess(power[is_unspoken], floor[is_unspoken]) if is_unspoken.any() else 1.0
     return np.sqrt(np.where(is_spoken, excess * floor / power, 1).clip(max=1), dtype=np.float32)
 
 

@@ -1,7 +1,8 @@
-"""Divide a soundtrack into stems: one for each picture that it shows, with all passages of that picture.
+"""Divide a soundtrack into *stems*: one for each picture that it shows, with all passages of that picture.
 
-Each stem is edited as its sound would be alone. Two overlap while one gives way to the other, and while a bang is heard over
-its ambience.
+A *picture* is what is shown for a sound, such as a meadow or a sea, and a *look* is the table's description of one. Each stem
+is edited as its sound would be alone. Two stems overlap while one gives way to the other, and while a bang is heard over its
+ambience.
 """
 
 from collections.abc import Sequence
@@ -21,7 +22,7 @@ from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.passages import SMOKE, passages
 from soundini.sound.track.timeline import Span
 
-_LONGEST_EVENT = 3.1
+_MAX_EVENT_SECONDS = 3.1
 """Seconds up to which a bang between two passages of one sound does not interrupt it."""
 
 
@@ -30,9 +31,9 @@ class Stem:
     """When one picture shows, in ``T`` frames.
 
     Args:
-        nearest: the frame of its own passages that each frame takes its sound from.
+        nearest: for each frame, the nearest one within the stem's own passages, whose sound it takes.
         spread: how far the picture has advanced over its place, from 0 to 1.
-        displaced: how far another has followed it there.
+        displaced: how far the next picture has replaced this one in that place.
     """
 
     nearest: np.ndarray
@@ -82,11 +83,11 @@ def _is_ambience(track: SoundTrack) -> bool:
 
 
 def with_drawn_knocks(track: SoundTrack) -> SoundTrack:
-    """Leave a knock or a crash over an ambience to its effect. Its sampled surface would bury the ambience for a moment."""
+    """Draw a knock or a crash that is only heard over an ambience. Sampled, it would bury the ambience for a moment."""
     if track.is_labelled or track.also_heard is None:
         return track
-    alone = track.chosen_classes.shares[~track.also_heard.shares.any(1)].any(0)
-    are_over = np.asarray(track.chosen_classes.shares.any(0) & ~alone)
+    heard_alone = track.chosen_classes.shares[~track.also_heard.shares.any(1)].any(0)
+    are_over = np.asarray(track.chosen_classes.shares.any(0) & ~heard_alone)
     drawn = {
         name: replace(row, treatment="drawn")
         for (name, row), is_over in zip(track.table.items(), are_over, strict=True)
@@ -105,14 +106,14 @@ def find_stems(track: SoundTrack, dynamics: Dynamics) -> list[Stem]:
     return [_stem_of([x for x in runs if x.name == name], middles) for name in names]
 
 
-def _name_of(look: Look) -> str:
+def _stem_name(look: Look) -> str:
     """Name a look so that those which turn into each other within one window, such as a river and a sea, are equal."""
     return look.treatment if look.treatment in ("fire", "water", *STRIKING) else look.phrases[0]
 
 
 def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
     assert track.sound is not None
-    looks, names = dynamics.look, [*map(_name_of, dynamics.look)]
+    looks, names = dynamics.look, [*map(_stem_name, dynamics.look)]
     groups, edges = runs_of(names), np.append(0, dynamics.durations.cumsum())
     seconds = [*(float(edges[rows[0]]) for rows in groups), float(edges[-1])]
     changes = [(-2.0, -1.0)]
@@ -123,7 +124,7 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
         groups, pairwise(seconds), pairwise(changes), strict=True
     ):
         look, name = looks[rows[0]], names[rows[0]]
-        is_short = end - begin < _LONGEST_EVENT
+        is_short = end - begin < _MAX_EVENT_SECONDS
         if runs and (
             _is_storm_by_night(looks[rows[0] - 1], look)
             or (is_short and _is_over_ambience(track, looks, rows))
@@ -149,7 +150,7 @@ def _is_over_ambience(track: SoundTrack, looks: np.ndarray, rows: Sequence[int])
     if looks[rows[0]].effect not in (*BANGS, "thunderstorm"):
         return False
     if rows[-1] + 1 < len(looks):
-        return _name_of(looks[rows[0] - 1]) == _name_of(looks[rows[-1] + 1])
+        return _stem_name(looks[rows[0] - 1]) == _stem_name(looks[rows[-1] + 1])
     return track.also_heard is not None and bool(track.also_heard.shares[rows].any())
 
 

@@ -1,4 +1,4 @@
-"""When a sound plays in the video: where it starts, how often, and during which times it is there at all."""
+"""Compute when a sound plays in the video: where it starts, how often it repeats, and how it fades in and out."""
 
 import math
 from collections.abc import Callable, Iterable, Sequence
@@ -15,10 +15,10 @@ from soundini.media.sound import Sound, fit_sound
 FADE = 0.3
 """Seconds in which one passage yields to the next, and in which a sound ends with its time."""
 CUT = 0.01
-"""Seconds in which a sound comes, so that it does not click."""
+"""Seconds in which a sound fades in, so that it does not click."""
 
 Span = tuple[float, float]
-"""Seconds at which something begins and ends. It may never end."""
+"""Seconds at which something begins and ends. The end may be infinite."""
 
 
 def plays_of(
@@ -38,7 +38,7 @@ def plays_of(
         part_start: second of the video at which the edited part begins.
         time_of: returns the second of a frame of the video.
         loudest: returns the second of the sound at which its loudest moment begins.
-        own: whether the sound is the video's own, which stays with its pictures unless it is moved.
+        own: whether the sound is the video's own, which stays in step with its frames unless it is moved.
         skipped: see :func:`~soundini.editing.request.silence.skipped_silence`.
     """
     if place := config.at or config.loudest_at:
@@ -72,12 +72,12 @@ def presence(
     spans: Iterable[Span], times: np.ndarray, fade_in: float = FADE, fade_out: float = FADE
 ) -> np.ndarray:
     """Return 1 at the times within some spans and 0 at the others, with fades inside their ends."""
-    there = np.zeros(len(times), np.float32)
+    present = np.zeros(len(times), np.float32)
     for begin, end in spans:
         inside = slice(*np.searchsorted(times, (begin, end)))
         longest = (end - begin) / 3
-        come = (times[inside] - begin) / min(max(fade_in, 1e-6), longest)
-        gone = (end - times[inside]) / min(max(fade_out, 1e-6), longest)
-        share = np.minimum(np.minimum(come, gone), 1)
-        there[inside] = share * share * (3 - 2 * share)
-    return there
+        faded_in = (times[inside] - begin) / min(max(fade_in, 1e-6), longest)
+        fading_out = (end - times[inside]) / min(max(fade_out, 1e-6), longest)
+        share = np.minimum(np.minimum(faded_in, fading_out), 1)
+        present[inside] = share * share * (3 - 2 * share)
+    return present

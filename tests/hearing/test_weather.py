@@ -15,7 +15,7 @@ from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.sound.hearing import voices
 from soundini.sound.hearing.course import NATURE, course_logits
 from soundini.sound.hearing.ear import embedded_ear
-from soundini.sound.hearing.passages import _claps
+from soundini.sound.hearing.passages import _thunder_steps
 from soundini.sound.hearing.spectra import RATE, band_magnitudes
 from soundini.sound.hearing.table import Kinds
 from soundini.sound.hearing.talk import without_words
@@ -133,7 +133,7 @@ def test_without_an_even_calm_only_a_broad_rumble_that_ducks_the_treble_is_a_cla
     spectra[80:100, bands:] *= treble
     scores[:, [ear.classes.index("Stream"), ear.classes.index("Thunder")]] = 0, -3
     tags = replace(tags, spectra=spectra, scores=scores)
-    assert any(_claps(tags, kinds, tags.span(0, len(spectra)))) == is_clap
+    assert any(_thunder_steps(tags, kinds, tags.span(0, len(spectra)))) == is_clap
 
 
 @pytest.mark.long

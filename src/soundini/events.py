@@ -1,4 +1,8 @@
-"""Events that long operations yield while they run."""
+"""The events that long operations yield while they run, for progress bars, previews and summaries.
+
+An edit samples its frames in groups, the *windows*. It yields ``MaskMade`` for each frame, ``MasksReady``, ``StepDone`` for each
+denoising step, ``FrameDone`` for each frame, ``EditDone``, and ``FileDone`` if it writes a file.
+"""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -15,12 +19,12 @@ _GREY_LEVELS = 127.5
 
 @dataclass(frozen=True)
 class MaskMade:
-    """Another frame has been read and has its mask. While an edit samples, it also reports the frames whose figures are followed.
+    """Another frame has been read and has its mask. During sampling, this also reports the tracking of figures.
 
     Args:
         frames: number of frames so far.
         total: frames of the part according to the file, or None if the file does not say.
-        is_following: whether objects are followed, which takes longer. Before the edit, a frame counts once for each.
+        is_following: whether objects are tracked, which takes longer. Before the edit, a frame counts once for each object.
     """
 
     frames: int
@@ -63,7 +67,7 @@ class FitStepDone:
 
 @dataclass(frozen=True)
 class StepDone:
-    """A network evaluation of a window is done. A window from the store takes none.
+    """A network evaluation of a window is done. A window that is found in the cache needs no steps.
 
     Args:
         step: finished evaluations of this edit, over all windows.
@@ -87,7 +91,7 @@ class StepDone:
 
     @property
     def done(self) -> float:
-        """The fraction of the work that is done, from which to tell the time that is left."""
+        """The fraction of the work that is done, for estimating the remaining time."""
         return self.step / self.total if self.share is None else self.share
 
 
@@ -98,7 +102,7 @@ class FrameDone:
     Args:
         index: index of the frame in the edited part.
         rgb: ``uint8 [H, W, 3]`` at the size of the video.
-        hidden: how much of the footage the edit hides, ``float32 [H, W]`` in [0, 1], or None if it only changes its light.
+        hidden: how much of the footage the edit hides, ``float32 [H, W]`` in [0, 1], or None if it only relights.
     """
 
     index: int
@@ -124,12 +128,12 @@ class TemporalFigures:
 
     @property
     def ratio(self) -> float:
-        """Edited / source, or 1 if both are 0. Large for a still source."""
+        """The edited error over the source's, or 1 if both are 0. It is large for a still source."""
         return self.edited / self.source if self.source > 0 else float(self.edited > 0) + 1.0
 
     @property
     def excess(self) -> float:
-        """Edited - source, in grey levels (0 to 255)."""
+        """The edited error minus the source's, in grey levels (0 to 255)."""
         return _GREY_LEVELS * (self.edited - self.source)
 
 
@@ -149,7 +153,7 @@ class SeamFigures:
 
     @property
     def ratio(self) -> float:
-        """Border / elsewhere, or 1 if borders are not visible."""
+        """The change at borders over the change elsewhere, which is 1 if borders are not visible."""
         return self.border / self.elsewhere if self.elsewhere > 0 else float(self.border > 0) + 1.0
 
 
@@ -161,13 +165,13 @@ class EditDone:
         seconds: wall time of sampling, or else of drawing, including windows that were finished in an earlier run.
         temporal: coherence figures of ``SoundEditor``, or None for a single frame and for a file.
         losses: means of the guidance terms at the last guided step of the last window.
-        seams: how visible the borders of windows are, or None if no picture goes on across one.
+        seams: how visible the borders of windows are, or None if no effect continues across one.
         follows: rank correlation between the level of the sound and the change of each frame, -1 to 1. None for few frames,
             or if the sound neither rises nor falls.
         sampled: where the edit was sampled (``frame``, ``tile``, ``plate``), each with the losses that acted there.
-        warnings: what the finished frames show to be wrong, such as that none has changed.
-        sample_files: for each sampled window, the file that holds it for as long as the store keeps it. None for a window
-            that cannot be stored. Those that a resumed job had finished before are left out.
+        warnings: problems that show only in the finished frames, such as that none has changed.
+        sample_files: for each sampled window, its file in the cache, or None if it cannot be cached. Windows that a resumed
+            job had finished earlier are left out.
     """
 
     frames: int
@@ -183,10 +187,10 @@ class EditDone:
 
 @dataclass(frozen=True)
 class PicturesSeen:
-    """A network has processed some of its pictures.
+    """A network has processed some of its images.
 
     Args:
-        done: number of pictures so far.
+        done: number of images so far.
     """
 
     done: int

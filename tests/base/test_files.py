@@ -88,7 +88,7 @@ def test_a_file_that_is_open_elsewhere_is_replaced_once_it_is_closed(tmp_path, m
     write_whole(path, b"new")
     assert path.read_bytes() == b"new"
     refusals += [PermissionError(errno.EACCES, "Access is denied")] * 1000
-    monkeypatch.setattr("soundini.base.files._REPLACE_TIMEOUT", 0.1)
+    monkeypatch.setattr("soundini.base.files._RENAME_TIMEOUT_SECONDS", 0.1)
     with pytest.raises(MediaError, match="another program has it open; close it there"):
         write_whole(path, b"newer")
     assert path.read_bytes() == b"new"

@@ -54,12 +54,27 @@ def test_capital_letters_do_not_matter_in_a_choice(setting):
     assert override(Recipe(), [setting]) == override(Recipe(), [setting.lower()])
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-32"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
 def test_encodings_of_windows_editors(tmp_path, encoding):
     path = tmp_path / "a.json"
     path.write_bytes('{\r\n"a": "한 é"\r\n}'.encode(encoding))
     assert read_text(path) == '{\n"a": "한 é"\n}'
     assert read_json(path) == read_yaml(path) == {"a": "한 é"}
+
+
+@pytest.mark.parametrize("text", ["", "{}", "a", "# coding: latin-1\né", "§¶\x01¿" * 900, "+/v8-"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_no_encoding_is_guessed_from_how_a_text_looks(tmp_path, text, encoding):
+    (tmp_path / "a.txt").write_bytes(text.encode(encoding))
+    assert read_text(tmp_path / "a.txt") == text
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
+def test_a_spreadsheet_with_semicolons_and_a_byte_order_mark(tmp_path, encoding):
+    (tmp_path / "a.csv").write_bytes(
+        "\ufeffTime;Value;Note\r\n0;0;é\r\n1,5;1;\r\n".encode(encoding)
+    )
+    assert read_curve(tmp_path / "a.csv") == [(0, 0), (1.5, 1)]
 
 
 def test_code_pages_and_spreadsheets_are_refused_with_a_remedy(tmp_path):

@@ -49,7 +49,7 @@ def test_the_decoder_takes_that_share_also_while_frames_are_drawn(tmp_path, monk
     with Video(make.write_video(tmp_path / "a.mp4", 4)) as reader, one_thread():
         frames = reader.frames()
         next(frames)
-        (container,) = reader._open
+        (container,) = reader._containers
         assert container.streams.video[0].codec_context.thread_count == 3
         frames.close()
 

@@ -15,12 +15,17 @@ from soundini.media.writer import VideoWriter, timecode_after
 
 
 def with_box(path, kind, numbers):
-    """Add a box of 32-bit numbers to the end of an MP4's index, which ends the file."""
-    content, box = path.read_bytes(), kind + b"".join(n.to_bytes(4, signed=True) for n in numbers)
-    at = content.rindex(b"moov") - 4
-    length = int.from_bytes(content[at : at + 4]) + len(box) + 4
-    whole = content[:at] + length.to_bytes(4) + content[at + 4 :] + (len(box) + 4).to_bytes(4) + box
-    path.write_bytes(whole)
+    """Add a box of 32-bit numbers to the description of an MP4's video. The index must end the file."""
+    content = bytearray(path.read_bytes())
+    box = (8 + 4 * len(numbers)).to_bytes(4) + kind
+    box += b"".join(number.to_bytes(4, signed=True) for number in numbers)
+    index = content.rindex(b"moov")
+    for parent in (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", b"avc1"):
+        at = content.index(parent, index) - 4
+        length = int.from_bytes(content[at : at + 4])
+        content[at : at + 4] = (length + len(box)).to_bytes(4)
+    content[at + length : at + length] = box
+    path.write_bytes(content)
     return path
 
 
@@ -35,6 +40,13 @@ def test_hidden_margins_are_cropped(tmp_path):
         for shown, stored in zip(reader.frames(), whole, strict=True):
             assert shown.planes[0].shape == (64, 92)
             assert np.abs(shown.rgb.astype(int) - stored[4:68, 4:96]).mean() < 0.5
+
+
+def test_a_clean_aperture_of_an_odd_width_is_read(tmp_path):
+    path = with_box(make.write_video(tmp_path / "a.mp4", 2), b"clap", [91, 1, 64, 1, 0, 1, 0, 1])
+    with Video(path) as reader:
+        assert [frame.rgb.shape for frame in reader.frames()] == [(64, reader.info.width, 3)] * 2
+        assert reader.info.width == 90
 
 
 def test_dolby_vision_without_an_ordinary_picture_is_refused(tmp_path):

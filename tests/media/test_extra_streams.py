@@ -14,7 +14,7 @@ import strange_media as strange
 from soundini.errors import MediaError
 from soundini.media.color import ColorTags
 from soundini.media.layer import layer, layer_notes, writing_pictures
-from soundini.media.notes import left_out
+from soundini.media.notes import input_notes
 from soundini.media.sound import Sound, load_sound
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat
@@ -138,7 +138,7 @@ def test_a_second_lens_is_reported(tmp_path):
                 out.mux(stream.encode(av.VideoFrame.from_ndarray(picture)))
             out.mux(stream.encode(None))
     path = (tmp_path / "a.mp4").rename(tmp_path / "GS010001.360")
-    assert "holds 2 films side by side, and only one is edited" in str(left_out(path))
+    assert "holds 2 films side by side, and only one is edited" in input_notes(path)[0]
 
 
 def test_transparency_is_reported(tmp_path):
@@ -152,7 +152,7 @@ def test_transparency_is_reported(tmp_path):
         stream.codec_context.pix_fmt = "rgba"
         for _ in range(3):
             out.mux(stream.encode(av.VideoFrame.from_ndarray(picture, "rgba")))
-    assert "its transparency is not in the output" in str(left_out(path))
+    assert "its transparency is not in the output" in input_notes(path)[0]
 
 
 def test_a_cover_is_reported(tmp_path):
@@ -168,7 +168,7 @@ def test_a_cover_is_reported(tmp_path):
             out.mux(film.encode(av.VideoFrame.from_ndarray(picture)))
         out.mux(film.encode(None))
         out.mux(cover.encode(av.VideoFrame.from_ndarray(make.texture(64, 96))))
-    assert "its cover picture is not in the output" in str(left_out(path))
+    assert "its cover picture is not in the output" in input_notes(path)[0]
 
 
 def test_the_language_of_a_copied_track_is_kept(tmp_path):

@@ -8,15 +8,16 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.media.pyav import Filters
 from soundini.media.video import Video
-from soundini.media.video_info import Filters, Orientation, kept_format, written_fields
+from soundini.media.video_info import Orientation, kept_format, written_fields
 from soundini.media.writer import VideoWriter
 
 
 def write_fields(path, order, size=(64, 96), pixel_format="yuv420p", codec="libx264"):
     """A bar whose two fields are half a step apart."""
     options = {"flags": "+ilme+ildct"} | ({"crf": "0"} if codec == "libx264" else {})
-    mark = Filters(("setparams", f"field_mode={order}"))
+    mark = Filters(("setparams", {"field_mode": order}))
     with av.open(str(path), "w") as out:
         stream = out.add_stream(codec, rate=25, options=options)
         stream.codec_context.height, stream.codec_context.width = size

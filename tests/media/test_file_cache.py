@@ -44,7 +44,7 @@ def test_errors_are_not_kept(tmp_path):
     assert Video(tmp_path / "a.mp4").info.width == 96
 
 
-def test_an_edit_opens_its_files_five_times(tmp_path, monkeypatch):
+def test_an_edit_opens_its_files_seven_times(tmp_path, monkeypatch):
     video = make.write_video(tmp_path / "a.mp4", 12, audio=make.tone(0.5))
     sound = make.write_sound(tmp_path / "a.wav", make.tone(1.0))
     opened, real = Counter(), av.open
@@ -63,4 +63,4 @@ def test_an_edit_opens_its_files_five_times(tmp_path, monkeypatch):
     with Video(video) as reader, VideoWriter(tmp_path / "b.mp4", reader.info, **settings) as writer:
         for frame in reader.frames():
             writer.write(frame.rgb, frame.time, frame.duration)
-    assert opened == {"r": 5, "w": 1}
+    assert opened == {"r": 7, "w": 1}

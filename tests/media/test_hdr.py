@@ -8,7 +8,7 @@ import pytest
 
 import media_factory as make
 from soundini.media.color import ColorTags
-from soundini.media.notes import left_out
+from soundini.media.notes import input_notes
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
 from thinning import crossed
@@ -151,8 +151,8 @@ def test_an_edit_of_hdr_video_is_ordinary_video(tmp_path):
 
 
 def test_a_note_reports_the_conversion(tmp_path):
-    assert "has HDR or wide colours (HLG" in str(left_out(write_hdr(tmp_path / "a.mp4", HLG)))
-    assert left_out(make.write_video(tmp_path / "b.mp4", 2)) is None
+    assert "has HDR or wide colours (HLG" in input_notes(write_hdr(tmp_path / "a.mp4", HLG))[0]
+    assert input_notes(make.write_video(tmp_path / "b.mp4", 2)) == ()
 
 
 @pytest.mark.long

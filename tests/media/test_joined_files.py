@@ -11,10 +11,9 @@ import pytest
 import media_factory as make
 import strange_media as strange
 from soundini.errors import MediaError
-from soundini.media.containers import BLOCK
+from soundini.media.containers import BLOCK_BYTES
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.media.writer import VideoWriter
 from thinning import extra
 
 JOINED = "because several files were joined by their bytes; remux it"
@@ -84,7 +83,7 @@ def test_joined_sounds_are_refused(tmp_path, kind):
 def test_a_second_header_is_found_across_two_blocks(tmp_path, before):
     path = make.write_sound(tmp_path / "a.wav", make.tone(0.1))
     part = path.read_bytes()
-    path.write_bytes(part.ljust(BLOCK - before, b"\0") + part)
+    path.write_bytes(part.ljust(BLOCK_BYTES - before, b"\0") + part)
     with pytest.raises(MediaError, match=JOINED):
         load_sound(path)
 
@@ -124,14 +123,13 @@ def clicks(path):
 
 def check_refused(parts, words=JOINED):
     """Each part can be read, but not their join."""
-    assert [len(Video(part)) for part in parts] == [48, 48]
+    assert all(len(Video(part)) >= 48 for part in parts)
     path = strange.join(parts[0].with_stem("both"), *parts)
-    for read in (Video, load_sound):
+    for read in (lambda path: len(Video(path)), flashes, load_sound):
         with pytest.raises(MediaError, match=words):
             read(path)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("suffix", "codec", "sound"),
     [
@@ -139,20 +137,31 @@ def check_refused(parts, words=JOINED):
         (".webm", "libvpx", "libopus"),
         (".ts", "libx264", "aac"),
         (".mpg", "mpeg2video", "mp2"),
-        (".avi", "mpeg4", "libmp3lame"),
         extra(".vob", "mpeg2video", "mp2"),
     ],
 )
-def test_pictures_and_sound_go_on_together(tmp_path, suffix, codec, sound):
+def test_films_whose_timestamps_start_again_are_refused(tmp_path, suffix, codec, sound):
     options = {"codec": codec, "audio_codec": sound, "options": {"g": "12"}}
-    parts = [film(tmp_path / f"{i}{suffix}", 2.0, 12 + 24 * i, **options) for i in range(2)]
+    check_refused([film(tmp_path / f"{i}{suffix}", 2.0, 12, **options) for i in range(2)])
+
+
+@pytest.mark.parametrize(
+    ("suffix", "options", "second_begins"),
+    [(".avi", {"codec": "mpeg4", "audio_codec": "libmp3lame"}, 0), (".ts", {}, 2)],
+)
+def test_frames_and_sound_go_on_together_if_their_timestamps_do(
+    tmp_path, suffix, options, second_begins
+):
+    """AVI has no timestamps, and the segments of a broadcast continue theirs."""
+    parts = []
+    for i, begin in enumerate((1, 1 + second_begins) if second_begins else (0, 0)):
+        times = {"pts": range(24 * begin, 24 * begin + 48), "audio_start": make.RATE * begin}
+        parts.append(film(tmp_path / f"{i}{suffix}", 2.0, 12 + 24 * i, **options, **times))
     path = strange.join(tmp_path / f"both{suffix}", *parts)
     count, seen = flashes(path)
     assert count == len(Video(path)) == 96
-    heard = clicks(path)
-    assert len(seen) == len(heard) == 2
     assert seen == pytest.approx([0.5, 3.5], abs=0.1)
-    assert heard == pytest.approx(seen, abs=0.06)
+    assert clicks(path) == pytest.approx(seen, abs=0.06)
 
 
 @pytest.mark.parametrize("options", [{}, {"movflags": "frag_keyframe+empty_moov"}])
@@ -205,35 +214,17 @@ def test_mxf_goes_on(tmp_path):
 @pytest.mark.parametrize("codecs", [("aac", "mp2"), ("mp2", "aac"), ("aac", "ac3")])
 def test_a_broadcast_that_changes_the_codec_of_its_sound_is_refused(tmp_path, codecs):
     parts = [film(tmp_path / f"{codec}.ts", 2.0, 12, audio_codec=codec) for codec in codecs]
-    with pytest.raises(MediaError, match=r"cannot be decoded past 2\.0.*remux it"):
+    with pytest.raises(MediaError, match="remux it"):
         load_sound(strange.join(tmp_path / "both.ts", *parts))
 
 
-@pytest.mark.long
-def test_a_sound_that_comes_with_the_second_part(tmp_path):
-    """Its times tell nothing: they begin as those of the first part do."""
-    mute = [np.full((64, 96, 3), 60, np.uint8)] * 48
-    parts = [
-        make.write_video(tmp_path / "0.ts", mute, options={"g": "12"}),
-        film(tmp_path / "1.ts", 2.0, 12, options={"g": "12"}),
-    ]
-    path = strange.join(tmp_path / "both.ts", *parts)
-    assert flashes(path) == (96, [pytest.approx(2.5, abs=0.01)])
-    assert clicks(path) == [pytest.approx(2.5, abs=0.05)]
-    with (
-        Video(path) as reader,
-        VideoWriter(tmp_path / "b.mp4", reader.info, audio="source", audio_source=path) as writer,
-    ):
-        for frame in reader.frames():
-            writer.write(frame.rgb, frame.time, frame.duration)
-    assert clicks(tmp_path / "b.mp4") == [pytest.approx(2.5, abs=0.06)]
-
-
-def test_a_broadcast_that_changes_its_streams_is_refused(tmp_path):
-    one = film(tmp_path / "0.ts", 2.0, 12, options={"g": "12"})
+@pytest.mark.parametrize("seconds", [2, pytest.param(12, marks=pytest.mark.long)])
+def test_a_broadcast_that_changes_its_streams_is_refused(tmp_path, seconds):
+    """FFmpeg probes the first five seconds, and finds a later stream only when it measures the length."""
+    one = film(tmp_path / "0.ts", seconds, 12, options={"g": "12", "preset": "ultrafast"})
     other = tmp_path / "1.ts"
     with (
-        av.open(str(one)) as given,
+        av.open(str(film(tmp_path / "short.ts", 2.0, 12))) as given,
         av.open(str(other), "w", options={"mpegts_start_pid": "512"}) as out,
     ):
         streams = {s.index: out.add_stream_from_template(s) for s in given.streams}

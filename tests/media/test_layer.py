@@ -152,7 +152,7 @@ def test_a_rename_that_windows_refuses_loses_no_layer(tmp_path, clip, monkeypatc
     if kept == "000007.png":
         write_one(7)
     else:
-        monkeypatch.setattr("soundini.base.files._REPLACE_TIMEOUT", 0.1)
+        monkeypatch.setattr("soundini.base.files._RENAME_TIMEOUT_SECONDS", 0.1)
         with pytest.raises(MediaError, match="another program has it open"):
             write_one(7)
     assert sorted(tmp_path.rglob("*")) == [tmp_path / "l", tmp_path / "l" / kept]

@@ -223,7 +223,7 @@ def test_a_change_needs_no_copy_of_the_picture_in_floats():
     converter = ColorConverter(ColorTags(1, 1, 1, 1), 1920, 1080)
     samples = tuple(np.full(size, 99, np.uint8) for size in ((1080, 1920), *[(540, 960)] * 2))
     tracemalloc.start()
-    converter.changed(samples, before, after, "yuv420p")
+    converter.add_change(samples, before, after, "yuv420p")
     converter.to_yuv(after, "yuv420p")
     _, peak = tracemalloc.get_traced_memory()
     tracemalloc.stop()
@@ -240,7 +240,7 @@ def test_one_changed_pixel_changes_its_own_samples_alone(pixels, down, across, c
     after = before.copy()
     after[5, column, 2] = 200
     old = planes_of(converter.to_yuv(before, pixels), pixels)
-    new = planes_of(converter.changed(old, before, after, pixels), pixels)
+    new = planes_of(converter.add_change(old, before, after, pixels), pixels)
     assert np.argwhere(old[0] != new[0]).tolist() == [[5, column]]
     assert np.argwhere(old[1] != new[1]).tolist() == [[5 // down, column // across]]
 

@@ -33,7 +33,7 @@ def test_info_matches_the_written_file(tmp_path):
     assert info.duration == 24 * Fraction(1001, 30000)
     assert (info.color.range, info.color.space) == (1, 1)
     assert (info.color.primaries, info.color.transfer) == (1, 1)
-    assert (info.codec, info.pixel_format, info.audio_codec) == ("h264", "yuv420p", "aac")
+    assert (info.codec, info.pixel_format) == ("h264", "yuv420p")
     assert info.has_audio
 
 

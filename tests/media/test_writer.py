@@ -207,9 +207,10 @@ def test_source_sound_stays_in_step(tmp_path, suffix, codec, video):
             for frame in video_in.frames(round(start * 24), 48):
                 out.write(frame.rgb, frame.time - start, frame.duration)
         assert not out.warnings
-        info = Video(tmp_path / "b.mp4").info
+        with av.open(str(tmp_path / "b.mp4")) as made:
+            written_codec = made.streams.audio[0].codec_context.name
         copied = mode == "source" and not codec.startswith("pcm")
-        assert (info.audio_codec == "aac") == (codec == "aac" or not copied)
+        assert (written_codec == "aac") == (codec == "aac" or not copied)
         heard = load_sound(tmp_path / "b.mp4")
         at = make.onset(heard.samples, heard.sample_rate)
         slack = 0.06 if suffix == ".avi" else 0.004  # AVI has no place for MP3's delay
@@ -272,6 +273,3 @@ def test_none_is_silent(tmp_path):
     source = make.write_video(tmp_path / "a.mp4", 24, audio=make.tone(1.0))
     copy_video(source, tmp_path / "b.mp4")
     assert not Video(tmp_path / "b.mp4").info.has_audio
-
-
-# ---- whole or not at all

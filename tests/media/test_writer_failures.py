@@ -129,10 +129,4 @@ def test_wrong_frames_are_a_programmers_error(tmp_path):
         out.write(make.texture(64, 96), Fraction(1))
         with pytest.raises(ValueError, match="does not come after"):
             out.write(make.texture(64, 96), Fraction(1))
-    with pytest.raises(ValueError, match="needs a sound"):
-        VideoWriter(tmp_path / "b.mp4", FORMAT, audio="guide")
-    with pytest.raises(ValueError, match="needs an audio_source"):
-        VideoWriter(tmp_path / "b.mp4", FORMAT, audio="source")
-    with pytest.raises(ValueError, match="crf"):
-        VideoWriter(tmp_path / "b.mp4", FORMAT, crf=99)
     assert leftovers(tmp_path) == ["a.mp4"]

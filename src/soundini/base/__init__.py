@@ -1,1 +1,1 @@
-"""Small tools that every package may use. They know nothing of videos, sounds or edits."""
+"""Small tools that every package may use: files, caches, threads, seeds, rectangles and arithmetic on images."""

@@ -1,12 +1,10 @@
-"""Rectangles in a frame, in pixels."""
+"""Rectangles in a frame, in pixels, and the sizes to which their content is scaled for a network."""
 
 import math
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
-
-MAX_ASPECT = 2.0
 
 
 @dataclass(frozen=True)
@@ -33,7 +31,7 @@ class Box:
         return self.y + self.height
 
     def edges_in(self, shape: tuple[int, ...]) -> tuple[float, float, float, float]:
-        """Return the left, top, right and bottom edge as fractions of a picture's width and height."""
+        """Return the left, top, right and bottom edge as fractions of an image's width and height."""
         return self.x / shape[1], self.y / shape[0], self.right / shape[1], self.bottom / shape[0]
 
     def union(self, other: Box) -> Box:
@@ -48,7 +46,7 @@ class Box:
         return int(self.x > 0), int(self.right < width), int(self.y > 0), int(self.bottom < height)
 
     def within(self, frame_size: tuple[int, ...]) -> tuple[slice, slice] | None:
-        """Return the covered rows and columns of a frame, or None."""
+        """Return the rows and columns of a frame that the box covers, or None if the box lies outside the frame."""
         rows = slice(max(self.y, 0), min(self.bottom, frame_size[0]))
         columns = slice(max(self.x, 0), min(self.right, frame_size[1]))
         if rows.start >= rows.stop or columns.start >= columns.stop:
@@ -62,16 +60,16 @@ def roi_box(
     *,
     pad: float = 0.25,
     min_size: int = 64,
-    aspect: float = MAX_ASPECT,
+    aspect: float = 2.0,
 ) -> Box:
-    """Return the padded box in which a region is edited.
+    """Return the region of interest: a padded box around a mask, which is cropped from the frame and processed.
 
     Each side has at least ``min_size`` pixels. If the frame has room, the longer side is at most
     ``aspect`` times the shorter one. The box is inside the frame unless ``min_size`` is larger than the frame.
 
     Args:
-        mask_bounds: The region over the whole clip.
-        pad: Margin on each side, as a fraction of the region's width or height, 0 or more.
+        mask_bounds: The bounding box of the mask.
+        pad: Margin on each side, as a fraction of the mask's width or height, 0 or more.
     """
     if pad < 0:
         raise ValueError(f"pad must be at least 0, not {pad}")
@@ -84,13 +82,13 @@ def roi_box(
         height = max(height, min(math.ceil(width / aspect), rows))
     elif height > aspect * width:
         width = max(width, min(math.ceil(height / aspect), columns))
-    x = _place(mask_bounds.x + mask_bounds.width / 2, width, columns)
-    y = _place(mask_bounds.y + mask_bounds.height / 2, height, rows)
+    x = _centred_start(mask_bounds.x + mask_bounds.width / 2, width, columns)
+    y = _centred_start(mask_bounds.y + mask_bounds.height / 2, height, rows)
     return Box(x, y, width, height)
 
 
-def _place(centre: float, side: int, frame_side: int) -> int:
-    """Return the first pixel of a side, centred on a point if it fits."""
+def _centred_start(centre: float, side: int, frame_side: int) -> int:
+    """Return the first pixel of a side that is centred on a point, and moved into the frame if it fits there."""
     first = round(centre - side / 2)
     if side > frame_side:
         return (frame_side - side) // 2
@@ -98,7 +96,7 @@ def _place(centre: float, side: int, frame_side: int) -> int:
 
 
 def bounds(mask: np.ndarray) -> Box | None:
-    """Return the box of everything above 0, or None for an empty mask."""
+    """Return the bounding box of the values above 0, or None for an empty mask."""
     x, y, width, height = cv2.boundingRect((mask > 0).view(np.uint8))
     return Box(x, y, width, height) if width else None
 
@@ -108,12 +106,12 @@ def round_side(side: float, stride: int) -> int:
 
 
 def edit_size(box: Box, long_side: int, stride: int) -> tuple[int, int]:
-    """Return the height and width at which a box is edited, as multiples of the model's stride."""
+    """Return the height and width of a box that is scaled to ``long_side``, as multiples of a network's stride."""
     scale = long_side / max(box.width, box.height)
     return round_side(box.height * scale, stride), round_side(box.width * scale, stride)
 
 
 def area_size(box: Box, side: int, stride: int) -> tuple[int, int]:
-    """Return the :func:`edit_size` that has about the pixels of a square."""
+    """Return the height and width of a box that is scaled to about ``side ** 2`` pixels, as multiples of a network's stride."""
     ratio = max(box.width / box.height, box.height / box.width)
     return edit_size(box, round(side * ratio**0.5), stride)

@@ -1,7 +1,7 @@
 """Run convolutional networks and transformers in OpenCV, without torch.
 
 A :class:`Graph` is built layer by layer from the weights in a ``.safetensors`` file, and handed to OpenCV as an ONNX model in
-memory. So training and inference share one file of weights.
+memory. So training and inference share one file of weights, and the light installation needs neither torch nor onnx.
 """
 
 import struct
@@ -31,8 +31,8 @@ def reading_weights(path: Path, what: str, fetched_as: str = "") -> Iterator[dic
     """Read a ``.safetensors`` file as ``float32``, for a block that builds a network from it.
 
     Args:
-        what: the network, for the message.
-        fetched_as: its name in the registry, if it is a download.
+        what: a name for the network, for the error message.
+        fetched_as: the name under which ``soundini weights fetch`` downloads the file; empty if the file ships with soundini.
 
     Raises:
         ModelError: the file is missing or damaged, or the block raises ``KeyError`` or ``ValueError`` because a weight is missing
@@ -74,7 +74,7 @@ class Graph:
     Args:
         weights: a state dict of torch modules.
         channels: number of channels of :attr:`input`.
-        tokens: whether it works on tokens, and not on an image.
+        tokens: whether the input is a sequence of tokens, and not an image.
     """
 
     def __init__(
@@ -102,7 +102,7 @@ class Graph:
         Args:
             pads: zeros at the top, left, bottom and right. By default, half the kernel on every side.
             norm: name of a ``BatchNorm2d`` to fold into the convolution, which then has no bias of its own.
-            eps: of that norm.
+            eps: the epsilon of that norm.
 
         Raises:
             KeyError: a weight is missing.
@@ -131,19 +131,19 @@ class Graph:
         )
 
     def relu(self, x: Value) -> Value:
-        """Add max(x, 0)."""
         return self._layer("Relu", [x.name], x.channels)
 
     def relu6(self, x: Value) -> Value:
-        """Add a clip to [0, 6]."""
         bounds = [self._constant(np.array(bound)) for bound in (0, 6)]
         return self._layer("Clip", [x.name, *bounds], x.channels)
 
     def gelu(self, x: Value) -> Value:
         """Add the exact GELU, in the steps that OpenCV recognises and fuses."""
-        erf = self._layer("Erf", [self._with("Div", x, np.array(2**0.5)).name], x.channels)
-        product = self._layer("Mul", [x.name, self._with("Add", erf, np.array(1)).name], x.channels)
-        return self._with("Mul", product, np.array(0.5))
+        erf = self._layer("Erf", [self._with_constant("Div", x, np.array(2**0.5)).name], x.channels)
+        product = self._layer(
+            "Mul", [x.name, self._with_constant("Add", erf, np.array(1)).name], x.channels
+        )
+        return self._with_constant("Mul", product, np.array(0.5))
 
     def linear(self, x: Value, name: str, gain: np.ndarray | float = 1.0) -> Value:
         """Add the ``Linear`` of that name, whose outputs are multiplied by ``gain``."""
@@ -151,7 +151,7 @@ class Graph:
         if len(weight) != x.channels:
             raise ValueError(f"{name} has the wrong shape")
         x = self._layer("MatMul", [x.name, self._constant(weight)], weight.shape[1])
-        return self._with("Add", x, self.weights[f"{name}.bias"] * gain)
+        return self._with_constant("Add", x, self.weights[f"{name}.bias"] * gain)
 
     def layer_norm(self, x: Value, name: str, eps: float) -> Value:
         """Add the ``LayerNorm`` of that name."""
@@ -177,13 +177,12 @@ class Graph:
         return self._layer("Reshape", [x.name, shape], width)
 
     def concat(self, values: Sequence[Value]) -> Value:
-        """Add the channels of some values side by side."""
+        """Add the concatenation of some values along their channels."""
         channels = sum(value.channels for value in values)
         axis = 2 if self._tokens else 1
         return self._layer("Concat", [value.name for value in values], channels, axis=axis)
 
     def add(self, x: Value, y: Value) -> Value:
-        """Add the sum of two values of the same shape."""
         if x.channels != y.channels:
             raise ValueError(f"layers of {x.channels} and {y.channels} channels are added")
         return self._layer("Add", [x.name, y.name], x.channels)
@@ -193,7 +192,7 @@ class Graph:
 
         A single pixel would not do, because OpenCV cannot broadcast the output of a convolution in a sum.
         """
-        zeros = self._with("Mul", x, np.array(0))
+        zeros = self._with_constant("Mul", x, np.array(0))
         return self.add(zeros, self._layer("GlobalAveragePool", [x.name], x.channels))
 
     def upsample(self, x: Value) -> Value:
@@ -205,30 +204,31 @@ class Graph:
 
     def onnx(self, *outputs: Value) -> bytes:
         """Serialise the graph as an ONNX model."""
-        graph = _message(
+        graph = _protobuf(
             *((1, node) for node in self._nodes),
             (2, "soundini"),
             *((5, constant) for constant in self._constants),
             (11, self._value_info(self.input)),
             *((12, self._value_info(output)) for output in outputs),
         )
-        return _message((1, _IR_VERSION), (7, graph), (8, _message((2, _OPSET))))
+        return _protobuf((1, _IR_VERSION), (7, graph), (8, _protobuf((2, _OPSET))))
 
     def _value_info(self, value: Value) -> bytes:
-        """Serialise a ``ValueInfoProto``. OpenCV also runs other sides than the stated ones."""
+        """Serialise a ``ValueInfoProto``. The stated size is arbitrary, because OpenCV accepts inputs of any size."""
         sides = (1, 96, value.channels) if self._tokens else (1, value.channels, 96, 96)
-        shape = _message(*((1, _message((1, side))) for side in sides))
-        tensor_type = _message((1, _FLOAT32), (2, shape))
-        return _message((1, value.name), (2, _message((1, tensor_type))))
+        shape = _protobuf(*((1, _protobuf((1, side))) for side in sides))
+        tensor_type = _protobuf((1, _FLOAT32), (2, shape))
+        return _protobuf((1, value.name), (2, _protobuf((1, tensor_type))))
 
-    def _with(self, operator: str, x: Value, constant: np.ndarray) -> Value:
+    def _with_constant(self, operator: str, x: Value, constant: np.ndarray) -> Value:
         return self._layer(operator, [x.name, self._constant(constant)], x.channels)
 
     def _layer(
         self, operator: str, inputs: list[str], channels: int, **attributes: _Attribute
     ) -> Value:
+        """Append a ``NodeProto`` with an ONNX operator, and return its output."""
         output = Value(f"layer{len(self._nodes)}", channels)
-        node = _message(
+        node = _protobuf(
             *((1, name) for name in inputs),
             (2, output.name),
             (4, operator),
@@ -238,10 +238,11 @@ class Graph:
         return output
 
     def _constant(self, values: np.ndarray, kind: int = _FLOAT32) -> str:
+        """Append a ``TensorProto``, and return its name."""
         name = f"constant{len(self._constants)}"
         data = values.astype("<f4" if kind == _FLOAT32 else "<i8", copy=False).tobytes()
         sides = ((1, side) for side in values.shape)
-        self._constants.append(_message(*sides, (2, kind), (8, name), (9, data)))
+        self._constants.append(_protobuf(*sides, (2, kind), (8, name), (9, data)))
         return name
 
 
@@ -259,7 +260,7 @@ class Network:
 
     def run(self, image: np.ndarray) -> list[np.ndarray]:
         """Compute all outputs."""
-        # A plain array of three dimensions would be taken for a picture with channels.
+        # A plain array of three dimensions would be taken for an image with channels.
         batch = cv2.Mat(np.ascontiguousarray(image[None], np.float32), wrap_channels=False)
         with self._lock:
             self._net.setInput(batch)
@@ -280,23 +281,23 @@ def sigmoid(logits: np.ndarray) -> np.ndarray:
     return 0.5 + 0.5 * np.tanh(logits / 2)
 
 
-def logit(probability: np.ndarray, doubt: float) -> np.ndarray:
-    """Invert :func:`sigmoid`. A ``doubt`` above 0 keeps the result finite at probabilities of 0 and 1."""
-    return np.log((probability + doubt) / (1 - probability + doubt))
+def logit(probability: np.ndarray, eps: float) -> np.ndarray:
+    """Invert :func:`sigmoid`. An ``eps`` above 0 keeps the result finite at probabilities of 0 and 1."""
+    return np.log((probability + eps) / (1 - probability + eps))
 
 
 def _attribute(name: str, value: _Attribute) -> bytes:
     """Serialise an ``AttributeProto``, whose field 20 says which other field has the value."""
     if isinstance(value, int):
-        return _message((1, name), (3, value), (20, 2))
+        return _protobuf((1, name), (3, value), (20, 2))
     if isinstance(value, float):
-        return _message((1, name), (20, 1)) + _varint(2 << 3 | 5) + struct.pack("<f", value)
+        return _protobuf((1, name), (20, 1)) + _varint(2 << 3 | 5) + struct.pack("<f", value)
     if isinstance(value, str):
-        return _message((1, name), (4, value), (20, 3))
-    return _message((1, name), *((8, number) for number in value), (20, 7))
+        return _protobuf((1, name), (4, value), (20, 3))
+    return _protobuf((1, name), *((8, number) for number in value), (20, 7))
 
 
-def _message(*fields: tuple[int, int | str | bytes]) -> bytes:
+def _protobuf(*fields: tuple[int, int | str | bytes]) -> bytes:
     """Serialise a protobuf message from pairs of a field's number in ``onnx.proto`` and its value."""
     parts = []
     for number, value in fields:

@@ -1,4 +1,8 @@
-"""Files on disk: atomic writes, deleting, locks, hashes, and the folder for weights and jobs."""
+"""Write, delete, lock and hash files without ever harming a user's own.
+
+An output is written under a hidden *partial* name and renamed when it is complete. All deleting goes through
+:func:`delete_own`, which removes only names that soundini writes.
+"""
 
 import contextlib
 import errno
@@ -21,18 +25,16 @@ from soundini.errors import ConfigError, MediaError, Message
 
 HOME_VARIABLE = "SOUNDINI_HOME"
 ON_WINDOWS = sys.platform == "win32"
-_DURABLE_TOKEN = "new"
-"""Part of the hidden names that :func:`write_durably` uses."""
-_PARTIAL = re.compile(r"\.(.+)\.\w+\.part(\.[^.]*)?", re.DOTALL)
+_PARTIAL_NAME = re.compile(r"\.(.+)\.\w+\.part(\.[^.]*)?", re.DOTALL)
 """The names that :func:`partial_path` gives."""
 _LOCK_MARKER = re.compile(r"\d+\n(\S+)\n(?:\S+\n)?")
-"""What filelock writes on a disk without ``flock``: the number of the process, its machine, and when it began."""
+"""What filelock writes on a disk without ``flock``: the process ID, the host name, and the start time of the process."""
 _NOT_IN_WINDOWS_NAMES = re.compile(r'[<>:"|?*]|[ .]$')
 _MAX_WINDOWS_PATH_CHARS = 259
 """Windows can lift this limit, but does not by default."""
-_REPLACE_TIMEOUT = 2.0
+_RENAME_TIMEOUT_SECONDS = 2.0
 """Seconds to wait on Windows until a program, such as a virus scanner, closes the file."""
-_OF_SYSTEMS = re.compile(
+_SYSTEM_FILE_NAME = re.compile(
     r"(\.thumbnails|@eadir)|\._.*|\.ds_store|\.localized|\.directory|\.nomedia|icon\r|(eh)?thumbs\.db|desktop\.ini",
     re.IGNORECASE,
 )
@@ -61,7 +63,7 @@ def check_target(path: Path, inputs: Iterable[str | Path] = ()) -> None:
 
     Symbolic links are refused: following one would overwrite another file, and replacing it would lose the link.
     """
-    # after a colon, Windows hides the content of a file
+    # With a colon in the name, Windows would write to a hidden stream of another file.
     if ON_WINDOWS and _NOT_IN_WINDOWS_NAMES.search(path.name):
         raise MediaError(
             '{file}: Windows allows no < > : " | ? * in a name, nor a dot or space at its end; '
@@ -143,26 +145,26 @@ class PartialFile:
 
 
 def delete_own(path: Path, names: str) -> None:
-    """Delete what soundini wrote at a path, and nothing else. No other function deletes.
+    """Delete what soundini wrote at a path, and nothing else.
 
-    A folder goes only if nothing of another's is left in it, and what cannot be deleted in it stays. Links are not followed.
+    A folder is removed only if no other file is left in it. Errors inside a folder are ignored, and links are not followed.
 
     Args:
-        names: a regular expression for what soundini writes there. It must match the name of a file, or each path relative
-            to a folder, with ``/``, those of inner folders too. An unfinished file counts by the name that it would get.
+        names: a regular expression for the names that soundini writes. Inside a folder, it must match the relative path of
+            each file and subfolder, with ``/``. A partial file also matches by the name that it would get.
     """
     if path.is_dir() and not path.is_symlink():
         _delete_in(path, names, "")
-    elif _is_named(path, names):
+    elif _matches(path, names):
         path.unlink(missing_ok=True)
 
 
-def _delete_in(folder: Path, names: str, inner: str) -> None:
+def _delete_in(folder: Path, names: str, prefix: str) -> None:
     with contextlib.suppress(OSError):
         for path in files_in(folder):
-            if _is_named(path, names, inner) and not path.is_symlink():
+            if _matches(path, names, prefix) and not path.is_symlink():
                 if path.is_dir():
-                    _delete_in(path, names, f"{inner}{path.name}/")
+                    _delete_in(path, names, f"{prefix}{path.name}/")
                 else:
                     with contextlib.suppress(OSError):
                         path.unlink()
@@ -173,15 +175,15 @@ def _delete_in(folder: Path, names: str, inner: str) -> None:
             folder.rmdir()
 
 
-def _is_named(path: Path, names: str, inner: str = "") -> bool:
-    partial = _PARTIAL.fullmatch(path.name)
+def _matches(path: Path, names: str, prefix: str = "") -> bool:
+    partial = _PARTIAL_NAME.fullmatch(path.name)
     finished = "".join(partial.groups("")) if partial else path.name
-    return any(re.fullmatch(names, inner + name) for name in (path.name, finished))
+    return any(re.fullmatch(names, prefix + name) for name in (path.name, finished))
 
 
 def rename_over(source: Path, target: Path) -> None:
     """Rename a file over another one, or a folder to a free name. On Windows, wait while another program has it open."""
-    deadline = time.monotonic() + _REPLACE_TIMEOUT
+    deadline = time.monotonic() + _RENAME_TIMEOUT_SECONDS
     while True:
         try:
             source.replace(target)
@@ -193,7 +195,7 @@ def rename_over(source: Path, target: Path) -> None:
 
 
 def replace_folder(source: Path, target: Path, names: str) -> None:
-    """Rename a folder over one that holds only such ``names``, see :func:`delete_own`. If that fails, the old one stays."""
+    """Rename a folder over another, whose content :func:`delete_own` deletes by ``names``. On failure, the old folder stays."""
     old = source.with_name(f"{source.name}.old")
     if target.exists():
         delete_own(old, names)  # left by a killed process
@@ -213,7 +215,7 @@ def write_durably(path: Path, data: bytes) -> None:
 
     Only one process may write it at a time. The hidden name is always the same, so killed processes leave at most one file.
     """
-    write_whole(path, data, _DURABLE_TOKEN)
+    write_whole(path, data, "new")
 
 
 def write_whole(path: Path, data: bytes | str, token: str = "") -> None:
@@ -248,11 +250,11 @@ def sync_folder(folder: Path) -> None:
 
 
 @contextlib.contextmanager
-def writing(path: Path, *others: type[Exception]) -> Iterator[None]:
-    """Turn an ``OSError``, or one of other errors, into the :func:`write_error` of a path."""
+def writing(path: Path, *other_errors: type[Exception]) -> Iterator[None]:
+    """Turn an ``OSError`` or one of ``other_errors`` into a ``MediaError`` that explains why a path cannot be written."""
     try:
         yield
-    except (OSError, *others) as error:
+    except (OSError, *other_errors) as error:
         raise write_error(path, error) from None
 
 
@@ -289,14 +291,14 @@ def write_error(path: Path, error: Exception) -> MediaError:
     )
 
 
-def take_lock(path: Path, held: Message, patience: float = 0.0) -> FileLock:
+def take_lock(path: Path, held_message: Message, patience: float = 0.0) -> FileLock:
     """Lock a file, so that one process at a time uses its folder.
 
     The system releases the lock when the process ends. On a disk without ``flock``, the next process on the same machine does.
 
     Args:
         path: the file to lock; it is created if it does not exist.
-        held: the error message if another process holds the lock.
+        held_message: the error if another process holds the lock.
         patience: seconds to wait for the lock.
     """
     if path.is_symlink():  # opening it would empty the file that it points to
@@ -317,7 +319,7 @@ def take_lock(path: Path, held: Message, patience: float = 0.0) -> FileLock:
                 host=marker[1],
                 file=path,
             ) from None
-        raise ConfigError(held) from None
+        raise ConfigError(held_message) from None
     except OSError as error:
         raise write_error(path, error) from None
     return lock
@@ -333,18 +335,18 @@ def _read_lock(path: Path) -> str:
 
 def is_of_system(path: Path) -> bool:
     """Return whether an operating system created a file, such as ``.DS_Store``."""
-    match = _OF_SYSTEMS.fullmatch(path.name)
+    match = _SYSTEM_FILE_NAME.fullmatch(path.name)
     return match is not None and bool(match[1] or not path.is_dir())
 
 
 def files_in(folder: Path) -> list[Path]:
     """List the content of a folder by name, without files that operating systems create."""
-    # sorted by name, because Windows sorts paths without regard to case
+    # The names are sorted, because Windows sorts paths without regard to case.
     return sorted((p for p in folder.iterdir() if not is_of_system(p)), key=lambda path: path.name)
 
 
 def file_hash(path: Path) -> str:
-    """Compute the SHA-256 of a file, or of the hashes in a folder."""
+    """Compute the SHA-256 of a file, or for a folder that of the hashes of its files."""
     if path.is_dir():
         hashes = map(file_hash, files_in(path))
         return hashlib.sha256("".join(hashes).encode()).hexdigest()

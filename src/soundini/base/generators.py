@@ -1,4 +1,4 @@
-"""Run generators that yield events and return a result."""
+"""Drive the generators of long operations, which yield progress events and finally return a result."""
 
 from collections.abc import Callable, Generator
 from contextlib import closing
@@ -7,7 +7,7 @@ from contextlib import closing
 def finish[Event, Result](
     work: Generator[Event, None, Result], on_event: Callable[[Event], object] | None = None
 ) -> Result:
-    """Run a generator, pass on its events, and return its result."""
+    """Run a generator to its end, pass each of its events to ``on_event``, and return its result."""
     with closing(work):
         while True:
             try:
@@ -21,7 +21,7 @@ def finish[Event, Result](
 def map_events[Event, Result, Mapped](
     work: Generator[Event, None, Result], change: Callable[[Event], Mapped | None]
 ) -> Generator[Mapped, None, Result]:
-    """Apply a function to the events of a generator. Those that it turns into None are dropped."""
+    """Apply a function to the events of a generator, and return its result. An event that becomes None is dropped."""
     with closing(work):
         while True:
             try:

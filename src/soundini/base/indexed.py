@@ -1,11 +1,11 @@
-"""Sequences whose items are computed or read only when they are asked for."""
+"""Lazy sequences, such as the masks of a video, whose items are computed or read only when they are asked for."""
 
 from dataclasses import dataclass
 from typing import Protocol
 
 
 class Indexed[Item](Protocol):
-    """Something for each frame."""
+    """A sequence that has only a length and access by index, usually with one item for each frame."""
 
     def __len__(self) -> int: ...
 
@@ -14,7 +14,7 @@ class Indexed[Item](Protocol):
 
 @dataclass(frozen=True)
 class Picked[Item]:
-    """Some rows of an :class:`Indexed`."""
+    """A lazy view of the items of ``whole`` at the indices ``rows``."""
 
     whole: Indexed[Item]
     rows: list[int]

@@ -1,4 +1,4 @@
-"""Ask which optional packages are installed, without importing them."""
+"""Check for torch and transformers, which the light installation leaves out, without importing them."""
 
 import os
 from collections.abc import Iterator
@@ -10,22 +10,22 @@ from soundini.errors import ModelError
 
 
 def is_installing() -> bool:
-    """Return whether ``make web`` still installs torch. What is imported half unpacked stays broken until Python ends."""
+    """Return whether ``make web`` is still installing torch. What is imported meanwhile stays broken in this process."""
     marker = os.environ.get("SOUNDINI_INSTALLING")
     return marker is not None and Path(marker).is_file()
 
 
 def can_run_network() -> bool:
-    """Return whether torch and transformers are installed, for SAM and other people's models."""
+    """Return whether torch and transformers are installed, which SAM and downloaded models need."""
     return not is_installing() and bool(find_spec("torch") and find_spec("transformers"))
 
 
 @contextmanager
-def fitting_library(*others: type[Exception]) -> Iterator[None]:
-    """Say what to install if a name or a signature of transformers has changed, or on one of some other errors."""
+def fitting_library(*other_errors: type[Exception]) -> Iterator[None]:
+    """Turn the errors that an incompatible version of transformers causes into advice on which version to install."""
     try:
         yield
-    except (ImportError, AttributeError, TypeError, *others) as error:
+    except (ImportError, AttributeError, TypeError, *other_errors) as error:
         raise ModelError(
             "the installed transformers does not fit the network for objects ({why}); "
             "run: pip install transformers==5.27.1, which can affect other programs or nodes in this Python",

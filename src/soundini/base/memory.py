@@ -1,4 +1,4 @@
-"""Measure free memory, and the memory that this process uses."""
+"""Measure free and used memory, on the CPU and on GPUs, and tune how this process allocates it."""
 
 import ctypes
 import gc
@@ -14,9 +14,11 @@ if TYPE_CHECKING:
     import torch
 
 FREE_FRACTION = 0.85
-"""Fraction of the free memory that is used: allocators leave gaps, and libraries need room."""
-_TRIM_THRESHOLD, _MMAP_THRESHOLD, _ARENA_MAX = -1, -3, -8
-"""Numbers of the options of glibc's ``mallopt``."""
+"""The fraction of the free memory that an edit plans with, because allocators leave gaps and libraries need room."""
+# The options of glibc's mallopt, from malloc.h.
+_M_TRIM_THRESHOLD = -1
+_M_MMAP_THRESHOLD = -3
+_M_ARENA_MAX = -8
 CGROUPS = Path("/sys/fs/cgroup")
 OWN_CGROUPS = Path("/proc/self/cgroup")
 
@@ -50,7 +52,7 @@ def used_bytes(device: torch.device | None = None) -> int:
 
 
 def _free_in_cgroups() -> Iterator[int]:
-    """Yield the free bytes of each control group of this process."""
+    """Yield the free bytes under each memory limit of this process's cgroups, version 2 or 1. Inactive cache counts as free."""
     lines = OWN_CGROUPS.read_text("utf-8").splitlines() if OWN_CGROUPS.exists() else []
     for line in lines:
         number, controllers, path = line.split(":", 2)
@@ -82,9 +84,10 @@ def return_memory() -> None:
 
 
 def share_one_heap() -> None:
-    """Let all threads of the process reuse what any has freed, and keep it until :func:`return_memory` (glibc only)."""
-    for option, value in ((_ARENA_MAX, 1), (_MMAP_THRESHOLD, 2**25), (_TRIM_THRESHOLD, 2**28)):
-        _call_glibc("mallopt", option, value)
+    """Let every thread reuse the memory that another has freed, and keep it until :func:`return_memory` (glibc only)."""
+    _call_glibc("mallopt", _M_ARENA_MAX, 1)
+    _call_glibc("mallopt", _M_MMAP_THRESHOLD, 2**25)
+    _call_glibc("mallopt", _M_TRIM_THRESHOLD, 2**28)
 
 
 def _call_glibc(name: str, *arguments: int) -> None:
@@ -94,7 +97,7 @@ def _call_glibc(name: str, *arguments: int) -> None:
 
 @contextmanager
 def no_collection() -> Iterator[None]:
-    """Pause the garbage collector. Imports leave nothing to collect, and looking for it takes a tenth of their time."""
+    """Pause the garbage collector. During imports it finds nothing to collect, but takes a tenth of their time."""
     was_enabled = gc.isenabled()
     gc.disable()
     try:

@@ -1,4 +1,4 @@
-"""Optical flow by OpenCV's dense inverse search (DIS; Kroeger et al., ECCV 2016)."""
+"""Estimate optical flow by OpenCV's dense inverse search (DIS; Kroeger et al., ECCV 2016)."""
 
 from typing import Literal
 
@@ -16,28 +16,30 @@ _SEARCHES: dict[Quality, tuple[int, int]] = {
     "rough": (cv2.DISOPTICAL_FLOW_PRESET_MEDIUM, 0),
     "fine": (cv2.DISOPTICAL_FLOW_PRESET_MEDIUM, 0),
 }
-"""OpenCV's preset, and the halvings of the size at which the search stops. Edges need the full size."""
+"""For each quality: OpenCV's preset, and the finest level of the image pyramid. Sharp edges need level 0, the full size."""
 
 
-def estimate_flow(here: np.ndarray, there: np.ndarray, quality: Quality = "fine") -> np.ndarray:
-    """Return how far each pixel of ``here`` has moved in ``there`` (right, down). Both are ``uint8``, grey or RGB.
+def estimate_flow(source: np.ndarray, target: np.ndarray, quality: Quality = "fine") -> np.ndarray:
+    """Return how far each pixel of ``source`` has moved in ``target``, as ``[H, W, 2]`` pixels to the right and down.
 
     Args:
-        quality: from the fastest to the best. ``rough`` takes half the time of ``fine``, for a flow that is blurred afterwards.
+        source: ``uint8``, grey or RGB, like ``target``.
+        quality: the values are listed from the fastest to the best. ``rough`` takes half the time of ``fine``, and suits a flow
+            that is blurred afterwards.
     """
-    preset, halvings = _SEARCHES[quality]
+    preset, finest_level = _SEARCHES[quality]
     # An engine has state, and cannot be shared between threads.
     engine = cv2.DISOpticalFlow.create(preset)
-    engine.setFinestScale(halvings)
+    engine.setFinestScale(finest_level)
     if quality == "rough":
         engine.setPatchStride(4)
         engine.setGradientDescentIterations(8)
         engine.setVariationalRefinementIterations(3)
-    first, second = (grey(x) if x.ndim == 3 else np.ascontiguousarray(x) for x in (here, there))
+    first, second = (grey(x) if x.ndim == 3 else np.ascontiguousarray(x) for x in (source, target))
     with one_thread():
         return engine.calc(first, second, None)  # pyright: ignore[reportCallIssue, reportArgumentType]
 
 
 def inverse_flow(flow: np.ndarray) -> np.ndarray:
-    """Return the way back from where a flow ends, by a step of fixed-point iteration."""
+    """Approximate the backward flow of a forward flow, by one step of fixed-point iteration."""
     return -read(flow, *flow_ends(-flow))

@@ -1,4 +1,4 @@
-"""Measure how fast this machine is, so that a promised time holds on any."""
+"""Measure how fast this machine is, so that the estimated duration of an edit holds on any machine."""
 
 import time
 from collections.abc import Callable
@@ -9,30 +9,36 @@ import numpy as np
 
 from soundini.base.threads import one_thread
 
-_USUAL_SECONDS = 2.5e-3
-"""What the trial takes on a core of AMD EPYC with AVX-512, for which the constants of processor time are given."""
-_TRIALS = 16
+_REFERENCE_SECONDS = 2.5e-3
+"""The time of the benchmark on one core of an AMD EPYC with AVX-512, on which the constants of the estimates were measured."""
+_MIN_RUNS = 16
 
 
 @cache
 def slowness() -> float:
-    """Return the factor on those constants, from a trial of the usual work on a frame."""
-    picture = np.random.default_rng(0).random((180, 320, 3), np.float32)
-    rows, columns = 0.9 * np.indices(picture.shape[:2], np.float32)
+    """Return how many times slower this machine is than the reference, by a short benchmark of typical work on a frame."""
+    image = np.random.default_rng(0).random((180, 320, 3), np.float32)
+    rows, columns = 0.9 * np.indices(image.shape[:2], np.float32)
 
-    def trial() -> None:
-        moved = cv2.remap(cv2.GaussianBlur(picture, (0, 0), 2), columns, rows, cv2.INTER_LINEAR)
-        np.clip(np.sqrt(moved) * picture, 0.1, 0.9).max(2)
+    def benchmark() -> None:
+        moved = cv2.remap(cv2.GaussianBlur(image, (0, 0), 2), columns, rows, cv2.INTER_LINEAR)
+        np.clip(np.sqrt(moved) * image, 0.1, 0.9).max(2)
 
     with one_thread():
-        return time_trial(trial)[0] / _USUAL_SECONDS
+        return time_trial(benchmark)[0] / _REFERENCE_SECONDS
 
 
-def time_trial(trial: Callable[[], object]) -> tuple[float, float]:
-    """Return the least seconds in which one thread does a short piece of work, and the factor by which other work slows it."""
-    times, used = [time.perf_counter()], time.thread_time()
-    while len(times) <= _TRIALS or time.thread_time() == used:
-        trial()
-        times.append(time.perf_counter())
-    used, each = time.thread_time() - used, np.diff(times)
-    return min(float(each.min()), used / len(each)), float(each.sum()) / used
+def time_trial(work: Callable[[], object]) -> tuple[float, float]:
+    """Run a short function several times in this thread.
+
+    Returns:
+        The seconds of one undisturbed run, and the ratio of wall time to processor time, which rises on a busy machine.
+    """
+    wall_times, processor_start = [time.perf_counter()], time.thread_time()
+    # On Windows, the processor clock ticks only every 16 ms.
+    while len(wall_times) <= _MIN_RUNS or time.thread_time() == processor_start:
+        work()
+        wall_times.append(time.perf_counter())
+    processor_seconds, durations = time.thread_time() - processor_start, np.diff(wall_times)
+    undisturbed = min(float(durations.min()), processor_seconds / len(durations))
+    return undisturbed, float(durations.sum()) / processor_seconds

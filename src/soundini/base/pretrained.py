@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 
 @contextmanager
 def quiet_loading() -> Iterator[None]:
-    """Switch off their progress bars and warnings, and then restore what the program had chosen."""
+    """Switch off the progress bars and warnings of both libraries, and restore their settings afterwards."""
     with ExitStack() as stack:
         for library in ("diffusers", "transformers"):
             if (logging := sys.modules.get(f"{library}.utils.logging")) is None:

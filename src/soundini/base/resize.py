@@ -1,4 +1,4 @@
-"""Shrink pictures quickly."""
+"""Scale images down quickly and without aliasing."""
 
 from collections.abc import Sequence
 from functools import cached_property
@@ -10,7 +10,7 @@ import numpy as np
 def shrink(image: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     """Resize an image to a width and height by averaging.
 
-    It is halved repeatedly, which takes a fifth of the time of ``cv2.INTER_AREA``. A smaller image is enlarged.
+    The image is halved repeatedly, which takes a fifth of the time of ``cv2.INTER_AREA``. A smaller image is enlarged.
     """
     width, height = size
     while image.shape[1] >= 2 * width or image.shape[0] >= 2 * height:
@@ -20,7 +20,7 @@ def shrink(image: np.ndarray, size: tuple[int, int]) -> np.ndarray:
 
 
 def size_within(size: Sequence[int], side: float) -> tuple[int, int]:
-    """Return a height and width, made smaller until the longer has at most ``side`` pixels."""
+    """Scale a height and width down, so that the longer one has at most ``side`` pixels."""
     scale = min(1.0, side / max(size[:2]))
     return max(1, round(scale * size[0])), max(1, round(scale * size[1]))
 
@@ -31,7 +31,7 @@ def fit_within(image: np.ndarray, side: int) -> np.ndarray:
 
 
 class Pyramid:
-    """Shrink one image to several sizes, and reuse the halved copies that are made on the way."""
+    """An image with its halved copies, which are kept so that shrinking it to several sizes is quick."""
 
     def __init__(self, image: np.ndarray) -> None:
         self.image = image

@@ -1,4 +1,4 @@
-"""Find the stretches in which a condition holds."""
+"""Find runs of consecutive true values in an array, such as the moments of a sound in which somebody talks."""
 
 import numpy as np
 
@@ -9,7 +9,10 @@ def runs(flags: np.ndarray) -> list[list[int]]:
 
 
 def donors(is_kept: np.ndarray) -> np.ndarray:
-    """Return indices that fill each gap with the kept items before it, or at the start with those after it."""
+    """Return for each item the index of the item that takes its place. A kept item takes its own place.
+
+    Each run of dropped items is replaced with the kept items just before it, or at the start with those after it.
+    """
     kept, indices = np.flatnonzero(is_kept), np.arange(len(is_kept))
     for begin, end in runs(~is_kept):
         first = max(0, np.searchsorted(kept, begin) - (end - begin))

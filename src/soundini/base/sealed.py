@@ -1,4 +1,7 @@
-"""Files of arrays and JSON values that carry their own hash."""
+"""Write and read *sealed* files: safetensors files of arrays and JSON values, with a SHA-256 of both in their metadata.
+
+Jobs and the cache of intermediate results use them, so that a damaged file is noticed and its content is computed again.
+"""
 
 import hashlib
 import json
@@ -15,17 +18,17 @@ from soundini.base.files import write_durably
 
 
 def write_sealed(path: Path, arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> None:
-    write_durably(path, sealed(arrays, facts))
+    write_durably(path, serialise_sealed(arrays, facts))
 
 
-def sealed(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> bytes:
+def serialise_sealed(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> bytes:
     stored = {name: np.ascontiguousarray(array) for name, array in arrays.items()}
     text = json.dumps(facts)
     return save(stored, metadata={"facts": text, "sha256": _digest(stored, text)})
 
 
 def read_sealed(path: Path) -> tuple[dict[str, np.ndarray], dict[str, Any]] | None:
-    """Read what :func:`write_sealed` wrote, or return None if the file is damaged or another program's.
+    """Return the arrays and the JSON values of a sealed file, or None if it is damaged or another program wrote it.
 
     Raises:
         FileNotFoundError: the file does not exist.
@@ -34,10 +37,10 @@ def read_sealed(path: Path) -> tuple[dict[str, np.ndarray], dict[str, Any]] | No
         return None
     try:
         with safe_open(path, "np") as file:
-            seal = file.metadata() or {}
-            arrays = {name: file.get_tensor(name).copy() for name in file.keys()}  # noqa: SIM118 -- no mapping
-        text = seal.get("facts", "")
-        facts = json.loads(text) if seal.get("sha256") == _digest(arrays, text) else None
+            metadata = file.metadata() or {}
+            arrays = {name: file.get_tensor(name).copy() for name in file.keys()}  # noqa: SIM118 -- not a mapping
+        text = metadata.get("facts", "")
+        facts = json.loads(text) if metadata.get("sha256") == _digest(arrays, text) else None
     except FileNotFoundError:
         raise
     except SafetensorError, OSError, AttributeError, TypeError, ValueError, RecursionError:

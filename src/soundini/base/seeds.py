@@ -13,11 +13,11 @@ def stable_seed(*numbers: int) -> int:
 
 
 class Draws:
-    """Random choices that depend on a seed and a name alone.
+    """Random numbers that depend only on a seed and a name, and not on what else was drawn before.
 
     Args:
-        number: distinguishes several draws of one name.
-        variety: how far numbers can be from the middle of their range: all the way at 1, not at all at 0.
+        number: tells apart several things of one name, such as the bolts of a storm.
+        variety: a factor on the spread. At 1 the numbers fill their range, and at 0 they all lie in its middle.
     """
 
     def __init__(self, seed: int, name: str, number: int = 0, variety: float = 1.0) -> None:

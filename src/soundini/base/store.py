@@ -1,4 +1,8 @@
-"""What is slow to make, on disk: a folder for each followed object, each clip that was read or sampled, and each canvas."""
+"""The *store*: a cache on disk for results that are slow to compute, shared by all processes of a user.
+
+Each *entry* is a folder. It holds the mattes of a tracked object, or what was computed from a video (a *clip*), or samples that
+depend on no video (a *canvas*). When the store grows beyond its limit, the least recently used entries are deleted.
+"""
 
 import hashlib
 import os
@@ -18,27 +22,27 @@ import numpy as np
 
 from soundini import __version__
 from soundini.base.files import PartialFile, delete_own, home_folder, rename_over, writing
-from soundini.base.sealed import read_sealed, sealed
+from soundini.base.sealed import read_sealed, serialise_sealed
 from soundini.errors import MediaError
 
 LIMIT = 2 * 10**9
-"""Bytes beyond which folders are deleted."""
+"""Bytes beyond which entries are deleted."""
 CLIP_SHARE = 1 / 4
-"""Fraction of the limit that all folders of one clip may take. Beyond it, their least recently used files are deleted."""
-_STEP = 1 / 64
-"""Fraction of the limit that is made free at once, because measuring the store takes longer than writing a file."""
+"""Fraction of the limit that all entries of one clip may take. Beyond it, their least recently used files are deleted."""
+_TRIM_SHARE = 1 / 64
+"""Fraction of the limit that is freed at once, because measuring the store takes longer than writing a file."""
 _HASHED_BYTES = 2**27
 """Most bytes of a file that are read for its fingerprint. A preview of a long video must not read all of it."""
-_CLIP_AGE = 24 * 3600
-"""Seconds by which a clip counts as older than it is. It takes more room, and a running edit cannot do without its objects."""
-_CLIP = "clip-"
+_CLIP_AGE_PENALTY_SECONDS = 24 * 3600
+"""Clips count as this much older, so they go before objects: they are larger, and a running edit needs its objects."""
+_CLIP_PREFIX = "clip-"
 _CLIP_FOLDER = re.compile(r"(clip-[0-9a-f]{24}|canvas)-[0-9a-f]{24}")
 _OBJECT_FOLDER = re.compile("[0-9a-f]{32}")
-_PROGRESS = r"done|(for|back)wards(-\d{6})?\.npz"
-_FILES = rf"[0-9a-f]{{24}}\.safetensors|\d{{6}}\.(png|jump)|{_PROGRESS}"
-"""The files in these folders. Anything else in the store is another's: it is neither counted nor deleted."""
-_METHOD = 9
-"""Part of the name of a stored clip. Raise it when a change would find other shots, motion or parts."""
+_OBJECT_PROGRESS_FILES = r"done|(for|back)wards(-\d{6})?\.npz"
+_OWN_FILES = rf"[0-9a-f]{{24}}\.safetensors|\d{{6}}\.(png|jump)|{_OBJECT_PROGRESS_FILES}"
+"""The names of the files in an entry. Other files in the store are neither counted nor deleted."""
+_ANALYSIS_VERSION = 9
+"""A part of the name of a clip's entry. Raise it when a change of the analysis would find other shots, motion or mattes."""
 
 
 def folder() -> Path:
@@ -47,7 +51,7 @@ def folder() -> Path:
 
 def size() -> int:
     """Return the bytes of all that is stored."""
-    return sum(taken for _, taken in _entries())
+    return sum(used_bytes for _, used_bytes in _entries())
 
 
 def clear() -> None:
@@ -57,52 +61,52 @@ def clear() -> None:
 
 
 def delete(entry: Path) -> None:
-    delete_own(entry, _FILES)
+    delete_own(entry, _OWN_FILES)
 
 
 def make(entry: Path) -> None:
-    """Create the folder of an object or a clip. Only its owner can enter it, because it shows frames."""
+    """Create an entry. Only its owner can read it, because it holds copies of frames."""
     with writing(entry):
         entry.parent.mkdir(0o700, parents=True, exist_ok=True)
         entry.mkdir(0o700, exist_ok=True)
 
 
 def use(key: str) -> Path:
-    """Return the folder of an object or a clip, which may not exist, and note that it is in use."""
+    """Return the path of an entry, which may not exist, and mark the entry as recently used."""
     path = folder() / key
     with suppress(OSError):
         os.utime(path)
-        path.chmod(0o700)  # it holds a user's pictures
+        path.chmod(0o700)  # it holds copies of frames
     return path
 
 
 def trim(keep: Path, room: float = 0) -> None:
-    """Delete other folders until the store is so many bytes below its limit."""
+    """Delete the oldest entries, except ``keep``, until the store is ``room`` bytes below its limit."""
     entries = _entries()
-    total = room + sum(taken for _, taken in entries)
-    for path, taken in entries:
+    total = room + sum(used_bytes for _, used_bytes in entries)
+    for path, used_bytes in entries:
         if total > LIMIT and path != keep:
             delete(path)
-            total -= taken
+            total -= used_bytes
 
 
 def forget(video: Path) -> None:
-    """Delete what was read of a file, which includes small copies of its frames."""
+    """Delete all entries of a video, which include small copies of its frames."""
     with suppress(OSError):
-        for path in folder().glob(f"{_CLIP}{_fingerprint(video)}-*"):
+        for path in folder().glob(f"{_CLIP_PREFIX}{_fingerprint(video)}-*"):
             delete(path)
 
 
 class StoredArrays(ABC):
-    """A folder of the store, which any process may have filled. Threads may share it.
+    """An entry that maps keys to arrays with a JSON value. Any process may have filled it, and threads may share it.
 
-    It only saves time, so nothing here fails: what is damaged is missing, and what cannot be written is not kept.
+    A cache only saves time, so no method raises: a damaged file counts as missing, and a failed write is ignored.
     """
 
     def __init__(self) -> None:
         self._store = folder()
         self._name = self._present_name()
-        self._room = 0.0
+        self._reserved_bytes = 0.0
         self._lock = Lock()
         if self._name:
             use(self._name)
@@ -110,7 +114,7 @@ class StoredArrays(ABC):
     def load(self, key: object) -> tuple[dict[str, np.ndarray], Any] | None:
         """Return the arrays and the JSON value that were saved for a key with the same ``repr``."""
         path = self.path_of(key)
-        with suppress(OSError):
+        with suppress(OSError):  # a read-only store still serves
             os.utime(path)
         with suppress(OSError):
             if (found := read_sealed(path)) and found[1].get("name") == path.stem:
@@ -118,15 +122,15 @@ class StoredArrays(ABC):
         return None
 
     def save(self, key: object, arrays: Mapping[str, np.ndarray], facts: object = None) -> None:
-        """Keep something, unless what it depends on has changed or gone since."""
+        """Save arrays and a JSON value, unless the entry's input has changed or gone since the entry was opened."""
         if not self._name or self._name != self._present_name():
             return
         path = self.path_of(key)
-        data = sealed(arrays, {"name": path.stem, "facts": facts})
+        data = serialise_sealed(arrays, {"name": path.stem, "facts": facts})
         with suppress(OSError, MediaError):
             make(path.parent)
-            if self._take_room(path.parent, len(data)):
-                with PartialFile(path) as file:  # not flushed: the seal shows what a power cut did
+            if self._reserve(path.parent, len(data)):
+                with PartialFile(path) as file:  # no fsync: the hash reveals a power cut
                     file.partial.write_bytes(data)
                     rename_over(file.partial, path)
 
@@ -135,33 +139,34 @@ class StoredArrays(ABC):
 
     @abstractmethod
     def _present_name(self) -> str:
-        """Name the folder by all that its content depends on, or return nothing if that cannot be read."""
+        """Name the entry after everything that its content depends on. Return an empty name if that input cannot be read."""
 
-    def _take_room(self, own: Path, needed: int) -> bool:
+    def _reserve(self, entry: Path, needed: int) -> bool:
+        """Make room for some bytes in an entry, and return False if they cannot fit."""
         with self._lock:
-            if needed > self._room:
+            if needed > self._reserved_bytes:
                 # The last free bytes of a disk are left to the output.
                 share = CLIP_SHARE * LIMIT
-                most = min(share, shutil.disk_usage(own).free - share)
-                if needed > most:
+                available = min(share, shutil.disk_usage(entry).free - share)
+                if needed > available:
                     return False
-                self._room = min(most, max(needed, _STEP * LIMIT))
-                _trim_files(_sharing(own), share - self._room)
-                trim(own, self._room)
-            self._room -= needed
+                self._reserved_bytes = min(available, max(needed, _TRIM_SHARE * LIMIT))
+                _trim_files(_folders_of_same_clip(entry), share - self._reserved_bytes)
+                trim(entry, self._reserved_bytes)
+            self._reserved_bytes -= needed
             return True
 
 
 class StoredClip(StoredArrays):
-    """What was made of a file.
+    """The entry for results that were computed from a video file.
 
     Args:
-        parser: the fingerprint of the one that looks at it, or another name for what is made.
+        producer: a name for what computes them, such as the fingerprint of the scene parser's weights.
     """
 
-    def __init__(self, video: Path, parser: str) -> None:
+    def __init__(self, video: Path, producer: str) -> None:
         self._video = video
-        self._parser = parser
+        self._producer = producer
         super().__init__()
 
     def _present_name(self) -> str:
@@ -169,8 +174,8 @@ class StoredClip(StoredArrays):
             video = _fingerprint(self._video)
         except OSError:
             return ""
-        versions = _METHOD, __version__, av.__version__, cv2.__version__, np.__version__
-        return f"{_CLIP}{video}-{_digest(self._parser, versions)}"
+        versions = _ANALYSIS_VERSION, __version__, av.__version__, cv2.__version__, np.__version__
+        return f"{_CLIP_PREFIX}{video}-{_digest(self._producer, versions)}"
 
 
 def _fingerprint(path: Path) -> str:
@@ -194,21 +199,21 @@ def _digest(*values: object) -> str:
     return hashlib.blake2b(repr(values).encode(), digest_size=12).hexdigest()
 
 
-def _sharing(entry: Path) -> list[Path]:
-    """Return the folders that have one share with a folder: all those of its clip, or else itself."""
-    if not entry.name.startswith(_CLIP):
+def _folders_of_same_clip(entry: Path) -> list[Path]:
+    """Return the entries that count towards one :data:`CLIP_SHARE`: all those of a clip, or else the entry alone."""
+    if not entry.name.startswith(_CLIP_PREFIX):
         return [entry]
     return [*filter(_is_entry, entry.parent.glob(entry.name.rpartition("-")[0] + "-*"))]
 
 
-def _trim_files(entries: list[Path], most: float) -> None:
-    """Delete the least recently used files of some folders until they take at most so many bytes."""
+def _trim_files(entries: list[Path], max_bytes: float) -> None:
+    """Delete the least recently used files of some entries until they take at most ``max_bytes``."""
     files = sorted(file for entry in entries for file in _files_in(entry))
-    total = sum(taken for *_, taken in files)
-    for _, path, taken in files:
-        if total > most:
+    total = sum(used_bytes for *_, used_bytes in files)
+    for _, path, used_bytes in files:
+        if total > max_bytes:
             delete(Path(path))
-            total -= taken
+            total -= used_bytes
 
 
 def _files_in(entry: Path) -> list[tuple[int, str, int]]:
@@ -217,24 +222,26 @@ def _files_in(entry: Path) -> list[tuple[int, str, int]]:
     with suppress(FileNotFoundError), os.scandir(entry) as files:  # another process may delete it
         for file in files:
             with suppress(FileNotFoundError):  # it was being written, and has its name now
-                if re.fullmatch(_FILES, file.name):
+                if re.fullmatch(_OWN_FILES, file.name):
                     found.append((file.stat().st_mtime_ns, file.path, file.stat().st_size))
     return found
 
 
 def _is_entry(path: Path) -> bool:
-    """Return whether the store made a folder. Other programs too keep numbered pictures under a hash."""
+    """Return whether the store made a folder. Other programs also keep numbered images in folders that are named by a hash."""
     if _OBJECT_FOLDER.fullmatch(path.name):
-        return any(re.fullmatch(_PROGRESS, file.name) for file in path.iterdir())
+        return any(re.fullmatch(_OBJECT_PROGRESS_FILES, file.name) for file in path.iterdir())
     return _CLIP_FOLDER.fullmatch(path.name) is not None
 
 
 def _entries() -> list[tuple[Path, int]]:
-    """List the folders with their bytes as they are deleted: by their last use."""
+    """List the entries with their bytes, the least recently used first."""
     found = []
     for path in folder().glob("*"):
         with suppress(OSError):  # another process may delete it
             if _is_entry(path):
-                used = path.stat().st_mtime - _CLIP_AGE * path.name.startswith(_CLIP)
-                found.append((used, path, sum(taken for *_, taken in _files_in(path))))
-    return [(path, taken) for _, path, taken in sorted(found)]
+                used = path.stat().st_mtime - _CLIP_AGE_PENALTY_SECONDS * path.name.startswith(
+                    _CLIP_PREFIX
+                )
+                found.append((used, path, sum(used_bytes for *_, used_bytes in _files_in(path))))
+    return [(path, used_bytes) for _, path, used_bytes in sorted(found)]

@@ -1,4 +1,4 @@
-"""The threads of this process: how many it may use, and how OpenCV is kept to one."""
+"""Choose how many threads this process uses, and keep OpenCV's results independent of that number."""
 
 import os
 import sys
@@ -12,36 +12,36 @@ import cv2
 import psutil
 
 _lock = threading.Lock()
-_found: list[int] = []
-"""OpenCV's number of threads when each open :func:`one_thread` began."""
+_saved_counts: list[int] = []
+"""OpenCV's number of threads at the start of each :func:`one_thread` block that is still running."""
 
 
 def thread_count() -> int:
-    """Return this process's share of the cores: torch's if it is loaded, otherwise what torch would take."""
+    """Return the number of threads to use: torch's setting if torch is loaded, and otherwise torch's default."""
     if (torch := sys.modules.get("torch")) and hasattr(torch, "get_num_threads"):
         return torch.get_num_threads()
-    asked = os.environ.get("OMP_NUM_THREADS", "")
+    requested = os.environ.get("OMP_NUM_THREADS", "")
     cores = min(cv2.getNumberOfCPUs(), psutil.cpu_count(logical=False) or sys.maxsize)
-    return max(1, int(asked) if asked.isdecimal() else cores)
+    return max(1, int(requested) if requested.isdecimal() else cores)
 
 
 @contextmanager
 def one_thread() -> Iterator[None]:
-    """Limit OpenCV to one thread, on whose number DIS depends. Uses in several threads may overlap."""
+    """Limit OpenCV to one thread, because its optical flow depends on the number. Blocks in several threads may overlap."""
     with _lock:
-        _found.append(cv2.getNumThreads())
-        if len(_found) == 1:
+        _saved_counts.append(cv2.getNumThreads())
+        if len(_saved_counts) == 1:
             cv2.setNumThreads(1)
     try:
         yield
     finally:
         with _lock:
-            threads = _found.pop()
-            if not _found:
+            threads = _saved_counts.pop()
+            if not _saved_counts:
                 cv2.setNumThreads(threads)
 
 
 def map_in_threads[Result](work: Callable[..., Result], *arguments: Iterable[Any]) -> list[Result]:
-    """Do pieces of work side by side, each with one thread of OpenCV."""
+    """Call a function on each set of arguments in a pool of threads, while OpenCV itself uses only one."""
     with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
         return list(pool.map(work, *arguments))

@@ -1,18 +1,30 @@
-"""Refuse the broken containers that FFmpeg would silently cut short."""
+"""Refuse the broken files of which FFmpeg would silently read only a part, or put the parts at wrong times.
+
+Nothing is repaired: the error advises to remux the file. Most such files were joined with ``cat``, or were left by a recorder
+that stopped before it had updated the header.
+"""
 
 import re
 import struct
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from fractions import Fraction
 from pathlib import Path
 
+import av.error
+from av.container import InputContainer
+from av.packet import Packet
 from PIL import Image
 
 from soundini.errors import MediaError, Message
-from soundini.media.containers import BLOCK, ByteOrder, boxes, changes_stream, chunk, read_at
-from soundini.media.file_cache import once_per_file
+from soundini.media.containers import BLOCK_BYTES, ByteOrder, boxes, find_chunk, read_at
+from soundini.media.pyav import packets_of
 
+MAX_STEP_BACK_SECONDS = Fraction(1, 2)
+"""Timestamps that go back further than this have started again."""
+_JOINED = Message("several files were joined by their bytes")
 _WAVE64 = b"riff\x2e\x91\xcf\x11\xa5\xd6\x28\xdb"
-_HEADERS = (
+_SIGNATURES = (
     rb"RIFF....WAVE",
     rb"RF64....WAVE",
     rb"FORM....AIF[FC]",
@@ -27,39 +39,66 @@ _HEADERS = (
     rb"nut/multimedia container\0",
     rb"\x30\x26\xb2\x75\x8e\x66\xcf\x11\xa6\xd9\0\xaa\0\x62\xce\x6c",  # Windows Media
 )
-"""First bytes of the formats that FFmpeg cannot follow into a second file, unlike Matroska, MPEG, AVI, Vorbis and Opus."""
-_HEAD = 36
+"""First bytes of the formats that FFmpeg cannot follow into a second file."""
+_HEAD_BYTES = 36
 _WAVE64_DATA = b"data\xf3\xac\xd3\x11\x8c\xd1\x00\xc0\x4f\x8e\xdb\x8a"
-_WAVE64_CHUNK = 24
-"""Bytes of the name and the length of a chunk."""
-_PLACEHOLDER = 1 << 60
+_WAVE64_HEADER_BYTES = 24
+"""A chunk of Wave64 begins with a name of 16 bytes and a length of 8, which includes both."""
+_PLACEHOLDER_BYTES = 1 << 60
 """Lengths of 64 bits from here on were written to a pipe."""
-_TAGS = (b"TAG", b"ID3", b"APETAGEX", b"LIST", b"id3 ")
+_TAG_SIGNATURES = (b"TAG", b"ID3", b"APETAGEX", b"LIST", b"id3 ")
 _MIN_SOUND_BYTES = 1024
-"""Fewer bytes than this after a sound do not count as sound."""
+"""Fewer bytes than this after the stated end of a sound are ignored."""
 
 
-@once_per_file()
 def refuse_broken(path: Path) -> None:
-    """Refuse a file that FFmpeg would cut short.
-
-    Raises:
-        MediaError: it is such a file.
-    """
-    head = read_at(path, 0, _HEAD)
+    """Refuse a file whose bytes show that FFmpeg would cut it short."""
+    head = read_at(path, 0, _HEAD_BYTES)
     if _is_joined(path, head):
-        why = Message("several files were joined by their bytes")
-    elif _has_wrong_length(path, head):
-        why = Message("its header states a wrong length")
-    elif changes_stream(path):
-        why = Message("its pictures continue in another stream")
-    elif head[8:12] == b"WEBP" and 8 + int.from_bytes(head[4:8], "little") > path.stat().st_size:
-        why = Message("the end of the file is missing")
-    elif _is_untimed_gif(path, head):
-        why = Message("its pictures have no times")
-    else:
+        raise _error(path, _JOINED)
+    if _has_wrong_length(path, head):
+        raise _error(path, Message("its header states a wrong length"))
+    if head[8:12] == b"WEBP" and 8 + int.from_bytes(head[4:8], "little") > path.stat().st_size:
+        raise _error(path, Message("the end of the file is missing"))
+    if _is_untimed_gif(path, head):
+        raise _error(path, Message("its pictures have no times"))
+
+
+def refuse_changed_stream(path: Path, container: InputContainer) -> None:
+    """Refuse an MPEG transport stream in which a second video stream begins after the first one has ended."""
+    streams = container.streams.video
+    if container.format.name != "mpegts" or len(streams) < 2:
         return
-    raise MediaError(
+    first_position: dict[int, int] = {}
+    end_of_first_stream = 0
+    with suppress(av.error.FFmpegError):  # decoding reports damage
+        for packet in packets_of(container, *streams):
+            if packet.pos is not None:
+                first_position.setdefault(packet.stream.index, packet.pos)
+                if packet.stream.index == streams[0].index:
+                    end_of_first_stream = packet.pos
+    if max(first_position.values(), default=0) > end_of_first_stream > 0:
+        raise _error(path, Message("its pictures continue in another stream"))
+
+
+def refusing_restarts(path: Path, packets: Iterable[Packet]) -> Iterator[Packet]:
+    """Pass on the packets of one stream, and refuse the file where its timestamps start again."""
+    last_dts: int | None = None
+    for packet in packets:
+        # At a cut in an edit list, discarded packets from earlier times prime the decoder.
+        if packet.dts is not None and not packet.is_discard:
+            ticks = packet.dts if packet.pts is None else packet.pts
+            if (
+                last_dts is not None
+                and (last_dts - ticks) * packet.time_base > MAX_STEP_BACK_SECONDS
+            ):
+                raise _error(path, _JOINED)
+            last_dts = packet.dts
+        yield packet
+
+
+def _error(path: Path, why: Message) -> MediaError:
+    return MediaError(
         "{file}: cannot be read to its end, because {why}; remux it, or export it again as one file",
         file=path,
         why=why,
@@ -67,72 +106,72 @@ def refuse_broken(path: Path) -> None:
 
 
 def _is_joined(path: Path, head: bytes) -> bool:
-    """Return whether a second file begins inside a file."""
+    """Return whether a second file of the same format begins inside a file."""
     if head[4:8] == b"ftyp":
-        kinds = [kind for kind, _, _ in boxes(path)]
-        return b"moov" in kinds and b"ftyp" in kinds[kinds.index(b"moov") :]
-    header = next((each for each in _HEADERS if re.match(each, head, re.DOTALL)), None)
-    if header is None:
+        names = [name for name, _, _ in boxes(path)]
+        return b"moov" in names and b"ftyp" in names[names.index(b"moov") :]
+    signature = next((each for each in _SIGNATURES if re.match(each, head, re.DOTALL)), None)
+    if signature is None:
         return False
-    blocks = (read_at(path, at, BLOCK + _HEAD) for at in range(1, path.stat().st_size, BLOCK))
-    return any(re.search(header, block, re.DOTALL) for block in blocks)
+    starts = range(1, path.stat().st_size, BLOCK_BYTES)
+    blocks = (read_at(path, at, BLOCK_BYTES + _HEAD_BYTES) for at in starts)
+    return any(re.search(signature, block, re.DOTALL) for block in blocks)
 
 
 def _has_wrong_length(path: Path, head: bytes) -> bool:
     """Return whether the samples of a WAV, RF64, Wave64, AIFF or AU file go on after their stated end."""
-    if len(head) < _HEAD:
+    if len(head) < _HEAD_BYTES:
         return False
     if head.startswith(b".snd"):
-        return _continues(path, sum(struct.unpack(">II", head[4:12])), "big")
+        return _has_samples_after(path, sum(struct.unpack(">II", head[4:12])), "big")
     if head.startswith(_WAVE64):
         return _has_wrong_wave64_length(path)
-    if head[8:11] == b"AIF" and (found := chunk(path, b"SSND", "big")):
-        return _continues(path, sum(found), "big")
-    if head[8:12] != b"WAVE" or not (found := chunk(path, b"data", "little")):
+    if head[8:11] == b"AIF" and (chunk := find_chunk(path, b"SSND", "big")):
+        return _has_samples_after(path, sum(chunk), "big")
+    if head[8:12] != b"WAVE" or not (chunk := find_chunk(path, b"data", "little")):
         return False
-    begin, length = found
-    if head[12:16] == b"ds64":
+    begin, length = chunk
+    if head[12:16] == b"ds64":  # RF64 states a length of 64 bits here
         length = int.from_bytes(head[28:36], "little")
-        return length >= _PLACEHOLDER or _continues(path, begin + length)
-    return length > 0 and _continues(path, begin + length)  # FFmpeg takes 0 for unknown
+        return length >= _PLACEHOLDER_BYTES or _has_samples_after(path, begin + length)
+    return length > 0 and _has_samples_after(path, begin + length)  # FFmpeg takes 0 for unknown
 
 
 def _has_wrong_wave64_length(path: Path) -> bool:
-    at = read_at(path, 0, BLOCK).find(_WAVE64_DATA)
+    at = read_at(path, 0, BLOCK_BYTES).find(_WAVE64_DATA)
     if at < 0:
         return False
     length = int.from_bytes(read_at(path, at + 16, 8), "little")
-    if length >= _PLACEHOLDER:
+    if length >= _PLACEHOLDER_BYTES:
         return True
-    rest = path.stat().st_size - (at + length)
-    if rest < _MIN_SOUND_BYTES:
+    end = at + length
+    if not _has_samples_after(path, end):
         return False
-    padding = -length % 8
-    following = int.from_bytes(read_at(path, at + length + padding + 16, 8), "little")
-    return not _WAVE64_CHUNK <= following <= rest and _continues(path, at + length)
+    next_length = int.from_bytes(read_at(path, end + -length % 8 + 16, 8), "little")
+    return not _WAVE64_HEADER_BYTES <= next_length <= path.stat().st_size - end
 
 
-def _continues(path: Path, end: int, order: ByteOrder = "little") -> bool:
-    """Return whether the bytes from a position on can only be sound: they are not a chunk, a tag or silence."""
+def _has_samples_after(path: Path, end: int, order: ByteOrder = "little") -> bool:
+    """Return whether the bytes from ``end`` on can only be sound, because they are not a chunk, a tag or silence."""
     size = path.stat().st_size
     if size - end < _MIN_SOUND_BYTES:
         return False
-    for at in {end, end + end % 2}:
+    for at in {end, end + end % 2}:  # not all programs pad a chunk to an even length
         head = read_at(path, at, 8)
         is_name = all(0x20 <= letter < 0x7F for letter in head[:4])
         fits = 8 + int.from_bytes(head[4:], order) <= size - at
-        if head.startswith(_TAGS) or (is_name and fits):
+        if head.startswith(_TAG_SIGNATURES) or (is_name and fits):
             return False
-    return any(read_at(path, at, BLOCK).strip(b"\0") for at in range(end, size, BLOCK))
+    return any(read_at(path, at, BLOCK_BYTES).strip(b"\0") for at in range(end, size, BLOCK_BYTES))
 
 
 def _is_untimed_gif(path: Path, head: bytes) -> bool:
-    """Return whether an animated GIF begins with a bare picture, which FFmpeg takes for its only one."""
-    if not head.startswith((b"GIF87a", b"GIF89a")) or len(head) < _HEAD:
+    """Return whether an animated GIF has no extension block before its first image. FFmpeg takes it for a still image."""
+    if not head.startswith((b"GIF87a", b"GIF89a")) or len(head) < _HEAD_BYTES:
         return False
-    palette = 3 << (head[10] & 7) + 1 if head[10] & 0x80 else 0
-    if read_at(path, 13 + palette, 1) != b",":
+    palette_bytes = 3 << (head[10] & 7) + 1 if head[10] & 0x80 else 0
+    if read_at(path, 13 + palette_bytes, 1) != b",":  # a comma begins an image
         return False
-    with suppress(Exception), Image.open(path) as picture:  # decoding reports any damage
-        return getattr(picture, "is_animated", False)
+    with suppress(Exception), Image.open(path) as image:  # decoding reports any damage
+        return getattr(image, "is_animated", False)
     return False

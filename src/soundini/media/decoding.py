@@ -1,11 +1,16 @@
-"""Decodes sound into blocks with exact times, through gaps, damage, changes of format and restarts of the clock."""
+"""Decode a sound track into blocks of samples with exact times, also across gaps and changes of the sample rate.
+
+Time 0 is the first frame of the video, or the first sample in a file without video. ``sound.py`` loads the blocks into memory,
+and ``output_sound.py`` streams them into the output.
+"""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import suppress
 from copy import copy
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from fractions import Fraction
+from functools import cached_property
 from itertools import islice, tee
 from pathlib import Path
 
@@ -18,46 +23,33 @@ from av.audio.stream import AudioStream
 from av.container import InputContainer
 
 from soundini.errors import MediaError, Option
+from soundini.media.broken import MAX_STEP_BACK_SECONDS, refusing_restarts
 from soundini.media.containers import is_cut_off
 from soundini.media.file_cache import once_per_file
 from soundini.media.limits import MAX_SAMPLE_RATE, IdleTimeout
-from soundini.media.opening import (
-    contents_of,
-    find_video,
-    frames_of,
-    is_default,
-    open_input,
-    packets_of,
-    reason,
-)
-from soundini.media.packets import RESTART, clock_restarts
-from soundini.media.pyav import as_fraction
+from soundini.media.opening import contents_of, is_default, open_input, reason
+from soundini.media.pyav import as_fraction, packets_of
+from soundini.media.video_info import read_info
 
 AUDIBLE_PEAK = 10 ** (-80 / 20)
-GAP = Fraction(1, 20)
-"""Seconds. A larger jump of the timestamps is a gap. A smaller one is rounding, unless whole frames are missing."""
-
-_ROUNDING = Fraction(1, 500)
-"""Seconds by which timestamps are rounded."""
-_MIN_FRAME = Fraction(1, 100)
-"""Seconds. A shorter frame that is missing cannot be distinguished from rounding."""
-_SERIAL = {"mpegts", "mpeg", "flv"}
-"""Containers whose streams may begin midway, for example if a film without sound was joined with one that has it."""
-_EARLY_DIVISOR = 8
-"""Sound begins with the file if it begins within the first eighth of its bytes."""
-_TIMED = {
+"""A sound counts as silent if its samples stay below this level, -80 dBFS."""
+MIN_GAP_SECONDS = Fraction(1, 20)
+"""A smaller jump of the timestamps counts as rounding, unless whole packets are missing."""
+_ROUNDING_SECONDS = Fraction(1, 500)
+_MIN_PACKET_SECONDS = Fraction(1, 100)
+"""The loss of a shorter packet cannot be told from the rounding of timestamps."""
+_TIMESTAMPED_FORMATS = {
     *("matroska,webm", "mov,mp4,m4a,3gp,3g2,mj2", "mpegts", "mpeg", "ogg", "asf", "flv", "nut"),
     *("mxf", "wtv", "rm", "dv"),
 }
-"""Containers that store the time of each packet. For others, FFmpeg derives times from the first bit rate."""
+"""Containers that store the time of each packet. For others, FFmpeg only derives times from the first bit rate."""
 _MAX_FAILED_PACKETS = 3
-"""Packets in a row that may fail."""
-_MAX_SOUND_DELAY = Fraction(1)
-"""Sound may be stored up to this many seconds after its pictures."""
-_MAX_PADDING = 4
-"""Frames that an encoder adds at most after a recording."""
-_SILENCE_BLOCK = 1024
-"""Samples of a block of silence."""
+"""Packets in a row that may fail to decode."""
+_MAX_INTERLEAVE_SECONDS = Fraction(1)
+"""Sound may be stored this much later in the file than the frames that it belongs to."""
+_MAX_PADDING_PACKETS = 4
+"""Packets that an encoder adds at most after the end of a recording."""
+_SILENCE_BLOCK_SAMPLES = 1024
 
 
 @dataclass(frozen=True, eq=False)
@@ -66,121 +58,124 @@ class SoundBlock:
 
     Attributes:
         samples: ``float32 [1 or 2, n]``.
-        begin: time of the first sample, in seconds from the first picture, or from the first sample if there are no pictures.
-        follows: whether it continues the previous block without a gap, at the same rate and with the same channels.
-        moved: whether its time differs from its timestamps, because the clock has started again before it.
+        begin: the time of the first sample, in seconds.
+        follows: whether the block continues the previous one without a gap, at the same rate and with the same channels.
     """
 
     samples: np.ndarray
     rate: int
     begin: Fraction
     follows: bool
-    moved: bool = False
 
-    @property
+    @cached_property
     def end(self) -> Fraction:
         return self.begin + Fraction(self.samples.shape[1], self.rate)
 
 
 def decode(
     path: Path, track: int = 0, start: Fraction | None = None, end: Fraction | None = None
-) -> Iterator[SoundBlock]:
+) -> Generator[SoundBlock]:
     """Decode the blocks of a sound track that overlap a span of time.
 
-    Blocks never overlap, and there is a gap between their times where sound is missing. After a restart of the timestamps,
-    as in joined files, sound continues with the pictures, or at once. More than two channels are mixed down to two. Damage
-    after the span does not matter.
+    Blocks never overlap each other, and their times have a gap where sound is missing. More than two channels are mixed down to
+    two. Damage after the span is ignored.
 
     Args:
-        track: number of the track, from 1; 0 for the one that :func:`choose_track` takes.
-        start: seconds from time 0; None to include what comes before the first picture.
-        end: seconds from time 0; None for the end of the sound.
+        track: the number of the track, from 1; 0 for the one that :func:`choose_track` takes.
+        start: seconds; None to include the sound before the first frame.
+        end: seconds; None for the end of the sound.
     """
-    done = Fraction(0)
+    decoded_until = Fraction(0)
     try:
-        for block in _decoded(path, track):
-            done = block.end
-            if end is not None and block.begin >= end:
-                return
-            if start is None or block.end > start:
-                yield block
+        with open_input(path) as container:
+            for block in _timed_blocks(container, _audio_stream(container, path, track), path):
+                decoded_until = block.end
+                if end is not None and block.begin >= end:
+                    return
+                if start is None or block.end > start:
+                    yield block
     except MediaError:
-        if end is None or done < end - missing_at_end(path, end - (start or 0)):
+        if end is None or decoded_until < end - tolerated_shortfall(path, end - (start or 0)):
             raise
 
 
-def missing_at_end(path: Path, seconds: Fraction) -> Fraction:
-    """Return how many seconds may be missing at the end of a span.
+def tolerated_shortfall(path: Path, span_seconds: Fraction) -> Fraction:
+    """Return how many seconds of sound may be missing at the end of a span. A cut-off file lacks the sound of its last frames."""
+    return min(_MAX_INTERLEAVE_SECONDS, span_seconds / 2) if is_cut_off(path) else Fraction(0)
 
-    In a file that is cut off, the last pictures are stored before their sound.
-    """
-    return min(_MAX_SOUND_DELAY, seconds / 2) if is_cut_off(path) else Fraction(0)
+
+def first_frame_time(path: Path) -> Fraction | None:
+    """Return the timestamp of the video's first frame in seconds, or None if the file has no video that can be read."""
+    with suppress(MediaError):  # the file may be used for its sound alone
+        if contents_of(path).video_count:
+            return read_info(path).start_time
+    return None
 
 
 def join_blocks(
     blocks: Iterable[SoundBlock], start: Fraction, end: Fraction | None, rate: int, channels: int
 ) -> Iterator[np.ndarray]:
-    """Yield the samples of blocks at one rate, ``float32 [channels, n]``, beginning at ``start``.
-
-    Gaps are filled with silence, so that everything keeps its time.
+    """Yield the samples from ``start`` to ``end`` at one rate, ``float32 [channels, n]``, with silence in the gaps.
 
     Args:
         channels: at least as many as any block has.
     """
-    limit = None if end is None else round((end - start) * rate)
-    at = after = 0
-    for samples, begin in _at_rate(blocks, rate, channels):
-        where = after if begin is None else round((begin - start) * rate)
-        after = where + samples.shape[1]
-        while at < where and (limit is None or at < limit):
-            silence = min(where - at, _SILENCE_BLOCK)
+    total = None if end is None else round((end - start) * rate)
+    yielded = next_position = 0
+    for samples, begin in _resample_blocks(blocks, rate, channels):
+        position = next_position if begin is None else round((begin - start) * rate)
+        next_position = position + samples.shape[1]
+        while yielded < position and (total is None or yielded < total):
+            silence = min(position - yielded, _SILENCE_BLOCK_SAMPLES)
             yield np.zeros((channels, silence), np.float32)
-            at += silence
-        if limit is not None and at >= limit:
+            yielded += silence
+        if total is not None and yielded >= total:
             return
-        samples = samples[:, at - where :][:, : None if limit is None else limit - at]
+        samples = samples[:, yielded - position :][:, : None if total is None else total - yielded]
         if samples.shape[1]:
             yield samples
-            at += samples.shape[1]
+            yielded += samples.shape[1]
 
 
-def _at_rate(
+def _resample_blocks(
     blocks: Iterable[SoundBlock], rate: int, channels: int
 ) -> Iterator[tuple[np.ndarray, Fraction | None]]:
     """Yield samples at the wanted rate with their time, or with None if they continue the previous ones."""
-    stream: soxr.ResampleStream | None = None
+    resampler: soxr.ResampleStream | None = None
     nothing = np.zeros((channels, 0), np.float32)
     for number, block in enumerate(blocks):
         follows = block.follows and number > 0
-        if stream is not None and not follows:
-            yield _resampled(stream, nothing, last=True), None
-            stream = None
+        if resampler is not None and not follows:
+            yield _resample_chunk(resampler, nothing, is_last=True), None
+            resampler = None
         samples = np.broadcast_to(block.samples, (channels, block.samples.shape[1]))
         if block.rate != rate:
-            if stream is None:
-                stream = soxr.ResampleStream(block.rate, rate, channels, "float32", "HQ")
-            samples = _resampled(stream, samples)
+            if resampler is None:
+                resampler = soxr.ResampleStream(block.rate, rate, channels, "float32", "HQ")
+            samples = _resample_chunk(resampler, samples, is_last=False)
         yield samples, None if follows else block.begin
-    if stream is not None:
-        yield _resampled(stream, nothing, last=True), None
+    if resampler is not None:
+        yield _resample_chunk(resampler, nothing, is_last=True), None
 
 
-def _resampled(stream: soxr.ResampleStream, samples: np.ndarray, last: bool = False) -> np.ndarray:
-    out = stream.resample_chunk(np.ascontiguousarray(samples.T), last)
-    return np.ascontiguousarray(out.T, np.float32)
+def _resample_chunk(
+    resampler: soxr.ResampleStream, samples: np.ndarray, is_last: bool
+) -> np.ndarray:
+    resampled = resampler.resample_chunk(np.ascontiguousarray(samples.T), is_last)
+    return np.ascontiguousarray(resampled.T, np.float32)
 
 
 @once_per_file()
 def choose_track(path: Path, wanted: int = 0) -> int | None:
     """Choose a sound track: the wanted one, otherwise the default if it is audible, otherwise the first audible one.
 
-    ``wanted`` counts from 1, and is 0 to choose. The result counts from 0, and is None if the file has no sound. Tracks are only
-    decoded if there are several and none is wanted.
+    ``wanted`` counts from 1, and is 0 to choose. The result counts from 0, and is None if the file has no sound.
     """
-    tracks = contents_of(path).default_tracks
-    if wanted > len(tracks):
-        if not tracks:
-            raise _no_sound(path)
+    is_default_track = contents_of(path).default_tracks
+    count = len(is_default_track)
+    if wanted > count:
+        if not count:
+            raise _no_sound_error(path)
         raise MediaError(
             "{file}: has no sound track {track}, only {there}; choose another with {option}",
             file=path,
@@ -190,34 +185,34 @@ def choose_track(path: Path, wanted: int = 0) -> int | None:
         )
     if wanted:
         return wanted - 1
-    if len(tracks) < 2:
-        return 0 if tracks else None
-    order = sorted(range(len(tracks)), key=lambda i: not tracks[i])
-    return next((i for i in order if _is_audible(path, i)), order[0])
+    if count < 2:
+        return 0 if count else None
+    defaults_first = sorted(range(count), key=lambda index: not is_default_track[index])
+    return next((index for index in defaults_first if _is_audible(path, index)), defaults_first[0])
 
 
 def describe_tracks(path: Path) -> str:
     """Describe the sound tracks of a file, such as ``1 (aac, stereo, eng), 2 (aac, mono, default)``."""
     with open_input(path) as container:
-        return ", ".join(
-            f"{i} ({', '.join(_track_details(track))})"
-            for i, track in enumerate(container.streams.audio, 1)
-        )
+        tracks = enumerate(container.streams.audio, 1)
+        return ", ".join(f"{number} ({_track_details(track)})" for number, track in tracks)
 
 
 def track_title(track: AudioStream) -> str:
-    """Return the title of a track, or nothing. FFmpeg calls it ``name`` when it reads MP4."""
+    """Return the title of a track, or an empty string. FFmpeg calls it ``name`` when it reads MP4."""
     return track.metadata.get("title") or track.metadata.get("name", "")
 
 
-def _track_details(track: AudioStream) -> list[str]:
+def _track_details(track: AudioStream) -> str:
     context = track.codec_context
     language = track.metadata.get("language", "und")
-    words = [context.name, context.layout.name] if context is not None else ["unknown codec"]
-    words += [] if language == "und" else [language[:16]]
-    title = track_title(track)
-    words += [title[:40]] if title else []
-    return [*words, "default"] if is_default(track) else words
+    details = (
+        "unknown codec" if context is None else f"{context.name}, {context.layout.name}",
+        "" if language == "und" else language[:16],
+        track_title(track)[:40],
+        "default" if is_default(track) else "",
+    )
+    return ", ".join(filter(None, details))
 
 
 def _is_audible(path: Path, index: int) -> bool:
@@ -226,256 +221,169 @@ def _is_audible(path: Path, index: int) -> bool:
     return False
 
 
-def _no_sound(path: Path) -> MediaError:
+def _no_sound_error(path: Path) -> MediaError:
     return MediaError("{file}: holds no sound; give a file with an audio track", file=path)
 
 
-def _decoded(path: Path, track: int) -> Iterator[SoundBlock]:
-    with open_input(path) as container:
-        index = choose_track(path, track)
-        if index is None:
-            raise _no_sound(path)
-        stream = container.streams.audio[index]
-        if stream.codec_context is None or stream.codec_context.codec is None:
-            raise MediaError(
-                "{file}: its audio codec is not known; convert it to wav first", file=path
-            )
-        yield from _timed_blocks(container, stream, path)
+def _audio_stream(container: InputContainer, path: Path, track: int) -> AudioStream:
+    index = choose_track(path, track)
+    if index is None:
+        raise _no_sound_error(path)
+    stream = container.streams.audio[index]
+    if stream.codec_context is None:
+        raise MediaError("{file}: its audio codec is not known; convert it to wav first", file=path)
+    return stream
 
 
 def _timed_blocks(
     container: InputContainer, stream: AudioStream, path: Path
 ) -> Iterator[SoundBlock]:
-    begin = None if find_video(container) is None else picture_start(path)
-    clock = _Clock(path, begin, container.format.name in _TIMED)
-    if container.format.name in _SERIAL:
-        clock.skip_restarts(_first_position(path, stream.index))
-    before: SoundBlock | None = None
-    mixer = _Mixer()
-    ends = _stated_ends(container, stream)
-    stated = next(ends, None)
-    (frames,) = tee(_frames(container, stream, path), 1)
+    """Make a block of each decoded audio frame, without the encoder's padding and without overlaps."""
+    has_timestamps = container.format.name in _TIMESTAMPED_FORMATS
+    origin = first_frame_time(path)
+    stated_ends = _stated_ends(container, stream)
+    stated_end = next(stated_ends, None)
+    resamplers: dict[tuple[str, str, int], av.AudioResampler] = {}
+    previous: SoundBlock | None = None
+    previous_stamp: Fraction | None = None
+    (frames,) = tee(_decode_frames(container, stream, path), 1)  # a copy of a tee looks ahead
     for frame in frames:
-        if not 0 < frame.sample_rate <= MAX_SAMPLE_RATE:
-            raise MediaError(
-                "{file}: its sound has {rate} samples a second, and 1 to {most} are supported; convert it to wav first",
-                file=path,
-                rate=frame.sample_rate,
-                most=MAX_SAMPLE_RATE,
+        rate = frame.sample_rate
+        stamp = None if frame.pts is None else frame.pts * as_fraction(frame.time_base)
+        samples = _downmix(frame, resamplers, path)
+        if stated_end is not None and stamp is not None:
+            kept = round((stated_end - stamp) * rate)
+            if frame.samples - kept > rate / 1000:  # ends are stated in milliseconds
+                if next(islice(copy(frames), _MAX_PADDING_PACKETS, None), None) is None:
+                    samples = samples[:, : max(0, kept)]
+                else:  # more follows than padding, so the stated end is wrong
+                    stated_end = next(stated_ends, None)
+        if origin is None:
+            origin = stamp or Fraction(0)
+        if previous is None:
+            begin = Fraction(0) if stamp is None else stamp - origin
+        else:
+            begin = previous.end
+            if has_timestamps and stamp is not None and stamp != previous_stamp:
+                jump = stamp - origin - begin
+                if jump >= MIN_GAP_SECONDS or _is_packet_loss(jump, frame, copy(frames)):
+                    begin += jump
+                elif jump < -MAX_STEP_BACK_SECONDS:  # each link of a chained Ogg begins at 0
+                    origin += jump
+                elif jump <= -MIN_GAP_SECONDS:
+                    samples = samples[:, round(-jump * rate) :]
+        previous_stamp = stamp
+        if samples.shape[1]:
+            follows = previous is not None and (
+                (previous.end, previous.rate, len(previous.samples)) == (begin, rate, len(samples))
             )
-        samples = mixer.mix(frame, path)
-        if stated is not None and frame.pts is not None:
-            kept = round((stated - frame.pts * as_fraction(frame.time_base)) * frame.sample_rate)
-            is_beyond = frame.samples - kept > frame.sample_rate / 1000  # ends are stated in ms
-            # If much follows, the statement is wrong.
-            if is_beyond and next(islice(copy(frames), _MAX_PADDING, None), None) is None:
-                samples = samples[:, : max(0, kept)]
-            elif is_beyond:
-                stated = next(ends, None)
-        begin = clock.start_of(frame, None if before is None else before.end, copy(frames))
-        if before is not None and begin < before.end:
-            samples = samples[:, round((before.end - begin) * frame.sample_rate) :]
-            begin = before.end
-        if samples.shape[1] == 0:
-            continue
-        block = SoundBlock(samples, frame.sample_rate, begin, False, clock.moved)
-        follows = before is not None and _continues(before, block)
-        before = replace(block, follows=follows)
-        yield before
+            previous = SoundBlock(samples, rate, begin, follows)
+            yield previous
 
 
 def _stated_ends(container: InputContainer, stream: AudioStream) -> Iterator[Fraction]:
-    """Yield the stream times at which MP4 or Matroska says that a track ends, the most exact one first.
-
-    FFmpeg may decode the padding after the end too.
-    """
+    """Yield the timestamps in seconds at which MP4 or Matroska says that a track ends, the most exact one first."""
     if container.format.name.startswith("matroska") and container.duration:
         yield Fraction(container.duration, av.time_base)
     if not container.format.name.startswith("mov") or not stream.duration:
         return
-    # Apple's tag lists 0, the samples before the recording, those after it, and its own.
+    # Apple's tag lists 0, the samples before the recording, the samples after it, and the recording's own samples.
     gapless = re.match(r"(?: ?\w{8}){3} ([0-9A-F]{16})", container.metadata.get("iTunSMPB", ""))
     for ticks in (gapless and int(gapless[1], 16), stream.duration):
         if ticks:
             yield ((stream.start_time or 0) + ticks) * as_fraction(stream.time_base)
 
 
-def _continues(before: SoundBlock, block: SoundBlock) -> bool:
-    return (
-        block.begin == before.end
-        and block.rate == before.rate
-        and len(block.samples) == len(before.samples)
-    )
-
-
-class _Clock:
-    """Assigns times to frames of sound. If the clock starts again, the pictures show by how much to shift it."""
-
-    def __init__(self, path: Path, begin: Fraction | None, timed: bool) -> None:
-        self._path = path
-        self._timed = timed
-        self._origin = begin  # stream time of the first picture, or of the first frame of sound if there are no pictures
-        self._shift = Fraction(0)
-        self._restarts = 0
-        self._stamp: Fraction | None = None
-
-    @property
-    def moved(self) -> bool:
-        return self._shift != 0
-
-    def skip_restarts(self, position: int) -> None:
-        """Count the restarts of the clock before the sound, if it begins at a position far into the file."""
-        if position * _EARLY_DIVISOR > self._path.stat().st_size:
-            passed = [r for r in clock_restarts(self._path) if r.position < position]
-            self._restarts = len(passed)
-            self._shift = passed[-1].shift if passed else self._shift
-
-    def start_of(
-        self, frame: AudioFrame, due: Fraction | None, after: Iterator[AudioFrame]
-    ) -> Fraction:
-        """Return the time at which a frame begins.
-
-        Args:
-            due: the end of the previous frame; None for the first one.
-            after: the frames that follow; one is taken if it is needed.
-        """
-        stamp = frame.pts * as_fraction(frame.time_base) if frame.pts is not None else None
-        if self._origin is None:
-            self._origin = Fraction(0) if stamp is None else stamp
-        is_repeated = stamp == self._stamp
-        self._stamp = stamp
-        if stamp is None or (is_repeated and due is not None):
-            return due or Fraction(0)
-        begin = stamp - self._origin + self._shift
-        if due is None or not self._timed:
-            return begin if due is None else due
-        if begin < due - RESTART:
-            begin = self._restart(begin, due)
-        if abs(begin - due) >= GAP or _is_missing(begin - due, frame, after):
-            return begin
-        return due
-
-    def _restart(self, begin: Fraction, due: Fraction) -> Fraction:
-        restarts = clock_restarts(self._path)
-        raw = begin - self._shift
-        self._shift = due - raw
-        if self._restarts < len(restarts):
-            shift = restarts[self._restarts].shift
-            self._shift = shift if raw + shift >= due - RESTART else self._shift
-        self._restarts += 1
-        return raw + self._shift
-
-
-@once_per_file()
-def picture_start(path: Path) -> Fraction | None:
-    """Return the stream time of the first picture, which is time 0 everywhere else, or None without pictures.
-
-    FFmpeg's guess before decoding is wrong if the sound begins long before or after the pictures.
-    """
-    with open_input(path) as container:
-        video = find_video(container)
-        if video is None or video.codec_context is None or video.codec_context.codec is None:
-            return None
-        base = as_fraction(video.time_base)
-        with suppress(av.error.FFmpegError):  # reading the pictures reports what is wrong
-            for frame in frames_of(container, video):
-                if frame.pts is not None:
-                    return frame.pts * as_fraction(frame.time_base, base)
-                break
-        return None if video.start_time is None else video.start_time * base
-
-
-def _is_missing(gap: Fraction, frame: AudioFrame, after: Iterator[AudioFrame]) -> bool:
-    """Return whether whole frames are missing: the gap is a multiple of a frame, and the next frame is as late."""
+def _is_packet_loss(jump: Fraction, frame: AudioFrame, following: Iterator[AudioFrame]) -> bool:
+    """Return whether whole packets are missing: the jump is a multiple of their length, and the next packet is as late."""
     length = Fraction(frame.samples, frame.sample_rate)
-    count = round(gap / length) if length >= _MIN_FRAME else 0
-    if count <= 0 or abs(gap - count * length) > _ROUNDING:
+    lost = round(jump / length) if length >= _MIN_PACKET_SECONDS else 0
+    if lost <= 0 or abs(jump - lost * length) > _ROUNDING_SECONDS:
         return False
-    coming = next(after, None)
-    if coming is None or coming.pts is None or frame.pts is None:
+    next_frame = next(following, None)
+    if next_frame is None or next_frame.pts is None or frame.pts is None:
         return False
-    step = (coming.pts - frame.pts) * as_fraction(frame.time_base)
-    return abs(step - length) <= _ROUNDING
+    step = (next_frame.pts - frame.pts) * as_fraction(frame.time_base)
+    return abs(step - length) <= _ROUNDING_SECONDS
 
 
-@once_per_file()
-def _first_position(path: Path, index: int) -> int:
-    """Return the position of a stream's first packet in the file, in bytes, or 0 if it is unknown."""
-    with open_input(path) as container, suppress(av.error.FFmpegError):  # decoding reports it
-        sound = next(s for s in container.streams.audio if s.index == index)
-        for packet in packets_of(container, sound):
-            return packet.pos or 0
-    return 0
-
-
-def _frames(container: InputContainer, stream: AudioStream, path: Path) -> Iterator[AudioFrame]:
-    """Decode a track. A few packets that cannot be decoded, as in joined files, become a gap if sound follows."""
-    seconds = Fraction(0)
+def _decode_frames(
+    container: InputContainer, stream: AudioStream, path: Path
+) -> Iterator[AudioFrame]:
+    """Decode a track. A few packets that cannot be decoded become a gap, if more sound follows them."""
+    seconds = 0.0
     idle = IdleTimeout(path)
-    failed: list[av.error.FFmpegError] = []  # in a row
+    errors_in_a_row: list[av.error.FFmpegError] = []
+    packets = packets_of(container, stream)
+    if contents_of(path).video_count:  # after a restart, the sound would lose its sync
+        packets = refusing_restarts(path, packets)
     try:
-        for packet in packets_of(container, stream):
+        for packet in packets:
             idle.check()
             try:
-                frames = packet.decode()
+                frames = stream.decode(packet)
             except av.error.FFmpegError as error:
-                failed.append(error)
-                if len(failed) > _MAX_FAILED_PACKETS:
+                errors_in_a_row.append(error)
+                if len(errors_in_a_row) > _MAX_FAILED_PACKETS:
                     break
                 continue
             for frame in frames:
-                failed.clear()
+                if not 0 < frame.sample_rate <= MAX_SAMPLE_RATE:
+                    raise MediaError(
+                        "{file}: its sound has {rate} samples a second, and 1 to {most} are supported; convert it to wav first",
+                        file=path,
+                        rate=frame.sample_rate,
+                        most=MAX_SAMPLE_RATE,
+                    )
+                errors_in_a_row.clear()
                 yield frame
                 idle.renew()
-                seconds += Fraction(frame.samples, max(1, frame.sample_rate))
+                seconds += frame.samples / frame.sample_rate
     except av.error.FFmpegError as error:
-        failed.append(error)
-    if failed:
+        errors_in_a_row.append(error)
+    if errors_in_a_row:
         raise MediaError(
             "{file}: its sound cannot be decoded past {seconds:.2f} s ({why}); copy or export it again, or remux it",
             file=path,
-            seconds=float(seconds),
-            why=reason(failed[-1]),
+            seconds=seconds,
+            why=reason(errors_in_a_row[-1]),
         )
 
 
-class _Mixer:
-    """Converts frames of one sound track, whose format may change, to ``float32 [1 or 2, n]``."""
+def _downmix(
+    frame: AudioFrame, resamplers: dict[tuple[str, str, int], av.AudioResampler], path: Path
+) -> np.ndarray:
+    """Convert an audio frame to ``float32 [1 or 2, n]``.
 
-    def __init__(self) -> None:
-        self._made_for: tuple[str, str, int] | None = None
-        self._resampler = av.AudioResampler()
-
-    def mix(self, frame: AudioFrame, path: Path) -> np.ndarray:
-        try:
-            if frame.layout.nb_channels > 8:  # no mixing matrix exists for such channels
-                return _mix_halves(frame)
-            layout = "mono" if frame.layout.nb_channels == 1 else "stereo"
-            form = (frame.format.name, frame.layout.name, frame.sample_rate)
-            if form != self._made_for:
-                self._made_for = form
-                self._resampler = av.AudioResampler("fltp", layout, frame.sample_rate)
-            stamp = frame.pts
-            frame.pts = None
-            parts = [converted.to_ndarray() for converted in self._resampler.resample(frame)]
-            frame.pts = stamp
-        except (av.error.FFmpegError, ValueError) as error:
-            raise MediaError(
-                "{file}: its sound cannot be decoded ({why}); convert it to wav first",
-                file=path,
-                why=reason(error),
-            ) from None
-        if not parts:
-            return np.zeros((1 if layout == "mono" else 2, 0), np.float32)
-        return np.asarray(np.concatenate(parts, 1), np.float32)
+    Args:
+        resamplers: those that earlier frames of the track have used. Each takes one sample format, layout and rate.
+    """
+    channels = frame.layout.nb_channels
+    try:
+        if channels > 8:
+            return _downmix_alternately(frame)
+        kind = frame.format.name, frame.layout.name, frame.sample_rate
+        if kind not in resamplers:
+            layout = "mono" if channels == 1 else "stereo"
+            resamplers[kind] = av.AudioResampler("fltp", layout, frame.sample_rate)
+        pts, frame.pts = frame.pts, None  # the resampler must not fill gaps
+        parts = [converted.to_ndarray() for converted in resamplers[kind].resample(frame)]
+        frame.pts = pts
+    except (av.error.FFmpegError, ValueError) as error:
+        raise MediaError(
+            "{file}: its sound cannot be decoded ({why}); convert it to wav first",
+            file=path,
+            why=reason(error),
+        ) from None
+    return np.hstack([np.zeros((min(channels, 2), 0), np.float32), *parts])
 
 
-def _mix_halves(frame: AudioFrame) -> np.ndarray:
-    """Mix the odd channels to the left and the even ones to the right."""
+def _downmix_alternately(frame: AudioFrame) -> np.ndarray:
+    """Mix the odd channels to the left and the even ones to the right. FFmpeg has no matrix for more than eight channels."""
     samples = frame.to_ndarray()
     if not frame.format.is_planar:
         samples = samples.reshape(-1, frame.layout.nb_channels).T
     if samples.dtype.kind != "f":
-        full = 2.0 ** (8 * samples.dtype.itemsize - 1)
-        samples = samples / full - (1.0 if samples.dtype.kind == "u" else 0.0)
+        full_scale = 2.0 ** (8 * samples.dtype.itemsize - 1)
+        samples = samples / full_scale - (1.0 if samples.dtype.kind == "u" else 0.0)
     return np.stack([samples[0::2].mean(0), samples[1::2].mean(0)]).astype(np.float32)

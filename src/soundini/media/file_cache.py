@@ -1,4 +1,4 @@
-"""Remembers what was found out about a file until the file changes."""
+"""Cache what a function finds out about a file, until the file changes."""
 
 from collections.abc import Callable
 from functools import lru_cache, wraps
@@ -6,18 +6,20 @@ from pathlib import Path
 from typing import Any, cast
 
 
-def once_per_file[Function: Callable[..., Any]](most: int = 64) -> Callable[[Function], Function]:
+def once_per_file[Function: Callable[..., Any]](
+    max_results: int = 64,
+) -> Callable[[Function], Function]:
     """Cache a function of a path by the file's inode, size and time of modification.
 
-    Results are shared, so nobody may change them. Errors are not kept. Threads that ask at the same time may each run the
+    Results are shared, so callers must not change them. Errors are not cached. Threads that ask at the same time may each run the
     function.
 
     Args:
-        most: how many results are kept.
+        max_results: the least recently used results beyond this number are dropped.
     """
 
     def decorate(function: Function) -> Function:
-        @lru_cache(most)
+        @lru_cache(max_results)
         def cached(_version: tuple[int, ...], path: Path, *args: Any, **kwargs: Any) -> Any:
             return function(path, *args, **kwargs)
 
@@ -25,7 +27,7 @@ def once_per_file[Function: Callable[..., Any]](most: int = 64) -> Callable[[Fun
         def call(path: Path, *args: Any, **kwargs: Any) -> Any:
             try:
                 status = path.stat()
-            except OSError, ValueError:  # whoever reads the file says what is wrong
+            except OSError, ValueError:  # the function reports what is wrong
                 return function(path, *args, **kwargs)
             version = status.st_ino, status.st_size, status.st_mtime_ns
             return cached(version, path, *args, **kwargs)

@@ -1,4 +1,4 @@
-"""Names files that are not a video, a sound or an image, and says what to do with them."""
+"""Recognise files that are not a video, a sound or an image, so that the error can name their type and a remedy."""
 
 from contextlib import suppress
 from pathlib import Path
@@ -8,13 +8,13 @@ import puremagic
 from soundini.errors import MediaError, Message
 from soundini.media.containers import read_at
 
-_HEAD = 512
-_ARRAYS = Message("save one array of it as .npy, or a picture as PNG")
-_PICTURE = Message("for a mask, export it as PNG")
+_HEAD_BYTES = 512
+_SAVE_ARRAY = Message("save one array of it as .npy, or a picture as PNG")
+_EXPORT_PNG = Message("for a mask, export it as PNG")
 _UNPACK = Message("unpack it first, or export its content from the program that made it")
 _DOWNLOAD = Message("download the file itself")
-_MEANT = Message("name the file that you mean")
-_REFUSED_AT_ONCE = {
+_NAME_ANOTHER = Message("name the file that you mean")
+_REFUSED_BEFORE_OPENING = {
     **dict.fromkeys(
         (".doc", ".docx", ".xls", ".xlsx", ".ppt", ".pptx", ".odt", ".ods", ".odp"),
         (
@@ -28,13 +28,13 @@ _REFUSED_AT_ONCE = {
         (Message("a playlist, which names other files"), Message("name the file that is played")),
     ),
     ".gz": (Message("compressed with gzip"), _UNPACK),
-    ".pdf": (Message("a PDF document"), _PICTURE),
+    ".pdf": (Message("a PDF document"), _EXPORT_PNG),
 }
-"""What a file is and what to do instead, by the suffix of its type. FFmpeg may find media in these, or wait for them."""
-_KINDS = {
-    **_REFUSED_AT_ONCE,
-    **dict.fromkeys((".npz", ".pickle", ".h5", ".mat"), (Message("a file of data"), _ARRAYS)),
-    **dict.fromkeys((".svg", ".eps", ".ps", ".xcf"), (Message("a drawing"), _PICTURE)),
+"""The description and the remedy for each type, by its usual suffix. FFmpeg would find media inside these, or wait for more."""
+_UNSUPPORTED = {
+    **_REFUSED_BEFORE_OPENING,
+    **dict.fromkeys((".npz", ".pickle", ".h5", ".mat"), (Message("a file of data"), _SAVE_ARRAY)),
+    **dict.fromkeys((".svg", ".eps", ".ps", ".xcf"), (Message("a drawing"), _EXPORT_PNG)),
     ".mid": (
         Message("MIDI, which holds notes and no sound"),
         Message("export the sound as WAV from a music program"),
@@ -42,29 +42,27 @@ _KINDS = {
     ".html": (Message("a web page (HTML)"), _DOWNLOAD),
     ".url": (Message("a link to a web page"), _DOWNLOAD),
     ".eml": (Message("an e-mail"), Message("save what is attached to it")),
-    ".json": (Message("JSON"), _MEANT),
+    ".json": (Message("JSON"), _NAME_ANOTHER),
     **dict.fromkeys(
-        (".txt", ".csv", ".tsv", ".xml", ".srt", ".vtt"), (Message("plain text"), _MEANT)
+        (".txt", ".csv", ".tsv", ".xml", ".srt", ".vtt"), (Message("plain text"), _NAME_ANOTHER)
     ),
 }
 
 
 def refuse_foreign(path: Path) -> None:
-    """Refuse a file that FFmpeg must not try, by its first bytes.
-
-    Raises:
-        MediaError: it is such a file.
-    """
+    """Refuse a file that FFmpeg must not try, by its first bytes."""
     with suppress(puremagic.PureError):
-        if known := _REFUSED_AT_ONCE.get(puremagic.from_string(read_at(path, 0, _HEAD))):
-            raise unsupported_kind(path) or _error(path, *known)
+        if advice := _REFUSED_BEFORE_OPENING.get(
+            puremagic.from_string(read_at(path, 0, _HEAD_BYTES))
+        ):
+            raise unsupported_kind(path) or _error(path, *advice)
 
 
 def unsupported_kind(path: Path) -> MediaError | None:
-    """Return the error for a readable file of a kind that is not supported, or None if its kind is unknown."""
+    """Return the error for a readable file of a type that is not supported, or None if its type is unknown."""
     with suppress(puremagic.PureError, ValueError):  # an empty file is a ValueError
-        if known := _KINDS.get(puremagic.from_file(path)):
-            return _error(path, *known)
+        if advice := _UNSUPPORTED.get(puremagic.from_file(path)):
+            return _error(path, *advice)
     return None
 
 

@@ -1,4 +1,4 @@
-"""Converts HDR video to ordinary video (BT.709, 8 bits) that looks as HDR does on a phone."""
+"""Tone-map HDR and wide-gamut video to SDR (BT.709, 8 bits), so that it looks as it does on a phone."""
 
 import tempfile
 from functools import lru_cache
@@ -8,13 +8,22 @@ import numpy as np
 from av.video.frame import VideoFrame as AvFrame
 from av.video.reformatter import ColorRange, VideoReformatter
 
-from soundini.media.color import BT709, BT2020, COMMON, FULL, HLG, PQ, SCALER, ColorTags
-from soundini.media.video_info import Filters
+from soundini.media.color import (
+    BT709,
+    BT2020,
+    COMMON,
+    EXACT_SCALING,
+    FULL_RANGE,
+    HLG,
+    PQ,
+    ColorTags,
+)
+from soundini.media.pyav import Filters
 
-REFERENCE_WHITE = 203.0
-"""Light of white paper in HDR video, in cd/m² (ITU-R BT.2408). It becomes the white of ordinary video."""
-PEAK = 1000.0
-"""Brightest light that keeps its detail, in cd/m²: the peak of HLG, and of PQ films from phones."""
+WHITE_NITS = 203.0
+"""The light of white paper in HDR video (ITU-R BT.2408), which becomes the white of SDR. A nit is 1 cd/m²."""
+PEAK_NITS = 1000.0
+"""The brightest light that keeps its detail: the peak of HLG, and of the PQ videos of phones."""
 
 _PRIMARIES = {
     BT709: ((0.64, 0.33), (0.30, 0.60), (0.15, 0.06)),
@@ -26,15 +35,18 @@ _D65 = (0.3127, 0.3290)
 _BT2020_LUMA = np.array([0.2627, 0.6780, 0.0593])
 _DISPLAY_GAMMA = 2.4
 """Exponent of ordinary displays (ITU-R BT.1886)."""
-_GRID = 48
-"""Entries along each side of the table. On photographs, its mean error is 0.2 of 255 levels."""
-_DEEP = "gbrp16le"
+_TABLE_SIDE = 48
+"""Entries along each side of the lookup table. On photographs, the table's mean error is 0.2 of 255 levels."""
 
 
 class SdrConverter:
-    """Converts the decoded frames of one video with these colour tags by a lookup table of :func:`sdr_from_hdr`."""
+    """A converter for the decoded frames of one video, by a lookup table of :func:`sdr_from_hdr`.
 
-    def __init__(self, tags: ColorTags) -> None:
+    Args:
+        tags: the video's colour tags, or None if it is SDR already, and its frames pass unchanged.
+    """
+
+    def __init__(self, tags: ColorTags | None) -> None:
         self._tags = tags
         self._to_rgb = VideoReformatter()
         self._to_yuv = VideoReformatter()
@@ -42,71 +54,75 @@ class SdrConverter:
 
     def __call__(self, frame: AvFrame) -> AvFrame:
         """Return the frame in ``yuv420p`` with the colours of :data:`soundini.media.color.SDR`."""
+        if self._tags is None:
+            return frame
         matrix = BT709 if self._tags.space == BT709 else BT2020  # as swscale numbers them
-        is_full = self._tags.range == FULL or frame.format.is_rgb
-        wide = self._to_rgb.reformat(
+        is_full = self._tags.range == FULL_RANGE or frame.format.is_rgb
+        rgb = self._to_rgb.reformat(
             frame,
-            format=_DEEP,
+            format="gbrp16le",
             src_colorspace=matrix,
             dst_colorspace=matrix,
             src_color_range=ColorRange.JPEG if is_full else ColorRange.MPEG,
             dst_color_range=ColorRange.JPEG,
-            interpolation=SCALER,
+            interpolation=EXACT_SCALING,
         )
         out = self._to_yuv.reformat(
-            self._apply_table(wide),
+            self._apply_table(rgb, self._tags),
             format=COMMON,
             src_colorspace=BT709,
             dst_colorspace=BT709,
             src_color_range=ColorRange.JPEG,
             dst_color_range=ColorRange.MPEG,
-            interpolation=SCALER,
+            interpolation=EXACT_SCALING,
         )
         out.pts = frame.pts
         out.time_base = frame.time_base
         out.duration = frame.duration
         return out
 
-    def _apply_table(self, frame: AvFrame) -> AvFrame:
+    def _apply_table(self, frame: AvFrame, tags: ColorTags) -> AvFrame:
         if self._lookup is not None:
             return self._lookup(frame)
         with tempfile.TemporaryDirectory() as folder:  # FFmpeg reads such a table only from a file
             path = Path(folder, "sdr.cube")
-            path.write_text(_table(self._tags.transfer, self._tags.primaries), encoding="utf-8")
+            path.write_text(_cube_file(tags.transfer, tags.primaries), encoding="utf-8")
             self._lookup = Filters(("lut3d", {"file": str(path), "interp": "tetrahedral"}))
             return self._lookup(frame)
 
 
 @lru_cache(maxsize=4)
-def _table(transfer: int, primaries: int) -> str:
+def _cube_file(transfer: int, primaries: int) -> str:
     """Return the conversion as a ``.cube`` file, in which red changes fastest."""
-    steps = np.linspace(0, 1, _GRID)
+    steps = np.linspace(0, 1, _TABLE_SIDE)
     blue, green, red = np.meshgrid(steps, steps, steps, indexing="ij")
     signal = np.stack([red, green, blue], -1).reshape(-1, 3)
     rows = sdr_from_hdr(signal, transfer, primaries).tolist()
-    return f"LUT_3D_SIZE {_GRID}\n" + "".join(f"{r:.6f} {g:.6f} {b:.6f}\n" for r, g, b in rows)
+    return f"LUT_3D_SIZE {_TABLE_SIDE}\n" + "".join(
+        f"{r:.6f} {g:.6f} {b:.6f}\n" for r, g, b in rows
+    )
 
 
 def sdr_from_hdr(signal: np.ndarray, transfer: int, primaries: int) -> np.ndarray:
-    """Convert the signal of HDR video to that of ordinary video.
+    """Convert the signal of HDR video to that of SDR video.
 
     Light up to about half of the reference white does not change, so skin looks the same. Brighter light is compressed by the
-    curve of ITU-R BT.2390, 5.4.1, so skies keep their shades up to :data:`PEAK`. The curve is applied to the brightest channel,
-    and the others keep their ratio to it, so hues do not change.
+    curve of ITU-R BT.2390, 5.4.1, so skies keep their shades up to :data:`PEAK_NITS`. The curve is applied to the brightest
+    channel, and the others keep their ratio to it, so hues do not change.
 
     Args:
         signal: red, green and blue in [0, 1], ``[..., 3]``.
-        transfer: code point of H.273: HLG, PQ, or another one for ordinary video in wide colours.
+        transfer: code point of H.273: HLG, PQ, or another one for SDR video with a wide gamut.
         primaries: code point of H.273.
     """
     light = _display_light(signal, transfer)
     to_xyz = _matrix_to_xyz(_PRIMARIES.get(primaries, _PRIMARIES[BT2020]))
-    narrow = np.linalg.inv(_matrix_to_xyz(_PRIMARIES[BT709])) @ to_xyz
-    light = (light @ narrow.T).clip(0)
+    to_bt709 = np.linalg.inv(_matrix_to_xyz(_PRIMARIES[BT709])) @ to_xyz
+    light = (light @ to_bt709.T).clip(0)
     if transfer in (HLG, PQ):
         brightest = light.max(-1, keepdims=True).clip(1e-6)
         light = light * (_tone_mapped(brightest) / brightest)
-    return (light / REFERENCE_WHITE).clip(0, 1) ** (1 / _DISPLAY_GAMMA)
+    return (light / WHITE_NITS).clip(0, 1) ** (1 / _DISPLAY_GAMMA)
 
 
 def _display_light(signal: np.ndarray, transfer: int) -> np.ndarray:
@@ -114,13 +130,13 @@ def _display_light(signal: np.ndarray, transfer: int) -> np.ndarray:
     if transfer == PQ:
         return _from_pq(signal)
     if transfer != HLG:
-        return REFERENCE_WHITE * signal**_DISPLAY_GAMMA
+        return WHITE_NITS * signal**_DISPLAY_GAMMA
     a = 0.17883277
     b = 0.28466892
     c = 0.55991073
     scene = np.where(signal <= 0.5, signal**2 / 3, (np.exp((signal - c) / a) + b) / 12)
     luminance = (scene @ _BT2020_LUMA)[..., None]
-    return PEAK * luminance**0.2 * scene
+    return PEAK_NITS * luminance**0.2 * scene
 
 
 _PQ_POWERS = 2610 / 16384, 2523 / 4096 * 128
@@ -142,18 +158,18 @@ def _to_pq(light: np.ndarray | float) -> np.ndarray:
 
 
 def _tone_mapped(light: np.ndarray) -> np.ndarray:
-    """Map light up to :data:`PEAK` to light up to :data:`REFERENCE_WHITE` by a Hermite spline (ITU-R BT.2390, 5.4.1)."""
-    peak = _to_pq(PEAK)
-    white = _to_pq(REFERENCE_WHITE) / peak
+    """Map light up to :data:`PEAK_NITS` to light up to :data:`WHITE_NITS` by a Hermite spline (ITU-R BT.2390, 5.4.1)."""
+    peak = _to_pq(PEAK_NITS)
+    white = _to_pq(WHITE_NITS) / peak
     knee = 1.5 * white - 0.5
     level = (_to_pq(light) / peak).clip(0, 1)
     t = ((level - knee) / (1 - knee)).clip(0)
-    bent = (
+    compressed = (
         (2 * t**3 - 3 * t**2 + 1) * knee
         + (t**3 - 2 * t**2 + t) * (1 - knee)
         + (3 * t**2 - 2 * t**3) * white
     )
-    return _from_pq(np.where(level < knee, level, bent) * peak)
+    return _from_pq(np.where(level < knee, level, compressed) * peak)
 
 
 def _matrix_to_xyz(primaries: tuple[tuple[float, float], ...]) -> np.ndarray:

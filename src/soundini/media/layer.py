@@ -1,4 +1,7 @@
-"""Writes the effect of an edit as a transparent layer. Placed over the source, it gives the edit."""
+"""Compute and write the effect of an edit as a transparent *layer*, for editing programs. Over the source, it gives the edit.
+
+A layer is a ProRes 4444 ``.mov``, a VP9 ``.webm``, or a folder of numbered PNGs. Exported masks use the same writers.
+"""
 
 import itertools
 import re
@@ -7,16 +10,17 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from fractions import Fraction
 from pathlib import Path
-from typing import TYPE_CHECKING, cast
+from typing import cast
 
 import av
 import av.error
 import cv2
 import numpy as np
-from av.packet import PacketSideData, packet_sidedata_type_from_literal
+from av.packet import Packet, PacketSideData, packet_sidedata_type_from_literal
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame as AvFrame
 from av.video.reformatter import ColorRange, Colorspace, Interpolation
+from av.video.stream import VideoStream
 
 from soundini.base.files import (
     PartialFile,
@@ -31,24 +35,20 @@ from soundini.base.files import (
 from soundini.errors import MediaError, Message
 from soundini.media.color import SDR, ColorTags, frame_of
 from soundini.media.picture_folders import (
-    PICTURE_NAME,
+    PNG_NAME,
     check_folder,
+    hidden_mask_name,
+    images_until,
     marked_png,
-    picture_name,
-    pictures_until,
-    skipped_name,
+    png_name,
 )
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat, VideoInfo
-from soundini.media.writer import prepare, timecode_of
+from soundini.media.writer import configure_encoder, timecode_of
 
-if TYPE_CHECKING:
-    from av.packet import Packet
-    from av.video.stream import VideoStream
-
-_COARSE = 16
-"""Pixels to a side of the squares whose mean colours fill their transparent pixels."""
-_PRORES = {
+_BLEED_CELL_PIXELS = 16
+"""The side of the squares whose mean colours fill transparent pixels."""
+_PRORES_OPTIONS = {
     "profile": "4444",
     "vendor": "apl0",
     "alpha_bits": "8",
@@ -56,16 +56,16 @@ _PRORES = {
     # 4 on ProRes's scale. The encoder would choose 1, which needs twice the bytes.
     "global_quality": "472",
 }
-_VP9 = {
+_VP9_OPTIONS = {
     **{"b": "0", "crf": "18", "deadline": "good", "cpu-used": "4", "row-mt": "1"},
     **{"lag-in-frames": "0", "g": "48", "keyint_min": "48"},
 }
 """WebM holds colour and alpha as two streams of one track, so both need a packet for each frame and the same keyframes."""
-_FILMS = {
-    ".mov": ("mov", "prores_ks", "yuva444p10le", _PRORES),
-    ".webm": ("webm", "libvpx-vp9", "yuv420p", _VP9),
+_VIDEO_FORMATS = {
+    ".mov": ("mov", "prores_ks", "yuva444p10le", _PRORES_OPTIONS),
+    ".webm": ("webm", "libvpx-vp9", "yuv420p", _VP9_OPTIONS),
 }
-"""For each suffix: container, encoder, pixel format of the colours, and options."""
+"""For each suffix: the container, the encoder, the pixel format of the colours, and the encoder's options."""
 
 
 def _alpha_table() -> np.ndarray:
@@ -75,18 +75,17 @@ def _alpha_table() -> np.ndarray:
     return (-(-255 * np.abs(edit - source) // np.maximum(room, 1))).astype(np.uint8).ravel()
 
 
-_ALPHAS = _alpha_table()
-_INVERSE = (255 / np.arange(256).clip(1)).astype(np.float32)
+_MIN_ALPHAS = _alpha_table()
+_INVERSE_ALPHAS = (255 / np.arange(256).clip(1)).astype(np.float32)
 """``255 / alpha`` for each alpha."""
 
 
 def layer(source: np.ndarray, edit: np.ndarray, hidden: np.ndarray | None = None) -> np.ndarray:
-    """Return the effect of an edit on a transparent ground. Placed over the source, it gives the edit to within a level.
+    """Return the effect of an edit on a transparent background. Placed over the source, it gives the edit to within a level.
 
-    With ``s`` and ``e`` in [0, 1], alpha is ``hidden``, and at least what can do it: the largest of ``(s - e) / s`` where a
-    channel gets darker and ``(e - s) / (1 - s)`` where it gets lighter.
-    The colour is ``(e - (1 - alpha) s) / alpha``, and alpha is straight
-    (not premultiplied). Other pixels that did not change are transparent black.
+    With the source ``s`` and the edit ``e`` in [0, 1], alpha is the least that can give the edit, or ``hidden`` if that is more.
+    A channel that gets darker needs ``(s - e) / s``, and one that gets lighter needs ``(e - s) / (1 - s)``. The colour is
+    ``(e - (1 - alpha) s) / alpha``, not premultiplied. Where alpha is 0, the colour is black.
 
     Args:
         source: frames before the edit, ``uint8``.
@@ -100,7 +99,7 @@ def layer(source: np.ndarray, edit: np.ndarray, hidden: np.ndarray | None = None
         ``source``, ``edit``: ``[..., H, W, 3]``; returns ``[..., H, W, 4]``.
 
     Raises:
-        MediaError: the frames differ in size, or are not ``uint8`` pictures in RGB.
+        MediaError: the frames differ in size, or are not ``uint8`` arrays in RGB.
     """
     if source.shape != edit.shape or source.shape[-1:] != (3,) or source.dtype != np.uint8:
         raise MediaError(
@@ -108,11 +107,11 @@ def layer(source: np.ndarray, edit: np.ndarray, hidden: np.ndarray | None = None
             source=list(source.shape),
             edit=list(edit.shape),
         )
-    needed = _ALPHAS[source.astype(np.uint16) << 8 | edit]
+    needed = _MIN_ALPHAS[source.astype(np.uint16) << 8 | edit]
     alpha = np.maximum(np.maximum(needed[..., 0], needed[..., 1]), needed[..., 2])[..., None]
     if hidden is not None:
         alpha = np.maximum(alpha, np.rint(255 * hidden.clip(0, 1)).astype(np.uint8)[..., None])
-    colour = source + (edit.astype(np.float32) - source) * _INVERSE[alpha]
+    colour = source + (edit.astype(np.float32) - source) * _INVERSE_ALPHAS[alpha]
     colour[~alpha[..., 0].astype(bool)] = 0
     return np.concatenate([np.rint(colour).astype(np.uint8), alpha], -1)
 
@@ -123,7 +122,7 @@ def check_layer(path: Path, inputs: Iterable[str | Path] = ()) -> None:
     A layer is a ``.mov``, a ``.webm``, or a folder that is new, empty or holds an earlier layer. It never replaces an input.
     """
     ending = path.suffix.lower()
-    if ending in _FILMS:
+    if ending in _VIDEO_FORMATS:
         check_target(path, inputs)
     elif path.is_dir() and not path.is_symlink():
         check_folder(path, inputs)
@@ -143,7 +142,7 @@ def check_layer(path: Path, inputs: Iterable[str | Path] = ()) -> None:
 
 
 def layer_files(path: Path) -> list[Path]:
-    """Return the files of a layer: the film itself, or the pictures in its folder."""
+    """Return the files of a layer: the video file, or the PNGs in its folder."""
     return files_in(path) if path.is_dir() else [path]
 
 
@@ -151,15 +150,15 @@ def drop_unfinished(path: Path, token: str) -> None:
     """Delete what a killed process left of a layer, unless another program holds it open."""
     partial = partial_path(path, token)
     with suppress(PermissionError):
-        delete_own(partial, PICTURE_NAME.pattern if partial.is_dir() else re.escape(partial.name))
+        delete_own(partial, PNG_NAME.pattern if partial.is_dir() else re.escape(partial.name))
 
 
 _WriteRgba = Callable[[np.ndarray, Fraction, Fraction], None]
-"""A function that writes the next picture of a layer, given its time and its duration in seconds."""
+"""A function that writes the next image of a layer, given its time and its duration in seconds."""
 
 
-def is_film(path: Path) -> bool:
-    return path.suffix.lower() in _FILMS
+def is_video_name(path: Path) -> bool:
+    return path.suffix.lower() in _VIDEO_FORMATS
 
 
 @contextmanager
@@ -172,25 +171,24 @@ def writing_pictures(
     token: str = "",
     comment: str = "",
 ) -> Iterator[_WriteRgba]:
-    """Write pictures with alpha: ProRes 4444 (``.mov``), VP9 (``.webm``) or a folder of PNGs, see :func:`check_layer`.
+    """Yield a function that writes RGBA images to a layer. The layer appears only when the block ends without an error.
 
-    They appear whole when the ``with`` block ends without an error, and not otherwise. PNGs have no times, so those of unevenly
-    spaced frames are repeated, see :func:`layer_notes`. A folder takes grey pictures too, and a film a comment.
+    A folder also takes grey images. PNGs have no times, so the images of unevenly spaced frames are repeated.
 
     Args:
-        first: number of the first frame in the source; the first PNG has this number.
-        start: time of the first frame in the source, in seconds; the timecode is counted from it.
-        token: names the layer while it grows, and replaces what a killed process left under that name. Default: a random one.
+        first: the number of the first frame in the source, which the first PNG gets too.
+        start: the second of the first frame in the source, for the timecode.
+        token: a part of the temporary name, by default random. What a killed process left under that name is replaced.
+        comment: metadata for a video file.
     """
     token = token or secrets.token_hex(4)
-    film = is_film(path)
-    kind = (
-        _video_file(path, like, start, token, comment)
-        if film
-        else _png_folder(path, like, first, token)
+    writer = (
+        _writing_video(path, like, start, token, comment)
+        if is_video_name(path)
+        else _writing_pngs(path, like, first, token)
     )
     try:
-        with writing(path, av.error.FFmpegError), kind as write:
+        with writing(path, av.error.FFmpegError), writer as write:
             yield write
     finally:
         drop_unfinished(path, token)
@@ -198,7 +196,7 @@ def writing_pictures(
 
 def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     """Describe in one line each what the user must know to place a layer over its video."""
-    notes = tuple(picture_notes(path, like))
+    notes = tuple(png_folder_notes(path, like))
     if not isinstance(like, VideoInfo) or like.hdr is None:
         return notes
     converted = Message(
@@ -209,8 +207,9 @@ def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     return (*notes, converted)
 
 
-def picture_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
-    if is_film(path):
+def png_folder_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
+    """Yield what the user must set by hand, because a folder of PNGs states no pixel aspect and no times."""
+    if is_video_name(path):
         return
     if like.sample_aspect_ratio != 1:
         yield Message(
@@ -236,7 +235,7 @@ def _even_rate(like: PictureFormat) -> Fraction | None:
 
 
 @contextmanager
-def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iterator[_WriteRgba]:
+def _writing_pngs(path: Path, like: PictureFormat, first: int, token: str) -> Iterator[_WriteRgba]:
     partial = partial_path(path, token)
     rate = _even_rate(like)
     drop_unfinished(path, token)
@@ -246,25 +245,25 @@ def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iter
 
     def write(rgba: np.ndarray, time: Fraction, duration: Fraction) -> None:
         nonlocal count
-        until = count + 1 if rate is None else pictures_until(time + duration, rate)
+        until = count + 1 if rate is None else images_until(time + duration, rate)
         frame, png = next(frames), marked_png(rgba)
-        # Another frame may follow within the time of one picture. Masks are read back, so none is dropped.
+        # Another frame may follow within the time of one image. Masks are read back, so none may be dropped.
         if until == count and rgba.ndim == 2:
-            (partial / skipped_name(frame)).write_bytes(png)
+            (partial / hidden_mask_name(frame)).write_bytes(png)
         for number in range(count, until):
-            (partial / picture_name(first + number)).write_bytes(png)
+            (partial / png_name(first + number)).write_bytes(png)
         count = until
 
     yield write
     check_layer(path)  # check again, because much time may have passed
-    replace_folder(partial, path, PICTURE_NAME.pattern)
+    replace_folder(partial, path, PNG_NAME.pattern)
 
 
 @contextmanager
-def _video_file(
+def _writing_video(
     path: Path, like: PictureFormat, start: Fraction, token: str, comment: str
 ) -> Iterator[_WriteRgba]:
-    kind, codec, pixels, options = _FILMS[path.suffix.lower()]
+    container_format, codec, pixels, options = _VIDEO_FORMATS[path.suffix.lower()]
     rate = like.nominal_rate
     time_base = Fraction(like.time_base)
     durations: dict[int, int] = {}
@@ -281,16 +280,17 @@ def _video_file(
         colours.color_primaries = SDR.primaries
         colours.color_trc = SDR.transfer  # ProRes stores them in each frame
         alpha = rgba[..., 3]
+        # WebM encodes alpha as the luma of a second, grey video.
         grey = np.full([(side + 1) // 2 for side in alpha.shape], 128, np.uint8)
-        for frame in (colours, shape := frame_of((alpha, grey, grey), "yuv420p")):
+        for frame in (colours, alpha_frame := frame_of((alpha, grey, grey), "yuv420p")):
             frame.pts = pts
             frame.time_base = time_base
-        encode(colours, shape)
+        encode(colours, alpha_frame)
 
-    def encode(colours: AvFrame | None, shape: AvFrame | None) -> None:
+    def encode(colours: AvFrame | None, alpha_frame: AvFrame | None) -> None:
         packets = stream.encode(colours)
-        if alphas is not None:
-            for packet, alpha in zip(packets, alphas.encode(shape), strict=True):
+        if alpha_encoder is not None:
+            for packet, alpha in zip(packets, alpha_encoder.encode(alpha_frame), strict=True):
                 _add_alpha(packet, bytes(alpha))
         for packet in packets:
             packet.duration = durations.pop(packet.pts or 0, packet.duration or 0)
@@ -299,22 +299,22 @@ def _video_file(
     with (
         PartialFile(path, token) as file,
         av.open(
-            f"file:{file.partial}", "w", format=kind, options={"fflags": "+bitexact"}
+            f"file:{file.partial}", "w", format=container_format, options={"fflags": "+bitexact"}
         ) as container,
     ):
         container.metadata.update(
             timecode_of(like, start, "00:00:00:00") | ({"comment": comment} if comment else {})
         )
         stream = cast("VideoStream", container.add_stream(codec, rate=rate, options=options))
-        prepare(stream.codec_context, like, pixels, SDR)
+        configure_encoder(stream.codec_context, like, pixels, SDR)
         stream.time_base = time_base
-        alphas = None
-        if kind == "webm":
+        alpha_encoder = None
+        if container_format == "webm":
             stream.metadata["alpha_mode"] = "1"
-            alphas = cast("VideoCodecContext", av.CodecContext.create(codec, "w"))
-            alphas.options = {**options, "crf": "0", "lossless": "1"}
-            prepare(alphas, like, pixels, ColorTags())
-            alphas.framerate = rate
+            alpha_encoder = cast("VideoCodecContext", av.CodecContext.create(codec, "w"))
+            alpha_encoder.options = {**options, "crf": "0", "lossless": "1"}
+            configure_encoder(alpha_encoder, like, pixels, ColorTags())
+            alpha_encoder.framerate = rate
         yield write
         encode(None, None)
         container.close()
@@ -331,17 +331,17 @@ def _add_alpha(packet: Packet, alpha: bytes) -> None:
 
 
 def _bleed_colours(rgba: np.ndarray) -> np.ndarray:
-    """Fill transparent pixels with the colours around them, which codecs mix into their neighbours."""
+    """Fill transparent pixels with the colours around them, because codecs mix the colours of neighbouring pixels."""
     height, width, _ = rgba.shape
-    clear = rgba[..., 3] == 0
-    if not clear.any() or clear.all():
+    is_clear = rgba[..., 3] == 0
+    if not is_clear.any() or is_clear.all():
         return rgba
     weight = rgba[::2, ::2, 3:].astype(np.float32)
     sums = np.concatenate([rgba[::2, ::2, :3] * weight, weight], -1)
-    size = -(-width // _COARSE), -(-height // _COARSE)
+    size = -(-width // _BLEED_CELL_PIXELS), -(-height // _BLEED_CELL_PIXELS)
     sums = cv2.GaussianBlur(cv2.resize(sums, size, interpolation=cv2.INTER_AREA), (0, 0), 2)
     sums += 1e-3 * sums.mean((0, 1))
-    near = cv2.resize(sums[..., :3] / sums[..., 3:].clip(1e-6), (width, height))
+    nearby = cv2.resize(sums[..., :3] / sums[..., 3:].clip(1e-6), (width, height))
     out = rgba.copy()
-    out[clear, :3] = near[clear]
+    out[is_clear, :3] = nearby[is_clear]
     return out

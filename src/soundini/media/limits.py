@@ -1,4 +1,4 @@
-"""Limits on what is read from a file. Environment variables raise most of them."""
+"""Limits on the size and the length of inputs, so that a damaged or huge file cannot exhaust memory or time."""
 
 import os
 import time
@@ -8,13 +8,12 @@ from pathlib import Path
 from soundini.errors import ConfigError, MediaError, Message
 
 MIN_SIDE = 16
-"""Pixels of a video's smallest side."""
+"""Pixels that each side of a video has at least."""
 MAX_SIDE = 8192
-"""Pixels of a video's largest side. H.264 cannot hold more, so no variable raises it."""
+"""Pixels that each side of a video has at most. H.264 cannot hold more, so no variable raises it."""
 MAX_PIXELS = 8192 * 4320
-"""Pixels of the largest picture, for video frames and masks."""
+"""Pixels that a frame or a mask has at most."""
 MAX_SAMPLE_RATE = 384_000
-"""Samples a second of a sound."""
 
 
 @dataclass(frozen=True)
@@ -57,16 +56,28 @@ class Limit:
 FRAMES = Limit("SOUNDINI_MAX_FRAMES", 5_000_000, "frames")
 """Frames of one video: two days at 24 a second."""
 VIDEO_SECONDS = Limit("SOUNDINI_MAX_VIDEO_SECONDS", 172_800, "seconds")
-"""Seconds from the first to the last frame of a video. Only the edited part is in memory, so it may be long."""
+"""Seconds from the first to the last frame of a video. A video may be long, because only the edited part is in memory."""
 SOUND_SECONDS = Limit("SOUNDINI_MAX_SOUND_SECONDS", 3600, "seconds")
 """Seconds of a sound and of the edited part of a video, which are both in memory."""
 IDLE_SECONDS = Limit("SOUNDINI_MAX_IDLE_SECONDS", 60, "seconds")
-"""Processor seconds of reading a file without decoding a picture or a sound."""
+"""Processor seconds of reading a file without decoding a frame or a sample."""
 
 
 def check_frame_number(path: Path, number: int) -> None:
     if number >= FRAMES.value:
         raise FRAMES.exceeded(path, Message("has a frame number {frame}", {"frame": number}))
+
+
+def check_size(path: Path, width: int, height: int) -> None:
+    if min(width, height) < MIN_SIDE:
+        raise MediaError(
+            "{file}: is {width}x{height} pixels; the smallest size is {least}x{least}, so enlarge it first",
+            file=path,
+            width=width,
+            height=height,
+            least=MIN_SIDE,
+        )
+    check_largest_size(path, width, height)
 
 
 def check_largest_size(path: Path, width: int, height: int) -> None:
@@ -80,21 +91,21 @@ def check_largest_size(path: Path, width: int, height: int) -> None:
 
 
 class IdleTimeout:
-    """Stops reading a file if nothing was decoded for too long, for example in gigabytes without a picture.
+    """A timeout that stops reading a file if nothing was decoded for too long, for example in gigabytes without a frame.
 
-    It counts the work of its thread, not the clock, which also runs while the process is stopped or a disk is slow. A generator
-    must renew it after each ``yield``, so that the work of its consumer does not count.
+    It counts the processor time of its thread, because wall time also passes while the process is stopped or a disk is slow.
+    A generator must renew the timeout after each ``yield``, so that the work of its consumer does not count.
     """
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._most = IDLE_SECONDS.value
+        self._seconds = IDLE_SECONDS.value
         self._since = time.thread_time()
 
     def renew(self) -> None:
         self._since = time.thread_time()
 
     def check(self) -> None:
-        if time.thread_time() - self._since > self._most:
+        if time.thread_time() - self._since > self._seconds:
             what = Message("nothing could be decoded from it for too long")
             raise IDLE_SECONDS.exceeded(self._path, what)

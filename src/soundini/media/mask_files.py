@@ -1,4 +1,4 @@
-"""Write the masks of a video for other programs, and know them again."""
+"""Export the masks of a video for other programs, and recognise such an export when it is given as a mask again."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -12,24 +12,24 @@ import numpy as np
 from soundini.base.files import check_output, check_target, check_writable, write_whole
 from soundini.errors import ConfigError, Message, Option
 from soundini.media.color import SDR
-from soundini.media.layer import check_layer, is_film, picture_notes, writing_pictures
+from soundini.media.layer import check_layer, is_video_name, png_folder_notes, writing_pictures
 from soundini.media.picture_folders import marked_png
 from soundini.media.video_info import VideoInfo
 from soundini.media.writer import VideoWriter
 
 _CRF = 6
-"""Quality of a grey film. Players refuse H.264 that is lossless."""
+"""The quality of a grey MP4. Players refuse lossless H.264."""
 _COMMENT = "soundini: masks from frame "
 
 
 def check_masks(path: Path, inputs: Iterable[Path], *, force: bool) -> None:
-    """Refuse a path where no masks can be written. Without ``force``, they replace no file."""
+    """Refuse a path where no masks can be written. Without ``force``, an existing file is refused too."""
     if _is_png(path):
         check_target(path, inputs)
         check_writable(path)
     elif _is_mp4(path):
         check_output(path, inputs)
-    elif path.suffix[1:].isalpha() and not (is_film(path) or path.is_dir()):
+    elif path.suffix[1:].isalpha() and not (is_video_name(path) or path.is_dir()):
         raise ConfigError(
             "{file}: masks are a folder, an .mp4, a .mov, a .webm, or a .png for one frame; choose such a name",
             file=path,
@@ -54,11 +54,11 @@ def write_masks(
     """Write masks in [0, 1] as grey PNGs, as a grey ``.mp4``, or as the alpha of a white ``.mov`` or ``.webm``.
 
     Args:
-        first: number of the first frame in the video.
-        times: second of the video at which each begins, and the end of the last.
+        first: the number of the first mask's frame in the video.
+        times: the second of the video at which each mask begins, and at which the last one ends.
 
     Returns:
-        What the user must know to lay them over the video.
+        What the user must know to align the masks with the video.
     """
     start = Fraction(times[0])
     edges = pairwise(Fraction(time) - start for time in times)
@@ -86,13 +86,17 @@ def write_masks(
     with writing_pictures(path, info, first=first, start=start, comment=comment) as write:
         for grey, time, duration in timed:
             white = np.full_like(grey, 255)
-            write(np.dstack([white, white, white, grey]) if is_film(path) else grey, time, duration)
-    return tuple(picture_notes(path, info))
+            write(
+                np.dstack([white, white, white, grey]) if is_video_name(path) else grey,
+                time,
+                duration,
+            )
+    return tuple(png_folder_notes(path, info))
 
 
-def exported_from(film: VideoInfo) -> int | None:
-    """Return the frame of its video at which a film of masks begins, or None if soundini did not write it."""
-    found = re.fullmatch(_COMMENT + "([0-9]{1,9})", dict(film.about).get("comment", ""))
+def exported_from(masks: VideoInfo) -> int | None:
+    """Return the frame of the source at which a video of masks begins, or None if soundini did not export that video."""
+    found = re.fullmatch(_COMMENT + "([0-9]{1,9})", dict(masks.about).get("comment", ""))
     return int(found[1]) if found else None
 
 

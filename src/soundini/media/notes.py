@@ -1,68 +1,52 @@
-"""Reports what an edit drops or converts of its input files."""
+"""Tell the user which parts of an input video the output drops or converts, such as subtitles or HDR."""
 
 from collections.abc import Iterator
-from contextlib import closing
 from fractions import Fraction
 from pathlib import Path
 
 from av.video.format import VideoFormat
 
 from soundini.errors import MediaError, Message
-from soundini.media.containers import header
+from soundini.media.containers import moov_box
 from soundini.media.opening import contents_of
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, read_info
 from soundini.media.writer import timecode_of
 
-_TELEMETRY = (b"gpmd", b"camm", b"djmd", b"rtmd")
-"""Marks of the data that cameras of GoPro, Google, DJI and Sony record."""
-
-
-_OPAQUE = 250
-"""Alpha from which a pixel counts as opaque, because compression changes it a little."""
-
-
-def left_out(path: Path) -> Message | None:
-    """Return the notes of :func:`input_notes` as one message, or None if there are none."""
-    notes = input_notes(path)
-    if len(notes) < 2:
-        return next(iter(notes), None)
-    return Message("{notes}", {"notes": notes})
+_TELEMETRY_TRACKS = (b"gpmd", b"camm", b"djmd", b"rtmd")
+"""Formats of the data tracks that cameras of GoPro, Google, DJI and Sony record."""
+_OPAQUE_ALPHA = 250
+"""A pixel counts as opaque from this alpha on, because compression changes alpha a little."""
 
 
 def input_notes(path: Path) -> tuple[Message, ...]:
-    """Describe in one line each what an edit drops or converts of a video.
-
-    Sound tracks and chapters are not mentioned, because :class:`soundini.media.writer.VideoWriter` keeps them.
-    """
-    return tuple(_video_notes(path))
+    """Describe in one line each what an edit drops or converts of a video. The output keeps sound tracks and chapters."""
+    return tuple(_video_notes(path)) if contents_of(path).video_count else ()
 
 
 def _video_notes(path: Path) -> Iterator[Message]:
     contents = contents_of(path)
-    if contents.films > 1:
+    if contents.video_count > 1:
         yield Message(
             "{file}: holds {count} films side by side, and only one is edited; if it is from a camera with two lenses, "
             "export the whole picture with the camera's program first",
-            {"file": path, "count": contents.films},
+            {"file": path, "count": contents.video_count},
         )
-    if not contents.films:
-        return
     if contents.has_subtitles:
         yield Message("{file}: its subtitles are not in the output", {"file": path})
     if contents.has_cover:
         yield Message("{file}: its cover picture is not in the output", {"file": path})
     if contents.has_attachments:
         yield Message("{file}: the files attached to it are not in the output", {"file": path})
-    if any(mark in header(path) for mark in _TELEMETRY):
+    moov = moov_box(path)
+    if any(track in moov for track in _TELEMETRY_TRACKS):
         yield Message(
             "{file}: what the camera recorded beside the film, such as places and movements, is not in the output",
             {"file": path},
         )
     try:
         info = read_info(path)
-        hdr = info.hdr
-        is_transparent = _may_have_alpha(info) and _is_transparent(path)
+        is_transparent = _is_transparent(info)
     except MediaError:  # the file may be used for its sound alone
         return
     if is_transparent:
@@ -72,21 +56,21 @@ def _video_notes(path: Path) -> Iterator[Message]:
             "{file}: its timecode {timecode} cannot be written at {rate:.6g} frames a second, and is not in the output",
             {"file": path, "timecode": timecode, "rate": float(info.frame_rate)},
         )
-    if hdr is not None:
+    if info.hdr is not None:
         yield Message(
             "{file}: has HDR or wide colours ({kind}); the output has ordinary ones (BT.709, 8 bits)",
-            {"file": path, "kind": hdr.hdr_reason()},
+            {"file": path, "kind": info.hdr.hdr_reason()},
         )
 
 
-def _may_have_alpha(info: VideoInfo) -> bool:
-    """Return whether a video can have an alpha channel. WebM keeps it apart from the pixel format."""
-    components = VideoFormat(info.pixel_format).components
-    return info.codec in ("vp8", "vp9") or any(component.is_alpha for component in components)
-
-
-def _is_transparent(path: Path) -> bool:
+def _is_transparent(info: VideoInfo) -> bool:
     """Return whether the first frame of a video is transparent somewhere."""
-    with Video(path, alpha=True) as reader, closing(reader.frames()) as frames:
-        alpha = next(frames).alpha
-    return alpha is not None and int(alpha.min()) < _OPAQUE
+    has_alpha = any(component.is_alpha for component in VideoFormat(info.pixel_format).components)
+    if not has_alpha and info.codec not in (
+        "vp8",
+        "vp9",
+    ):  # WebM stores alpha apart from the colours
+        return False
+    with Video(info.path, alpha=True) as video:
+        alpha = next(video.frames()).alpha
+    return alpha is not None and int(alpha.min()) < _OPAQUE_ALPHA

@@ -1,4 +1,4 @@
-"""Reads a photograph as a film in which every frame shows it."""
+"""Read a photograph as a video in which every frame shows it, so that the rest of an edit need not tell them apart."""
 
 import io
 import re
@@ -15,10 +15,10 @@ from PIL import ExifTags, Image, ImageCms, ImageOps
 from soundini.base.resize import size_within
 from soundini.errors import MediaError, Message
 from soundini.media.color import BT709, BT2020, HLG, PQ, SDR
-from soundini.media.containers import BLOCK, read_at
+from soundini.media.containers import BLOCK_BYTES, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.hdr import sdr_from_hdr
-from soundini.media.limits import MAX_PIXELS, MIN_SIDE, SOUND_SECONDS
+from soundini.media.limits import MAX_PIXELS, MIN_SIDE, SOUND_SECONDS, check_size
 from soundini.media.opening import reason
 from soundini.media.pictures import (
     decode_still,
@@ -29,27 +29,27 @@ from soundini.media.pictures import (
     upright_size,
 )
 from soundini.media.video import Video, VideoFrame
-from soundini.media.video_info import Orientation, VideoInfo, check_size
+from soundini.media.video_info import Orientation, VideoInfo
 
 FRAME_RATE = Fraction(25)
 LONGEST_SIDE = 1920
-"""Pixels of the film. A larger photograph is scaled down."""
-_FILM = re.compile(rb"....ftyp(isom|mp4|qt  )|\x1aE\xdf\xa3", re.DOTALL)
-"""How most videos begin. To ask Pillow about them would load all of its plug-ins."""
-_WHITES = (1, 255, 4095, 65535)
-"""Usual values of white in deep pictures."""
+"""Pixels that a side of the video has at most. A larger photograph is scaled down."""
+_VIDEO_SIGNATURE = re.compile(rb"....ftyp(isom|mp4|qt  )|\x1aE\xdf\xa3", re.DOTALL)
+"""How most videos begin. Asking Pillow about them would load all of its plug-ins."""
+_USUAL_WHITE_LEVELS = (1, 255, 4095, 65535)
+"""The values that stand for white in images of more than 8 bits."""
 _CICP = re.compile(rb"colrnclx\0(.)\0(.)|(?:\0\0\0\x04cICP|cicp\0\0\0\0)(.)(.)", re.DOTALL)
-"""The primaries and the transfer in a HEIC or AVIF (ISO/IEC 14496-12, 12.1.5), in a PNG, or in an ICC profile."""
+"""The H.273 codes of the primaries and the transfer: in a HEIC or AVIF (ISO/IEC 14496-12, 12.1.5), a PNG or an ICC profile."""
 _DISPLAY_P3 = 12
-_LINEAR = 8
-"""Transfer of H.273 that OpenEXR has."""
+_LINEAR_TRANSFER = 8
+"""The H.273 code of linear light, as in OpenEXR."""
 
 
 @once_per_file()
 def is_photograph(path: Path) -> bool:
-    """Return whether a file holds one picture. Animations are videos."""
+    """Return whether a file holds one image. Animations are videos."""
     try:
-        if not path.is_file() or _FILM.match(read_at(path, 0, 12)):
+        if not path.is_file() or _VIDEO_SIGNATURE.match(read_at(path, 0, 12)):
             return False
         if is_raw(path):
             return True
@@ -64,20 +64,20 @@ def is_photograph(path: Path) -> bool:
         if not is_still_image(path):
             return False
     try:
-        return len(Video(path)) == 1  # some cameras write a film as one JPEG after another
+        return len(Video(path)) == 1  # some cameras write a video as one JPEG after another
     except MediaError:
         return True
 
 
 class Photograph(Video):
-    """A photograph as a film without sound: upright, in sRGB, on black where it is transparent, and with even sides.
+    """A photograph as a video without sound: upright, in sRGB, on black where it is transparent, and with even sides.
 
     Args:
-        frames: how many the film has, at :data:`FRAME_RATE`.
-        side: most pixels of a side of the pictures; by default they are as large as the film.
+        frames: the number of frames, at :data:`FRAME_RATE`.
+        side: frames are scaled down until their longer side has at most this many pixels.
 
     Raises:
-        MediaError: the photograph is damaged, too small or too large, or the film would be too long.
+        MediaError: the photograph is damaged, too small or too large, or the video would be too long.
     """
 
     def __init__(self, path: str | Path, frames: int = 1, *, side: int | None = None) -> None:
@@ -86,8 +86,8 @@ class Photograph(Video):
             seconds = float(frames / FRAME_RATE)
             what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
             raise SOUND_SECONDS.exceeded(path, what)
-        self._picture = _read(path)
-        height, width = self._picture.rgb.shape[:2]
+        self._still = _read(path)
+        height, width = self._still.rgb.shape[:2]
         self.info = VideoInfo(
             path=path,
             width=width,
@@ -97,45 +97,42 @@ class Photograph(Video):
             color=SDR,
             frame_count=frames,
             duration=frames / FRAME_RATE,
-            codec=self._picture.format,
+            codec="photograph",
             is_photograph=True,
         )
-        self._count = frames
+        self._frame_count = frames
         self._side = side
-        self._open = []
+        self._containers = set()
         self.even_rate = None
         self.end = frames / FRAME_RATE
 
-    def __len__(self) -> int:
-        return self._count
-
     @property
     def notes(self) -> Iterator[Message]:
-        """What the film lacks of the photograph."""
-        if self._picture.is_transparent:
+        """The warnings about what the video lacks of the photograph."""
+        if self._still.is_transparent:
             yield Message("{file}: its transparency is not in the output", {"file": self.info.path})
 
     def as_taken(self) -> Photograph:
-        """Return the same film with the photograph's own size in its ``info``. Masks and shapes refer to that size."""
-        taken = Photograph(self.info.path, self._count, side=self._side)
-        width, height = self._picture.size
+        """Return the same video with the photograph's original size in its ``info``. Masks and shapes refer to that size."""
+        taken = Photograph(self.info.path, len(self), side=self._side)
+        width, height = self._still.original_size
         taken.info = replace(self.info, width=width, height=height)
         return taken
 
     def times(self) -> Iterator[Fraction]:
-        return (index / FRAME_RATE for index in range(self._count))
+        return (index / FRAME_RATE for index in range(len(self)))
 
     def frames(self, start: int = 0, stop: int | None = None) -> Generator[VideoFrame]:
-        """Yield frames ``start`` to ``stop - 1``. They share one picture, which cannot be changed."""
+        """Yield frames ``start`` to ``stop - 1``. They share one read-only array."""
         rgb = self._rgb()
-        for index in range(self._count)[start:stop]:
+        for index in range(len(self))[start:stop]:
             yield VideoFrame(index, index / FRAME_RATE, 1 / FRAME_RATE, rgb)
 
     def near(self, times: Sequence[float]) -> Iterator[np.ndarray]:
         return iter([self._rgb()] * len(times))
 
     def _rgb(self) -> np.ndarray:
-        rgb = self._picture.rgb
+        rgb = self._still.rgb
         if self._side is None or self._side >= max(rgb.shape[:2]):
             return rgb
         height, width = size_within(rgb.shape, self._side)
@@ -155,17 +152,16 @@ def open_again(info: VideoInfo, *, planes: str | None = None, side: int | None =
 
 
 @dataclass(frozen=True, eq=False)
-class _Picture:
-    """A photograph at the size of its film. ``size`` is its own width and height, upright."""
+class _Still:
+    """A photograph at the size of its video. ``original_size`` is its upright width and height before scaling."""
 
     rgb: np.ndarray
-    size: tuple[int, int]
-    format: str
+    original_size: tuple[int, int]
     is_transparent: bool
 
 
 @once_per_file(4)
-def _read(path: Path) -> _Picture:
+def _read(path: Path) -> _Still:
     if is_raw(path):
         raise MediaError(
             "{file}: is a raw photograph, of which only a preview can be read; develop it, and save it as JPEG",
@@ -173,9 +169,9 @@ def _read(path: Path) -> _Picture:
         )
     try:
         if (frame := decode_still(path)) is not None:
-            return _decoded(path, _of_frame(path, frame))
+            return _prepare(path, _image_of_frame(path, frame))
         with open_picture(path) as image:
-            return _decoded(path, image)
+            return _prepare(path, image)
     except MediaError, MemoryError:
         raise
     except Image.DecompressionBombError:
@@ -184,7 +180,7 @@ def _read(path: Path) -> _Picture:
             file=path,
             most=2 * (Image.MAX_IMAGE_PIXELS or 0) // 10**6,
         ) from None
-    except Exception as error:  # a damaged picture makes the decoder fail with any kind of error
+    except Exception as error:  # a damaged image makes the decoder fail with any kind of error
         raise MediaError(
             "{file}: its picture cannot be decoded ({why}); copy or export it again",
             file=path,
@@ -192,10 +188,10 @@ def _read(path: Path) -> _Picture:
         ) from None
 
 
-def _decoded(path: Path, image: Image.Image) -> _Picture:
-    kind = (image.format or "picture").lower()
+def _prepare(path: Path, image: Image.Image) -> _Still:
+    """Turn an open image into a frame: upright, scaled down, with even sides, in sRGB, and on black."""
     profile = image.info.get("icc_profile")
-    wide = _wide_colours(path, image)
+    hdr_codes = _hdr_codes(path, image)
     width, height = upright_size(image)
     scale = min(1.0, LONGEST_SIDE / max(width, height))
     image.draft(None, (round(scale * image.width) or 1, round(scale * image.height) or 1))
@@ -203,7 +199,7 @@ def _decoded(path: Path, image: Image.Image) -> _Picture:
         check_size(path, width, height)
     ImageOps.exif_transpose(image, in_place=True)
     if image.mode.startswith(("I", "F")):  # Pillow would clip them
-        image = Image.fromarray(_levels(path, np.asarray(image)))
+        image = Image.fromarray(_to_8_bits(path, np.asarray(image)))
     if image.has_transparency_data or image.mode not in ("RGB", "CMYK", "L"):
         image = image.convert("RGBA" if image.has_transparency_data else "RGB")
     # Only even sides play everywhere.
@@ -213,25 +209,24 @@ def _decoded(path: Path, image: Image.Image) -> _Picture:
     else:
         image = image.resize((size[0], size[1]), Image.Resampling.LANCZOS, reducing_gap=3)
     alpha = image.getchannel("A") if image.mode == "RGBA" else None
-    image = _in_srgb(image, None if wide else profile)
-    if wide:
-        shown = sdr_from_hdr(np.asarray(image) / 255, *wide)
+    image = _to_srgb(image, None if hdr_codes else profile)
+    if hdr_codes:
+        shown = sdr_from_hdr(np.asarray(image) / 255, *hdr_codes)
         image = Image.fromarray(np.rint(255 * shown).astype(np.uint8))
     if alpha is not None:
         image = Image.composite(image, Image.new("RGB", image.size), alpha)
     is_transparent = alpha is not None and np.asarray(alpha).min() < 255
-    return _Picture(np.asarray(image), (width, height), kind, bool(is_transparent))
+    return _Still(np.asarray(image), (width, height), bool(is_transparent))
 
 
-def _of_frame(path: Path, frame: AvFrame) -> Image.Image:
-    """Return what FFmpeg decoded as an upright picture of 8 bits."""
+def _image_of_frame(path: Path, frame: AvFrame) -> Image.Image:
+    """Convert an image that FFmpeg has decoded to an upright one of 8 bits."""
     is_deep = frame.format.components[0].bits > 8
     if is_deep and _is_tiff(path):
-        levels = _levels(path, frame.to_ndarray())
+        levels = _to_8_bits(path, frame.to_ndarray())
     else:
-        curve = np.linspace(0, 1, 2**16) ** (
-            1 / 2.2 if is_deep and frame.color_trc == _LINEAR else 1
-        )
+        gamma = 2.2 if is_deep and frame.color_trc == _LINEAR_TRANSFER else 1
+        curve = np.linspace(0, 1, 2**16) ** (1 / gamma)
         samples = np.asarray(frame.to_ndarray(format="rgba64le"), np.uint16)
         levels = np.rint(255 * curve).astype(np.uint8)[samples]
     image = Image.fromarray(Orientation.of_frame(frame).apply(levels))
@@ -240,12 +235,12 @@ def _of_frame(path: Path, frame: AvFrame) -> Image.Image:
     return image
 
 
-def _wide_colours(path: Path, image: Image.Image) -> tuple[int, int] | None:
-    """Return the transfer and the primaries of a picture in HDR, or in wide colours without a profile."""
+def _hdr_codes(path: Path, image: Image.Image) -> tuple[int, int] | None:
+    """Return an image's transfer and primaries if it has HDR, or a wide gamut and no ICC profile. Otherwise return None."""
     profile = image.info.get("icc_profile") or b""
-    head = read_at(path, 0, BLOCK) if image.format in ("HEIF", "AVIF", "PNG") else b""
+    head = read_at(path, 0, BLOCK_BYTES) if image.format in ("HEIF", "AVIF", "PNG") else b""
     head = head.partition(b"IDAT")[0]
-    # Beside a gain map, the later colours are those of another rendition.
+    # In a file with a gain map (tmap), the codes may describe its HDR rendition, which is not the one that is decoded.
     found = _CICP.search(profile) or (None if profile and b"tmap" in head else _CICP.search(head))
     codes = [ord(code) for code in found.groups() if code] if found else None
     primaries, transfer = codes or image.info.get("cicp", (BT709, BT709))
@@ -257,9 +252,9 @@ def _is_tiff(path: Path) -> bool:
     return read_at(path, 0, 2) in (b"II", b"MM")
 
 
-def _levels(path: Path, samples: np.ndarray) -> np.ndarray:
-    """Scale deep samples to 8 bits. White is the usual one that fits the brightest of them, or else these themselves."""
-    if _is_tiff(path):  # both decoders guess the kind of number from its size
+def _to_8_bits(path: Path, samples: np.ndarray) -> np.ndarray:
+    """Scale samples to 8 bits. White is the usual level that fits the brightest samples, or else their own level."""
+    if _is_tiff(path):  # both decoders guess from their size whether samples are signed or floats
         tags = Image.Exif()
         with path.open("rb") as file:
             tags.load_from_fp(file)
@@ -267,13 +262,15 @@ def _levels(path: Path, samples: np.ndarray) -> np.ndarray:
         samples = samples.view(f"{samples.dtype.byteorder}{kind}{samples.itemsize}")
     values = np.nan_to_num(samples.astype(np.float32), copy=False, posinf=0, neginf=0)
     brightest = float(np.quantile(values[::4, ::4], 0.999))
-    white = next((w for w in _WHITES if w / 16 < brightest < 1.1 * w), max(brightest, 1))
+    white = next(
+        (w for w in _USUAL_WHITE_LEVELS if w / 16 < brightest < 1.1 * w), max(brightest, 1)
+    )
     values *= 255 / white
     return np.rint(values.clip(0, 255, values), out=values).astype(np.uint8)
 
 
-def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
-    """Convert the colours by the photograph's profile, if it has one that fits. Phones take them in Display P3."""
+def _to_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
+    """Convert the colours by the photograph's profile, if it has one that fits. Phones take photographs in Display P3."""
     if profile:
         with suppress(ImageCms.PyCMSError, OSError):
             source = ImageCms.ImageCmsProfile(io.BytesIO(profile))

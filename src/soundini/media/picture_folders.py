@@ -1,4 +1,8 @@
-"""The folders of numbered PNGs that soundini writes: how they are known again, and when they may be replaced."""
+"""Name, mark and recognise the numbered PNGs in which soundini exports masks and transparent layers.
+
+Each PNG carries a *mark*, a text chunk that names soundini. A folder is replaced only if it holds nothing but marked files, so
+that no export deletes a user's own images.
+"""
 
 import io
 import re
@@ -16,100 +20,101 @@ from soundini.errors import ConfigError, MediaError, Option
 from soundini.media.containers import read_at
 from soundini.media.video import Video
 
-PICTURE_NAME = re.compile(r"(\.frame-)?\d{6,}\.png", re.ASCII)
+PNG_NAME = re.compile(r"(\.frame-)?\d{6,}\.png", re.ASCII)
 _SOFTWARE = b"tEXtSoftware\0soundini"
 _MARK = re.compile(_SOFTWARE + rb"(?: (\d{10}))?")
-"""Masks state their size in bytes too, because some programs keep the mark when they retouch them."""
-_HEAD = 100
-_HEADER = 33
-"""Bytes of a PNG before its second chunk."""
-_AROUND_CHUNK = 8
-_COLOR_TYPE = 25
-"""Byte of a PNG that is 0 if it is grey."""
+"""The mark of a mask also states the size of the file, because some programs keep the mark when they retouch an image."""
+_MARK_SEARCH_BYTES = 100
+_PNG_HEADER_BYTES = 33
+"""The mark is inserted after these bytes, as the second chunk."""
+_CHUNK_OVERHEAD_BYTES = 8
+_COLOR_TYPE_POSITION = 25
+"""The byte of a PNG that is 0 if the image is grey."""
 
 
-def picture_name(number: int) -> str:
+def png_name(number: int) -> str:
     return f"{number:06}.png"
 
 
-def skipped_name(frame: int) -> str:
-    """Return the hidden name for the mask of a frame that is too short to get a numbered picture."""
-    return f".frame-{picture_name(frame)}"
+def hidden_mask_name(frame: int) -> str:
+    """Return the name for the mask of a frame that is shown too briefly to get a numbered image."""
+    return f".frame-{png_name(frame)}"
 
 
-def marked_png(picture: np.ndarray) -> bytes:
-    """Encode a grey or a transparent picture, so that :func:`is_own_picture` knows it."""
+def marked_png(image: np.ndarray) -> bytes:
+    """Encode a grey mask or an RGBA layer as a PNG with the mark."""
     file = io.BytesIO()
-    Image.fromarray(picture).save(file, "PNG", compress_level=3)
+    Image.fromarray(image).save(file, "PNG", compress_level=3)
     png, text = file.getvalue(), _SOFTWARE
-    if picture.ndim == 2:
+    if image.ndim == 2:
         sized = text + b" %010d"
-        text = sized % (len(png) + len(sized % 0) + _AROUND_CHUNK)
+        text = sized % (len(png) + len(sized % 0) + _CHUNK_OVERHEAD_BYTES)
     chunk = (len(text) - 4).to_bytes(4) + text + zlib.crc32(text).to_bytes(4)
-    return png[:_HEADER] + chunk + png[_HEADER:]
+    return png[:_PNG_HEADER_BYTES] + chunk + png[_PNG_HEADER_BYTES:]
 
 
 def is_own_picture(path: Path) -> bool:
-    """Return whether soundini wrote a picture, and nobody has retouched it."""
-    mark = _mark_of(path)
+    """Return whether soundini wrote a PNG, and nobody has retouched it."""
+    mark = _read_mark(path)
     return mark is not None and (mark[1] is None or int(mark[1]) == path.stat().st_size)
 
 
 def is_own_mask(path: Path) -> bool:
-    """Return whether a picture was exported as a mask."""
-    mark = _mark_of(path)
+    """Return whether soundini exported a PNG as a mask."""
+    mark = _read_mark(path)
     return mark is not None and mark[1] is not None
 
 
-def _mark_of(path: Path) -> re.Match[bytes] | None:
-    return _MARK.search(read_at(path, 0, _HEAD)) if path.is_file() else None
+def _read_mark(path: Path) -> re.Match[bytes] | None:
+    return _MARK.search(read_at(path, 0, _MARK_SEARCH_BYTES)) if path.is_file() else None
 
 
 def exported_frames(files: Sequence[Path], video: Video, part: range) -> dict[int, Path]:
-    """Return the picture of each frame if some files are numbered as an export of this video is, and otherwise nothing.
+    """Map frame numbers to files, if the files are an export of this video. Otherwise the result is empty.
 
-    Pictures that were all retouched are known by having exactly the numbers of the edited part.
+    An export whose images were all retouched has no mark left. It is recognised by having exactly the numbers of ``part``, the
+    frames that are edited.
     """
-    if not all(PICTURE_NAME.fullmatch(file.name) for file in files):
+    if not all(PNG_NAME.fullmatch(file.name) for file in files):
         return {}
-    found = {int(file.stem): file for file in files}
-    rest = range(min(found), len(video))
-    if not (rest and part) or max(found) >= (numbers := picture_numbers(video, rest))[-1]:
+    by_number = {int(file.stem): file for file in files}
+    rest = range(min(by_number), len(video))
+    if not (rest and part) or max(by_number) >= (numbers := _image_numbers(video, rest))[-1]:
         return {}
-    fits = rest.start == part.start and max(found) + 1 == numbers[len(part)]
-    if not (any(map(is_own_picture, files)) or (fits and len(files) != len(video))):
+    covers_part = rest.start == part.start and max(by_number) + 1 == numbers[len(part)]
+    if not (any(map(is_own_picture, files)) or (covers_part and len(files) != len(video))):
         return {}
     frames = {}
     for frame, (number, following) in zip(rest, pairwise(numbers), strict=True):
-        skipped = files[0].with_name(skipped_name(frame))
+        skipped = files[0].with_name(hidden_mask_name(frame))
         if number == following and skipped.is_file():
             frames[frame] = skipped
-        elif number in found:
-            frames[frame] = found[number]
+        elif number in by_number:
+            frames[frame] = by_number[number]
     return frames
 
 
-def picture_numbers(video: Video, part: range) -> Sequence[int]:
-    """Return the number of the first picture of each frame of a part, and one past the last picture."""
+def _image_numbers(video: Video, part: range) -> Sequence[int]:
+    """Return the number of each frame's first image, and one past the last image. A frame may have no image, or several."""
     rate = video.even_rate
     if rate is None:
         return range(part.start, part.stop + 1)
     edges: list[Fraction] = [*video.times(), video.end][part.start : part.stop + 1]
-    return [part.start, *(part.start + pictures_until(t - edges[0], rate) for t in edges[1:])]
+    return [part.start, *(part.start + images_until(t - edges[0], rate) for t in edges[1:])]
 
 
-def pictures_until(time: Fraction, rate: Fraction) -> int:
-    """Count the pictures of a folder up to the end of a frame. The first frame always gets one."""
+def images_until(time: Fraction, rate: Fraction) -> int:
+    """Count the images of a folder up to the time at which a frame ends. The first frame always gets one."""
     return max(1, round(time * rate))
 
 
 def check_folder(folder: Path, inputs: Iterable[str | Path]) -> None:
-    """Refuse to replace a folder that holds an input, or anything but soundini's pictures."""
+    """Refuse to replace a folder that holds an input, or anything but marked PNGs."""
     for path in (Path(each).resolve() for each in inputs):
         if path.exists() and any(map(folder.samefile, (path, path.parent))):
             raise MediaError("{folder}: holds an input; choose another output name", folder=folder)
     for file in files_in(folder):
-        if not (PICTURE_NAME.fullmatch(file.name) and is_own_picture(file)):
+        if not (PNG_NAME.fullmatch(file.name) and is_own_picture(file)):
             raise MediaError(
                 "{folder}: holds other files, such as {name}; choose an empty folder, or a new one",
                 folder=folder,
@@ -118,15 +123,15 @@ def check_folder(folder: Path, inputs: Iterable[str | Path]) -> None:
 
 
 def keep_pictures(folder: Path, video: Video, part: range, *, are_masks: bool) -> None:
-    """Refuse to replace a folder with pictures that are not made again: of other frames, or masks by a layer and the reverse."""
+    """Refuse to replace a folder with images that the new export would not make again: other frames, or the other kind."""
     if not part:  # reading the part says what is wrong
         return
-    made = range(part.start, picture_numbers(video, part)[-1])
+    new_numbers = range(part.start, _image_numbers(video, part)[-1])
     for file in files_in(folder):
         if not (file.stem.isdecimal() and is_own_picture(file)):
             continue
-        is_mask = read_at(file, _COLOR_TYPE, 1) == b"\0"
-        if is_mask != are_masks or int(file.stem) not in made:
+        is_mask = read_at(file, _COLOR_TYPE_POSITION, 1) == b"\0"
+        if is_mask != are_masks or int(file.stem) not in new_numbers:
             raise ConfigError(
                 "{folder} exists with {kind} that would be lost, such as {name}; "
                 "choose another folder, delete it, or replace it with {option}",

@@ -1,4 +1,4 @@
-"""Sounds in memory: loads them from files, checks and resamples them, and fits them to a video."""
+"""Sounds in memory: load them from files, resample and filter them, and fit them to the length of a video."""
 
 import math
 from dataclasses import dataclass, replace
@@ -9,31 +9,34 @@ import numpy as np
 import soxr
 
 from soundini.errors import MediaError, Message, Option
-from soundini.media.containers import is_cut_off, riff_fraction
-from soundini.media.decoding import AUDIBLE_PEAK, SoundBlock, decode, join_blocks, missing_at_end
+from soundini.media.containers import is_cut_off, wav_completeness
+from soundini.media.decoding import (
+    AUDIBLE_PEAK,
+    SoundBlock,
+    decode,
+    join_blocks,
+    tolerated_shortfall,
+)
 from soundini.media.limits import SOUND_SECONDS, VIDEO_SECONDS
 from soundini.media.meter import Level, LevelMeter, without_offset
 from soundini.media.opening import contents_of
 
-_EXACT_LENGTH = {"w64"}
-"""Containers that state their exact length."""
 _NAMING_TAGS = ("title", "genre", "comment", "description", "keywords")
-"""Tags that may name a sound."""
-_CANCELLED = 0.25
+"""Tags that may say what a sound is."""
+_CANCELLED_POWER = 0.25
 """Channels cancel each other if their mean has less than this fraction of their power."""
-_CANCEL_CHECK = 0.25
-"""Seconds between two checks whether the channels cancel each other."""
-_SEAM = 0.008
-"""Seconds in which the end of a loop is bent towards its beginning, so that the seam does not click."""
+_CANCEL_CHECK_SECONDS = 0.25
+_SEAM_SECONDS = 0.008
+"""The end of a loop is ramped towards its first sample for this long, so that the seam does not click."""
 
 
 @dataclass(frozen=True)
 class Stretch:
-    """The recording that a sound is a part of.
+    """The place of an excerpt in its recording.
 
     Attributes:
-        begin: Second of the recording at which the part begins.
-        level: Level of the whole recording.
+        begin: The second of the recording at which the excerpt begins.
+        level: The loudness of the whole recording.
     """
 
     begin: float
@@ -47,8 +50,8 @@ class Sound:
     Attributes:
         samples: ``float32 [C, N]`` with C 1 or 2, nominally in [-1, 1]; a gain may take it beyond.
         sample_rate: Samples per second, in Hz.
-        stretch: The recording that it is a part of; None if it is whole.
-        called: Name and tags of its file.
+        stretch: Where the samples lie in their recording, and how loud all of it is; None for a sound that was not loaded.
+        called: The name and the tags of its file, which may hint at what it is.
     """
 
     samples: np.ndarray
@@ -81,7 +84,7 @@ class Sound:
         return (int(audible[-1]) + 1) / self.sample_rate if audible.size else 0.0
 
     def within(self, begin: Fraction, end: Fraction | None) -> Sound:
-        """Return the part of the sound between two of its seconds, as if there were no more."""
+        """Return the part between two seconds as a sound of its own, whose level does not depend on the rest."""
         if not begin and end is None:
             return self
         stop = None if end is None else round(end * self.sample_rate)
@@ -96,11 +99,11 @@ class Sound:
         if self.samples.shape[0] == 1 or not self.samples.size:
             return self
         mean = self.samples.mean(axis=0, dtype=np.float32)
-        starts = np.arange(0, len(mean), max(1, round(_CANCEL_CHECK * self.sample_rate)))
+        starts = np.arange(0, len(mean), max(1, round(_CANCEL_CHECK_SECONDS * self.sample_rate)))
         lengths = np.diff(np.append(starts, len(mean)))
         powers = np.add.reduceat(self.samples.astype(np.float64) ** 2, starts, axis=1) / lengths
         power = np.add.reduceat(mean.astype(np.float64) ** 2, starts) / lengths
-        cancelled = power < _CANCELLED * powers.mean(0)
+        cancelled = power < _CANCELLED_POWER * powers.mean(0)
         if not cancelled.any():
             return Sound(mean[None], self.sample_rate)
         loudest = self.samples[int((powers * lengths * cancelled).sum(1).argmax())]
@@ -128,8 +131,8 @@ def load_sound(
 ) -> Sound:
     """Read an audio file, or the sound of a video.
 
-    Time 0 is the first picture; in a file without pictures it is the first sample. Sound that starts later is padded, sound
-    that starts earlier is cut. Gaps become silence. More than two channels are mixed down to two. If rate or
+    Time 0 is the video's first frame; in a file without video it is the first sample. Sound that starts later is padded,
+    and sound that starts earlier is cut. Gaps become silence. More than two channels are mixed down to two. If rate or
     channels change midway, the highest rate and the most channels are used for all.
 
     Args:
@@ -137,9 +140,9 @@ def load_sound(
         start: Seconds from time 0 at which the returned samples begin.
         end: Seconds at which they end; None for the end of the file. The level is taken from the whole file in any case.
         needed: Seconds after which damage does not matter; None if the file must be whole. In a file that is cut off, the sound
-            may end a second earlier, because it is stored after its pictures.
+            may end a second earlier, because it is stored after its frames.
         track: Number of the sound track, from 1; 0 for the default one, or the first that is audible.
-        part: Seconds between which the file is used, as if it held no more.
+        part: The seconds at which the file is trimmed first. The other times and the level refer to the trimmed sound.
 
     Raises:
         MediaError: The file is missing, empty, not a media file, incomplete, has no sound, holds
@@ -147,90 +150,97 @@ def load_sound(
             (:data:`soundini.media.limits.SOUND_SECONDS`).
     """
     path = Path(path)
-    loading = _Loading(path, start, end, needed)
-    (first, last) = part
+    collector = _BlockCollector(path, start, end, needed)
+    first, last = part
     try:
         for block in decode(path, track, first or None, last):
             stop = None if last is None else math.ceil((last - block.begin) * block.rate)
-            loading.take(replace(block, samples=block.samples[:, :stop], begin=block.begin - first))
+            collector.add(
+                replace(block, samples=block.samples[:, :stop], begin=block.begin - first)
+            )
     except MediaError:
-        if not loading.has_all():
+        if not collector.has_needed():
             raise
-    if not loading.has_all() and (last is None or loading.until < last - first):
-        _check_complete(path, loading.until + first)
-    if loading.until == 0 and first:
+    if not collector.has_needed() and (last is None or collector.until < last - first):
+        _check_complete(path, collector.until + first)
+    if collector.until == 0 and first:
         raise MediaError(
             "{file}: has no sound after {seconds:g} s; choose an earlier {option}",
             file=path,
             seconds=float(first),
             option=Option("sound.begin"),
         )
-    if loading.until == 0 and loading.early:
+    if collector.until == 0 and collector.has_early_sound:
         raise MediaError(
             "{file}: its sound ends before its first picture; give another sound", file=path
         )
-    if loading.until == 0:
+    if collector.until == 0:
         raise MediaError("{file}: its sound has no length; record or export it again", file=path)
-    return replace(loading.sound(), called=_called(path))
+    return replace(collector.sound(), called=_name_and_tags(path))
 
 
-def _called(path: Path) -> str:
-    """Return the name and tags of a sound file. For a video it is empty, because its name describes the pictures."""
+def _name_and_tags(path: Path) -> str:
+    """Return the name and tags of a sound file. For a video it is empty, because its name describes the footage."""
     contents = contents_of(path)
-    if contents.films:
+    if contents.video_count:
         return ""
     return " ".join([path.stem, *(contents.tags.get(tag, "")[:200] for tag in _NAMING_TAGS)])
 
 
-class _Loading:
-    """Holds the blocks of a file between two times, and measures all of them."""
+class _BlockCollector:
+    """A collector that keeps the blocks between two times, and measures the level of all blocks.
+
+    Attributes:
+        until: the second up to which sound has been read.
+        has_early_sound: whether some sound lies before time 0.
+    """
 
     def __init__(self, path: Path, start: float, end: float | None, needed: float | None) -> None:
         self._path = path
         self._start = Fraction(start)
         self._end = None if end is None else Fraction(end)
-        self._needed = (
-            None if needed is None else Fraction(needed) - missing_at_end(path, Fraction(needed))
-        )
-        self._most = Fraction(SOUND_SECONDS.value)
+        self._needed = None
+        if needed is not None:
+            self._needed = Fraction(needed) - tolerated_shortfall(path, Fraction(needed))
+        self._max_seconds = Fraction(SOUND_SECONDS.value)
         self._meter: LevelMeter | None = None
-        self._measured = Fraction(0)
-        self._held: list[SoundBlock] = []
+        self._measured_until = Fraction(0)
+        self._kept: list[SoundBlock] = []
         self.until = Fraction(0)
-        self.early = False
+        self.has_early_sound = False
 
-    def has_all(self) -> bool:
+    def has_needed(self) -> bool:
         """Return whether everything that is needed has been read."""
         return self._needed is not None and self.until > 0 and self.until >= self._needed
 
-    def take(self, block: SoundBlock) -> None:
+    def add(self, block: SoundBlock) -> None:
         if block.end <= 0:
-            self.early = True
+            self.has_early_sound = True
             return
         if not np.isfinite(block.samples).all():
             raise MediaError(
                 "{file}: its sound holds NaN or infinite samples; export it again", file=self._path
             )
         self.until = max(self.until, block.end)
-        is_held = block.end > self._start and (self._end is None or block.begin < self._end)
-        if is_held and block.end - self._start > self._most:
+        is_kept = block.end > self._start and (self._end is None or block.begin < self._end)
+        if is_kept and block.end - self._start > self._max_seconds:
             seconds = max(contents_of(self._path).seconds or 0, float(block.end))
-            raise SOUND_SECONDS.exceeded(self._path, _lasts(seconds))
+            raise SOUND_SECONDS.exceeded(self._path, _length_message(seconds))
         if self.until > VIDEO_SECONDS.value:
-            raise VIDEO_SECONDS.exceeded(self._path, _lasts(float(self.until)))
+            raise VIDEO_SECONDS.exceeded(self._path, _length_message(float(self.until)))
         self._measure(block)
-        if is_held:
-            self._held.append(block)
+        if is_kept:
+            self._kept.append(block)
 
     def sound(self) -> Sound:
-        """Return the held samples at one rate."""
+        """Return the kept samples at one rate."""
         assert self._meter is not None
-        rate = max((block.rate for block in self._held), default=self._meter.sample_rate)
-        channels = max((len(block.samples) for block in self._held), default=1)
+        rate = max((block.rate for block in self._kept), default=self._meter.sample_rate)
+        channels = max((len(block.samples) for block in self._kept), default=1)
         end = self.until if self._end is None else min(self.until, self._end)
         samples = np.zeros((channels, max(1, round((end - self._start) * rate))), np.float32)
         at = 0
-        for part in join_blocks(self._held, self._start, end, rate, channels):
+        for part in join_blocks(self._kept, self._start, end, rate, channels):
             samples[:, at : at + part.shape[1]] = part
             at += part.shape[1]
         return Sound(samples, rate, Stretch(float(self._start), self._meter.level()))
@@ -238,14 +248,14 @@ class _Loading:
     def _measure(self, block: SoundBlock) -> None:
         if self._meter is None:
             self._meter = LevelMeter(block.rate)
-        gap = min(max(block.begin, Fraction(0)) - self._measured, self._most)
+        gap = min(max(block.begin, Fraction(0)) - self._measured_until, self._max_seconds)
         if gap > 0:
             silence = round(gap * self._meter.sample_rate)
             self._meter.add(np.zeros((len(block.samples), silence), np.float32))
         samples = block.samples[:, max(0, round(-block.begin * block.rate)) :]
         part = Sound(samples, block.rate)
         self._meter.add(resample(part, self._meter.sample_rate).samples)
-        self._measured = block.end
+        self._measured_until = block.end
 
 
 def require_audible(sound: Sound, name: str | Path | Message = "the sound") -> None:
@@ -266,11 +276,12 @@ def resample(sound: Sound, rate: int) -> Sound:
 
 
 def _check_complete(path: Path, seconds: Fraction) -> None:
+    """Refuse a file whose header states clearly more sound than the seconds that were decoded."""
     contents = contents_of(path)
     claimed = None
     if contents.format == "wav":
-        claimed = float(seconds) / max(riff_fraction(path), 1e-6)
-    elif contents.format in _EXACT_LENGTH or is_cut_off(path):
+        claimed = float(seconds) / max(wav_completeness(path), 1e-6)
+    elif contents.format == "w64" or is_cut_off(path):  # Wave64 states its exact length
         claimed = contents.seconds
     if claimed is not None and seconds < 0.98 * claimed - 0.1:
         raise MediaError(
@@ -281,7 +292,7 @@ def _check_complete(path: Path, seconds: Fraction) -> None:
         )
 
 
-def _lasts(seconds: float) -> Message:
+def _length_message(seconds: float) -> Message:
     return Message("its sound lasts {seconds:.0f} s", {"seconds": seconds})
 
 
@@ -297,7 +308,7 @@ def fit_sound(
 
     Output time t plays sound time ``t - offset_s``. So with a positive offset the sound starts later, after silence, and with a
     negative one its beginning is skipped. With ``loop``, the sound repeats without end before and after that time, and each
-    round is as long as the sound. The gain is applied last. Nothing is clipped here, but by the encoder.
+    round is as long as the sound. The gain is applied last. Nothing is clipped.
     """
     if duration_s < 0:
         raise ValueError(f"duration_s must be at least 0, not {duration_s}")
@@ -305,8 +316,8 @@ def fit_sound(
         raise ValueError("an empty sound cannot be fitted")
     count = round(duration_s * sound.sample_rate)
     first = -round(offset_s * sound.sample_rate)
-    laid = _looped(sound, first, count) if loop else _padded(sound, first, count)
-    return Sound((laid * float(gain)).astype(np.float32), sound.sample_rate)
+    samples = _looped(sound, first, count) if loop else _padded(sound, first, count)
+    return Sound((samples * float(gain)).astype(np.float32), sound.sample_rate)
 
 
 def _padded(sound: Sound, first: int, count: int) -> np.ndarray:
@@ -322,7 +333,7 @@ def _padded(sound: Sound, first: int, count: int) -> np.ndarray:
 def _looped(sound: Sound, first: int, count: int) -> np.ndarray:
     """Return samples ``first`` to ``first + count`` of the endless repetition."""
     period = sound.samples.copy()
-    seam = min(round(_SEAM * sound.sample_rate), period.shape[1] // 2)
+    seam = min(round(_SEAM_SECONDS * sound.sample_rate), period.shape[1] // 2)
     if seam:
         step = period[:, :1] - period[:, -1:]
         period[:, -seam:] += step * np.linspace(0, 1, seam + 1, dtype=np.float32)[1:]
@@ -331,15 +342,15 @@ def _looped(sound: Sound, first: int, count: int) -> np.ndarray:
 
 def in_band(sound: Sound, low: float, high: float) -> Sound:
     """Band-pass a sound. Frequencies are in Hz."""
-    return Sound(_below(sound, high) - _below(sound, low), sound.sample_rate)
+    return Sound(_low_pass(sound, high) - _low_pass(sound, low), sound.sample_rate)
 
 
-def _below(sound: Sound, frequency: float) -> np.ndarray:
+def _low_pass(sound: Sound, frequency: float) -> np.ndarray:
     """Low-pass a sound by resampling it to twice the frequency, and back."""
     rate = sound.sample_rate
     samples = sound.samples
     if 2 * frequency >= rate:
         return samples
-    held = soxr.resample(soxr.resample(samples.T, rate, 2 * frequency), 2 * frequency, rate).T
-    missing = max(0, samples.shape[1] - held.shape[1])
-    return np.pad(held, ((0, 0), (0, missing)))[:, : samples.shape[1]]
+    filtered = soxr.resample(soxr.resample(samples.T, rate, 2 * frequency), 2 * frequency, rate).T
+    missing = max(0, samples.shape[1] - filtered.shape[1])
+    return np.pad(filtered, ((0, 0), (0, missing)))[:, : samples.shape[1]]

@@ -1,16 +1,19 @@
-"""Reads a video frame by frame, each with its exact time."""
+"""Read a video frame by frame, in RGB and with exact times.
+
+Reading passes through three generators: ``_decode`` checks each of FFmpeg's frames, ``_add_times`` gives it a time and a
+duration, and ``frames`` converts it to an upright RGB array.
+"""
 
 from collections import deque
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
 from itertools import chain, pairwise
 from pathlib import Path
-from typing import cast
+from typing import NamedTuple, cast
 
-import av.codec.codec
 import av.error
 import numpy as np
 from av.container import InputContainer
@@ -20,49 +23,46 @@ from av.video.stream import VideoStream
 
 from soundini.base.threads import thread_count
 from soundini.errors import MediaError, Message
+from soundini.media.broken import MAX_STEP_BACK_SECONDS, refusing_restarts
 from soundini.media.color import ColorConverter, planes_of
 from soundini.media.containers import is_cut_off
 from soundini.media.hdr import SdrConverter
 from soundini.media.limits import VIDEO_SECONDS, IdleTimeout, check_frame_number
-from soundini.media.opening import frames_of, open_input, packets_of, reason
-from soundini.media.packets import RESTART, SeekPoint, find_entry, frame_ticks
-from soundini.media.pyav import as_fraction
-from soundini.media.video_info import Filters, VideoInfo, read_info, stream_duration, video_stream
+from soundini.media.opening import open_input, reason
+from soundini.media.packets import index_frames
+from soundini.media.pyav import as_fraction, frames_of, packets_of
+from soundini.media.video_info import VideoInfo, cropper, read_info, stream_duration, video_stream
 
-_MIN_SKIPPED_FRAMES = 24
-"""Frames. If at least this many come before the first requested one, decoding starts at a keyframe."""
-_KEYFRAME_DISTANCE = (0.5, 2.0)
-"""Seconds between pictures from which :meth:`Video.near` takes only keyframes: in 4K, and in small videos."""
 LARGE = 500_000
 """Pixels of a frame from which decoding takes a good part of the time of a preview."""
-_ROUGHLY = {"skip_frame": "noref", "skip_loop_filter": "all"}
-"""Decoder options that halve its time. The artefacts that they cause do not show in a small picture."""
-_NUMBERED_PACKETS = {"mpegts"}
-"""Containers that number their packets. In joined files the numbers start again, which FFmpeg reports as damage."""
+_MIN_SEEK_FRAMES = 24
+"""Seeking pays only if at least this many frames come before the first requested one."""
+_MAX_DECODED_PIXELS = 2**25
+"""Pixels of all frames that the decoder's threads hold at once: four frames of 4K, of 12 MB or more each."""
+_FAST_DECODING = {"skip_frame": "noref", "skip_loop_filter": "all"}
+"""Decoder options that halve its time. Their artefacts do not show in a thumbnail."""
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 """Decoders that keep the alpha channel of WebM, which FFmpeg's own decoders drop."""
-_MAX_DECODED_PIXELS = 2**25
-"""Pixels of all pictures that the decoder's threads work on at once: four of 4K."""
-_USUAL_RATES = (
+_STANDARD_RATES = (
     *map(Fraction, (1, 2, 5, 10, 12, 15, 24, 25, 30, 50, 60)),
     *(Fraction(rate * 1000, 1001) for rate in (24, 30, 60)),
 )
-"""Frames a second that editing programs support."""
-_SAME_RATE = 0.01
-"""Fraction by which a measured rate may differ from one of these."""
+"""Frame rates that editing programs support."""
+_RATE_TOLERANCE = 0.01
+"""Fraction by which a measured rate may differ from a standard one and still count as it."""
 
 
 @dataclass(frozen=True, eq=False)
 class VideoFrame:
-    """One frame, upright, in RGB.
+    """One frame, upright and in RGB.
 
     Attributes:
         index: 0 for the first frame of the file.
-        time: Seconds from the start of the video stream, exact.
+        time: Seconds since the first frame.
         duration: Seconds until the next frame; for the last frame, the duration that the file states.
         rgb: ``uint8 [H, W, 3]``.
         alpha: ``uint8 [H, W]`` if it was requested and the video has an alpha channel, otherwise None.
-        planes: The samples of the file in the requested pixel format; None if it has another format.
+        planes: The Y, U and V samples as the file stores them, if they were requested in the file's pixel format.
     """
 
     index: int
@@ -73,26 +73,32 @@ class VideoFrame:
     planes: tuple[np.ndarray, ...] | None = None
 
 
-class _MissedError(Exception):
-    """Decoding did not begin at the expected keyframe."""
+class _TimedFrame(NamedTuple):
+    number: int
+    frame: AvFrame
+    time: Fraction
+    duration: Fraction
+
+
+class _SeekError(Exception):
+    """Decoding did not begin at the keyframe that was sought."""
 
 
 class Video:
-    """A video file as a stream of frames: memory does not grow with its length.
+    """A video file as a stream of frames, so that memory does not grow with its length.
 
-    The display rotation is applied, the file's YUV matrix and range are obeyed, and variable frame
-    rates keep their times. Timestamps that are missing or run backwards are corrected. HDR video is converted to ordinary video.
+    The display rotation, the YUV matrix and the range are applied, and HDR is converted to SDR. Variable frame rates keep their
+    times. Timestamps that are missing or out of order are corrected.
 
     Args:
         path: A local video file in any container that FFmpeg reads.
         alpha: Whether to read the alpha channel too.
-        planes: A pixel format, to read the samples in this format too.
-        side: Most pixels of a side of the pictures; by default they are as large as the video.
+        planes: A pixel format. If the file has that format, each frame also holds the stored samples.
+        side: Frames are scaled down until their longer side has at most this many pixels.
 
     Raises:
-        MediaError: The file is missing, a folder, empty, incomplete, not a video, a still image,
-            smaller than 16x16, larger than 8192 on a side or than 8192x4320
-            in all, or its codec is not known.
+        MediaError: The file is missing, a folder, empty, incomplete, not a video, a still image, smaller than 16x16, larger
+            than 8192 on a side or than 8192x4320 in all, or its codec is not known.
 
     Example::
 
@@ -113,7 +119,7 @@ class Video:
         self._side = side
         self._planes = planes
         self._alpha = alpha
-        self._open: list[InputContainer] = []
+        self._containers: set[InputContainer] = set()
 
     def __enter__(self) -> Video:
         return self
@@ -123,255 +129,230 @@ class Video:
 
     def close(self) -> None:
         """Close the file. Iterators that are still running end with an error of FFmpeg's."""
-        while self._open:
-            self._open.pop().close()
+        while self._containers:
+            self._containers.pop().close()
 
     def __len__(self) -> int:
-        """Count the frames. The video is only decoded if its packets do not show their number."""
-        return self._decoded_count if self._ticks is None else len(self._ticks)
+        """Count the frames. The video is decoded only if its packets do not show their number."""
+        return self._frame_count
 
     def __bool__(self) -> bool:
-        return True  # a test for None must not count the frames
+        return True  # otherwise a truth test would count the frames
 
     @cached_property
-    def _ticks(self) -> tuple[int | None, ...] | None:
-        return frame_ticks(self.info.path)
-
-    @cached_property
-    def _decoded_count(self) -> int:
-        with open_input(self.info.path) as container:
-            stream = video_stream(container, self.info.path)
-            return sum(1 for _ in self._decoded(container, stream, None))
+    def _frame_count(self) -> int:
+        index = index_frames(self.info.path)
+        return sum(1 for _ in self._timed_frames(0)) if index is None else index.length
 
     def times(self) -> Iterator[Fraction]:
-        """Yield the time of every frame, in seconds. Frames are only decoded if the packets do not show their times."""
-        ticks = sorted({tick for tick in self._ticks or () if tick is not None})
-        if not ticks or len(ticks) < len(self):  # some are missing or equal
-            return (time for _, _, time, _ in self._shown(0, None))
-        return (tick * self.info.time_base - self.info.start_time for tick in ticks)
+        """Yield the time of every frame, in seconds. The video is decoded only if its packets do not show the times."""
+        index = index_frames(self.info.path)
+        if index is None or not index.pts:
+            return (timed.time for timed in self._timed_frames(0))
+        return (pts * self.info.time_base - self.info.start_time for pts in index.pts)
+
+    @cached_property
+    def end(self) -> Fraction:
+        """The second at which the last frame ends, or at which it begins if it is damaged."""
+        with suppress(MediaError):
+            for last in deque(self._timed_frames(len(self) - 1), 1):
+                return last.time + last.duration
+        return max(self.times(), default=Fraction(0))
 
     @cached_property
     def even_rate(self) -> Fraction | None:
-        """Return the rate at which a folder of pictures keeps step with unevenly spaced frames, or None.
+        """The constant rate at which an image sequence can show unevenly spaced frames, or None if they are evenly spaced.
 
-        At this rate, frames that stay longer need several pictures. That may be the last one alone, as in many GIFs.
+        At this rate, a frame that stays longer needs several images. That may be the last frame alone, as in many GIFs.
         """
         times = list(self.times())
         steps = sorted(later - time for time, later in pairwise(times))
         if not steps:
             return None
-        usual = steps[len(steps) // 2]
-        longest = usual * 3 / 2
-        if steps[0] <= usual / 2 or steps[-1] >= longest:
-            # the very shortest may be an error of the clock
-            return _nearest_rate(steps[len(steps) // 10])
+        median = steps[len(steps) // 2]
+        too_long = median * 3 / 2
+        if steps[0] <= median / 2 or steps[-1] >= too_long:
+            # The very shortest steps may be errors of the clock.
+            return _nearest_standard_rate(steps[len(steps) // 10])
         stated = self.info.duration  # it may be the sound's, but saves decoding in most files
-        if (stated is not None and stated - times[-1] < longest) or self.end - times[-1] < longest:
+        if (stated is not None and stated - times[-1] < too_long) or self.end - times[
+            -1
+        ] < too_long:
             return None
         mean = (times[-1] - times[0]) / len(steps)
-        rate = _nearest_rate(mean)
-        return rate if abs(rate * mean - 1) < _SAME_RATE else 1 / mean
-
-    @cached_property
-    def end(self) -> Fraction:
-        """Return when the last frame ends, in seconds; when it begins if it is damaged."""
-        with suppress(MediaError):
-            for _, _, time, duration in deque(self._shown(len(self) - 1, None), 1):
-                return time + duration
-        return max(self.times(), default=Fraction(0))
+        rate = _nearest_standard_rate(mean)
+        return rate if abs(rate * mean - 1) < _RATE_TOLERANCE else 1 / mean
 
     def frames(self, start: int = 0, stop: int | None = None) -> Generator[VideoFrame]:
         """Yield frames ``start`` to ``stop - 1`` in display order. Several iterators may run at the same time.
 
-        Decoding begins at the last keyframe before ``start`` if the packets show its exact number and no later frame depends on
-        earlier ones, and otherwise at the first frame. So indices are exact, and a frame does not depend on ``start``.
+        The indices are exact, and a frame's pixels do not depend on ``start``.
 
         Raises:
-            MediaError: A packet is corrupt, the file ends early, or the picture changes its size.
-                The message names the frame.
+            MediaError: A packet is corrupt, the file ends early, the frames change their size, or the timestamps start again.
         """
         if start < 0:
             raise ValueError(f"start must be at least 0, not {start}")
         if stop is not None and stop <= start:
             return
-        turn = self.info.orientation.apply
-        to_sdr = _sdr_converter(self.info)
+        upright = self.info.orientation.apply
+        to_sdr = SdrConverter(self.info.hdr)
         converter = ColorConverter(self.info.color, self.info.width, self.info.height)
-        for index, decoded, time, duration in self._shown(start, stop):
-            if index < start:
-                continue
+        for index, decoded, time, duration in self._timed_frames(start, stop):
             alpha = alpha_of(decoded) if self._alpha else None
             frame = to_sdr(decoded)
-            rgb = turn(converter.to_rgb(frame, self._side))
             planes = None if self._planes is None else planes_of(frame, self._planes)
             yield VideoFrame(
                 index,
                 time,
                 duration,
-                rgb,
-                None if alpha is None else turn(alpha),
-                None if planes is None else tuple(map(turn, planes)),
+                upright(converter.to_rgb(frame, self._side)),
+                None if alpha is None else upright(alpha),
+                None if planes is None else tuple(map(upright, planes)),
             )
 
     def near(self, times: Sequence[float]) -> Generator[np.ndarray]:
-        """Yield a picture ``uint8 [H, W, 3]`` for each of some rising times, for an overview of the video.
+        """Yield a frame ``uint8 [H, W, 3]`` near each of some rising times, quickly, for thumbnails.
 
-        It is the next frame, or the keyframe before if the times are far apart. In a large video, frames that no others
-        depend on are passed over. A damaged file may yield fewer pictures.
+        It is the next frame, or the previous keyframe if the times are far apart. In a large video, frames on which no others
+        depend are skipped. A damaged file may yield fewer frames.
         """
         info = self.info
-        crop = _cropping(info)
-        to_sdr = _sdr_converter(info)
-        is_large = info.width * info.height >= LARGE
-        least, most = _KEYFRAME_DISTANCE
-        apart = np.clip(most * 1e6 / (info.width * info.height), least, most)
-        sought = len(times) < 2 or times[1] - times[0] > apart
-        converter: ColorConverter | None = None
+        pixels = info.width * info.height
+        # Times count as far apart from 0.5 s in 4K, and from 2 s in small videos.
+        takes_keyframes = len(times) < 2 or times[1] - times[0] > np.clip(2e6 / pixels, 0.5, 2)
+        to_sdr = SdrConverter(info.hdr)
+        converter = ColorConverter(info.color, info.width, info.height)
         frame: AvFrame | None = None
         with open_input(info.path) as container, suppress(av.error.FFmpegError):
             stream = video_stream(container, info.path)
-            if is_large:
-                stream.codec_context.options = dict(_ROUGHLY)
+            crop = cropper(stream)
+            if pixels >= LARGE:
+                stream.codec_context.options = dict(_FAST_DECODING)
             decoded = frames_of(container, stream)
             for time in times:
-                ticks = round((Fraction(time) + info.start_time) / info.time_base)
-                if sought:
-                    container.seek(ticks, stream=stream)
-                    decoded = (_keyframe if info.fields is None else frames_of)(container, stream)
-                elif is_large and frame is None and time > 0:
-                    decoded = _frames_from(container, stream, ticks, info.time_base)
-                if sought or frame is None or (frame.pts or 0) < ticks:
+                pts = round((Fraction(time) + info.start_time) / info.time_base)
+                if takes_keyframes:
+                    container.seek(pts, stream=stream)
+                    decode = _next_keyframe if info.fields is None else frames_of
+                    frame = next(decode(container, stream), frame)
+                elif frame is None or (frame.pts or 0) < pts:
+                    if frame is None and pixels >= LARGE and time > 0:
+                        decoded = _frames_from_before(container, stream, pts, info.time_base)
                     for frame in decoded:
-                        if sought or (frame.pts or 0) >= ticks:
+                        if (frame.pts or 0) >= pts:
                             break
                 if frame is None:
                     return
-                shown = to_sdr(crop(frame))
-                if converter is None:
-                    converter = ColorConverter(info.color, shown.width, shown.height)
-                yield info.orientation.apply(converter.to_rgb(shown, self._side))
+                yield info.orientation.apply(converter.to_rgb(to_sdr(crop(frame)), self._side))
 
-    def _shown(
-        self, start: int, stop: int | None
-    ) -> Iterator[tuple[int, AvFrame, Fraction, Fraction]]:
-        """Open the file, and yield FFmpeg's frames up to ``stop``, beginning at ``start`` or earlier."""
-        entry = find_entry(self.info, start) if start >= _MIN_SKIPPED_FRAMES else None
-        for begin in (None,) if entry is None else (entry, None):
-            container = open_input(self.info.path)
-            self._open.append(container)
-            try:
-                stream = video_stream(container, self.info.path)
-                stream.codec_context.thread_type = "AUTO"
-                stream.codec_context.thread_count = _decoder_threads(self.info)
-                for timed in self._timed(container, stream, begin):
-                    yield timed
-                    if stop is not None and timed[0] >= stop - 1:
-                        return
+    def _timed_frames(self, start: int, stop: int | None = None) -> Iterator[_TimedFrame]:
+        """Yield frames ``start`` to ``stop - 1``, decoded from the last keyframe before them if the index knows one."""
+        index = index_frames(self.info.path) if start >= _MIN_SEEK_FRAMES else None
+        if index and (keyframe := max((n for n in index.keyframes if n <= start), default=0)):
+            with suppress(_SeekError):  # it comes before the first frame, so none is yielded twice
+                yield from self._read(start, stop, keyframe, index.pts[keyframe])
                 return
-            except _MissedError:  # no frame was yielded yet
-                continue
-            finally:
-                container.close()
-                if container in self._open:
-                    self._open.remove(container)
+        yield from self._read(start, stop, 0, None)
 
-    def _timed(
-        self, container: InputContainer, stream: VideoStream, entry: SeekPoint | None
-    ) -> Iterator[tuple[int, AvFrame, Fraction, Fraction]]:
-        """Add the time and the duration of each frame. The duration depends on the next frame."""
+    def _read(
+        self, start: int, stop: int | None, keyframe: int, keyframe_pts: int | None
+    ) -> Iterator[_TimedFrame]:
         info = self.info
-        held: tuple[int, AvFrame, Fraction] | None = None
-        shift = -info.start_time
-        decoded = self._decoded(container, stream, entry)
-        number = 0 if entry is None else entry.index
-        stamped = False
-        while True:
-            try:
-                frame = next(decoded, None)
-            except MediaError:
-                if held is not None:  # this frame is whole, and may be the last one requested
-                    yield *held, self._own_duration(held[1])
-                raise
-            if frame is None:
-                break
-            due = Fraction(0) if held is None else held[2] + self._own_duration(held[1])
-            time = due
-            stamp = self._time(frame)
-            if stamp is not None:
-                if held is not None and (not stamped or stamp + shift < held[2] - RESTART):
-                    shift = due - stamp
-                stamped = True
-                time = stamp + shift
-            if held is not None:
-                time = max(time, held[2] + info.time_base)
-                yield *held, time - held[2]
-            held = (number, frame, time)
-            number += 1
-        if held is not None:
-            yield *held, self._own_duration(held[1])
-
-    def _own_duration(self, frame: AvFrame) -> Fraction:
-        """Return a frame's duration in seconds, as the file states it or by the frame rate."""
-        stated = frame.duration * as_fraction(frame.time_base, self.info.time_base)
-        return stated or 1 / self.info.frame_rate
-
-    def _decoded(
-        self, container: InputContainer, stream: VideoStream, entry: SeekPoint | None
-    ) -> Iterator[AvFrame]:
-        """Decode the frames. Any damage becomes an error that names the frame."""
-        count = 0 if entry is None else entry.index
-        awaited = None if entry is None else entry.pts
-        last = Fraction(0)
-        shown: AvFrame | None = None
-        end = 0
-        joins = container.format.name in _NUMBERED_PACKETS
-        idle = IdleTimeout(self.info.path)
-        crop = _cropping(self.info)
+        container = open_input(info.path)
+        self._containers.add(container)
         try:
-            if entry is not None:
-                container.seek(entry.pts, stream=stream)
-            decoder = _alpha_decoder(stream) if self._alpha else None
-            for packet in packets_of(container, stream):
-                idle.check()
-                if packet.size == 0 and packet.pts is not None:  # the previous picture stays
-                    end = packet.pts + (packet.duration or 0)
-                    continue
-                damaged = packet.is_corrupt and not joins
-                for frame in packet.decode() if decoder is None else decoder.decode(packet):
-                    if awaited is not None:
-                        if frame.pts is not None and frame.pts < awaited:
-                            continue
-                        if frame.pts != awaited:
-                            raise _MissedError
-                        awaited = None
-                    frame = crop(frame)
-                    self._check(frame, count)
-                    last = self._time(frame) or last
-                    yield frame
-                    shown = frame
-                    count += 1
-                    idle.renew()
-                if damaged:
-                    raise self._damage(count, Message("a packet is incomplete"))
-        except av.error.FFmpegError as error:
-            if awaited is not None:
-                raise _MissedError from None
-            raise self._damage(count, reason(error)) from None
-        if awaited is not None:
-            raise _MissedError
-        if shown is not None and shown.pts is not None and end > shown.pts:
-            shown.duration = max(shown.duration, end - shown.pts)
-        self._check_end(stream, count, last)
+            stream = video_stream(container, info.path)
+            most_threads = max(1, _MAX_DECODED_PIXELS // (info.width * info.height))
+            stream.codec_context.thread_type = "AUTO"
+            stream.codec_context.thread_count = min(thread_count(), most_threads)
+            decoded = self._decode(container, stream, keyframe, keyframe_pts)
+            for timed in self._add_times(decoded, keyframe):
+                if timed.number >= start:
+                    yield timed
+                if stop is not None and timed.number >= stop - 1:
+                    return
+        finally:
+            container.close()
+            self._containers.discard(container)
 
-    def _check(self, frame: AvFrame, number: int) -> None:
+    def _add_times(self, frames: Iterator[AvFrame], first_number: int) -> Iterator[_TimedFrame]:
+        """Give each frame its time and its duration. A frame is held back until the next one shows how long it lasts."""
+        held: tuple[int, AvFrame, Fraction] | None = None
+        shift = -self.info.start_time
+        has_seen_stamp = False
+        try:
+            for number, frame in enumerate(frames, first_number):
+                time = Fraction(0) if held is None else held[2] + self._stated_duration(held[1])
+                if (stamp := self._timestamp(frame)) is not None:
+                    goes_back = held and stamp + shift < held[2] - MAX_STEP_BACK_SECONDS
+                    if held and (goes_back or not has_seen_stamp):
+                        shift = time - stamp
+                    has_seen_stamp = True
+                    time = stamp + shift
+                if held:
+                    time = max(time, held[2] + self.info.time_base)
+                    yield _TimedFrame(*held, time - held[2])
+                held = number, frame, time
+        except MediaError:
+            if held:  # this frame is whole, and may be the last one that is wanted
+                yield _TimedFrame(*held, self._stated_duration(held[1]))
+            raise
+        if held:
+            yield _TimedFrame(*held, self._stated_duration(held[1]))
+
+    def _decode(
+        self, container: InputContainer, stream: VideoStream, number: int, sought_pts: int | None
+    ) -> Iterator[AvFrame]:
+        """Decode from the beginning, or from the keyframe with this number and timestamp. Damage raises a ``MediaError``."""
+        last_frame: AvFrame | None = None
+        last_time = Fraction(0)
+        hold_until_pts = 0
+        idle = IdleTimeout(self.info.path)
+        crop = cropper(stream)
+        decoder = (_alpha_decoder(stream) if self._alpha else None) or stream
+        # The segments of a broadcast number their packets anew, which FFmpeg reports as damage.
+        trusts_packet_flags = container.format.name != "mpegts"
+        try:
+            if sought_pts is not None:
+                container.seek(sought_pts, stream=stream)
+            for packet in refusing_restarts(self.info.path, packets_of(container, stream)):
+                idle.check()
+                if packet.size == 0 and packet.pts is not None:  # the previous frame stays
+                    hold_until_pts = packet.pts + (packet.duration or 0)
+                    continue
+                for frame in decoder.decode(packet):
+                    if sought_pts is not None:
+                        if frame.pts is not None and frame.pts < sought_pts:
+                            continue
+                        if frame.pts != sought_pts:
+                            raise _SeekError
+                        sought_pts = None
+                    last_frame = crop(frame)
+                    self._check_frame(last_frame, number)
+                    last_time = self._timestamp(last_frame) or last_time
+                    yield last_frame
+                    number += 1
+                    idle.renew()
+                if packet.is_corrupt and trusts_packet_flags:
+                    raise self._damage_error(number, Message("a packet is incomplete"))
+        except av.error.FFmpegError as error:
+            if sought_pts is None:
+                raise self._damage_error(number, reason(error)) from None
+        if sought_pts is not None:
+            raise _SeekError
+        if last_frame is not None and last_frame.pts is not None:
+            last_frame.duration = max(last_frame.duration, hold_until_pts - last_frame.pts)
+        self._check_complete(stream, number, last_time)
+
+    def _check_frame(self, frame: AvFrame, number: int) -> None:
         """Refuse a frame that is damaged, has another size than the first one, or exceeds a limit."""
         info = self.info
-        width = info.width
-        height = info.height
+        width, height = info.width, info.height
         if info.orientation.transpose:
             width, height = height, width
         if frame.is_corrupt:
-            raise self._damage(number, Message("the picture data is corrupt"))
+            raise self._damage_error(number, Message("the picture data is corrupt"))
         if (frame.width, frame.height) != (width, height):
             raise MediaError(
                 "{file}: the picture changes from {width}x{height} to {across}x{down} at frame {frame}; "
@@ -384,29 +365,34 @@ class Video:
                 frame=number,
             )
         check_frame_number(info.path, number)
-        seconds = float((self._time(frame) or info.start_time) - info.start_time)
+        seconds = float((self._timestamp(frame) or info.start_time) - info.start_time)
         if seconds > VIDEO_SECONDS.value:
             what = Message(
                 "frame {frame} comes after {seconds:.0f} s", {"frame": number, "seconds": seconds}
             )
             raise VIDEO_SECONDS.exceeded(info.path, what)
 
-    def _check_end(self, stream: VideoStream, count: int, last: Fraction) -> None:
-        """Refuse a file that is cut off before its last frame."""
-        promised = stream_duration(stream)
-        short = self.info.frame_count is not None and count < self.info.frame_count
-        if promised is not None and self.info.frame_count is None:
-            short = last + 2 / self.info.frame_rate < promised
-        if short and is_cut_off(self.info.path):
-            raise self._damage(count, Message("the end of the file is missing"))
+    def _check_complete(self, stream: VideoStream, count: int, last_time: Fraction) -> None:
+        """Refuse a file that is cut off, and has fewer frames or seconds than its header states."""
+        if self.info.frame_count is not None:
+            is_short = count < self.info.frame_count
+        else:
+            stated = stream_duration(stream)
+            is_short = stated is not None and last_time + 2 / self.info.frame_rate < stated
+        if is_short and is_cut_off(self.info.path):
+            raise self._damage_error(count, Message("the end of the file is missing"))
 
-    def _time(self, frame: AvFrame) -> Fraction | None:
+    def _timestamp(self, frame: AvFrame) -> Fraction | None:
         """Return the time that the file states for a frame, in seconds."""
-        if frame.pts is None:
-            return None
-        return frame.pts * as_fraction(frame.time_base, self.info.time_base)
+        time_base = as_fraction(frame.time_base, self.info.time_base)
+        return None if frame.pts is None else frame.pts * time_base
 
-    def _damage(self, frame: int, why: str | Message) -> MediaError:
+    def _stated_duration(self, frame: AvFrame) -> Fraction:
+        """Return the seconds that the file states for a frame, or else those of the frame rate."""
+        stated = frame.duration * as_fraction(frame.time_base, self.info.time_base)
+        return stated or 1 / self.info.frame_rate
+
+    def _damage_error(self, frame: int, why: str | Message) -> MediaError:
         if frame == 0:
             return MediaError(
                 "{file}: decoding failed at frame {frame} ({why}); copy or export the file again",
@@ -423,63 +409,43 @@ class Video:
         )
 
 
-def _frames_from(
-    container: InputContainer, stream: VideoStream, ticks: int, tick: Fraction
-) -> Iterator[AvFrame]:
-    """Decode from a keyframe before some time. In a file without an index, a seek lands after it."""
-    for seconds in (0, 2, 12):
-        container.seek(ticks - round(seconds / tick), stream=stream)
-        frames = frames_of(container, stream)
-        if (first := next(frames, None)) is not None and (first.pts or 0) <= ticks:
-            return chain([first], frames)
-    return iter(())
-
-
-def _keyframe(container: InputContainer, stream: VideoStream) -> Iterator[AvFrame]:
-    """Decode the next keyframe alone. A decoder would hold it back until it has seen a few more frames."""
-    for packet in packets_of(container, stream):
-        if packet.is_keyframe:
-            yield from stream.decode(packet) or stream.decode(None)
-            return
-
-
-def _nearest_rate(step: Fraction) -> Fraction:
-    """Return the usual frame rate that is closest to frames so many seconds apart."""
-    return min(_USUAL_RATES, key=lambda rate: abs(rate * step - 1))
-
-
-def _decoder_threads(info: VideoInfo) -> int:
-    """Return the number of threads that decode. Each of them holds pictures, which have 12 MB or more in 4K."""
-    return max(1, min(thread_count(), _MAX_DECODED_PIXELS // (info.width * info.height)))
-
-
-def _cropping(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:
-    if info.hidden is None:
-        return lambda frame: frame
-    left, top, right, bottom = info.hidden
-    return Filters(("crop", f"in_w-{left + right}:in_h-{top + bottom}:{left}:{top}"), ("copy", ""))
-
-
-def _sdr_converter(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:
-    return SdrConverter(info.hdr) if info.hdr is not None else lambda frame: frame
-
-
 def alpha_of(frame: AvFrame) -> np.ndarray | None:
-    """Return the alpha channel of a decoded frame, ``uint8 [H, W]``, or None."""
+    """Return the alpha channel of a decoded frame, ``uint8 [H, W]``, or None if it has none."""
     if not any(component.is_alpha for component in frame.format.components):
         return None
     return frame.to_ndarray(format="rgba")[..., 3]
 
 
 def _alpha_decoder(stream: VideoStream) -> VideoCodecContext | None:
-    """Return a decoder that keeps the alpha channel if the usual one drops it, or None."""
+    """Return a decoder that keeps the alpha channel, or None if the stream's own decoder does."""
     name = _ALPHA_DECODERS.get(stream.codec_context.name)
-    marked = {key.lower(): value for key, value in stream.metadata.items()}.get("alpha_mode")
-    if name is None or marked != "1":
+    tags = {key.lower(): value for key, value in stream.metadata.items()}
+    if name is None or name not in av.codecs_available or tags.get("alpha_mode") != "1":
         return None
-    try:
-        decoder = cast("VideoCodecContext", av.CodecContext.create(name, "r"))
-    except av.codec.codec.UnknownCodecError:
-        return None
+    decoder = cast("VideoCodecContext", av.CodecContext.create(name, "r"))
     decoder.extradata = stream.codec_context.extradata
     return decoder
+
+
+def _frames_from_before(
+    container: InputContainer, stream: VideoStream, pts: int, time_base: Fraction
+) -> Iterator[AvFrame]:
+    """Decode from a keyframe before a timestamp. In a file without an index a seek lands too late, so earlier ones are tried."""
+    for seconds_earlier in (0, 2, 12):
+        container.seek(pts - round(seconds_earlier / time_base), stream=stream)
+        frames = frames_of(container, stream)
+        if (first := next(frames, None)) is not None and (first.pts or 0) <= pts:
+            return chain([first], frames)
+    return iter(())
+
+
+def _next_keyframe(container: InputContainer, stream: VideoStream) -> Iterator[AvFrame]:
+    """Decode only the next keyframe. Without a flush, the decoder would hold it back until it has seen a few more frames."""
+    for packet in packets_of(container, stream):
+        if packet.is_keyframe:
+            yield from stream.decode(packet) or stream.decode(None)
+            return
+
+
+def _nearest_standard_rate(frame_seconds: Fraction) -> Fraction:
+    return min(_STANDARD_RATES, key=lambda rate: abs(rate * frame_seconds - 1))

@@ -1,31 +1,31 @@
-"""A synthetic piece of dance music."""
+"""Synthesise a piece of dance music with a known tempo, for the effect that follows a beat."""
 
 import numpy as np
 
 from soundini.media.sound import Sound
-from soundini.media.synthetic.sounds import RATE, Hits, band_noise, normalised
+from soundini.media.synthetic.sounds import RATE, Onsets, band_noise, normalised
 
 TEMPO = 124.0
 """Beats a minute. The first beat is at second 0."""
-BARS = ("groove", "groove", "break", "build", "drop", "drop", "drop", "drop")
-"""What each bar plays. They repeat."""
-CHORDS = ((0, 3, 7), (-4, 0, 3), (3, 7, 10), (-2, 2, 5))  # Am, F, C and G, in semitones from A
-A = 220.0  # Hz
-HARMONICS = 8
+_BARS = ("groove", "groove", "break", "build", "drop", "drop", "drop", "drop")
+"""What each bar plays. The sequence repeats."""
+_CHORDS = ((0, 3, 7), (-4, 0, 3), (3, 7, 10), (-2, 2, 5))  # Am, F, C and G, in semitones from A
+_A_HZ = 220.0
+_HARMONICS = 8
 
 
-def music(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
+def music(seconds: float, seed: int = 0, hits: Onsets = None) -> Sound:
     """Synthesise house music: two bars of drums, bass and chords, two that build up, and a drop.
 
-    Given hits are played by drums and bass, over held chords.
+    If ``hits`` are given, drums and bass play only at those seconds, over held chords.
     """
     rng = np.random.default_rng(seed)
     beat = 60 / TEMPO
     samples = np.zeros(max(2, round(seconds * RATE)))
     time = np.arange(round(4 * beat * RATE)) / RATE
     kick = np.sin(2 * np.pi * (48 * time + 3 * (1 - np.exp(-time / 0.025)))) * np.exp(-time / 0.13)
-    clap = 0.2 * band_noise(rng, len(time), RATE, 900, 7000) * np.exp(-time / 0.05)
-    hiss = band_noise(rng, len(time), RATE, 6000, 15000)
+    clap = 0.2 * band_noise(rng, len(time), 900, 7000) * np.exp(-time / 0.05)
+    hiss = band_noise(rng, len(time), 6000, 15000)
     hat = 0.07 * hiss * np.exp(-time / 0.03)
     tune = rng.integers(0, 3, 16)
 
@@ -34,8 +34,8 @@ def music(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
         rest[: len(sound)] += sound[: len(rest)]
 
     for bar in range(int(seconds / (4 * beat)) + 1):
-        part = BARS[bar % len(BARS)]
-        chord = CHORDS[bar % len(CHORDS)]
+        part = _BARS[bar % len(_BARS)]
+        chord = _CHORDS[bar % len(_CHORDS)]
         first = 4 * bar
         for note in chord:
             play(0.07 * _tone(note, 4 * beat, fade=3.0), first)
@@ -53,19 +53,17 @@ def music(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
                 play(level * (kick + count % 2 * clap), count)
                 play(level * hat, count + 0.5)
                 play(0.3 * level * _tone(chord[0] - 24, beat / 2, fade=0.2), count + 0.5)
-    for count, hit in enumerate(hits or ()):
-        play(kick + count % 2 * clap, hit / beat)
-        play(
-            0.3 * _tone(CHORDS[int(hit / (4 * beat)) % len(CHORDS)][0] - 24, beat, fade=0.2),
-            hit / beat,
-        )
+    for count, onset in enumerate(hits or ()):
+        play(kick + count % 2 * clap, onset / beat)
+        root = _CHORDS[int(onset / (4 * beat)) % len(_CHORDS)][0]
+        play(0.3 * _tone(root - 24, beat, fade=0.2), onset / beat)
     return normalised(samples)
 
 
 def _tone(semitones: int, seconds: float, fade: float) -> np.ndarray:
     """Synthesise a plucked sawtooth, whose higher harmonics fade sooner."""
     time = np.arange(round(seconds * RATE), dtype=np.float32) / RATE
-    numbers = np.arange(1, HARMONICS + 1, dtype=np.float32)[:, None]
-    phase = 2 * np.pi * A * 2 ** (semitones / 12) * time
+    numbers = np.arange(1, _HARMONICS + 1, dtype=np.float32)[:, None]
+    phase = 2 * np.pi * _A_HZ * 2 ** (semitones / 12) * time
     wave = (np.sin(numbers * phase) * np.exp(-time * np.sqrt(numbers) / fade) / numbers).sum(0)
     return wave * np.clip(np.minimum(time / 0.006, (seconds - time) / 0.02), 0, 1)

@@ -29,18 +29,16 @@ SYNTHETIC: dict[str, Callable[..., Sound]] = {
     "smoke": ambiences.smoke,
     "sparks": hits.sparks,
 }
-
-
-_LONGEST = 30.0
-"""Seconds after which a sound without hits repeats."""
+_LOOP_SECONDS = 30.0
+"""A longer sound without onsets repeats after this time."""
 
 
 def sound_of(effect: str, seconds: float, times: Sequence[float], seed: int) -> Sound:
-    """Synthesise the sound of an effect. If it is one that hits, it does so at some seconds."""
+    """Synthesise the sound of an effect. A sound with onsets, such as thunder, has them at the seconds ``times``."""
     synthesise, length = SYNTHETIC[effect], max(seconds, 1.0)
     if "hits" in signature(synthesise).parameters:
         return synthesise(length, seed=seed, hits=times)
-    return fit_sound(synthesise(min(length, _LONGEST), seed=seed), seconds, loop=True)
+    return fit_sound(synthesise(min(length, _LOOP_SECONDS), seed=seed), seconds, loop=True)
 
 
 def file_name(effect: str) -> str:

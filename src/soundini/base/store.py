@@ -240,8 +240,9 @@ def _entries() -> list[tuple[Path, int]]:
     for path in folder().glob("*"):
         with suppress(OSError):  # another process may delete it
             if _is_entry(path):
-                used = path.stat().st_mtime - _CLIP_AGE_PENALTY_SECONDS * path.name.startswith(
-                    _CLIP_PREFIX
+                penalty = _CLIP_AGE_PENALTY_SECONDS if path.name.startswith(_CLIP_PREFIX) else 0
+                last_use = path.stat().st_mtime - penalty
+                found.append(
+                    (last_use, path, sum(used_bytes for *_, used_bytes in _files_in(path)))
                 )
-                found.append((used, path, sum(used_bytes for *_, used_bytes in _files_in(path))))
     return [(path, used_bytes) for _, path, used_bytes in sorted(found)]

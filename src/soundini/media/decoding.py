@@ -1,7 +1,7 @@
 """Decode a sound track into blocks of samples with exact times, also across gaps and changes of the sample rate.
 
-Time 0 is the first frame of the video, or the first sample in a file without video. ``sound.py`` loads the blocks into memory,
-and ``output_sound.py`` streams them into the output.
+Time 0 is the first frame of the video, or the first sample in a file without video. An *audio frame* is FFmpeg's name for the
+samples of one decoded packet. ``sound.py`` loads the blocks into memory, and ``output_sound.py`` streams them into the output.
 """
 
 import re
@@ -238,26 +238,14 @@ def _audio_stream(container: InputContainer, path: Path, track: int) -> AudioStr
 def _timed_blocks(
     container: InputContainer, stream: AudioStream, path: Path
 ) -> Iterator[SoundBlock]:
-    """Make a block of each decoded audio frame, without the encoder's padding and without overlaps."""
+    """Give each decoded audio frame its time. It follows the previous one, unless its timestamp shows a gap or an overlap."""
     has_timestamps = container.format.name in _TIMESTAMPED_FORMATS
     origin = first_frame_time(path)
-    stated_ends = _stated_ends(container, stream)
-    stated_end = next(stated_ends, None)
-    resamplers: dict[tuple[str, str, int], av.AudioResampler] = {}
     previous: SoundBlock | None = None
     previous_stamp: Fraction | None = None
-    (frames,) = tee(_decode_frames(container, stream, path), 1)  # a copy of a tee looks ahead
-    for frame in frames:
-        rate = frame.sample_rate
-        stamp = None if frame.pts is None else frame.pts * as_fraction(frame.time_base)
-        samples = _downmix(frame, resamplers, path)
-        if stated_end is not None and stamp is not None:
-            kept = round((stated_end - stamp) * rate)
-            if frame.samples - kept > rate / 1000:  # ends are stated in milliseconds
-                if next(islice(copy(frames), _MAX_PADDING_PACKETS, None), None) is None:
-                    samples = samples[:, : max(0, kept)]
-                else:  # more follows than padding, so the stated end is wrong
-                    stated_end = next(stated_ends, None)
+    (decoded,) = tee(_unpadded_samples(container, stream, path), 1)  # a copy of a tee looks ahead
+    for frame, samples in decoded:
+        rate, stamp = frame.sample_rate, _timestamp(frame)
         if origin is None:
             origin = stamp or Fraction(0)
         if previous is None:
@@ -266,7 +254,8 @@ def _timed_blocks(
             begin = previous.end
             if has_timestamps and stamp is not None and stamp != previous_stamp:
                 jump = stamp - origin - begin
-                if jump >= MIN_GAP_SECONDS or _is_packet_loss(jump, frame, copy(frames)):
+                following = (later for later, _ in copy(decoded))
+                if jump >= MIN_GAP_SECONDS or _is_packet_loss(jump, frame, following):
                     begin += jump
                 elif jump < -MAX_STEP_BACK_SECONDS:  # each link of a chained Ogg begins at 0
                     origin += jump
@@ -274,11 +263,33 @@ def _timed_blocks(
                     samples = samples[:, round(-jump * rate) :]
         previous_stamp = stamp
         if samples.shape[1]:
-            follows = previous is not None and (
-                (previous.end, previous.rate, len(previous.samples)) == (begin, rate, len(samples))
-            )
-            previous = SoundBlock(samples, rate, begin, follows)
+            expected = previous and (previous.end, previous.rate, len(previous.samples))
+            previous = SoundBlock(samples, rate, begin, expected == (begin, rate, len(samples)))
             yield previous
+
+
+def _unpadded_samples(
+    container: InputContainer, stream: AudioStream, path: Path
+) -> Iterator[tuple[AudioFrame, np.ndarray]]:
+    """Yield each decoded audio frame with its samples, without the padding that the encoder added after the recording."""
+    stated_ends = _stated_ends(container, stream)
+    stated_end = next(stated_ends, None)
+    resamplers: dict[tuple[str, str, int], av.AudioResampler] = {}
+    (frames,) = tee(_decode_frames(container, stream, path), 1)
+    for frame in frames:
+        samples = _downmix(frame, resamplers, path)
+        if stated_end is not None and (stamp := _timestamp(frame)) is not None:
+            kept = round((stated_end - stamp) * frame.sample_rate)
+            if frame.samples - kept > frame.sample_rate / 1000:  # ends are stated in milliseconds
+                if next(islice(copy(frames), _MAX_PADDING_PACKETS, None), None) is None:
+                    samples = samples[:, : max(0, kept)]
+                else:  # more follows than padding, so the stated end is wrong
+                    stated_end = next(stated_ends, None)
+        yield frame, samples
+
+
+def _timestamp(frame: AudioFrame) -> Fraction | None:
+    return None if frame.pts is None else frame.pts * as_fraction(frame.time_base)
 
 
 def _stated_ends(container: InputContainer, stream: AudioStream) -> Iterator[Fraction]:
@@ -366,7 +377,7 @@ def _downmix(
         if kind not in resamplers:
             layout = "mono" if channels == 1 else "stereo"
             resamplers[kind] = av.AudioResampler("fltp", layout, frame.sample_rate)
-        pts, frame.pts = frame.pts, None  # the resampler must not fill gaps
+        pts, frame.pts = frame.pts, None  # the resampler gets no timestamps, which may jump
         parts = [converted.to_ndarray() for converted in resamplers[kind].resample(frame)]
         frame.pts = pts
     except (av.error.FFmpegError, ValueError) as error:

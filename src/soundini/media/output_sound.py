@@ -6,7 +6,7 @@ packet if possible. Otherwise it is decoded, mixed with the guide, limited so th
 
 import io
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, suppress
 from fractions import Fraction
 from itertools import chain, islice, pairwise
 from pathlib import Path
@@ -155,20 +155,10 @@ class OutputSound:
         blocks = decode(path, index + 1, self._start, self._end)
         runs = [(b.rate, len(b.samples)) for n, b in enumerate(blocks) if n == 0 or not b.follows]
         is_copyable = guide is None and context.name in copied_codecs and len(runs) <= 1
-        if (
-            is_copyable
-            and context.sample_rate
-            and context.channels
-            and _plays_in_order(path, index)
-        ):
+        if is_copyable and _plays_in_order(path, index):
             with suppress(ValueError, av.error.FFmpegError):  # MP4 cannot hold this stream
-                copy = self._output.add_stream_from_template(stream)
-                # PyAV also copies the mark of the default track, but players must take the one that is added first.
-                copy.disposition = Disposition(0)
-                copy.metadata.clear()
-                copy.metadata.update(tags)
                 packets = _packets_between(container, stream, path, self._start, self._end)
-                self._tracks.append(_CopiedTrack(copy, packets, as_fraction(stream.time_base)))
+                self._tracks.append(_CopiedTrack(self._output, stream, packets, tags))
                 return True
         if context.channels > 2:
             mixed_down = Message(
@@ -181,9 +171,8 @@ class OutputSound:
             runs.append((guide.sample_rate, len(guide.samples)))
         rate = _aac_rate(max(rate for rate, _ in runs))
         channels = max(channels for _, channels in runs)
-        blocks = self._resources.enter_context(
-            closing(decode(path, index + 1, self._start, self._end))
-        )
+        blocks = decode(path, index + 1, self._start, self._end)
+        self._resources.callback(blocks.close)
         samples = join_blocks(blocks, self._start, self._end, rate, channels)
         if guide is not None:
             if pauses is not None:
@@ -277,10 +266,22 @@ def _packets_between(
 class _CopiedTrack:
     """A track of the output that gets the packets of the source unchanged."""
 
-    def __init__(self, stream: AudioStream, packets: Iterator[Packet], time_base: Fraction) -> None:
-        self._stream = stream
+    def __init__(
+        self,
+        output: OutputContainer,
+        source: AudioStream,
+        packets: Iterator[Packet],
+        tags: dict[str, str],
+    ) -> None:
+        if not (source.codec_context.sample_rate and source.codec_context.channels):
+            raise ValueError("the stream states no rate or no channels")
+        self._stream = output.add_stream_from_template(source)
+        # PyAV also copies the mark of the default track, but players must take the one that is added first.
+        self._stream.disposition = Disposition(0)
+        self._stream.metadata.clear()
+        self._stream.metadata.update(tags)
         self._packets = packets
-        self._time_base = time_base
+        self._time_base = as_fraction(source.time_base)
         self._next_packet: Packet | None = None
 
     def packets_until(self, time: Fraction | None) -> Iterator[Packet]:

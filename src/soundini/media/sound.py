@@ -155,9 +155,8 @@ def load_sound(
     try:
         for block in decode(path, track, first or None, last):
             stop = None if last is None else math.ceil((last - block.begin) * block.rate)
-            collector.add(
-                replace(block, samples=block.samples[:, :stop], begin=block.begin - first)
-            )
+            trimmed = replace(block, samples=block.samples[:, :stop], begin=block.begin - first)
+            collector.add(trimmed)
     except MediaError:
         if not collector.has_needed():
             raise

@@ -258,6 +258,7 @@ class Video:
     def _read(
         self, start: int, stop: int | None, keyframe: int, keyframe_pts: int | None
     ) -> Iterator[_TimedFrame]:
+        """Open the file for one iterator, and decode from the keyframe with this number and timestamp."""
         info = self.info
         container = open_input(info.path)
         self._containers.add(container)
@@ -278,28 +279,28 @@ class Video:
 
     def _add_times(self, frames: Iterator[AvFrame], first_number: int) -> Iterator[_TimedFrame]:
         """Give each frame its time and its duration. A frame is held back until the next one shows how long it lasts."""
-        held: tuple[int, AvFrame, Fraction] | None = None
+        held: _TimedFrame | None = None
         shift = -self.info.start_time
         has_seen_stamp = False
         try:
             for number, frame in enumerate(frames, first_number):
-                time = Fraction(0) if held is None else held[2] + self._stated_duration(held[1])
+                time = Fraction(0) if held is None else held.time + held.duration
                 if (stamp := self._timestamp(frame)) is not None:
-                    goes_back = held and stamp + shift < held[2] - MAX_STEP_BACK_SECONDS
+                    goes_back = held and stamp + shift < held.time - MAX_STEP_BACK_SECONDS
                     if held and (goes_back or not has_seen_stamp):
                         shift = time - stamp
                     has_seen_stamp = True
                     time = stamp + shift
                 if held:
-                    time = max(time, held[2] + self.info.time_base)
-                    yield _TimedFrame(*held, time - held[2])
-                held = number, frame, time
+                    time = max(time, held.time + self.info.time_base)
+                    yield held._replace(duration=time - held.time)
+                held = _TimedFrame(number, frame, time, self._stated_duration(frame))
         except MediaError:
             if held:  # this frame is whole, and may be the last one that is wanted
-                yield _TimedFrame(*held, self._stated_duration(held[1]))
+                yield held
             raise
-        if held:
-            yield _TimedFrame(*held, self._stated_duration(held[1]))
+        if held:  # empty packets at the end of the file may have lengthened the last frame
+            yield held._replace(duration=self._stated_duration(held.frame))
 
     def _decode(
         self, container: InputContainer, stream: VideoStream, number: int, sought_pts: int | None

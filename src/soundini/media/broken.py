@@ -74,8 +74,8 @@ def refuse_changed_stream(path: Path, container: InputContainer) -> None:
     with suppress(av.error.FFmpegError):  # decoding reports damage
         for packet in packets_of(container, *streams):
             if packet.pos is not None:
-                first_position.setdefault(packet.stream.index, packet.pos)
-                if packet.stream.index == streams[0].index:
+                first_position.setdefault(packet.stream_index, packet.pos)
+                if packet.stream_index == streams[0].index:
                     end_of_first_stream = packet.pos
     if max(first_position.values(), default=0) > end_of_first_stream > 0:
         raise _error(path, Message("its pictures continue in another stream"))

@@ -143,6 +143,8 @@ def check_refused(parts, words=JOINED):
 def test_films_whose_timestamps_start_again_are_refused(tmp_path, suffix, codec, sound):
     options = {"codec": codec, "audio_codec": sound, "options": {"g": "12"}}
     check_refused([film(tmp_path / f"{i}{suffix}", 2.0, 12, **options) for i in range(2)])
+    with Video(tmp_path / f"both{suffix}") as reader:
+        assert len(list(reader.frames(0, 48))) == 48
 
 
 @pytest.mark.parametrize(
@@ -214,7 +216,7 @@ def test_mxf_goes_on(tmp_path):
 @pytest.mark.parametrize("codecs", [("aac", "mp2"), ("mp2", "aac"), ("aac", "ac3")])
 def test_a_broadcast_that_changes_the_codec_of_its_sound_is_refused(tmp_path, codecs):
     parts = [film(tmp_path / f"{codec}.ts", 2.0, 12, audio_codec=codec) for codec in codecs]
-    with pytest.raises(MediaError, match="remux it"):
+    with pytest.raises(MediaError, match=r"cannot be decoded past 2\.0.*remux it"):
         load_sound(strange.join(tmp_path / "both.ts", *parts))
 
 

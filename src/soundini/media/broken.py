@@ -6,14 +6,12 @@ that stopped before it had updated the header.
 
 import re
 import struct
-from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 
 import av.error
 from av.container import InputContainer
-from av.packet import Packet
 from PIL import Image
 
 from soundini.errors import MediaError, Message
@@ -21,8 +19,7 @@ from soundini.media.containers import BLOCK_BYTES, ByteOrder, boxes, find_chunk,
 from soundini.media.pyav import packets_of
 
 MAX_STEP_BACK_SECONDS = Fraction(1, 2)
-"""Timestamps that go back further than this have started again."""
-_JOINED = Message("several files were joined by their bytes")
+"""Timestamps that go back further than this have started again, as after a join. The decoders refuse such a video."""
 _WAVE64 = b"riff\x2e\x91\xcf\x11\xa5\xd6\x28\xdb"
 _SIGNATURES = (
     rb"RIFF....WAVE",
@@ -55,7 +52,7 @@ def refuse_broken(path: Path) -> None:
     """Refuse a file whose bytes show that FFmpeg would cut it short."""
     head = read_at(path, 0, _HEAD_BYTES)
     if _is_joined(path, head):
-        raise _error(path, _JOINED)
+        raise joined_error(path)
     if _has_wrong_length(path, head):
         raise _error(path, Message("its header states a wrong length"))
     if head[8:12] == b"WEBP" and 8 + int.from_bytes(head[4:8], "little") > path.stat().st_size:
@@ -81,20 +78,8 @@ def refuse_changed_stream(path: Path, container: InputContainer) -> None:
         raise _error(path, Message("its pictures continue in another stream"))
 
 
-def refusing_restarts(path: Path, packets: Iterable[Packet]) -> Iterator[Packet]:
-    """Pass on the packets of one stream, and refuse the file where its timestamps start again."""
-    last_dts: int | None = None
-    for packet in packets:
-        # At a cut in an edit list, discarded packets from earlier times prime the decoder.
-        if packet.dts is not None and not packet.is_discard:
-            ticks = packet.dts if packet.pts is None else packet.pts
-            if (
-                last_dts is not None
-                and (last_dts - ticks) * packet.time_base > MAX_STEP_BACK_SECONDS
-            ):
-                raise _error(path, _JOINED)
-            last_dts = packet.dts
-        yield packet
+def joined_error(path: Path) -> MediaError:
+    return _error(path, Message("several files were joined by their bytes"))
 
 
 def _error(path: Path, why: Message) -> MediaError:

@@ -23,7 +23,7 @@ from av.audio.stream import AudioStream
 from av.container import InputContainer
 
 from soundini.errors import MediaError, Option
-from soundini.media.broken import MAX_STEP_BACK_SECONDS, refusing_restarts
+from soundini.media.broken import MAX_STEP_BACK_SECONDS, joined_error
 from soundini.media.containers import is_cut_off
 from soundini.media.file_cache import once_per_file
 from soundini.media.limits import MAX_SAMPLE_RATE, IdleTimeout
@@ -257,8 +257,10 @@ def _timed_blocks(
                 following = (later for later, _ in copy(decoded))
                 if jump >= MIN_GAP_SECONDS or _is_packet_loss(jump, frame, following):
                     begin += jump
-                elif jump < -MAX_STEP_BACK_SECONDS:  # each link of a chained Ogg begins at 0
-                    origin += jump
+                elif jump < -MAX_STEP_BACK_SECONDS:
+                    if contents_of(path).video_count:  # the sound would lose its sync
+                        raise joined_error(path)
+                    origin += jump  # each link of a chained Ogg begins at 0
                 elif jump <= -MIN_GAP_SECONDS:
                     samples = samples[:, round(-jump * rate) :]
         previous_stamp = stamp
@@ -325,11 +327,8 @@ def _decode_frames(
     seconds = 0.0
     idle = IdleTimeout(path)
     errors_in_a_row: list[av.error.FFmpegError] = []
-    packets = packets_of(container, stream)
-    if contents_of(path).video_count:  # after a restart, the sound would lose its sync
-        packets = refusing_restarts(path, packets)
     try:
-        for packet in packets:
+        for packet in packets_of(container, stream):
             idle.check()
             try:
                 frames = stream.decode(packet)

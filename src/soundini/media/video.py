@@ -23,12 +23,12 @@ from av.video.stream import VideoStream
 
 from soundini.base.threads import thread_count
 from soundini.errors import MediaError, Message
-from soundini.media.broken import MAX_STEP_BACK_SECONDS, refusing_restarts
+from soundini.media.broken import MAX_STEP_BACK_SECONDS, joined_error
 from soundini.media.color import ColorConverter, planes_of
 from soundini.media.containers import is_cut_off
 from soundini.media.hdr import SdrConverter
 from soundini.media.limits import VIDEO_SECONDS, IdleTimeout, check_frame_number
-from soundini.media.opening import open_input, reason
+from soundini.media.opening import contents_of, open_input, reason
 from soundini.media.packets import index_frames
 from soundini.media.pyav import as_fraction, frames_of, packets_of
 from soundini.media.video_info import VideoInfo, cropper, read_info, stream_duration, video_stream
@@ -287,6 +287,9 @@ class Video:
                 time = Fraction(0) if held is None else held.time + held.duration
                 if (stamp := self._timestamp(frame)) is not None:
                     goes_back = held and stamp + shift < held.time - MAX_STEP_BACK_SECONDS
+                    # AVI stores no timestamps, and those that FFmpeg guesses for B-frames are out of order.
+                    if goes_back and contents_of(self.info.path).format != "avi":
+                        raise joined_error(self.info.path)
                     if held and (goes_back or not has_seen_stamp):
                         shift = time - stamp
                     has_seen_stamp = True
@@ -317,7 +320,7 @@ class Video:
         try:
             if sought_pts is not None:
                 container.seek(sought_pts, stream=stream)
-            for packet in refusing_restarts(self.info.path, packets_of(container, stream)):
+            for packet in packets_of(container, stream):
                 idle.check()
                 if packet.size == 0 and packet.pts is not None:  # the previous frame stays
                     hold_until_pts = packet.pts + (packet.duration or 0)

@@ -113,8 +113,9 @@ def test_frames_left_out_in_avi(tmp_path):
     assert [round(f.time * 24) for f in frames] == ticks
 
 
-def test_a_slow_avi_with_b_frames_is_not_taken_for_a_join(tmp_path):
-    path = make.write_video(tmp_path / "a.avi", 12, fps=1, options={"bf": "3", "b_strategy": "0"})
+@pytest.mark.parametrize("name", ["a.avi", "a.asf"])
+def test_a_slow_video_with_b_frames_is_not_taken_for_a_join(tmp_path, name):
+    path = make.write_video(tmp_path / name, 12, fps=1, options={"bf": "3", "b_strategy": "0"})
     assert len(read(path)) == 12
 
 

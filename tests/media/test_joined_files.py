@@ -201,16 +201,15 @@ def test_other_joined_films_are_refused(tmp_path, suffix, codec):
     check_refused([film(tmp_path / f"{i}{suffix}", 2.0, 12, codec=codec) for i in range(2)])
 
 
-def test_mxf_goes_on(tmp_path):
+def test_joined_mxf_is_refused(tmp_path):
     pictures = [np.full((64, 96, 3), 235 if i == 12 else 60, np.uint8) for i in range(50)]
     sound = make.clicks(2.0, (12 / 25,))
     options = {"codec": "mpeg2video", "pixel_format": "yuv422p", "audio_codec": "pcm_s16le"}
     part = make.write_video(tmp_path / "0.mxf", pictures, fps=25, audio=sound, **options)
     path = strange.join(tmp_path / "both.mxf", part, part)
-    count, seen = flashes(path)
-    assert count == len(Video(path)) == 100
-    assert seen == pytest.approx([0.48, 2.48], abs=0.05)
-    assert clicks(path) == pytest.approx(seen, abs=0.06)
+    assert flashes(part) == (50, [pytest.approx(0.48)])
+    with pytest.raises(MediaError, match=JOINED):
+        flashes(path)
 
 
 @pytest.mark.parametrize("codecs", [("aac", "mp2"), ("mp2", "aac"), ("aac", "ac3")])

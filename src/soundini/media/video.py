@@ -43,6 +43,8 @@ _FAST_DECODING = {"skip_frame": "noref", "skip_loop_filter": "all"}
 """Decoder options that halve its time. Their artefacts do not show in a thumbnail."""
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 """Decoders that keep the alpha channel of WebM, which FFmpeg's own decoders drop."""
+_FORMATS_WITHOUT_PTS = {"avi", "asf"}
+"""Containers that store no display times. Those that FFmpeg guesses for B-frames go back, although the file is whole."""
 _STANDARD_RATES = (
     *map(Fraction, (1, 2, 5, 10, 12, 15, 24, 25, 30, 50, 60)),
     *(Fraction(rate * 1000, 1001) for rate in (24, 30, 60)),
@@ -287,8 +289,7 @@ class Video:
                 time = Fraction(0) if held is None else held.time + held.duration
                 if (stamp := self._timestamp(frame)) is not None:
                     goes_back = held and stamp + shift < held.time - MAX_STEP_BACK_SECONDS
-                    # AVI stores no timestamps, and those that FFmpeg guesses for B-frames are out of order.
-                    if goes_back and contents_of(self.info.path).format != "avi":
+                    if goes_back and contents_of(self.info.path).format not in _FORMATS_WITHOUT_PTS:
                         raise joined_error(self.info.path)
                     if held and (goes_back or not has_seen_stamp):
                         shift = time - stamp

@@ -113,6 +113,12 @@ def test_frames_left_out_in_avi(tmp_path):
     assert [round(f.time * 24) for f in frames] == ticks
 
 
+@pytest.mark.parametrize("name", ["a.avi", "a.asf"])
+def test_a_slow_video_with_b_frames_is_not_taken_for_a_join(tmp_path, name):
+    path = make.write_video(tmp_path / name, 12, fps=1, options={"bf": "3", "b_strategy": "0"})
+    assert len(read(path)) == 12
+
+
 def cut(path, target, share):
     data = path.read_bytes()
     target.write_bytes(data[: round(len(data) * share)])

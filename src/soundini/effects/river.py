@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.base.pixels import grey, read_lattice, tint
+from soundini.base.pixels import grey, read_lattice
 from soundini.base.resize import shrink
 from soundini.kit import (
     Canvas,
@@ -29,11 +29,13 @@ from soundini.kit.water_light import (
     Daylight,
     Surface,
     froth,
+    mix_colors,
     own_light,
     shaded,
     through_water,
     wash,
     wet_bank,
+    wet_rows,
 )
 from soundini.kit.waves import foam_texture, project_tile, waves
 
@@ -139,16 +141,22 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
         lift += WADING * scene.unit * np.maximum(depth, 0)
     lift *= np.clip((count - 1 - rows) / (0.1 * scene.size[0]), 0, 1)  # nothing rises from below
     seen = rows + lift * plane.near[:, None]
-    raised, down, right, white, lace, rapids = water.all_as_seen(fields, seen)
-
-    depth, damp = _shore(scene, basin, plane, depth, raised)
+    depth, damp = _shore(scene, basin, plane, depth, *water.as_seen(seen, fields[0]))
     # Water in front has no bank, so its far end is out of focus.
-    wet = smoothstep(depth, 0, FAR_END if basin.in_front else 2.5)
-    cover = water.covered(scene, basin, seen, wet)
+    cover = water.covered(
+        scene, basin, seen, smoothstep(depth, 0, FAR_END if basin.in_front else 2.5)
+    )
+    shown = opacity * cover
+    wet_bank(scene, canvas.picture[first:], damp)
+    canvas.hide(shown)
+    if not (wet := wet_rows(cover)):
+        return
 
+    down, right, white, rapids = water.as_seen(seen[wet], *fields[1:4], fields[5])
+    (lace,) = water.as_seen(seen[wet], fields[4])
     light = Daylight.of(scene)
     settings = scene.settings
-    white += 0.45 * scene.amount * wash(scene, cover, white.shape)
+    white += 0.45 * scene.amount * wash(scene, cover, seen.shape)[wet]
     white *= settings.foam
     deep, milky = (
         light.white * recolor(each, WATER, settings.color, glows=False) ** 2
@@ -157,16 +165,15 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     if basin.in_front and settings.color == WATER:
         deep = light.white * np.square(GLACIAL)
     bubbles = smoothstep(white, 0.05, 1.1)
-    murk = (1 - cv2.exp(np.maximum(depth, 0) / -CLEAR)) * (0.8 + 0.18 * scene.amount)
-    body = tint(1 + 3 * down, deep) + tint(bubbles, milky)
+    murk = (1 - cv2.exp(np.maximum(depth[wet], 0) / -CLEAR)) * (0.8 + 0.18 * scene.amount)
+    body = mix_colors((1 + 3 * down, deep), (bubbles, milky))
     if basin.has_water and settings.color == WATER:
-        body += 0.4 * own_light(scene, first, white.shape[1])
-    body = through_water(scene, first, (down, right), body, murk)
-    surface = Surface(down, right, body, white, lace, rapids, froth(scene, white.shape))
+        body += 0.4 * own_light(scene, first, white.shape[1])[wet]
+    body = through_water(scene, first + wet.start, (down, right), body, murk)
+    boiling = [each[wet] for each in froth(scene, seen.shape)]
+    surface = Surface(wet, down, right, body, white, lace, rapids, boiling)
     look = shaded(scene, basin, surface, cover, light, ROUGHNESS)
-    wet_bank(canvas.picture[first:], damp)
-    water.pour(scene, canvas.picture[first:], look, opacity * cover)
-    canvas.hide(opacity * cover)
+    water.pour(scene, canvas.picture[first:], look, shown, wet)
 
 
 def _shore(
@@ -185,7 +192,7 @@ def _shore(
     damp = 0.5 * smoothstep(depth + DAMP * stains, 3, 6) + 0.5 * smoothstep(depth, -10, 4)
     damp += _far_bank(scene, depth, plane.near) * (0.3 + stains)
     damp = np.minimum(damp, 1.3) * min(1.0, 2 * scene.amount)
-    return depth, damp * scene.ground[first:, :: scene.layers.step]
+    return depth, damp
 
 
 def _far_bank(scene: Scene, depth: np.ndarray, near: np.ndarray) -> np.ndarray:

@@ -10,7 +10,6 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import tint
 from soundini.base.resize import shrink
 from soundini.kit import (
     Canvas,
@@ -36,11 +35,13 @@ from soundini.kit.water_light import (
     Daylight,
     Surface,
     froth,
+    mix_colors,
     own_light,
     shaded,
     through_water,
     wash,
     wet_bank,
+    wet_rows,
 )
 from soundini.kit.waves import foam_texture, project_tile, waves
 
@@ -104,26 +105,15 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
         basin = replace(basin, level=0)
     if scene.size[0] - basin.first < 4:
         return
-    look, cover, depth = _surf(scene, basin)
-    if basin.has_water:
-        cover *= min(1.0, 2 * scene.amount)
-    picture = canvas.picture[basin.first :]
-    if basin.is_portrait:
-        _throw_spray(scene, picture, cover)
-    elif not basin.in_front:
-        damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
-        wet_bank(picture, damp * scene.ground[basin.first :, :: scene.layers.step])
-    water.pour(scene, picture, look, cover)
-    canvas.hide(cover)
-
-
-def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Render the water, and return its colours, its alpha, and its depth as a fraction of :data:`FLOOD`."""
     height = scene.size[0]
     count = height - basin.first
     still = bay(scene, basin, FLOOD, float(lerp(*SHORE, scene.amount**2)), TONGUES[1])
+    # Breakers are long, so half of the columns do for them.
+    width = len(range(0, scene.size[1], scene.layers.step))
+    still = shrink(still, (-(-width // 2), len(still)))
     tile = waves(scene.seed, scene.moment.time)
-    plane = Plane(scene, basin.near, scene.layers.step)
+    fine = Plane(scene, basin.near, scene.layers.step)
+    plane = fine.every_second_column()
     depth, fields = _roll(scene, basin, still, plane, tile)
     rows = np.arange(len(depth), dtype=np.float32)[:, None]
     if basin.has_water or basin.in_front:
@@ -133,19 +123,34 @@ def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarra
     lift *= basin.near[:, None]
     if basin.is_portrait:
         lift += _last_crest(scene, basin, fields)
-    seen = water.nearest_points(rows - lift)[:count]
-    fields = [depth / (FLOOD * height), *fields]
+    seen = cv2.resize(water.nearest_points(rows - lift)[:count], (width, count))
     boiling = froth(scene, seen.shape)
-    seen = _with_spray(scene, basin, seen, fields[-1], boiling[..., 0])
-    fields = water.all_as_seen(fields, seen)
-
-    depth = fields[0]
+    seen = _with_spray(scene, basin, seen, fields[-1], boiling[0])
+    thin, down, right, white, tumbling = fields
+    depth, white, tumbling = water.as_seen(seen, depth / (FLOOD * height), white, tumbling)
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
-    light = Daylight.of(scene)
-    # Ripples that lay on a wave's face as on the plane would be drawn out.
-    plane = plane.seen_at(lerp(rows[:count], seen, 0.35))
-    surface = _surface(scene, basin, plane, tile, light, fields, boiling, cover)
-    return shaded(scene, basin, surface, cover, light, roughness=1), cover, depth
+
+    picture = canvas.picture[basin.first :]
+    shown = cover * min(1.0, 2 * scene.amount) if basin.has_water else cover
+    if not basin.in_front:
+        wet_bank(scene, picture, min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0))
+    if basin.is_portrait:
+        _throw_spray(scene, picture, cover)
+    if wet := wet_rows(cover):
+        light = Daylight.of(scene)
+        # Ripples that lay on a wave's face as on the plane would be drawn out.
+        seen = seen[wet]
+        fields = [
+            depth[wet],
+            *water.as_seen(seen[:, ::2], thin, down, right),
+            white[wet],
+            tumbling[wet],
+        ]
+        fine = fine.seen_at(wet, lerp(rows[wet], seen, 0.35))
+        planes = fine.every_second_column(), fine
+        surface = _surface(scene, basin, planes, tile, light, fields, boiling, cover, wet)
+        water.pour(scene, picture, shaded(scene, basin, surface, cover, light, 1), shown, wet)
+    canvas.hide(shown)
 
 
 def _last_crest(scene: Scene, basin: Basin, fields: list[np.ndarray]) -> np.ndarray:
@@ -155,7 +160,7 @@ def _last_crest(scene: Scene, basin: Basin, fields: list[np.ndarray]) -> np.ndar
     """
     height, width = scene.size
     thin, down, _, white, tumbling = fields
-    across = np.arange(0, width, scene.layers.step, dtype=np.float32)[None]
+    across = np.arange(0, width, 2 * scene.layers.step, dtype=np.float32)[None]
     at = np.full_like(across, scene.moment.camera[1]), across
     heave = 2 * scene.noise("swell", SWELL[0] * height, at, period=PERIOD / 2) - 1
     below = basin.below_end / height
@@ -195,7 +200,7 @@ def bay(scene: Scene, basin: Basin, flood: float, reach: float, tongues: float =
     flood *= height
     if basin.has_water:
         return flood * water.own_water(scene, basin)
-    across = np.arange(0, width, scene.layers.step, dtype=np.float32)[None]
+    across = np.arange(0, width, 2 * scene.layers.step, dtype=np.float32)[None]
     if basin.in_front:
         depth = np.where(basin.below_end > 0, flood, -3 * flood)
         return np.repeat(depth.astype(np.float32), across.size, 1)
@@ -210,7 +215,7 @@ def bay(scene: Scene, basin: Basin, flood: float, reach: float, tongues: float =
     shore = shore * (1 + tongues * wobble)
     beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first, None] - shore)
     depth = np.clip(beach, -flood, flood)
-    depth -= water.rim_height(scene, basin)
+    depth -= np.atleast_2d(water.rim_height(scene, basin))[:, ::2]
     return water.with_rows_below(depth, basin)
 
 
@@ -230,20 +235,16 @@ def _roll(
     height = scene.size[0]
     flood = FLOOD * height
     near = basin.near[:, None]
-    coarse = Plane(scene, basin.near, BROAD_STEP * plane.step)
+    coarse = Plane(scene, basin.near, BROAD_STEP * scene.layers.step)
     deep, wide = UNEVEN
     drift = DRIFT * height * scene.moment.time, 0.0
     broad = project_tile(_sandbanks(scene.seed), coarse, (deep * height, wide * height), drift)
     length = WIND_SEA[0] * height
     chop, down, right = project_tile(tile, plane, (length, length), scene.moment.moved)
-    # Breakers are long, so half of the columns do for them.
-    halved = -(-still.shape[1] // 2), len(still)
-    broad, chop, still, across = (
-        shrink(each, halved) for each in (broad, chop, still, plane.across)
-    )
+    broad = cv2.resize(broad, still.shape[::-1])
 
     behind = 0.13 * broad + 0.012 * chop
-    behind += across * np.float32(SLANT / (WAVELENGTH * height))
+    behind += plane.across * np.float32(SLANT / (WAVELENGTH * height))
     behind += plane.away[:, None] / np.float32(WAVELENGTH * height)
     behind += np.float32(scene.moment.time / PERIOD % 1)
     behind -= np.floor(behind)
@@ -263,10 +264,8 @@ def _roll(
     breaks = smoothstep(broad + 0.3 * chop + near, 0.6 - 2.1 * amount, 2.0 - 2.1 * amount)
     white, tumbling = _white_water(resolved * breaks, behind, rising, chop, amount)
     steep = 0.04 + high * rising * (0.965 - 0.55 * rising)
-    depth, thin, steep, white, tumbling = (
-        cv2.resize(each, down.shape[::-1]) for each in (depth, high * face, steep, white, tumbling)
-    )
-    return depth, [thin, WIND_SEA[1] * down + steep, WIND_SEA[1] * right, white, tumbling]
+    down = cv2.scaleAdd(down, WIND_SEA[1], steep)
+    return depth, [high * face, down, WIND_SEA[1] * right, white, tumbling]
 
 
 @lru_cache(maxsize=8)
@@ -302,18 +301,19 @@ def _with_spray(
     rows = rows + thrown * cv2.blur(boiling, (3, 3)).clip(0, 1) ** 2
     columns = np.broadcast_to(np.arange(seen.shape[1], dtype=np.float32), seen.shape)
     below = cv2.remap(seen, columns, rows, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
-    return np.where(water.as_seen(tumbling, below) > 0.55, below, seen)
+    return np.where(water.as_seen(below, tumbling)[0] > 0.55, below, seen)
 
 
 def _surface(
     scene: Scene,
     basin: Basin,
-    plane: Plane,
+    planes: tuple[Plane, Plane],
     tile: np.ndarray,
     light: Daylight,
     fields: list[np.ndarray],
-    boiling: np.ndarray,
+    boiling: list[np.ndarray],
     cover: np.ndarray,
+    rows: slice,
 ) -> Surface:
     """Add small waves, colours and the pattern of foam to the breakers.
 
@@ -326,30 +326,46 @@ def _surface(
     settings = scene.settings
     depth, thin, down, right, white, tumbling = fields
 
-    def spread(tile: np.ndarray, length: float) -> np.ndarray:
+    def spread(tile: np.ndarray, length: float, plane: Plane) -> np.ndarray:
         return project_tile(tile, plane, (length * height, length * height), scene.moment.moved)
 
     def shining(color: tuple[float, float, float]) -> np.ndarray:
         return light.white * recolor(color, WATER, settings.color, glows=False) ** 2
 
-    ripples_down, ripples_right = spread(RIPPLES[1] * tile[1:], RIPPLES[0])
+    ripples_down, ripples_right = spread(RIPPLES[1] * tile[1:], RIPPLES[0], planes[0])
     down += ripples_down
     right += ripples_right
     white = np.maximum(white, 1.1 * tumbling) + 0.1 * tumbling
-    white += 0.5 * smoothstep(depth, 0.3, 0.03) + 0.6 * wash(scene, cover, white.shape)
+    white += 0.5 * smoothstep(depth, 0.3, 0.03) + 0.6 * wash(scene, cover, boiling[0].shape)[rows]
     white *= settings.foam
 
-    body = tint(np.clip(1.2 - 1.7 * down, 0.25, 2), shining(DEEP))
+    deep, own = np.clip(1.2 - 1.7 * down, 0.25, 2), None
     if basin.has_water:
-        own = own_light(scene, basin.first, white.shape[1])
-        white += settings.foam * smoothstep(own[..., 0], 0.25, 0.65)  # its own spray stays white
-        body += (0.7 if settings.color == WATER else 0.25) * (np.minimum(own, 0.3) - body)
-    body += tint(thin, shining(CLEAR)) + tint(smoothstep(white, 0.05, 1.1), shining(MILKY))
-    murk = 1 - cv2.exp(-6 * np.maximum(depth, 0))
+        own = own_light(scene, basin.first, down.shape[1])[rows]
+        white += settings.foam * cv2.resize(
+            smoothstep(own[..., 0], 0.25, 0.65), white.shape[::-1]
+        )  # its own spray stays white
+        share = 0.7 if settings.color == WATER else 0.25
+        deep, own = (1 - share) * deep, share * np.minimum(own, 0.3)
+    body = mix_colors(
+        (deep, shining(DEEP)),
+        (thin, shining(CLEAR)),
+        (smoothstep(shrink(white, down.shape[::-1]), 0.05, 1.1), shining(MILKY)),
+    )
+    if own is not None:
+        body += own
+    murk = 1 - cv2.exp(-6 * np.maximum(shrink(depth, down.shape[::-1]), 0))
     if basin.is_portrait:
         body *= TROPICAL
         murk *= 1 - 0.5 * np.minimum(thin, 1)
-    body = through_water(scene, basin.first, (down, right), body, murk)
+    body = through_water(scene, basin.first + rows.start, (down, 0.5 * right), body, murk)
     return Surface(
-        down, right, body, white, spread(foam_texture(scene.seed), FOAM), tumbling, boiling
+        rows,
+        down,
+        right,
+        body,
+        white,
+        spread(foam_texture(scene.seed), FOAM, planes[1]),
+        tumbling,
+        [each[rows] for each in boiling],
     )

@@ -294,9 +294,8 @@ class Canvas:
     def _shown_hidden(self, edge: Edge) -> np.ndarray | None:
         if self._hidden is None:
             return None
-        return (
-            self._hidden * self.opacity * (EDGES[edge](self._scene) if self._scene.is_masked else 1)
-        )
+        hidden = self._hidden * self.opacity
+        return hidden * EDGES[edge](self._scene) if self._scene.is_masked else hidden
 
     def _with_air(self) -> np.ndarray:
         if self._air is not None:

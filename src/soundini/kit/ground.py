@@ -97,19 +97,25 @@ class Plane:
         first_column = (self.across[-1, 0] + self.slid) * last
         return rows, ((across + self.slid) * near - first_column) / self._reach, near
 
-    def seen_at(self, rows: np.ndarray) -> Plane:
-        """Return the points that pixels show if each shows another row of the plane: ``[r, w]``."""
-        count = len(rows)
+    def every_second_column(self) -> Plane:
+        """Return half of the columns. Tiles keep the sharpness that they have on the whole plane."""
+        half = copy(self)
+        half.across = self.across[:, ::2].copy()
+        half.middle = None if self.middle is None else self.middle[:, ::2]
+        return half
+
+    def seen_at(self, part: slice, rows: np.ndarray) -> Plane:
+        """Return the points that the pixels of some rows show if each shows another row of the plane: ``[r, w]``."""
         # Nearness is linear below the horizon.
         last = self.near[-1]
         near = (rows - np.float32(len(self.near) - 1)) * (last - self.near[-2])
         near += last
-        np.maximum(near, FARTHEST, out=near)
-        own_near = self.near[:count, None]
+        near.clip(FARTHEST, np.inf, out=near)
+        own_near = self.near[part, None]
         seen = copy(self)
-        seen.near = self.near[:count]
-        seen.away = self.away[:count]
-        seen.across = (self.across[:count] + np.float32(self.slid)) * (own_near / near)
+        seen.near = self.near[part]
+        seen.away = self.away[part]
+        seen.across = (self.across[part] + np.float32(self.slid)) * (own_near / near)
         seen.across -= np.float32(self.slid)
         seen.middle = self.focal_length * (1 / own_near - 1 / near)
         return seen

@@ -23,7 +23,12 @@ SMALLEST_FIGURE = 30  # points
 
 
 def mirror_image(
-    scene: Scene, basin: Basin, cover: np.ndarray, sky: np.ndarray, roughness: float
+    scene: Scene,
+    basin: Basin,
+    cover: np.ndarray,
+    sky: np.ndarray,
+    roughness: float,
+    spacing: float = SPACING,
 ) -> np.ndarray:
     """Return the linear light of the scene upside down, small. Each thing is mirrored about its own foot.
 
@@ -34,7 +39,7 @@ def mirror_image(
         sky: linear light of the sky above the picture.
         roughness: of the water, in [0, 1]. Rough water blurs images, and shows the sky sooner.
     """
-    width, height = scene.grid_size(SPACING)
+    width, height = scene.grid_size(spacing)
     small = np.square(scene.shrunk((width, height)))
     small *= 1 + HIGHLIGHTS * (1 - float(small.mean())) ** 2 * small * small
     count = max(1, round(height * len(cover) / scene.size[0]))
@@ -45,7 +50,9 @@ def mirror_image(
     feet = _feet(scene, basin, wet, figures)
     rows, columns = np.indices((2 * height, width), np.float32)
     rows = feet - np.abs(rows - feet)
-    image = cv2.remap(backdrop, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+    padded = cv2.cvtColor(backdrop, cv2.COLOR_RGB2RGBA)
+    image = cv2.remap(padded, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+    image = cv2.cvtColor(image, cv2.COLOR_RGBA2RGB)
     # What is high in the picture goes on above it.
     reach = 0.05 * height + ABOVE * float(feet.mean())
     clouds = scene.noise("mirrored clouds", (55 * scene.unit, 260 * scene.unit), octaves=2)
@@ -55,11 +62,11 @@ def mirror_image(
     image = blend(image, overhead, np.maximum(skyward, torn))
 
     image[:height] = _with_things(image[:height], backdrop, wet, figures, feet)
-    figures *= 1 - wet
+    figures = figures * (1 - wet)
     _, labels, boxes, _ = cv2.connectedComponentsWithStats((figures > 0.3).view(np.uint8))
     for number in 1 + np.argsort(boxes[1:, 1] + boxes[1:, 3]):
         left, top, wide, high, area = boxes[number].tolist()
-        if area >= SMALLEST_FIGURE:
+        if area >= SMALLEST_FIGURE * (SPACING / spacing) ** 2:
             box = np.s_[top : top + high, left : left + wide]
             below = np.s_[top + high - 1 : top + 2 * high - 1, left : left + wide]
             alpha = figures[box] * (labels[box] == number)
@@ -108,12 +115,12 @@ def _feet(scene: Scene, basin: Basin, wet: np.ndarray, figures: np.ndarray) -> n
 
 
 def seen_in_waves(
-    image: np.ndarray, first: float, down: np.ndarray, right: np.ndarray
+    image: np.ndarray, first: float, down: np.ndarray, right: np.ndarray, last: float = 1.0
 ) -> np.ndarray:
     """Read a :func:`mirror_image` for the water from a row on, shifted by two fields ``[r, w]``. Lengths are picture heights."""
     count, width = down.shape
     height = len(image) // 2
-    rows = np.linspace(first * height, height, count, dtype=np.float32)[:, None] - 0.5
+    rows = np.linspace(first * height, last * height, count, dtype=np.float32)[:, None] - 0.5
     columns = np.linspace(0, image.shape[1] - 1, width, dtype=np.float32)
     padded = cv2.cvtColor(image, cv2.COLOR_RGB2RGBA)  # OpenCV reads four channels faster than three
     seen = read(padded, rows + height * down, columns + height * right)

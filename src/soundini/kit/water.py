@@ -7,6 +7,8 @@ Waves and reflections are wider than high, so they are computed at every second 
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any
 
 import cv2
 import numpy as np
@@ -14,6 +16,7 @@ import numpy as np
 from soundini.base.pixels import (
     blend,
     blur,
+    box_above,
     decontaminate,
     distance_inside,
     grey,
@@ -25,7 +28,8 @@ from soundini.base.pixels import (
 from soundini.base.resize import shrink
 from soundini.kit.ground import FARTHEST, in_view, nearness
 from soundini.kit.region import region_mean
-from soundini.kit.scene import Scene
+from soundini.kit.scene import Scene, accumulate_rows
+from soundini.kit.waves import pack
 from soundini.scene.layers import Foreground
 from soundini.scene.legs import find_dry_part
 from soundini.scene.parts import FOREGROUND, total_share
@@ -177,31 +181,36 @@ def nearest_points(rows: np.ndarray) -> np.ndarray:
     """
     count, width = rows.shape
     number = np.arange(count, dtype=np.float32)[:, None]
-    pixel = np.ceil(rows).clip(0, count - 1).astype(np.intp)
+
+    def flat_index(whole_rows: np.ndarray) -> np.ndarray:
+        index = whole_rows.astype(np.intp)
+        index *= width
+        index += np.arange(width)
+        return index
+
     point = np.zeros(rows.shape, np.float32)
     # Of several points at one pixel, the last one is kept.
-    point.ravel()[(pixel * width + np.arange(width)).ravel()] = np.repeat(number, width)
-    point = np.maximum.accumulate(point, 0)
-    index = point.astype(np.intp) * width + np.arange(width)
-    rows = np.concatenate([rows, rows[-1:]], dtype=np.float32)
-    row, next_row = rows.take(index), rows[1:].take(index)
+    point.ravel()[flat_index(np.ceil(rows).clip(0, count - 1)).ravel()] = np.repeat(number, width)
+    index = flat_index(accumulate_rows(np.maximum, point))
+    row, next_row = rows.take(index), rows[1:].take(index, mode="clip")
     return point + np.clip((number - row) / (next_row - row).clip(0.25, np.inf), 0, 1)
 
 
-def as_seen(field: np.ndarray, seen: np.ndarray) -> np.ndarray:
-    """Return what each pixel shows of a field: ``[R, w, ...]`` -> ``[r, w, ...]``.
+def as_seen(seen: np.ndarray, *fields: np.ndarray) -> list[np.ndarray]:
+    """Return what each pixel shows of up to four fields of one width: ``[R, any]`` -> ``[r, w]``.
 
     Args:
         seen: which row of the field each pixel shows, see :func:`nearest_points`.
     """
-    columns = np.broadcast_to(np.arange(seen.shape[1], dtype=np.float32), seen.shape)
-    return read(field, seen, columns)
+    columns = _column_map(fields[0].shape[1], seen.shape[1], len(fields[0]))[: len(seen)]
+    values = read(pack([field.astype(np.float32, copy=False) for field in fields]), seen, columns)
+    return [cv2.extractChannel(values, channel) for channel in range(len(fields))]
 
 
-def all_as_seen(fields: list[np.ndarray], seen: np.ndarray) -> list[np.ndarray]:
-    """Apply :func:`as_seen` to six fields. OpenCV reads three channels nearly as fast as one."""
-    packs = (cv2.merge([np.asarray(f, np.float32) for f in fields[n : n + 3]]) for n in (0, 3))
-    return [field for pack in packs for field in cv2.split(as_seen(pack, seen))]
+@lru_cache(maxsize=4)
+def _column_map(field_width: int, width: int, height: int) -> np.ndarray:
+    columns = (np.arange(width, dtype=np.float32) + 0.5) * (field_width / width) - 0.5
+    return np.tile(columns.clip(0, field_width - 1), (height, 1))
 
 
 def covered(
@@ -222,9 +231,9 @@ def covered(
         behind = lerp(np.clip(above, 0, 1), fading, 0.45)
         people = 1 - scene.layers.background[basin.first :]
         return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
-    free = cv2.min(scene.ground, 1 - scene.layers.front)[basin.first :]
-    sunk = submerged(scene, scene.contact, seen, wade)
-    return cv2.resize(wet, size) * (free + (1 - free) * sunk)
+    sunk = wet * _submerged(scene, scene.contact, seen, wade, 1.0)
+    ground = scene.ground[basin.first :]
+    return cv2.accumulateProduct(cv2.resize(wet - sunk, size), ground, cv2.resize(sunk, size))
 
 
 def submerged(
@@ -239,33 +248,60 @@ def submerged(
         seen: see :func:`covered`, as for ``wade``.
         lapping: how far a wall is covered at most, picture heights.
     """
+    sunk = _submerged(scene, contact, seen, wade, lapping)
+    return cv2.resize(sunk, (scene.size[1], len(seen)))
+
+
+def _submerged(
+    scene: Scene, contact: np.ndarray, seen: np.ndarray, wade: float, lapping: float
+) -> np.ndarray:
     height, step, people = scene.size[0], scene.layers.step, scene.layers.foreground
     first, rows = height - len(seen), np.arange(height, dtype=np.float32)[:, None]
-    top = np.maximum.accumulate(np.where(contact == rows, rows, np.float32(0)), 0)[first:]
-    top = cv2.erode(top, np.ones((1, round(BULGE * height / step) | 1), np.uint8))
-    # What the frame cuts off stands far below it.
-    contact = np.where(contact < height, contact, np.float32(2 * height))[first:]
-    rows, seen = rows[first:], seen + first
     is_surface = contact == rows
+    tops = accumulate_rows(np.maximum, is_surface * rows)[first:]
+    contact, rows, is_surface, seen = (
+        contact[first:],
+        rows[first:],
+        is_surface[first:],
+        seen + first,
+    )
+    labels = people.labels[first:]
+    is_figure = labels > 0
+    # Few rows have a pixel in which water passes in front of something. Only those are computed.
+    is_reached = (seen + 1 > contact) & ~is_surface
     beside = np.ones((1, 2 * round(WADE_GAP * scene.unit / step) + 1), np.uint8)
+    sunk = np.zeros(seen.shape, np.float32)
 
-    legs = _legs_of_things(contact, beside, STEEPEST * step)
-    feet = lerp(contact, legs, smoothstep((legs - contact) / (np.abs(seen - rows) + 2), *OVERHANG))
-    is_narrow = cv2.morphologyEx(is_surface.view(np.uint8), cv2.MORPH_CLOSE, beside) > 0
-    deepest = np.minimum(wade * (contact - top), np.where(is_narrow, height, lapping * height))
-    highest = contact - deepest
-    if len(people.bottom) > 1:
-        labels = people.labels[first:]
+    def contact_in(chosen: Any) -> np.ndarray:
+        # What the frame cuts off stands far below it.
+        return np.where(contact[chosen] < height, contact[chosen], np.float32(2 * height))
+
+    if (chosen := (is_reached & ~is_figure).any(1)).any():
+        foot = contact_in(chosen)
+        top = cv2.erode(tops[chosen], np.ones((1, round(BULGE * height / step) | 1), np.uint8))
+        legs = _legs_of_things(foot, beside, STEEPEST * step)
+        overhang = (legs - foot) / (np.abs(seen[chosen] - rows[chosen]) + 2)
+        feet = lerp(foot, legs, smoothstep(overhang, *OVERHANG))
+        is_narrow = cv2.morphologyEx(is_surface[chosen].view(np.uint8), cv2.MORPH_CLOSE, beside) > 0
+        deepest = np.minimum(wade * (foot - top), np.where(is_narrow, height, lapping * height))
+        below = np.minimum(seen[chosen] - feet, rows[chosen] - (foot - deepest))
+        sunk[chosen] = (below + 1).clip(0, 1) * ~is_figure[chosen]
+    if chosen := box_above((is_reached & is_figure).view(np.uint8), 0):
+        reach = beside.size
+        chosen = chosen[0], slice(max(0, chosen[1].start - reach), chosen[1].stop + reach)
+        feet = _feet_of_figures(people, labels[chosen], contact_in(chosen), beside, step)
         waterlines = people.bottom - wade * (people.bottom - people.top)
-        feet = np.where(labels > 0, _feet_of_figures(people, contact, beside, step), feet)
-        highest = np.where(labels > 0, waterlines[labels], highest)
-
-    sunk = (np.minimum(seen - feet, rows - highest) + 1).clip(0, 1).astype(np.float32)
+        below = np.minimum(
+            seen[chosen] - feet,
+            rows[chosen[0]] - waterlines.astype(np.float32).take(labels[chosen]),
+        )
+        sunk[chosen] += (below + 1).clip(0, 1) * is_figure[chosen]
     for dry in _dry_parts_of_animals(scene):
         sunk *= 1 - cv2.resize(dry, people.labels.shape[::-1])[first:]
     # The soft edge of a thing is as wet as the thing.
-    sunk += is_surface * (cv2.erode(np.maximum(sunk, is_surface), np.ones((3, 3), np.uint8)) - sunk)
-    return cv2.resize(sunk, (scene.size[1], len(seen)))
+    np.maximum(sunk, is_surface, out=sunk)
+    cv2.copyTo(cv2.erode(sunk, np.ones((3, 3), np.uint8)), is_surface.view(np.uint8), sunk)
+    return sunk
 
 
 def _legs_of_things(contact: np.ndarray, beside: np.ndarray, steepest: float) -> np.ndarray:
@@ -280,18 +316,21 @@ def _legs_of_things(contact: np.ndarray, beside: np.ndarray, steepest: float) ->
 
 
 def _feet_of_figures(
-    people: Foreground, contact: np.ndarray, beside: np.ndarray, step: int
+    people: Foreground, labels: np.ndarray, contact: np.ndarray, beside: np.ndarray, step: int
 ) -> np.ndarray:
     """Return the row on which each pixel of a figure stands. A raised leg is as deep in the water as the foot next to it."""
-    height, labels = len(people.labels), people.labels[-len(contact) :]
+    height = len(people.labels)
     soles = np.where(people.last < height - 2, people.last + 1, 2 * height)
     nearest = cv2.blur(cv2.dilate(contact, beside), (beside.size // 2 | 1, 1))
     lifts = (people.bottom - people.last).clip(0)
-    feet = np.maximum(np.minimum(nearest, soles[labels]), contact)
+    labels = labels.astype(np.intp)
+    feet = np.maximum(np.minimum(nearest, soles.astype(np.float32).take(labels)), contact)
     # Where the frame cuts off no more than a foot, the figure stands on its last row. The more it cuts, the farther below.
-    widths = step * np.bincount(labels[-1], minlength=len(soles))
+    widths = step * np.bincount(people.labels[-1], minlength=len(soles))
     beyond = CUT_OFF * (widths / (people.last - people.top + 1) - FOOT).clip(0)
-    return np.minimum(feet, height * (1 + beyond[labels])) + lifts[labels]
+    return np.minimum(feet, (height * (1 + beyond)).astype(np.float32).take(labels)) + lifts.astype(
+        np.float32
+    ).take(labels)
 
 
 def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:
@@ -303,9 +342,13 @@ def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:
             yield find_dry_part(alpha)
 
 
-def pour(scene: Scene, picture: np.ndarray, colors: np.ndarray, cover: np.ndarray) -> None:
+def pour(
+    scene: Scene, picture: np.ndarray, colors: np.ndarray, cover: np.ndarray, rows: slice = np.s_[:]
+) -> None:
     """Composite water over the lowest rows of a picture in place. Its colours are enlarged to its alpha, ``cover``."""
-    decontaminate(picture, scene.layers.front[-len(cover) :], cover)
+    front = scene.layers.front[-len(cover) :][rows]
+    picture, cover = picture[rows], cover[rows]
+    decontaminate(picture, front, cover)
     colors = cv2.resize(colors, cover.shape[::-1])
     for box in patches(cover, 0):
         picture[box] = blend(picture[box], colors[box], cover[box])

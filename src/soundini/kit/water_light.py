@@ -1,15 +1,25 @@
 """The light that comes from water: what it mirrors, what shines up through it, and its foam. Fields are as in ``water``."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache, lru_cache
 
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, lerp, patches, read, scale, smoothstep, tint
+from soundini.base.pixels import (
+    blend,
+    blur,
+    box_above,
+    lerp,
+    patches,
+    read,
+    scale,
+    smoothstep,
+)
 from soundini.base.resize import shrink
 from soundini.kit.ground import FOCAL_LENGTH
-from soundini.kit.mirror import mirror_image, seen_in_waves
+from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, daylight, sunlight
 
@@ -41,13 +51,14 @@ class Surface:
         froth: pattern of that, see :func:`froth`.
     """
 
+    rows: slice
     down: np.ndarray
     right: np.ndarray
     body: np.ndarray
     white: np.ndarray
     lace: np.ndarray
     tumbling: np.ndarray
-    froth: np.ndarray
+    froth: Sequence[np.ndarray]
 
 
 @dataclass(frozen=True)
@@ -87,18 +98,38 @@ def shaded(
         roughness: by waves that are too fine to be seen, in [0, 1].
     """
     height = scene.size[0]
-    near = basin.near[: len(cover), None]
-    image = mirror_image(scene, basin, cover, light.sky, roughness)
+    near = basin.near[surface.rows, None]
+    image = mirror_image(scene, basin, cover, light.sky, roughness, max(SPACING, 8 * roughness))
     # Far away, the backs of waves are hidden.
     grazing = near / np.float32((basin.near[-1] - basin.near[-2]) * height * FOCAL_LENGTH)
     down = np.maximum(surface.down, -0.6 * grazing)
     shift = 1 - 0.55 * roughness  # steep waves would leave nothing of an image
     mirrored = seen_in_waves(
-        image, basin.first / height, shift * SHIFT[0] * down, SHIFT[1] * near * surface.right
+        image,
+        (basin.first + surface.rows.start) / height,
+        shift * SHIFT[0] * down,
+        SHIFT[1] * near * surface.right,
+        (basin.first + surface.rows.stop) / height,
     )
-    look = blend(surface.body, mirrored, _fresnel(down + 0.06 + 0.65 * grazing))
-    look = _with_foam(look, surface, light.white)
-    return cv2.sqrt(cv2.max(look, 0))
+    look = blend(surface.body, mirrored, _fresnel(down + (0.06 + 0.65 * grazing)))
+    look = _with_foam(
+        shrink(look, surface.white.shape[::-1]), surface, light.white, _foam_height(cover)
+    )
+    return cv2.sqrt(look.clip(0, np.inf, out=look), look)
+
+
+def wet_rows(cover: np.ndarray) -> slice | None:
+    box = box_above(cover, 0, margin=_foam_height(cover) + 1)
+    return box and box[0]
+
+
+def _foam_height(cover: np.ndarray) -> int:
+    return max(1, len(cover) // 40)
+
+
+def mix_colors(*pairs: tuple[np.ndarray, np.ndarray]) -> np.ndarray:
+    fields, colors = zip(*pairs, strict=True)
+    return cv2.transform(cv2.merge(fields), np.column_stack(colors))
 
 
 def _fresnel(angle: np.ndarray) -> np.ndarray:
@@ -109,45 +140,45 @@ def _fresnel(angle: np.ndarray) -> np.ndarray:
     return LEAST_GLOSS + 0.85 * rest
 
 
-def _with_foam(look: np.ndarray, surface: Surface, white: np.ndarray) -> np.ndarray:
+def _with_foam(look: np.ndarray, surface: Surface, white: np.ndarray, gap: int) -> np.ndarray:
     """Lay foam on water in linear light. Thin foam is a net that lets the water through, and thick foam has shadows."""
-    fine, heaps = cv2.split(surface.froth)
+    fine, heaps = surface.froth
     tumbling = surface.tumbling
     thick = surface.white + lerp(surface.lace, fine, 0.3 + 0.55 * tumbling)
     alpha = smoothstep(thick, 0.95, 1.55)
     alpha *= 0.4 + 0.6 * alpha
     # White water is bright on top, and shades its own foot.
-    gap = max(1, len(look) // 40)
     top = np.zeros_like(tumbling)
     np.subtract(tumbling[2 * gap :], tumbling[: -2 * gap], out=top[gap:-gap])
     lit = 0.6 + (0.25 + 0.75 * tumbling) * (heaps - 0.5) + 0.55 * top + 0.3 * (thick - 1.6)
     shade = white * np.array(FROTH_SHADE, np.float32)
-    color = cv2.add(tint(np.clip(lit, -0.3, 1.1), white - shade), (*shade.tolist(), 0))
+    color = cv2.merge([lit.clip(-0.3, 1.1, out=lit)] * 3)
+    color = cv2.transform(color, np.column_stack([np.diag(white - shade), shade]))
     return blend(look, color, alpha)
 
 
-def froth(scene: Scene, size: tuple[int, ...]) -> np.ndarray:
+def froth(scene: Scene, size: tuple[int, ...]) -> list[np.ndarray]:
     """Return boiling white water that faces the camera, from the water's first row on: its thickness and light, ``[r, w, 2]``."""
     count, width = size
     step = scene.size[1] / width
     side = FROTH_TILE * scene.unit
-    tile = _froth_tile(max(2, round(side / step)), max(2, round(side / FROTH_SQUASH)))
+    wide, high = max(2, round(side / step)), max(2, round(side / FROTH_SQUASH))
+    tiled = _tiled_heaps((wide, high), (width, scene.size[0]))
     right, down = scene.moment.camera
     layers = []
     # Two layers that slide over each other never show the same pattern again.
     for number, speeds in enumerate(FROTH_SPEEDS):
         slid = np.array(speeds) * scene.unit * scene.moment.time + 0.4 * number * side
-        top = round(scene.size[0] - count - down - slid[0]) % len(tile)
-        left = round(-(right + slid[1]) / step) % tile.shape[1]
-        rows = tile.take(range(top, top + count), 0, mode="wrap")
-        repeated = cv2.copyMakeBorder(rows, 0, 0, 0, width, cv2.BORDER_WRAP)
-        layers.append(repeated[:, left : left + width])
-    return cv2.addWeighted(layers[0], 0.85, layers[1], 0.5, 0.5)
+        top = round(scene.size[0] - count - down - slid[0]) % high
+        left = round(-(right + slid[1]) / step) % wide
+        layers.append([field[top : top + count, left : left + width] for field in tiled])
+    return [cv2.addWeighted(a, 0.85, b, 0.5, 0.5) for a, b in zip(*layers, strict=True)]
 
 
 @lru_cache(maxsize=2)
-def _froth_tile(width: int, height: int) -> np.ndarray:
-    return cv2.resize(_heaps(), (width, height))
+def _tiled_heaps(size: tuple[int, int], more: tuple[int, int]) -> Sequence[np.ndarray]:
+    tile = cv2.resize(_heaps(), size)
+    return cv2.split(cv2.copyMakeBorder(tile, 0, more[1], 0, more[0], cv2.BORDER_WRAP))
 
 
 @cache
@@ -199,9 +230,10 @@ def own_light(scene: Scene, first: int, width: int) -> np.ndarray:
     return cv2.resize(own, (width, scene.size[0]))[first:]
 
 
-def wet_bank(picture: np.ndarray, wetness: np.ndarray) -> None:
+def wet_bank(scene: Scene, picture: np.ndarray, wetness: np.ndarray) -> None:
     """Darken ground that has got wet, in place. The wetness is in [0, 1], at any size."""
-    lost = cv2.resize(WET * wetness, picture.shape[1::-1])
+    columns = np.s_[-len(wetness) :, :: scene.layers.step]
+    lost = cv2.resize(WET * wetness * scene.ground[columns], picture.shape[1::-1])
     for box in patches(lost, 0):
         scale(picture[box], 1 - lost[box], out=picture[box])
 

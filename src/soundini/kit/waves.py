@@ -3,6 +3,7 @@
 Each is a square tile that repeats without seams, ``[..., TILE, TILE]``. :func:`project_tile` repeats it over a level surface.
 """
 
+from collections.abc import Sequence
 from functools import lru_cache
 
 import cv2
@@ -130,15 +131,13 @@ def project_tile(
         ``tile``: ``[..., TILE, TILE]``; returns ``[..., R, W]``.
     """
     away = (plane.away + float(moved[1])) * (TILE / length[0])
-    right = (plane.across - np.float32(moved[0])) * np.float32(TILE / length[1])
     rows_per_pixel = np.abs(np.gradient(away))
     columns_per_pixel = plane.step**0.5 * TILE / length[1] / plane.near
     level = np.maximum(np.log2(rows_per_pixel + 1e-6) / 2, np.log2(columns_per_pixel))
     level = np.clip(level, 0, MIP_LEVELS - 1)
-    count = tile.size // TILE**2
-    # OpenCV reads three channels nearly as fast as one, and faster than two.
-    fields = cv2.merge(list(np.resize(tile, (count | 1, TILE, TILE))))
-    seen = np.zeros((count, *right.shape), np.float32)
+    fields = tile.reshape(-1, TILE, TILE)
+    packed = pack(fields)
+    seen = np.zeros((len(fields), *plane.across.shape), np.float32)
     # Sizes are mixed in a third of the rows alone, which saves a third of the work.
     weights = np.clip(2 - 3 * np.abs(level - np.arange(MIP_LEVELS)[:, None]), 0, 1)
     for k, weight in enumerate(weights.astype(np.float32)):
@@ -148,16 +147,26 @@ def project_tile(
         part = slice(rows[0], rows[-1] + 1)
         high = TILE // 4**k
         wide = TILE // 2**k
-        fields = shrink(fields, (wide, high))
-        x = wrap(right[part] * np.float32(0.5**k), wide)
-        if plane.middle is None:
-            y = np.broadcast_to(wrap(away[part] / 4**k, high)[:, None], x.shape).copy()
-        else:
-            y = away[part, None] - plane.middle[part] * np.float32(TILE / length[0])
-            y = wrap(y / np.float32(4**k), high)
-        shares = np.broadcast_to(weight[part, None], x.shape).copy()
+        packed = shrink(packed, (wide, high))
+        x = _in_tile(plane.across[part] - np.float32(moved[0]), length[1], wide)
+        y = plane.away[part, None] + np.float32(moved[1])
+        y = _in_tile(y if plane.middle is None else y - plane.middle[part], length[0], high)
         # OpenCV is much slower where it has to look across a border.
-        padded = cv2.copyMakeBorder(fields, 0, 2, 0, 2, cv2.BORDER_WRAP)
-        for index, field in enumerate(cv2.split(read(padded, y, x))[:count]):
-            cv2.accumulateProduct(field, shares, seen[index, part])
-    return seen.reshape(*tile.shape[:-2], *right.shape)
+        padded = cv2.copyMakeBorder(packed, 0, 2, 0, 2, cv2.BORDER_WRAP)
+        values = read(padded, np.broadcast_to(y, x.shape), x)
+        for channel, total in enumerate(seen[:, part]):
+            total += cv2.extractChannel(values, channel) * weight[part, None]
+    return seen.reshape(*tile.shape[:-2], *plane.across.shape)
+
+
+def pack(fields: Sequence[np.ndarray] | np.ndarray) -> np.ndarray:
+    """Interleave up to four fields. OpenCV reads four channels as fast as one, and much faster than two or three."""
+    return fields[0] if len(fields) == 1 else cv2.merge([*fields, *fields][:4])
+
+
+def _in_tile(distances: np.ndarray, length: float, pixels: int) -> np.ndarray:
+    """Turn distances on a plane into pixels of a tile that repeats after a length, in place."""
+    distances *= 1 / length
+    distances -= np.floor(distances)
+    distances *= pixels
+    return distances

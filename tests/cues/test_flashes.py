@@ -13,7 +13,7 @@ from soundini.effects import registry
 from soundini.kit import Settings, effect
 from soundini.kit.scene import Moment
 from soundini.kit.testing import (
-    TINY,
+    TINY_SIZE,
     _largest_settings,
     check_effect,
     detailed_picture,
@@ -62,7 +62,7 @@ def drawn(name, sound, **settings):
         Placements(street(), recipe), Classes((name,), np.ones((FRAMES, 1))), driver, recipe
     )
     own = effect_settings(cues.effects.values(), recipe.effect.settings)
-    drawing = Drawing(recipe, own, TINY, TINY)
+    drawing = Drawing(recipe, own, TINY_SIZE, TINY_SIZE)
     frame = frame_of(PICTURE, parts=PARTS)
     frames = drawing.run(iter([frame] * FRAMES), replace(cues, layouts=()))
     return [each.edited / 255 for each in frames]
@@ -129,7 +129,7 @@ def test_an_own_clock_is_limited_too_and_only_where_it_flashes(monkeypatch):
 def test_a_shaking_camera_moves_a_detailed_picture_without_flashing(distance, roll, fade):
     shake = effect("shake")(lambda scene, canvas: canvas.shake(distance, roll=roll, fade=fade))
     picture = detailed_picture()
-    scene = replace(STREET, picture=picture, matte=np.ones(TINY, np.float32))
+    scene = replace(STREET, picture=picture, matte=np.ones(TINY_SIZE, np.float32))
     moments = [Moment(frame / 30, age=frame / 30 % 2) for frame in range(180)]
     pictures = [shake(replace(scene, moment=moment)) for moment in moments]
     assert flashes_a_second(pictures, 30) <= 3
@@ -164,7 +164,7 @@ def test_the_contract_refuses_a_strobe_at_the_maximum_of_a_setting():
     ],
 )
 def test_flashes_are_large_changes_of_luminance_or_of_red(dark, bright, count):
-    pictures = [np.full((*TINY, 3), bright if i // 2 % 2 else dark, float) for i in range(48)]
+    pictures = [np.full((*TINY_SIZE, 3), bright if i // 2 % 2 else dark, float) for i in range(48)]
     assert flashes_a_second(pictures, 24) == count
 
 

@@ -8,6 +8,7 @@ from cue_factory import frame_of, steady
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
 from soundini.errors import ConfigError
+from soundini.kit import effect
 from soundini.media.sound import Sound
 from soundini.models.pack import embedded_pack
 from soundini.rendering.drawing.draw import Drawing
@@ -65,6 +66,20 @@ def test_an_effect_gets_the_settings_that_it_declares():
 def test_a_wrong_setting_is_named(given, words):
     with pytest.raises(ConfigError, match=words):
         changes("rain", 96, effect__settings=given)
+
+
+@pytest.mark.parametrize("trait", ["darkens", "jolts"])
+def test_a_lower_amount_weakens_an_effect_that_is_strong_at_a_low_level(trait):
+    def brightening(amount, **traits):
+        veil = effect("rain", **traits)(lambda scene, canvas: canvas.paint(0.5, "white"))
+        recipe = load_preset("fast").replace(effect__amount=amount)
+        drawing = Drawing(recipe, {"rain": None}, (32, 32), (32, 32), instead={"rain": veil})
+        frame = frame_of(street(32))
+        (drawn,) = drawing.run(iter([frame]), steady("rain", 1))
+        return drawn.edited.mean() - frame.source.mean()
+
+    assert brightening(1, **{trait: True}) == brightening(0.3)
+    assert 0 < brightening(0.3, **{trait: True}) < 0.8 * brightening(0.3)
 
 
 def edited(pack, frames, *settings):

@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 
 from soundini.effects.registry import builtin_effects
-from soundini.effects.sparks.showers import shower
+from soundini.effects.sparks import throw_sparks
 from soundini.kit import Moment
-from soundini.kit.action import beside_people, busiest
 from soundini.kit.layout import Shot, View
+from soundini.kit.sites import place_at_motion, place_beside_people
 from soundini.kit.testing import sample_scene
 from soundini.scene.layers import Layers
 
@@ -64,8 +64,8 @@ def test_a_hit_lands_where_the_picture_moves_and_glass_breaks_beside_people():
         picture = sample_scene("lake").picture.copy()
         picture[120:150, 250 + 30 * number : 280 + 30 * number] = 1
         views.append(View(picture, sample_scene("lake").layers.shares, frame=8 * number))
-    assert 216 * np.array(busiest(Shot(views, 17))[8]) == pytest.approx((135, 295), abs=15)
-    _, column = beside_people(Shot([View(ROOM.picture, ROOM.layers.shares)]))[0]
+    assert 216 * np.array(place_at_motion(Shot(views, 17))[8]) == pytest.approx((135, 295), abs=15)
+    _, column = place_beside_people(Shot([View(ROOM.picture, ROOM.layers.shares)]))[0]
     assert not 140 < 216 * column < 260
 
 
@@ -104,7 +104,7 @@ def test_dust_and_rubble_fill_a_room_and_spare_the_face():
 
 def test_sparks_bounce_only_where_there_is_ground():
     def rising(scene):
-        trails, _, _ = shower(scene, np.array([0, 384 + 0j]), 500)
+        trails, _, _ = throw_sparks(scene, np.array([0, 384 + 0j]), 500)
         rows = np.imag(trails)
         return np.count_nonzero((rows[:, -1] < rows[:, -2]) & (rows[:, -1] > 90))
 

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from soundini.effects.registry import builtin_effects
-from soundini.effects.siren import MOST_TURNS
+from soundini.effects.siren import MAX_TURNS_PER_SECOND
 from soundini.kit.scene import Moment
 from soundini.kit.testing import sample_scene
 from soundini.sound.track.onsets import lingering
@@ -89,15 +89,18 @@ def test_an_effect_lingers_and_then_fades():
 
 @pytest.mark.long
 def test_the_fastest_siren_takes_turns_and_flashes_less_than_three_times_a_second():
-    times = np.arange(16) / 16 / MOST_TURNS
+    times = np.arange(16) / 16 / MAX_TURNS_PER_SECOND
     walls = np.array(
-        [draw("siren", Moment(time), "room", speed=MOST_TURNS).mean((0, 1)) for time in times]
+        [
+            draw("siren", Moment(time), "room", speed=MAX_TURNS_PER_SECOND).mean((0, 1))
+            for time in times
+        ]
     )
     redness = walls[:, 0] - walls[:, 2]
     assert redness.min() < -0.1 < 0.1 < redness.max()
     light = walls.sum(1)
     flashes = (light > np.roll(light, 1)) & (light > np.roll(light, -1))
-    assert flashes.sum() * MOST_TURNS < 3
+    assert flashes.sum() * MAX_TURNS_PER_SECOND < 3
 
 
 def test_fog_thickens_with_distance():

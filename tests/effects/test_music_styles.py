@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from soundini.effects.music import MusicSettings, music, style_of
+from soundini.effects.music import MusicSettings, choose_style, music
 from soundini.kit.music import Music
 from soundini.kit.scene import Moment
 from soundini.kit.testing import _odd_scenes, sample_scene
@@ -75,4 +75,4 @@ def test_lights_play_on_a_figure_that_is_the_region():
 
 def test_drums_and_bass_choose_the_style():
     recordings = [(2.5, 0.0), (8.0, 0.02), (7.0, 0.2), (5.0, 0.15)]
-    assert [style_of(Music(punch=punch, depth=depth)) for punch, depth in recordings] == STYLES
+    assert [choose_style(Music(punch=punch, depth=depth)) for punch, depth in recordings] == STYLES

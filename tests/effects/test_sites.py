@@ -52,20 +52,14 @@ def test_a_fire_keeps_away_from_people():
     assert HEIGHT * site.right < 75
 
 
-def test_on_water_a_fire_has_wood_that_drifts():
+def test_a_fire_drifts_on_water_if_there_is_no_land():
     (site,) = sites([view((right, 0.02), water=np.s_[54:]) for right in (0, 0.1)])
-    assert site.bare
     assert 0.5 < site.row < 1
 
 
 def test_a_bank_burns_rather_than_water():
     (site,) = sites([view(water=np.s_[54:, :110])])
     assert HEIGHT * site.left > 105
-
-
-def test_a_fire_on_a_street_needs_wood():
-    hedge = np.s_[50:70, 100:160]
-    assert [sites([seen])[0].bare for seen in (view(), view(plants=hedge))] == [1, 0]
 
 
 def test_a_vehicle_burns_if_the_camera_follows_it():

@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from soundini.effects.explosion import burst_of, explosion
+from soundini.effects.explosion import explosion, place_burst
 from soundini.effects.quake.cracks import crack_walls
 from soundini.effects.registry import builtin_effects
 from soundini.effects.sea import sea
@@ -32,7 +32,7 @@ def misread(place, part, lost):
 
 def test_the_horizon_and_a_burst_stay_when_the_ground_is_lost():
     right, wrong = misread("street", "ground", 0.9)
-    assert burst_of(wrong).size == pytest.approx(burst_of(right).size, rel=0.05)
+    assert place_burst(wrong).size == pytest.approx(place_burst(right).size, rel=0.05)
     assert replace(wrong, moment=Moment(camera=(0, 7))).horizon == right.horizon + 7
 
 

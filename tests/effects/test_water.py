@@ -231,3 +231,15 @@ def test_a_river_wets_its_banks():
     before, after = seen(river)
     kept = (after / before)[HORIZON:]
     assert ((np.ptp(kept, axis=-1) < 0.005) & (kept[..., 0] < 0.85)).mean() > 0.03
+
+
+def test_a_reflection_leaves_the_matte_of_figures_to_later_effects():
+    kept = []
+
+    def keep(shares, picture):
+        layers = Layers(shares, picture)
+        kept.extend([layers, layers.front.copy()])
+        return layers
+
+    seen(river, parts=keep)
+    assert np.array_equal(kept[0].front, kept[1])

@@ -11,9 +11,9 @@ from soundini.effects.registry import builtin_effects
 from soundini.effects.snow_wind import snow_wind
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.kit import Canvas
-from soundini.kit.camera import bent_plants
+from soundini.kit.camera import bending_map
 from soundini.kit.compose import Composition, Take
-from soundini.kit.scene import Moment, Scene, matte_of
+from soundini.kit.scene import Moment, Scene, fade_region
 from soundini.scene.footage import Seen
 from soundini.scene.layers import Layers, unknown
 from soundini.scene.mattes import Mattes
@@ -277,7 +277,7 @@ def test_the_feather_of_a_sky_between_trees_is_no_cut():
     kinds = np.where(is_sky, PARTS.index("sky"), PARTS.index("plants"))
     layers = Layers(np.eye(len(PARTS), dtype=np.float32)[:, kinds], street().picture)
     feathered = cv2.dilate(np.float32(is_sky), np.ones((7, 7)))
-    assert matte_of(feathered, 0, layers)[is_sky].min() == 1
+    assert fade_region(feathered, 0, layers)[is_sky].min() == 1
 
 
 @pytest.mark.parametrize("distance", [-34, 34])
@@ -288,7 +288,7 @@ def test_bent_plants_are_neither_mirrored_at_the_border_nor_smeared(distance):
     )
     shares[PARTS.index("plants")] = 1
     scene = Scene(picture, Layers(shares, picture), np.ones((640, 360), np.float32), 1.0, 3)
-    _, columns = bent_plants(scene, distance)
+    _, columns = bending_map(scene, distance)
     assert np.abs(columns - np.arange(360)).max() > 10
     assert -1 < columns.min() < columns.max() < 360
     assert np.abs(np.diff(columns) - 1).max() < 0.25

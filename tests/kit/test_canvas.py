@@ -106,13 +106,12 @@ def test_the_contract_finds_what_is_wrong(draw, declared, complaint):
 def test_the_air_stretches_fields_of_any_size():
     scene = sample_scene("street")
     rng = np.random.default_rng(0)
-    fields = [rng.random(size, np.float32) for size in ((9, 16), scene.size, (5, 1), (3, 4))]
-    gain, alpha, light, glow = fields
+    fields = [rng.random(size, np.float32) for size in ((9, 16), scene.size, (5, 1))]
+    gain, alpha, light = fields
     canvas = Canvas(scene)
     air = canvas.air("white")
     air.brighten(gain)
     air.cover(alpha, light)
-    air.add(glow)
-    gain, alpha, light, glow = (scene.enlarged(each)[..., None] for each in fields)
-    expected = scene.picture * gain * (1 - alpha) + alpha * light + glow
+    gain, alpha, light = (scene.enlarged(each)[..., None] for each in fields)
+    expected = scene.picture * gain * (1 - alpha) + alpha * light
     assert np.allclose(canvas.picture, expected, atol=1e-5)

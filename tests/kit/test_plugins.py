@@ -12,12 +12,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.effects.registry import (
-    all_effects,
-    builtin_effects,
-    find_effect,
-    register,
-)
+from soundini.effects.registry import all_effects, builtin_effects, find_effect, register
 from soundini.errors import ConfigError
 from soundini.kit import effect
 from soundini.kit.testing import check_effect, sample_scene

@@ -1,1 +1,4 @@
-"""The built-in effects, one file each, and the registry of all effects. They are made of :mod:`soundini.kit`."""
+"""The built-in effects, each in the module of its name, and the registry of all effects.
+
+An effect is a function that draws one frame with the tools of :mod:`soundini.kit`. ``docs/plug-ins.md`` explains how.
+"""

@@ -1,9 +1,14 @@
-"""Impact: a flash, a shock wave and a jolt at every hit."""
+"""The effect ``impact``: at every onset, a flash, a shock wave, a ring of dust and a jolt of the camera.
+
+Each part decays with the *age*, the seconds since the onset. A *unit* is a pixel of a frame that is 540 pixels high, and
+*figures* are people, animals and vehicles.
+"""
 
 from collections.abc import Iterator
 
 import numpy as np
 
+from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import shrink
 from soundini.kit import (
     Canvas,
@@ -14,27 +19,28 @@ from soundini.kit import (
     Settings,
     Size,
     Spot,
-    blur,
     effect,
+    pointed,
     rgb,
-    smoothstep,
 )
-from soundini.kit.action import busiest, eager, loudest, origin, region_side
-from soundini.kit.fragments import ambient
-from soundini.kit.strokes import draw_strokes, shine
+from soundini.kit.amounts import fast_rising_amount, peak_amount
+from soundini.kit.fragments import ambient_light
+from soundini.kit.region import region_side
+from soundini.kit.sites import place_at_motion
+from soundini.kit.strokes import add_glowing_lines, draw_strokes
 from soundini.scene.parts import FOREGROUND
 
-FLASH = 0.11  # seconds in which the flash falls to a third
-JOLT = 0.13  # the same for the camera
-AFTERGLOW = 0.22  # for the rays
-WAVE = 0.3  # and for the wave's speed
-SETTLES = 0.6  # and for the dust
-OVER = 3.0  # seconds after which nothing is left
-PUSH = 30.0  # of the picture by the wave, units
-DUST = (0.84, 0.79, 0.7)
-CORE = 0.48  # width of the flash, relative to the reach of the wave
-RAYS = 90
-STREAKS = 70
+FLASH_DECAY_SECONDS = 0.11  # in which the flash falls to a third, and likewise below
+JOLT_DECAY_SECONDS = 0.13
+RAY_DECAY_SECONDS = 0.22
+WAVE_DECAY_SECONDS = 0.3  # of the wave's speed
+DUST_DECAY_SECONDS = 0.6
+LIFE_SECONDS = 3.0  # after which nothing is left
+WAVE_DISPLACEMENT = 30.0  # units
+DUST_COLOR = (0.84, 0.79, 0.7)
+FLASH_WIDTH = 0.48  # relative to the reach of the wave
+RAY_COUNT = 90
+STREAK_COUNT = 70
 
 
 class ImpactSettings(Settings):
@@ -52,8 +58,8 @@ class ImpactSettings(Settings):
 
 def _spot(scene: Scene[ImpactSettings]) -> Spot:
     height = scene.size[0]
-    row, column = origin(scene, scene.sites)
-    side = CORE * scene.settings.size * region_side(scene) / height
+    row, column = _find_origin(scene)
+    side = FLASH_WIDTH * scene.settings.size * region_side(scene) / height
     return Spot(row / height, column / height, side, side)
 
 
@@ -64,78 +70,101 @@ def _spot(scene: Scene[ImpactSettings]) -> Spot:
     spreads=True,
     takes_things=True,
     moves_picture=True,
+    jolts=True,
     edge="narrow",
     settings=ImpactSettings,
-    place=busiest,
+    place=place_at_motion,
     spot=_spot,
 )
 def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> Iterator[Layer]:
     """Send out a flash and a shock wave at every hit, from where the picture moves most, and jolt the camera."""
     settings = scene.settings
     age = scene.moment.age
-    if age > OVER:
+    if age > LIFE_SECONDS:
         return
-    canvas.amount = eager(loudest(scene))
-    row, column = origin(scene, scene.sites)
+    canvas.amount = fast_rising_amount(peak_amount(scene))
+    row, column = _find_origin(scene)
     size = settings.size * region_side(scene)
     rows, columns = scene.grid(3)
     down, right = (rows - row) / size, (columns - column) / size
-    far = np.hypot(down, right) + 1e-4
-    flash = settings.flash * float(np.exp(-age / FLASH))
-    radius = 1 - float(np.exp(-age / WAVE))
+    distance = np.hypot(down, right) + 1e-4
+    flash = settings.flash * float(np.exp(-age / FLASH_DECAY_SECONDS))
+    radius = 1 - float(np.exp(-age / WAVE_DECAY_SECONDS))
     wave = settings.wave * (1 - radius) ** 0.7
 
-    canvas.paint(0.55 * np.exp(-age / 0.35) * smoothstep(far, 0.1, 0.8), "black")
+    # Darken the surroundings, so that the flash stands out.
+    canvas.paint(0.55 * np.exp(-age / 0.35) * smoothstep(distance, 0.1, 0.8), "black")
     _raise_dust(scene, canvas, row, column, size * radius)
-    front = (far - 0.95 * radius) / (0.022 + 0.05 * radius)
+    # The shock wave is a ring that refracts the frame like a lens.
+    front = (distance - 0.95 * radius) / (0.022 + 0.05 * radius)
     crest = np.exp(-np.minimum(front**2, 30))
-    push = -2.3 * PUSH * wave * front * crest * smoothstep(far, 0, 0.15) / far
-    around = blur(shrink(scene.layers.front, far.shape[::-1]), PUSH / 4)
+    push = -2.3 * WAVE_DISPLACEMENT * wave * front * crest
+    push = push * smoothstep(distance, 0, 0.15) / distance
+    around = blur(shrink(scene.layers.front, distance.shape[::-1]), WAVE_DISPLACEMENT / 4)
     push *= 1 - 0.9 * np.minimum(4 * around, 1)  # heads keep their shape
     canvas.refract(push * down, push * right)
 
     yield "light"
     angle = np.arctan2(down, right)
-    levels = scene.draws("rays", scene.moment.strike).rng.random(RAYS)
-    rays = np.interp(angle, np.linspace(-np.pi, np.pi, RAYS + 1), [*levels, levels[0]])
-    reach = 0.24 + 0.7 * scene.coverage(*FOREGROUND)  # beyond whoever fills the picture
-    glow = settings.flash * float(np.exp(-age / AFTERGLOW))
-    burst = (0.4 * flash + 2.2 * glow * smoothstep(rays, 0.45, 0.95)) * np.exp(-far / reach)
+    levels = scene.draws("rays", scene.moment.strike).rng.random(RAY_COUNT)
+    rays = np.interp(angle, np.linspace(-np.pi, np.pi, RAY_COUNT + 1), [*levels, levels[0]])
+    reach = 0.24 + 0.7 * scene.coverage(*FOREGROUND)  # the rays reach beyond a large figure
+    glow = settings.flash * float(np.exp(-age / RAY_DECAY_SECONDS))
+    burst = (0.4 * flash + 2.2 * glow * smoothstep(rays, 0.45, 0.95)) * np.exp(-distance / reach)
     ring = 0.75 * wave * (1 - radius) * crest**3 * (0.4 + rays)
     color = rgb(settings.color)
     canvas.light(2.2 * burst + ring, color, row=0)
     if flash > 0.02:
-        canvas.light(flash * (0.1 + 0.7 * np.exp(-far / 0.14)), 0.5 + 0.5 * color)
+        canvas.light(flash * (0.1 + 0.7 * np.exp(-distance / 0.14)), 0.5 + 0.5 * color)
     _throw_streaks(scene, canvas, complex(column, row), size)
 
-    jolt = settings.shake * float(np.exp(-age / JOLT))
+    jolt = settings.shake * float(np.exp(-age / JOLT_DECAY_SECONDS))
     canvas.zoom(0.11 * jolt, (row, column), smear=0.07 * jolt**2 / max(settings.shake, 1))
-    canvas.shake(16 * settings.shake, fade=JOLT, roll=1.5 * settings.shake)
+    canvas.shake(16 * settings.shake, fade=JOLT_DECAY_SECONDS, roll=1.5 * settings.shake)
 
 
 def _raise_dust(scene: Scene, canvas: Canvas, row: float, column: float, radius: float) -> None:
-    """Let a ring of dust run over the ground, from the place below the hit."""
+    """Let a ring of dust run over the ground, from the place below the impact."""
     height = scene.size[0]
     rows, columns = scene.coarse_grid
     ground = scene.coarse_parts("ground", "water")
-    near = np.exp(-((columns - column) ** 2 + (rows - row) ** 2) / (0.15 * height) ** 2)
-    near *= 0.01 + scene.coarse(scene.layers.front) ** 2
-    foot = float((near * scene.coarse(scene.contact)).sum() / (near.sum() + 1e-9))
-    out = np.hypot(columns - column, 3.5 * (rows - foot)) / (radius + 1)
+    weights = np.exp(-((columns - column) ** 2 + (rows - row) ** 2) / (0.15 * height) ** 2)
+    weights *= 0.01 + scene.coarse(scene.layers.front) ** 2
+    foot = float((weights * scene.coarse(scene.contact)).sum() / (weights.sum() + 1e-9))
+    distance = np.hypot(columns - column, 3.5 * (rows - foot)) / (radius + 1)
     puffs = scene.noise("dust", (22 * scene.unit, 45 * scene.unit), period=0.8)
-    ring = np.exp(-np.minimum(((out + 0.5 * puffs - 1) / 0.22) ** 2, 30)) * (0.3 + puffs) * ground
-    left = scene.settings.wave * float(np.exp(-scene.moment.age / SETTLES))
-    canvas.paint(np.minimum(left * ring, 0.8), ambient(scene) * DUST, row=0)
+    profile = np.exp(-np.minimum(((distance + 0.5 * puffs - 1) / 0.22) ** 2, 30))
+    ring = profile * (0.3 + puffs) * ground
+    opacity = scene.settings.wave * float(np.exp(-scene.moment.age / DUST_DECAY_SECONDS))
+    canvas.paint(np.minimum(opacity * ring, 0.8), ambient_light(scene) * DUST_COLOR, row=0)
 
 
 def _throw_streaks(scene: Scene, canvas: Canvas, origin: complex, size: float) -> None:
+    """Draw glowing streaks that fly outwards from a point, column + i row."""
     age = scene.moment.age
-    angle, speed, life = scene.draws("streaks", scene.moment.strike).rng.random((3, STREAKS))
+    angle, speed, life = scene.draws("streaks", scene.moment.strike).rng.random((3, STREAK_COUNT))
     flown = 1 - np.exp(-np.array([0.62 * age, age]) / 0.16)
-    ways = size * (0.15 + 0.65 * speed) * np.exp(2j * np.pi * angle)
+    directions = size * (0.15 + 0.65 * speed) * np.exp(2j * np.pi * angle)
     light = canvas.amount * scene.settings.flash * (1 - age / (0.12 + 0.3 * life))
     if light.max() <= 0:
         return
     field = np.zeros(scene.size, np.uint8)
-    draw_strokes(field, origin + ways[:, None] * flown, 0.8 * light, scene.unit)
-    shine(canvas.picture, scene, (field * scene.behind(0)).astype(np.uint8), scene.settings.color)
+    draw_strokes(field, origin + directions[:, None] * flown, 0.8 * light, scene.unit)
+    visible = (field * scene.behind(0)).astype(np.uint8)
+    add_glowing_lines(canvas.picture, scene, visible, scene.settings.color)
+
+
+def _find_origin(scene: Scene) -> tuple[float, float]:
+    """Return the row and column of the impact: the chosen object, point or region, or else the figure that moves most."""
+    if point := scene.thing.centre if scene.thing else pointed(scene):
+        return point[0], point[1]
+    if scene.has_region:
+        row, column = scene.centre.tolist()
+        return row, column
+    height = scene.size[0]
+    row, column = (height * each for each in scene.sites)
+    rows, columns = scene.coarse_grid
+    down, right = rows - row, columns - column
+    weights = scene.coarse_parts(*FOREGROUND) * np.exp(-(down**2 + right**2) / (0.25 * height) ** 2)
+    weights /= weights.sum() + 0.002 * weights.size
+    return row + float((weights * down).sum()), column + float((weights * right).sum())

@@ -1,4 +1,8 @@
-"""All effects: the built-in ones, those of installed packages, and those that a program registers."""
+"""Look up effects by name: the built-in ones, those of installed plug-ins, and those that a program registers.
+
+The list itself is kept in :mod:`soundini.sound.hearing.triggers`, because hearing needs the names and must not import anything
+that draws. A *trigger* is the part of an effect's declaration that concerns the sound.
+"""
 
 from collections.abc import Mapping
 from functools import cache
@@ -23,7 +27,7 @@ def builtin_effects() -> Mapping[str, Effect]:
 
 
 def all_effects() -> Mapping[str, Effect]:
-    """Return the effects that work by name, the built-in ones first."""
+    """Return all effects by name, the built-in ones first. Broken plug-ins are left out."""
     added = {name: each for name, each in all_triggers().items() if isinstance(each, Effect)}
     return {**builtin_effects(), **added}
 

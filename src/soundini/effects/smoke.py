@@ -1,9 +1,13 @@
-"""Smoke: banks of fog that thicken with distance, or a plume that rises from a region."""
+"""The effect ``smoke``: banks of fog that thicken with distance, or a plume from a chosen object, region or point.
+
+Both are curling noise on a small grid. A *unit* is a pixel of a frame that is 540 pixels high, and *figures* are people,
+animals and vehicles.
+"""
 
 import cv2
 import numpy as np
 
-from soundini.base.pixels import read
+from soundini.base.pixels import blur, read, smoothstep
 from soundini.base.resize import shrink
 from soundini.kit import (
     Canvas,
@@ -14,32 +18,31 @@ from soundini.kit import (
     Size,
     Spot,
     Wind,
-    blur,
     effect,
     pointed,
     rgb,
-    smoothstep,
 )
+from soundini.kit.amounts import weather_amount
 from soundini.kit.ground import vanishing_row
-from soundini.kit.volumes import steady
 
 SPACING = 3  # units between the points at which smoke is computed
-BANKS = ((0.25, 0.8, 0.36, 1.5), (1.05, 1.4, 0.4, 1.25))  # nearness, size, height, thickness
-VEIL = 0.3  # fraction of its smoke that lies in front of a thing
-HAZE = (0.15, 0.6)  # opacity in a close-up, which has little depth, and in a wide shot
-THINNED = 0.88  # fraction of a bank that nearer people are free of
-FEATHER = 10.0  # units over which it thins out
-CLEAR_ROWS = (1.05, 0.7)  # between which the nearest bank leaves them free too, frame heights
-STEP_BACK = 0.1  # frame heights by which they must stand before it
-BILLOW = 120.0  # units
-DRIFT = 90.0  # units per second, of a bank of size 1 in a wind of 1
-RISE = 105.0  # units per second
-SWIRL = 45.0  # points by which billows push a plume aside
-SOURCE = 0.3  # width of the source at the user's point, frame heights
-TRAIL = 1.8  # steps that smoke stays behind the fastest thing for each that it rises
-SHADE = 0.4  # fraction of its light that it lacks in front of what is bright
-FROM_THING = 4.5  # thickness of the smoke of a chosen thing
-KEPT = 0.995  # fraction of a plume that rises from one row of its grid to the next
+FOG_BANKS = ((0.25, 0.8, 0.36, 1.5), (1.05, 1.4, 0.4, 1.25))
+"""From far to near: the place from the horizon (0) to the frame's bottom (1), the size of the billows, height and density."""
+VEIL_FRACTION = 0.3  # of an object's smoke that lies in front of the object
+HAZE_OPACITIES = (0.15, 0.6)  # in a close-up, which has little depth, and in a wide shot
+THINNING = 0.88  # fraction of a bank that is missing in front of nearer figures
+FEATHER_UNITS = 10.0  # over which a bank thins out there
+CLEAR_ROWS = (1.05, 0.7)  # frame heights, in which the nearest bank comes to spare figures too
+DEPTH_MARGIN = 0.1  # frame heights by which a figure must stand in front of smoke
+BILLOW_SIZE = 120.0  # units
+DRIFT_SPEED = 90.0  # units a second, for billows of size 1 in a wind of 1
+RISE_SPEED = 105.0  # units a second
+SWIRL_POINTS = 45.0  # of the grid, by which billows push a plume aside
+SOURCE_WIDTH = 0.3  # at the user's point, in frame heights
+MAX_TRAILING = 1.8  # steps that smoke stays behind a fast object, for each step that it rises
+BRIGHT_WALL_SHADE = 0.4  # fraction of its light that smoke loses in front of a bright wall
+OBJECT_SMOKE_DENSITY = 4.5
+PLUME_PERSISTENCE = 0.995  # fraction that rises from one row of the grid to the next
 
 
 class SmokeSettings(Settings):
@@ -56,8 +59,8 @@ class SmokeSettings(Settings):
 def _spot(scene: Scene[SmokeSettings]) -> Spot:
     """Return the source of the plume, or the foot of the fog."""
     height, width = scene.size
-    row, column, grown = pointed(scene) or (0.9 * height, width / 2, 1.0)
-    side = grown * scene.settings.size * SOURCE
+    row, column, scale = pointed(scene) or (0.9 * height, width / 2, 1.0)
+    side = scale * scene.settings.size * SOURCE_WIDTH
     return Spot(row / height, column / height, 2 * side, side, is_foot=True)
 
 
@@ -77,61 +80,60 @@ def _spot(scene: Scene[SmokeSettings]) -> Spot:
 def smoke(scene: Scene[SmokeSettings], canvas: Canvas) -> None:
     """Roll in fog that thickens with distance, or let smoke rise from a region or a point."""
     height = scene.size[0]
-    canvas.amount = steady(scene.amount)
+    canvas.amount = weather_amount(scene.amount)
     color = rgb(scene.settings.color) * min(1.0, 0.5 + 0.47 * scene.brightness)
     if thing := scene.thing:
         source = shrink(thing.matte, scene.grid_size(SPACING))
-        visible = scene.at_thing * (1 - (1 - VEIL) * scene.enlarged(blur(source, 2)))
+        visible = scene.at_thing * (1 - (1 - VEIL_FRACTION) * scene.enlarged(blur(source, 2)))
         # White smoke would vanish in front of a white wall.
         wall = np.average(scene.coarse(scene.base_light), weights=scene.coarse(thing.surroundings))
-        shaded = color * (1 - SHADE * smoothstep(float(wall), 0.5, 0.75))
-        _plume(scene, canvas, shaded, source, visible, thing.lean)
+        shaded = color * (1 - BRIGHT_WALL_SHADE * smoothstep(float(wall), 0.5, 0.75))
+        _draw_plume(scene, canvas, shaded, source, visible, thing.lean)
     elif scene.has_region:
         source = shrink(scene.soft_matte, scene.grid_size(SPACING))
-        visible = np.maximum(scene.behind(scene.box[0].stop + STEP_BACK * height), scene.matte)
-        _plume(scene, canvas, color, source, visible)
+        visible = np.maximum(scene.behind(scene.box[0].stop + DEPTH_MARGIN * height), scene.matte)
+        _draw_plume(scene, canvas, color, source, visible)
     elif point := pointed(scene):
-        row, column, grown = point
+        row, column, scale = point
         rows, columns = scene.grid(SPACING)
-        radius = grown * scene.settings.size * SOURCE * height / 2
-        far = np.hypot(rows - row + radius, columns - column) / radius
-        source = 1 - smoothstep(far, 0.3, 1.3)
-        _plume(scene, canvas, color, source, scene.behind(row + STEP_BACK * height))
+        radius = scale * scene.settings.size * SOURCE_WIDTH * height / 2
+        distance = np.hypot(rows - row + radius, columns - column) / radius
+        source = 1 - smoothstep(distance, 0.3, 1.3)
+        _draw_plume(scene, canvas, color, source, scene.behind(row + DEPTH_MARGIN * height))
     else:
-        _fog(scene, canvas, color)
+        _draw_fog(scene, canvas, color)
 
 
-def _fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None:
+def _draw_fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None:
     """Draw haze, and banks on the ground from far to near. People stand between them."""
     settings = scene.settings
     height = scene.size[0]
     canvas.grade(gain=(0.56, 0.61, 0.68), saturation=0.8)
     canvas.key_light()
     canvas.clouds(color, brightness=0.9, shade=0.12)
-    haze = float(np.interp(1 - scene.close_up, (0, 1), HAZE))
+    haze = float(np.interp(1 - scene.close_up, (0, 1), HAZE_OPACITIES))
     canvas.fog(color, haze * settings.density, brightness=0.88, gusts=0.9)
     rows, _ = scene.grid(SPACING)
     horizon = height * vanishing_row(scene.horizon / height)
-    for number, (near, size, depth, opacity) in enumerate(BANKS):
+    for number, (near, size, depth, opacity) in enumerate(FOG_BANKS):
         foot = horizon + near * (height - horizon)
-        motion = (size * DRIFT * settings.wind, -6 * size)
+        motion = (size * DRIFT_SPEED * settings.wind, -6 * size)
         puffs, light = _billows(scene, f"bank{number}", (0.8 * size, 1.5 * size), motion)
         above = (foot - rows) / (settings.size * height)
-        layer = np.exp(-((above / np.where(above > 0, depth, 0.6 * depth)) ** 2))
-        thick = 0.1 * layer + smoothstep(puffs + 0.4 * layer, 0.55, 1.3) * layer**0.5
-        alpha = canvas.amount * (1 - np.exp(-opacity * settings.density * thick))
+        profile = np.exp(-((above / np.where(above > 0, depth, 0.6 * depth)) ** 2))
+        thickness = 0.1 * profile + smoothstep(puffs + 0.4 * profile, 0.55, 1.3) * profile**0.5
+        alpha = canvas.amount * (1 - np.exp(-opacity * settings.density * thickness))
         # Fog thins out over a figure. An edge would show every error of its matte.
-        hidden = 1 - shrink(
-            scene.behind(foot + STEP_BACK * height if near < 1 else 0), rows.shape[::-1]
-        )
-        hidden = smoothstep(blur(hidden, FEATHER / SPACING), 0.25, 0.9)
+        row = foot + DEPTH_MARGIN * height if near < 1 else 0
+        figures = 1 - shrink(scene.behind(row), rows.shape[::-1])
+        figures = smoothstep(blur(figures, FEATHER_UNITS / SPACING), 0.25, 0.9)
         if near >= 1:
-            hidden *= smoothstep(rows / height, *CLEAR_ROWS)
-        alpha *= 1 - THINNED * hidden
+            figures *= smoothstep(rows / height, *CLEAR_ROWS)
+        alpha *= 1 - THINNING * figures
         canvas.air(color).cover(scene.enlarged(alpha), scene.enlarged(light))
 
 
-def _plume(
+def _draw_plume(
     scene: Scene[SmokeSettings],
     canvas: Canvas,
     color: np.ndarray,
@@ -147,22 +149,22 @@ def _plume(
     settings = scene.settings
     wind = float(np.clip(settings.wind, -1.5, 1.5))
     columns = np.arange(source.shape[1], dtype=np.float32)
+    # Carry the smoke up row by row.
     rising = np.zeros_like(source)
     row = np.zeros_like(columns)
     for number in range(len(source) - 1, -1, -1):
-        row = KEPT * np.interp(
-            columns - wind - TRAIL * lean, columns, cv2.blur(row[None], (5, 1))[0]
-        )
+        widened = cv2.blur(row[None], (5, 1))[0]
+        row = PLUME_PERSISTENCE * np.interp(columns - wind - MAX_TRAILING * lean, columns, widened)
         row += 0.14 * source[number] * (1 - row)
         rising[number] = row
-    puffs, light = _billows(scene, "plume", (1.1, 0.6), (RISE * wind, -RISE))
+    puffs, light = _billows(scene, "plume", (1.1, 0.6), (RISE_SPEED * wind, -RISE_SPEED))
     y, x = np.indices(source.shape, np.float32)
-    swirl = SWIRL * (puffs - 0.5)
-    thick = read(0.7 * rising + 0.3 * source, y + 0.5 * swirl, x + swirl)
-    thick = smoothstep(puffs + 0.4 * thick, 0.4, 1.3) * smoothstep(thick, 0, 0.45)
-    # It is thinner towards the rim, where a region may cut it off.
-    thick *= FROM_THING if scene.thing else 1.1 + 1.2 * source
-    alpha = scene.enlarged(canvas.amount * (1 - np.exp(-settings.density * thick)))
+    swirl = SWIRL_POINTS * (puffs - 0.5)
+    thickness = read(0.7 * rising + 0.3 * source, y + 0.5 * swirl, x + swirl)
+    thickness = smoothstep(puffs + 0.4 * thickness, 0.4, 1.3) * smoothstep(thickness, 0, 0.45)
+    # The smoke is thinner towards the rim, where a region may cut it off.
+    thickness *= OBJECT_SMOKE_DENSITY if scene.thing else 1.1 + 1.2 * source
+    alpha = scene.enlarged(canvas.amount * (1 - np.exp(-settings.density * thickness)))
     alpha *= visible
     canvas.air(color).cover(alpha, light**1.6)
 
@@ -177,15 +179,15 @@ def _billows(
         motion: right and down, units per second.
     """
     rows, columns = scene.grid(SPACING)
-    high, wide = (BILLOW * scene.unit * factor for factor in size)
+    height, width = (BILLOW_SIZE * scene.unit * factor for factor in size)
     right, down = (scene.unit * scene.moment.time * speed for speed in motion)
     at = rows - down, columns - right
-    curl = scene.noise(f"{name} curl", (high, wide), at, period=3.5, octaves=2) - 0.5
-    # Its gradient, turned by a right angle, twists the billows as eddies do.
+    curl = scene.noise(f"{name} curl", (height, width), at, period=3.5, octaves=2) - 0.5
+    # The gradient of this noise, turned by a right angle, twists the billows as eddies do.
     curl /= 8 * SPACING * scene.unit
-    y = at[0] + 0.28 * high * wide * cv2.Sobel(curl, cv2.CV_32F, 1, 0)
-    x = at[1] - 0.2 * high * wide * cv2.Sobel(curl, cv2.CV_32F, 0, 1)
-    wisps = scene.noise(f"{name} wisps", (high / 7, wide / 7), (y, x), period=2, octaves=2)
-    puffs = scene.noise(name, (high, wide), (y, x), period=6) + 0.13 * (wisps - 0.5)
+    y = at[0] + 0.28 * height * width * cv2.Sobel(curl, cv2.CV_32F, 1, 0)
+    x = at[1] - 0.2 * height * width * cv2.Sobel(curl, cv2.CV_32F, 0, 1)
+    wisps = scene.noise(f"{name} wisps", (height / 7, width / 7), (y, x), period=2, octaves=2)
+    puffs = scene.noise(name, (height, width), (y, x), period=6) + 0.13 * (wisps - 0.5)
     slope = cv2.Sobel(blur(puffs, 2.5), cv2.CV_32F, 0, 1) * size[0]
     return puffs, 0.95 + 0.08 * np.tanh(5 * slope)

@@ -1,4 +1,4 @@
-"""Snow: flakes in gusts, over ground that turns white."""
+"""The effect ``snow_wind``: flakes blow through cold fog in four layers, over ground that turns white."""
 
 from collections.abc import Iterator
 
@@ -15,12 +15,12 @@ from soundini.kit import (
     effect,
     rgb,
 )
-from soundini.kit.subject import portrait_sites
-from soundini.kit.volumes import steady
+from soundini.kit.amounts import weather_amount
+from soundini.kit.sites import flag_portraits
 
-AIR = (0.97, 1.0, 1.03)
-SNOW = (0.89, 0.91, 0.94)
-SHADOW = (0.48, 0.54, 0.63)
+AIR_COLOR = (0.97, 1.0, 1.03)
+SNOW_COLOR = (0.89, 0.91, 0.94)
+SHADOW_COLOR = (0.48, 0.54, 0.63)
 FLAKES = (
     Particles("far", 7, 1.2, 0.6, speed=0.5, opacity=0.75, hidden=0.95),
     Particles("middle", 17, 3.6, 1.4, speed=0.8, opacity=0.95, hidden=0.85),
@@ -46,7 +46,7 @@ class SnowSettings(Settings):
     color="#a5b4fc",
     velocity=(0.12, 0.35),
     sway=(0.05, 1.9),
-    place=portrait_sites,
+    place=flag_portraits,
     layer="cover",
     settings=SnowSettings,
 )
@@ -54,16 +54,17 @@ def snow_wind(scene: Scene[SnowSettings], canvas: Canvas) -> Iterator[Layer]:
     """Let it snow, from a few flakes to a blizzard over white ground."""
     settings = scene.settings
     color = rgb(settings.color) * min(1.0, 0.25 + 0.75 * scene.brightness)
-    air = color * AIR
-    canvas.amount = steady(scene.amount)
+    air = color * AIR_COLOR
+    canvas.amount = weather_amount(scene.amount)
     canvas.grade(gain=(0.80, 0.87, 0.96), saturation=0.5, contrast=0.7)
     canvas.key_light()
-    # Beside a portrait, it would settle in patches that come and go.
-    if scene.has_region or scene.sites <= 0.5:
-        canvas.settle(color * SNOW, color * SHADOW)
+    is_portrait = scene.sites > 0.5
+    # Beside a portrait, snow would settle in patches that come and go.
+    if scene.has_region or not is_portrait:
+        canvas.settle(color * SNOW_COLOR, color * SHADOW_COLOR)
     canvas.clouds(air, brightness=0.9, shade=0.155, roughness=0.4)
     canvas.fog(air, 0.55, brightness=0.8, gusts=1.0)
-    yield "light"
+    yield "light"  # so that flakes still show if another effect darkens the scene
     canvas.particles(
         FLAKES,
         air,

@@ -1,4 +1,4 @@
-"""What effects are made of. The names here are public; ``docs/plug-ins.md`` shows how to use them."""
+"""The public building blocks of effects, for the built-in ones and for plug-ins. ``docs/plug-ins.md`` shows their use."""
 
 from soundini.base.pixels import blend, blur, lerp, smoothstep
 from soundini.config.section import Section as Settings
@@ -7,8 +7,7 @@ from soundini.kit.effect import Effect, effect
 from soundini.kit.layout import Shot, Spot
 from soundini.kit.order import Layer
 from soundini.kit.particles import Particles, dots
-from soundini.kit.pointing import pointed
-from soundini.kit.scene import Moment, Scene
+from soundini.kit.scene import Moment, Scene, pointed
 from soundini.kit.settings import Color, Factor, Size, Wind, recolor, rgb
 from soundini.kit.thing import Thing
 

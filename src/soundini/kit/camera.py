@@ -1,4 +1,8 @@
-"""Moving the picture itself: shake, zoom, shock waves, ripples, and plants in the wind."""
+"""Geometric distortions of a frame: camera shake, zoom, refraction, ripples, and plants that bend in the wind.
+
+:class:`~soundini.kit.Canvas` offers them to effects. A *unit* is a pixel of a frame that is 540 pixels high. Shaking a detailed
+frame changes the luminance of large areas, so fast shakes are limited like flashes (WCAG 2.3.1).
+"""
 
 from dataclasses import dataclass, field
 
@@ -8,26 +12,26 @@ import numpy as np
 from soundini.base.pixels import blur, grey, smoothstep
 from soundini.kit.scene import Scene
 
-GUST_SPEED = 450.0  # at which gusts cross the picture, units per second
-STRETCH = 0.2  # share by which bending may stretch or squeeze a picture; more would smear it
-TREE_HEIGHT = 0.25  # from which plants bend fully, picture heights
-SHAKE_PERIOD = 0.06  # seconds from one position of a shaking camera to the next
-ROLL_PERIOD = 0.11  # the same for its angle
-SWAY_PERIOD = 0.22  # the same for both where shaking would flash: under three flashes a second
-SAFE_SWING = 0.07  # of the luminance of a large area, to either side; a flash needs 0.1 from one side to the other
-FIRST_JOLTS = 0.2  # seconds after a hit that are too few for three flashes
-SMEAR_PASSES = 3  # of a zoom blur; each doubles the number of copies
-FRINGE = 0.14  # how much further a shock wave bends blue than green, and green than red
+GUST_SPEED = 450.0  # units per second at which gusts cross the frame
+MAX_STRETCH = 0.2  # fraction by which bending may stretch a frame without smearing it
+FULL_BEND_HEIGHT = 0.25  # frame heights from which plants bend by the whole distance
+SHAKE_SECONDS = 0.06  # from one random position of the camera to the next
+ROLL_SECONDS = 0.11  # from one random angle to the next
+SWAY_SECONDS = 0.22  # for both, where shaking would flash: under three flashes a second
+SAFE_LUMINANCE_SWING = 0.07  # to either side; a flash needs 0.1 from one side to the other
+GRACE_SECONDS = 0.2  # after an onset, which are too short for three flashes
+ZOOM_BLUR_PASSES = 3  # each doubles the number of averaged copies
+DISPERSION = 0.14  # fraction by which blue is refracted more than green, and green more than red
 
 
 @dataclass
-class Move:
-    """How the camera moves, once all else is drawn.
+class CameraMove:
+    """The motion of the camera, which is applied after everything else is drawn.
 
     Args:
         shift: right and down, pixels.
         roll: degrees, around the middle.
-        zoom: affine map of the picture, ``[3, 3]``.
+        zoom: affine map of the frame, ``[3, 3]``.
     """
 
     shift: np.ndarray = field(default_factory=lambda: np.zeros(2))
@@ -35,75 +39,79 @@ class Move:
     zoom: np.ndarray = field(default_factory=lambda: np.eye(3))
 
     def shake(
-        self, scene: Scene, picture: np.ndarray, pixels: float, roll: float, fade: float | None
+        self, scene: Scene, image: np.ndarray, pixels: float, roll: float, fade: float | None
     ) -> None:
-        """Add as much of a shake as the picture bears without flashing, and the rest as a slow sway."""
-        lasting = np.exp(-FIRST_JOLTS / fade) if fade else 1
-        reach = lasting * (abs(pixels) + np.radians(abs(roll)) * max(scene.size) / 3)
-        quick = SAFE_SWING / max(SAFE_SWING, float(reach * _steepest(picture)))
-        for share, least in ((quick, 0), (1 - quick, SWAY_PERIOD)):
-            self.shift += share * pixels * _tremor(scene, "shake", max(SHAKE_PERIOD, least), fade)
-            self.roll += share * roll * _tremor(scene, "roll", max(ROLL_PERIOD, least), fade)[0]
+        """Add as much of a fast shake as is possible without flashing, and the rest as a slow sway."""
+        decay = np.exp(-GRACE_SECONDS / fade) if fade else 1
+        reach = decay * (abs(pixels) + np.radians(abs(roll)) * max(scene.size) / 3)
+        swing = float(reach * _steepest_luminance_slope(image))
+        fast_share = SAFE_LUMINANCE_SWING / max(SAFE_LUMINANCE_SWING, swing)
+        for share, min_period in ((fast_share, 0), (1 - fast_share, SWAY_SECONDS)):
+            jitter = _jitter(scene, "shake", max(SHAKE_SECONDS, min_period), fade)
+            self.shift += share * pixels * jitter
+            jitter = _jitter(scene, "roll", max(ROLL_SECONDS, min_period), fade)
+            self.roll += share * roll * jitter[0]
 
-    def applied(self, picture: np.ndarray) -> np.ndarray:
-        """Return the moved picture, mirrored beyond its border."""
-        height, width = picture.shape[:2]
+    def apply(self, image: np.ndarray) -> np.ndarray:
+        """Return the moved image, mirrored beyond its border."""
+        height, width = image.shape[:2]
         matrix = cv2.getRotationMatrix2D((width / 2, height / 2), self.roll, 1) @ self.zoom
         matrix[:, 2] += self.shift
         corners = np.array([[0, width, 0, width], [0, 0, height, height], [1, 1, 1, 1]])
         if np.abs(matrix @ corners - corners[:2]).max() < 0.02:
-            return picture
-        return cv2.warpAffine(picture, matrix, (width, height), borderMode=cv2.BORDER_REFLECT)
+            return image
+        return cv2.warpAffine(image, matrix, (width, height), borderMode=cv2.BORDER_REFLECT)
 
 
-def warp(picture: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Read a picture at rows and columns, mirrored beyond its border."""
-    return cv2.remap(picture, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+def warp(image: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
+    """Sample an image at rows and columns, mirrored beyond its border."""
+    return cv2.remap(image, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
 
 
-def _steepest(picture: np.ndarray) -> float:
-    """Return the most by which the luminance of an area of a sixth of each side changes if the picture moves by a pixel."""
-    small = cv2.resize(picture, (96, 96)).clip(0, 1)
+def _steepest_luminance_slope(image: np.ndarray) -> float:
+    """Return the most by which a shift of one pixel changes the luminance of an area of a sixth of each side."""
+    small = cv2.resize(image, (96, 96)).clip(0, 1)
     areas = cv2.blur(grey(small**2.2), (16, 16))[8:-7:4, 8:-7:4]
-    return float(np.hypot(*np.gradient(areas, *np.divide(picture.shape[:2], 24))).max())
+    return float(np.hypot(*np.gradient(areas, *np.divide(image.shape[:2], 24))).max())
 
 
-def _tremor(scene: Scene, name: str, period: float, fade: float | None) -> np.ndarray:
-    """Return two numbers in [-1, 1] that take new values in every period. See :meth:`Canvas.shake` for ``fade``."""
-    left = 1.0 if fade is None else float(np.exp(-scene.moment.age / fade))
+def _jitter(scene: Scene, name: str, period: float, fade: float | None) -> np.ndarray:
+    """Return two numbers in [-1, 1] that glide to new random values in every period, and decay after an onset."""
+    decay = 1.0 if fade is None else float(np.exp(-scene.moment.age / fade))
     number, fraction = divmod(scene.moment.time / period, 1)
     before, after = (scene.draws(name, int(number) + k).rng.uniform(-1, 1, 2) for k in (0, 1))
-    return left * (before + fraction * (after - before))
+    return decay * (before + fraction * (after - before))
 
 
 def zoom_matrix(growth: float, row: float, column: float) -> np.ndarray:
-    """Return the affine map that enlarges a picture by a fraction around a point, ``[3, 3]``."""
+    """Return the affine map that enlarges an image by a fraction around a point, ``[3, 3]``."""
     return np.array([[1 + growth, 0, -growth * column], [0, 1 + growth, -growth * row], [0, 0, 1]])
 
 
-def smeared(picture: np.ndarray, growth: float, row: float, column: float) -> np.ndarray:
-    """Blur a picture as if it grew by a fraction around a point while the shutter is open."""
-    levels = cv2.convertScaleAbs(picture, alpha=255)
-    for halving in range(1, SMEAR_PASSES + 1):
+def zoom_blur(image: np.ndarray, growth: float, row: float, column: float) -> np.ndarray:
+    """Blur an image as if it grew by a fraction around a point while the shutter is open."""
+    blurred = cv2.convertScaleAbs(image, alpha=255)
+    for halving in range(1, ZOOM_BLUR_PASSES + 1):
         matrix = zoom_matrix(growth / 2**halving, row, column)[:2]
-        larger = cv2.warpAffine(levels, matrix, levels.shape[1::-1], borderMode=cv2.BORDER_REFLECT)
-        levels = cv2.addWeighted(levels, 0.5, larger, 0.5, 0)
-    return np.divide(levels, 255, dtype=np.float32)
+        size = blurred.shape[1::-1]
+        larger = cv2.warpAffine(blurred, matrix, size, borderMode=cv2.BORDER_REFLECT)
+        blurred = cv2.addWeighted(blurred, 0.5, larger, 0.5, 0)
+    return np.divide(blurred, 255, dtype=np.float32)
 
 
-def refracted(scene: Scene, picture: np.ndarray, down: np.ndarray, right: np.ndarray) -> np.ndarray:
-    """Push a picture by two fields of pixels, with the coloured fringes of a lens."""
-    push = scene.enlarged(cv2.merge([right, down]))
-    places = cv2.merge([*np.indices(scene.size, np.float32)[::-1]])
+def refract(scene: Scene, image: np.ndarray, down: np.ndarray, right: np.ndarray) -> np.ndarray:
+    """Displace an image by offsets in pixels, with chromatic aberration."""
+    offsets = scene.enlarged(cv2.merge([right, down]))
+    identity = cv2.merge([*np.indices(scene.size, np.float32)[::-1]])
     channels = []
-    for number, channel in enumerate(cv2.split(picture)):
-        source = cv2.scaleAdd(push, FRINGE * (1 - number) - 1, places)
+    for number, channel in enumerate(cv2.split(image)):
+        source = cv2.scaleAdd(offsets, DISPERSION * (1 - number) - 1, identity)
         channels.append(warp(channel, *cv2.split(source)[::-1]))
     return cv2.merge(channels)
 
 
-def ripples(scene: Scene, distance: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the rows and columns that each pixel shows through moving water."""
+def ripple_map(scene: Scene, distance: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the row and column that each pixel shows through moving water, which displaces it by some units."""
     unit = scene.unit
     time = scene.moment.time
     rows = np.arange(scene.size[0], dtype=np.float32)[:, None]
@@ -114,22 +122,21 @@ def ripples(scene: Scene, distance: float) -> tuple[np.ndarray, np.ndarray]:
     return reach * down + rows, reach * right + columns
 
 
-def bent_plants(scene: Scene, distance: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the rows and columns that each pixel shows when gusts bend plants. What is rigid stays."""
+def bending_map(scene: Scene, distance: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the row and column that each pixel shows when gusts bend plants by some units. Rigid things stay."""
     plants = scene.coarse_parts("plants")
-    soft = cv2.erode(plants + scene.coarse_parts("sky"), np.ones((3, 3)))
-    tall = np.cumsum(plants[::-1], 0)[::-1] / (TREE_HEIGHT * len(plants))
+    flexible = cv2.erode(plants + scene.coarse_parts("sky"), np.ones((3, 3)))
+    height_above_root = np.cumsum(plants[::-1], 0)[::-1] / (FULL_BEND_HEIGHT * len(plants))
     rows, columns = scene.coarse_grid
-    passing = (
-        rows,
-        columns - np.copysign(GUST_SPEED, distance).item() * scene.unit * scene.moment.time,
-    )
-    gusts = scene.noise("gusts", 300 * scene.unit, passing, octaves=2)
+    travelled = np.copysign(GUST_SPEED, distance).item() * scene.unit * scene.moment.time
+    moving_grid = (rows, columns - travelled)
+    gusts = scene.noise("gusts", 300 * scene.unit, moving_grid, octaves=2)
     twigs = scene.noise("twigs", 30 * scene.unit, period=0.15, octaves=1)
-    bend = blur(smoothstep(soft, 0.5, 0.9), 1) * blur(tall.clip(0, 1), 2) * gusts
+    bend = blur(smoothstep(flexible, 0.5, 0.9), 1) * blur(height_above_root.clip(0, 1), 2) * gusts
     shift = abs(distance) * scene.unit * bend * (0.75 + 0.5 * twigs)
     shift[:, [0, -1]] = 0  # nothing was filmed beyond the border
-    slope = STRETCH * columns
+    # Limit the slope of the shift from both sides.
+    slope = MAX_STRETCH * columns
     shift = np.minimum.accumulate(shift - slope, 1) + slope
     shift = np.minimum.accumulate((shift + slope)[:, ::-1], 1)[:, ::-1] - slope
     rows, columns = np.indices(scene.size, np.float32)

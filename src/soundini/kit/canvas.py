@@ -1,4 +1,9 @@
-"""The canvas that an effect draws on."""
+"""The canvas that an effect draws on: the main interface of the kit.
+
+Its methods hand their work to the kit's other modules. Haze, light and camera motion are collected first, and merged into the
+frame only when its pixels are needed. The end of the class holds the steps that :mod:`soundini.kit.effect` calls around a
+drawing.
+"""
 
 from collections.abc import Iterator, Sequence
 from functools import cached_property
@@ -13,21 +18,21 @@ from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb
 
-UNSEEN = 1e-3  # light that changes no grey level
-SPARSE = 0.03  # fraction of lit pixels below which it is faster to pick them
-UNMOVED = 0.1  # pixels of a push that nobody sees
-SHARP = 3.0  # pixels of smear along the whole picture that nobody sees
+INVISIBLE_LIGHT = 1e-3  # changes no grey level
+SPARSE_FRACTION = 0.03  # of lit pixels, below which indexing them is faster than whole boxes
+INVISIBLE_SHIFT_PIXELS = 0.1
+INVISIBLE_SMEAR_PIXELS = 3.0  # summed over the whole frame
 
 
 class Canvas:
-    """The picture while an effect is drawn into it. Each call goes on top of those before it.
+    """The frame while an effect is drawn into it. Each call draws on top of the earlier ones.
 
     Methods scale what they draw by :attr:`amount`, so their arguments describe the full effect. Lengths are pixels of a frame
-    that is 540 pixels high. A field is a number or an array of any size, which is stretched over the picture.
+    that is 540 pixels high. A field is a number or an array of any size, which is stretched over the frame.
 
     Attributes:
         amount: initially ``scene.amount``. Set it to respond to the sound in another way.
-        opacity: of the whole effect.
+        opacity: the opacity of the whole effect.
         dimmed: fraction of the light that other effects have left since this one began.
     """
 
@@ -36,27 +41,27 @@ class Canvas:
         self.opacity = 1.0
         self.dimmed = 1.0
         self._scene = scene
-        self._given = self._picture = scene.picture
-        self._is_lent = False
+        self._background = self._picture = scene.picture  # the background is never changed
+        self._is_exposed = False  # whether the effect may hold the array of ``picture``
         self._lights: list[tuple[np.ndarray, np.ndarray]] = []
         self._air: volumes.Air | None = None
-        self._move = camera.Move()
+        self._move = camera.CameraMove()
         self._hidden: np.ndarray | None = None
 
     @property
     def picture(self) -> np.ndarray:
         """What has been drawn so far, ``float32 [H, W, 3]``. An effect may change or replace it."""
-        self._is_lent = True
-        return self._own()
+        self._is_exposed = True
+        return self._writable()
 
     @picture.setter
-    def picture(self, picture: np.ndarray) -> None:
-        if picture.shape != self._picture.shape:
-            raise ValueError(f"the picture must be {self._picture.shape}, not {picture.shape}")
+    def picture(self, image: np.ndarray) -> None:
+        if image.shape != self._picture.shape:
+            raise ValueError(f"the picture must be {self._picture.shape}, not {image.shape}")
         self._air = None
         self._lights.clear()
-        self._is_lent = True
-        self._picture = np.ascontiguousarray(picture, np.float32)
+        self._is_exposed = True
+        self._picture = np.ascontiguousarray(image, np.float32)
 
     @cached_property
     def sky(self) -> np.ndarray:
@@ -64,34 +69,34 @@ class Canvas:
         return volumes.open_sky(self._scene)
 
     def air(self, color: RGB) -> volumes.Air:
-        """Return the haze in front of the picture. The amount does not scale it, and successive layers of a colour share it."""
+        """Return the haze in front of the frame. The amount does not scale it, and successive layers of a colour share it."""
         if self._air is None or self._lights or not np.array_equal(self._air.color, rgb(color)):
-            self._flattened()
+            self._flatten()
             self._air = volumes.Air(rgb(color))
         return self._air
 
     def paint(self, alpha: np.ndarray | float, color: RGB, *, row: float | None = None) -> None:
-        """Cover the picture with a colour, or with a picture of any size.
+        """Cover the frame with a colour, or with an image of any size.
 
         Args:
             alpha: a field in [0, 1].
-            row: the row of the ground on which it stands. People, animals and vehicles that are nearer hide it. With 0 they all
-                hide it, and with None none does.
+            row: the row of the ground on which the paint stands. People, animals and vehicles that are nearer hide it. With 0
+                they all hide it, and with None none does.
         """
         alpha = self._field(self.amount * np.clip(alpha, 0, 1), row)
         color = rgb(color)
         if row is not None:
-            decontaminate(self._own(), self._scene.layers.front, alpha)
+            decontaminate(self._writable(), self._scene.layers.front, alpha)
         if color.ndim == 1:
             self.air(color).cover(alpha, 1.0)
         else:
-            self._picture = blend(self._flattened(), self._scene.enlarged(color), alpha)
+            self._picture = blend(self._flatten(), self._scene.enlarged(color), alpha)
 
     def hide(self, alpha: np.ndarray) -> None:
-        """Say that what you have drawn hides the footage, so that a layer is opaque there. This draws nothing.
+        """Declare that what you have drawn hides the footage, so that an exported layer is opaque there. This draws nothing.
 
         Args:
-            alpha: in [0, 1], as wide as the picture. If it has fewer rows, they are the lowest.
+            alpha: in [0, 1], as wide as the frame. If it has fewer rows, they are the lowest.
         """
         if self._hidden is None:
             self._hidden = np.zeros(self._scene.size, np.float32)
@@ -117,8 +122,8 @@ class Canvas:
         """
         strength = self.amount if amount is None else amount
         field = self._field(light, row)
-        if self._is_lent:
-            _add_light(self._own(), field, strength * rgb(color))
+        if self._is_exposed:
+            _add_light(self._writable(), field, strength * rgb(color))
         else:
             self._lights.append((field.copy(), strength * rgb(color)))
 
@@ -132,17 +137,17 @@ class Canvas:
         gain = 1 + self.amount * (rgb(gain) - 1)
         fade = self.amount * (1 - saturation)
         power = self.amount * (contrast - 1)
-        self._picture = grade.graded(self._flattened(), self._scene, gain, fade, power)
+        self._picture = grade.apply_grade(self._flatten(), self._scene, gain, fade, power)
 
     def key_light(self, color: RGB = "white", *, side: float = 1.0) -> None:
-        """Keep a key light on the subject, once the scene is darkened: on the chosen thing, or on large figures.
+        """Keep a key light on the subject of a darkened scene: on the chosen object, or on large figures.
 
         Args:
             side: where the light comes from, from -1 for the left to 1.
         """
         scene = self._scene
         if subject.has_subject(scene):
-            subject.light_subject(self._own(), scene, self.sky, rgb(color), self.amount, side)
+            subject.light_subject(self._writable(), scene, self.sky, rgb(color), self.amount, side)
 
     def fog(
         self, color: RGB, density: float, *, brightness: float = 1.0, gusts: float = 0.0
@@ -154,7 +159,7 @@ class Canvas:
             brightness: factor on the colour, such as ``scene.brightness``.
             gusts: how uneven it is, in [0, 2]. Gusts move with the effect.
         """
-        alpha = volumes.fog(self._scene, self.sky, self.amount * density, gusts)
+        alpha = volumes.fog_alpha(self._scene, self.sky, self.amount * density, gusts)
         self.air(color).cover(alpha, brightness)
 
     def clouds(
@@ -168,7 +173,7 @@ class Canvas:
             roughness: how much fine structure they have.
         """
         if float(self.sky.max()) >= 0.01:
-            thick, _ = volumes.clouds(self._scene, self.sky, roughness, spacing=5)
+            thick = volumes.cloud_thickness(self._scene, self.sky, roughness)
             light = brightness * (1 - shade * np.clip(thick, 0, 1))
             self.air(color).cover(self.amount * self.sky, light)
             self.hide(self.amount * self.sky)
@@ -197,7 +202,7 @@ class Canvas:
         """
         if density > 0:
             layers = [layer.scaled(density, size) for layer in layers]
-            alpha = particles.falling(self._scene, layers, self.amount, wind, fall, sheets)
+            alpha = particles.falling_alpha(self._scene, layers, self.amount, wind, fall, sheets)
             self.air(color).cover(alpha, brightness)
 
     def wet_ground(self, wetness: float = 1.0, *, rings: bool = False) -> None:
@@ -207,55 +212,54 @@ class Canvas:
             rings: whether drops fall into puddles and water.
         """
         if wetness > 0 and float(self._scene.layers.ground.max()) > 0.3:
-            surfaces.wet_ground(self._own(), self._scene, self.amount * wetness, rings)
+            surfaces.wet_ground(self._writable(), self._scene, self.amount * wetness, rings)
 
     def settle(self, color: RGB, shadow: RGB) -> None:
         """Let snow, ash or sand settle on the ground and on ledges, with one colour in the light and one in the shade."""
-        self._picture, cover = surfaces.settled(
-            self._flattened(), self._scene, self.sky, self.amount, rgb(color), rgb(shadow)
+        self._picture, cover = surfaces.cover_with_snow(
+            self._flatten(), self._scene, self.sky, self.amount, rgb(color), rgb(shadow)
         )
         self.hide(cover)
 
     def bend_plants(self, distance: float) -> None:
         """Let gusts push trees and bushes to the right, their tops by up to a distance. Below 0 they bend to the left."""
         if distance and self._scene.coverage("plants") >= 0.01:
-            grid = camera.bent_plants(self._scene, self.amount * distance)
-            self._picture = camera.warp(self._flattened(), *grid)
+            grid = camera.bending_map(self._scene, self.amount * distance)
+            self._picture = camera.warp(self._flatten(), *grid)
             self.sky = camera.warp(self.sky, *grid)
 
     def ripple(self, distance: float) -> None:
-        """Let the picture waver, as if seen through water. The distance is reached at half the amount."""
-        grid = camera.ripples(self._scene, distance * min(1, 2 * self.amount))
-        self._picture = camera.warp(self._flattened(), *grid)
+        """Let the frame waver, as if seen through water. The distance is reached at half the amount."""
+        grid = camera.ripple_map(self._scene, distance * min(1, 2 * self.amount))
+        self._picture = camera.warp(self._flatten(), *grid)
 
     def refract(self, down: np.ndarray, right: np.ndarray) -> None:
-        """Push the picture by two fields of one size, with the coloured fringes of a lens."""
+        """Displace the frame by two fields of one size, with the coloured fringes of a lens."""
         scene = self._scene
-        down, right = (
-            np.asarray(self.amount * scene.unit * each, np.float32) for each in (down, right)
-        )
-        if max(float(np.abs(down).max()), float(np.abs(right).max())) > UNMOVED:
-            self._picture = camera.refracted(scene, self._flattened(), down, right)
+        factor = self.amount * scene.unit
+        down, right = (np.asarray(factor * each, np.float32) for each in (down, right))
+        if max(float(np.abs(down).max()), float(np.abs(right).max())) > INVISIBLE_SHIFT_PIXELS:
+            self._picture = camera.refract(scene, self._flatten(), down, right)
 
     def shake(self, distance: float, *, fade: float | None = None, roll: float = 0.0) -> None:
         """Shake the camera, once all else is drawn. Under a mask nothing shakes, since the rest of the frame could not follow.
 
         Args:
-            fade: seconds after each onset in which it falls to a third, for an effect that ``strikes``.
-            roll: degrees by which it tilts to either side.
+            fade: seconds after each onset in which the shake falls to a third, for an effect that ``strikes``.
+            roll: degrees by which the camera tilts to either side.
         """
         scene = self._scene
         if (distance or roll) and not scene.is_masked:
             pixels = self.amount * distance * scene.unit
-            self._move.shake(scene, self._flattened(), pixels, self.amount * roll, fade)
+            self._move.shake(scene, self._flatten(), pixels, self.amount * roll, fade)
 
     def zoom(
         self, growth: float, at: tuple[float, float] | None = None, *, smear: float = 0.0
     ) -> None:
-        """Enlarge the picture by a fraction, once all else is drawn. Under a mask nothing zooms, as with :meth:`shake`.
+        """Enlarge the frame by a fraction, once all else is drawn. Under a mask nothing zooms, as with :meth:`shake`.
 
         Args:
-            at: row and column of the picture that keep their place, by default the middle.
+            at: row and column of the frame that keep their place, by default the middle.
             smear: fraction by which what is drawn so far is blurred away from there.
         """
         scene = self._scene
@@ -263,69 +267,72 @@ class Canvas:
             return
         at = at or (scene.size[0] / 2, scene.size[1] / 2)
         self._move.zoom = camera.zoom_matrix(self.amount * growth, *at) @ self._move.zoom
-        if self.amount * smear * max(scene.size) > SHARP:
-            self._picture = camera.smeared(self._flattened(), self.amount * smear, *at)
+        if self.amount * smear * max(scene.size) > INVISIBLE_SMEAR_PIXELS:
+            self._picture = camera.zoom_blur(self._flatten(), self.amount * smear, *at)
 
-    def _last_layers(self) -> Iterator[Layer]:
-        """Draw the light and the movement that are left when the effect ends, each after naming its layer."""
+    def _draw_deferred(self) -> Iterator[Layer]:
+        """Draw the light and the camera motion that are left when the effect ends. Yield the layer of each first."""
         if self._lights:
             yield "light"
-            self._flattened()
+            self._flatten()
         move = self._move
         if move.shift.any() or move.roll or not np.array_equal(move.zoom, np.eye(3)):
             yield "lens"
-            self._picture = move.applied(self._flattened())
+            self._picture = move.apply(self._flatten())
 
-    def _go_on(self, picture: np.ndarray) -> None:
-        """Continue in a picture that other effects have drawn into."""
-        before, now = (float(each[::8, ::8].mean()) + 0.01 for each in (self._picture, picture))
+    def _resume(self, image: np.ndarray) -> None:
+        """Continue in a frame that other effects have drawn into since this one paused."""
+        before, now = (float(each[::8, ::8].mean()) + 0.01 for each in (self._picture, image))
         self.dimmed *= min(1.0, now / before)
-        self._given = self._picture = picture
+        self._background = self._picture = image
 
-    def _shown(self, edge: Edge) -> np.ndarray:
-        """Return a new picture without the light that is put off, faded out towards the edge of the region."""
-        picture = self._with_air()
+    def _result(self, edge: Edge) -> np.ndarray:
+        """Return a new frame without the deferred light. The effect fades out towards the edge of its region."""
+        image = self._merge_air()
         if self._scene.is_masked:
-            return blend(self._given, picture, self.opacity * EDGES[edge](self._scene))
+            return blend(self._background, image, self.opacity * EDGES[edge](self._scene))
         if self.opacity < 1:
-            return cv2.addWeighted(picture, self.opacity, self._given, 1 - self.opacity, 0)
-        return picture.copy() if picture is self._given else picture
+            return cv2.addWeighted(image, self.opacity, self._background, 1 - self.opacity, 0)
+        return image.copy() if image is self._background else image
 
-    def _shown_hidden(self, edge: Edge) -> np.ndarray | None:
+    def _hidden_alpha(self, edge: Edge) -> np.ndarray | None:
+        """Return what :meth:`hide` has collected, faded out as the effect is."""
         if self._hidden is None:
             return None
         hidden = self._hidden * self.opacity
         return hidden * EDGES[edge](self._scene) if self._scene.is_masked else hidden
 
-    def _with_air(self) -> np.ndarray:
+    def _merge_air(self) -> np.ndarray:
         if self._air is not None:
             self._picture = self._air.over(self._picture)
             self._air = None
         return self._picture
 
-    def _flattened(self) -> np.ndarray:
-        """Merge air and light into the picture, and return that. It may still be the one that was given."""
-        return self._own() if self._lights else self._with_air()
+    def _flatten(self) -> np.ndarray:
+        """Merge haze and light into the frame and return it. It may still be the background, so do not change it."""
+        return self._writable() if self._lights else self._merge_air()
 
-    def _own(self) -> np.ndarray:
-        """Return the same as a picture that may be changed."""
-        if self._with_air() is self._given:
+    def _writable(self) -> np.ndarray:
+        """Merge haze and light into the frame, and return it as an array that may be changed."""
+        if self._merge_air() is self._background:
             self._picture = self._picture.copy()
         while self._lights:
             _add_light(self._picture, *self._lights.pop(0))
         return self._picture
 
     def _field(self, values: np.ndarray | float, row: float | None) -> np.ndarray:
+        """Stretch a field over the frame, and remove it where figures stand in front of a row."""
         field = self._scene.enlarged(np.atleast_2d(np.asarray(values, np.float32)))
         return field if row is None else field * self._scene.behind(row)
 
 
-def _add_light(picture: np.ndarray, field: np.ndarray, color: np.ndarray) -> None:
-    lit = field > UNSEEN
-    if np.count_nonzero(lit) > SPARSE * lit.size:
-        for box in patches(field, UNSEEN):
-            screen(picture[box], tint(field[box], color))
+def _add_light(image: np.ndarray, field: np.ndarray, color: np.ndarray) -> None:
+    """Screen a field of coloured light over an image, in place."""
+    lit = field > INVISIBLE_LIGHT
+    if np.count_nonzero(lit) > SPARSE_FRACTION * lit.size:
+        for box in patches(field, INVISIBLE_LIGHT):
+            screen(image[box], tint(field[box], color))
         return
     pixels = np.flatnonzero(lit)
-    colors = picture.reshape(-1, 3)
+    colors = image.reshape(-1, 3)
     colors[pixels] += np.clip(field.take(pixels)[:, None] * color, 0, 1) * (1 - colors[pixels])

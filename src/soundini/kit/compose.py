@@ -1,4 +1,9 @@
-"""Draw several effects into one picture."""
+"""Draw the effects of one sound into one frame.
+
+:class:`Composition` builds the :class:`~soundini.kit.Scene` of each effect from the frame, its mattes and the user's region,
+and draws the effects in the order of :mod:`soundini.kit.order`. :mod:`soundini.rendering.drawing.draw` makes one for each
+frame.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -9,27 +14,27 @@ import numpy as np
 from soundini.base.pixels import blend
 from soundini.base.seeds import stable_seed
 from soundini.config.section import Section
-from soundini.kit.effect import Effect, Exposure
+from soundini.kit.effect import Effect, EffectRun
 from soundini.kit.layout import ShotLayout
-from soundini.kit.order import HIGHEST, in_order
-from soundini.kit.region import with_ground
-from soundini.kit.scene import Moment, Scene, matte_of
+from soundini.kit.order import HIGHEST, WorkGroup, draw_in_order
+from soundini.kit.region import relabel_as_ground
+from soundini.kit.scene import Moment, Scene, fade_region
 from soundini.kit.thing import Thing
 from soundini.scene.footage import Seen
 
-FULL_MASK = 3.0
-"""Effects are drawn in full from a third of the mask's feather on, because blending makes the soft edge."""
-NEARLY_ALL = 0.999
-"""A matte that chooses no place, but tells effects that some of the frame cannot follow a shaking camera."""
+MASK_GAIN = 3.0
+"""Effects are drawn in full from a third of the mask's feather on, because blending makes the soft edge later."""
+NO_SHAKE_MATTE = 0.999
+"""A matte just below 1 chooses no region, but tells effects that part of the frame cannot follow a shaking camera."""
 
-# Drawing allocates many temporary pictures. glibc returns freed memory to the system at once, unless a larger piece was freed
-# before, and getting it again takes a third of the time of drawing. So one large piece is freed here. It is never written to.
+# Drawing allocates many temporary images. glibc returns freed memory to the system at once, unless a larger piece was freed
+# before, and getting memory back takes a third of the time of drawing. So one large, untouched piece is freed here.
 np.empty(31 * 2**20, np.uint8)
 
 
 @dataclass(frozen=True)
 class Take:
-    """An effect in one frame. The pictures of several moments are averaged, for motion blur."""
+    """An effect with its settings and amount in one frame. Drawings at several moments are averaged, for motion blur."""
 
     effect: Effect
     settings: Section
@@ -42,18 +47,36 @@ def covered_part(effect: Effect) -> str:
     return next((part for part in ("ground", "sky") if part in effect.needs), "")
 
 
-class Composition:
-    """The effects of one sound in one picture, ``uint8 [H, W, 3]``: a :class:`~soundini.kit.order.Work`.
+class _MotionBlurred(WorkGroup[EffectRun]):
+    """The mean of one effect at several moments, limited to a matte if it has ``bounds``."""
+
+    def __init__(self, take: Take, scene: Scene, bounds: np.ndarray | None) -> None:
+        self.works = [EffectRun(take.effect, replace(scene, moment=each)) for each in take.moments]
+        self.bounds = bounds
+
+    def draw(self, image: np.ndarray, until: int) -> np.ndarray:
+        drawn = (
+            run.draw(image, until) if run.layer <= until else image.copy() for run in self.works
+        )
+        clipped = (np.clip(each, 0, 1, out=each) for each in drawn)
+        mean = next(clipped)
+        for count, each in enumerate(clipped, 2):
+            cv2.accumulateWeighted(each, mean, 1 / count)
+        return mean if self.bounds is None else blend(image, mean, self.bounds)
+
+
+class Composition(WorkGroup[_MotionBlurred]):
+    """The effects of one sound in one frame, which is ``uint8 [H, W, 3]``.
 
     Args:
-        seen: that picture as the source has it, and its mattes. Edges are measured in it.
+        seen: the frame as it was filmed, and its mattes.
         mask: the region, ``float32 [H, W]`` in [0, 1].
-        spread: whether effects that spread may leave the region.
-        layout: None chooses one from this frame alone.
-        is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
-        thing: the object whose matte the mask is.
+        spread: whether effects that declare ``spreads`` may leave the region.
+        layout: of the shot. None chooses one from this frame alone.
+        is_cut_out: whether effects are drawn all over the frame, because the caller cuts out what the mask spares.
+        thing: the chosen object, if the mask is its matte.
         occluders: see :class:`~soundini.kit.Scene`.
-        added: the matte of what the user has added. An effect that chooses one spot is drawn there too.
+        added: the matte of what the user has added to the region. An effect that stands at one spot is drawn there too.
         holds_still: whether the camera must not shake, because the caller puts some of the source back.
     """
 
@@ -72,24 +95,25 @@ class Composition:
         added: np.ndarray | None = None,
         holds_still: bool = False,
     ) -> None:
-        is_masked = FULL_MASK * mask.min() < 1
-        whole = is_cut_out or not is_masked or thing is not None
-        matte = np.full_like(mask, NEARLY_ALL if is_masked or holds_still else 1)
         assert seen.mattes is not None
-        self._seen = seen.picture
+        self._source = seen.picture
         self._filmed = np.multiply(seen.picture, np.float32(1 / 255))
         mattes = seen.mattes if thing is None else seen.mattes.with_figure(thing.matte)
         layers = mattes.layers(self._filmed)
-        if not whole:
-            matte = matte_of(np.minimum(1, FULL_MASK * mask), seed, layers)
-        self._works: list[_Averaged] = []
+        is_masked = MASK_GAIN * mask.min() < 1
+        has_region = is_masked and not is_cut_out and not thing
+        if has_region:
+            matte = fade_region(np.minimum(1, MASK_GAIN * mask), seed, layers)
+        else:
+            matte = np.full_like(mask, NO_SHAKE_MATTE if is_masked or holds_still else 1)
+        self.works = works = []
         for take in takes:
             effect = take.effect
             region = thing.surroundings if thing and not effect.takes_things else matte
-            is_flooded = "ground" in effect.needs and not whole
+            floods_region = has_region and "ground" in effect.needs
             scene = Scene(
                 self._filmed,
-                with_ground(layers, mask) if is_flooded else layers,
+                relabel_as_ground(layers, mask) if floods_region else layers,
                 region,
                 take.amount,
                 stable_seed(seed, *effect.name.encode()) & 0x7FFFFFFF,  # each makes its own choices
@@ -98,72 +122,30 @@ class Composition:
                 thing=thing,
                 occluders=occluders,
             )
-            unbounded = (spread and effect.spreads and not thing) or (whole and region is matte)
-            self._add_work(take, scene, None if unbounded else region)
-            if (
-                added is not None
-                and whole
-                and not thing
-                and effect.spot
-                and not covered_part(effect)
-            ):
-                more = matte_of(np.minimum(1, FULL_MASK * added), seed, layers)
-                self._add_work(take, replace(scene, matte=more), None if effect.spreads else more)
-
-    def _add_work(self, take: Take, scene: Scene, bounds: np.ndarray | None) -> None:
-        exposures = [Exposure(take.effect, replace(scene, moment=each)) for each in take.moments]
-        self._works.append(_Averaged(exposures, bounds))
-
-    @property
-    def layer(self) -> int:
-        return min(work.layer for work in self._works)
-
-    @property
-    def top(self) -> int:
-        return max(work.top for work in self._works)
+            is_bounded = region is not matte or (has_region and not (spread and effect.spreads))
+            works.append(_MotionBlurred(take, scene, region if is_bounded else None))
+            stands_at_spot = effect.spot and not (has_region or thing or covered_part(effect))
+            if added is not None and stands_at_spot:
+                added_matte = fade_region(np.minimum(1, MASK_GAIN * added), seed, layers)
+                scene = replace(scene, matte=added_matte)
+                bounds = None if effect.spreads else scene.matte
+                works.append(_MotionBlurred(take, scene, bounds))
 
     @property
     def scene(self) -> Scene:
         """The scene in which the first effect is drawn."""
-        return self._works[0].exposures[0].scene
+        return self.works[0].works[0].scene
 
     @property
     def hidden(self) -> np.ndarray | None:
-        """How much of the footage the effects have hidden so far, if any."""
+        """The alpha with which the effects hide the footage so far, or None if they hide nothing."""
         alphas = [
-            alpha if work.bounds is None else alpha * work.bounds
-            for work in self._works
-            if (alpha := work.exposures[0].hidden) is not None
+            alpha if effect.bounds is None else alpha * effect.bounds
+            for effect in self.works
+            if (alpha := effect.works[0].hidden) is not None
         ]
         return np.max(alphas, 0) if alphas else None
 
-    def draw(self, picture: np.ndarray, until: int = HIGHEST) -> np.ndarray:
-        drawn = self._filmed if picture is self._seen else np.multiply(picture, np.float32(1 / 255))
-        return cv2.convertScaleAbs(in_order(self._works, drawn, until), alpha=255)
-
-
-@dataclass(frozen=True)
-class _Averaged:
-    """The exposures of one effect, inside its bounds if it has any."""
-
-    exposures: Sequence[Exposure]
-    bounds: np.ndarray | None
-
-    @property
-    def layer(self) -> int:
-        return min(each.layer for each in self.exposures)
-
-    @property
-    def top(self) -> int:
-        return max(each.top for each in self.exposures)
-
-    def draw(self, picture: np.ndarray, until: int) -> np.ndarray:
-        drawn = (
-            each.draw(picture, until) if each.layer <= until else picture.copy()
-            for each in self.exposures
-        )
-        clipped = (np.clip(each, 0, 1, out=each) for each in drawn)
-        result = next(clipped)
-        for count, exposure in enumerate(clipped, 2):
-            cv2.accumulateWeighted(exposure, result, 1 / count)
-        return result if self.bounds is None else blend(picture, result, self.bounds)
+    def draw(self, image: np.ndarray, until: int = HIGHEST) -> np.ndarray:
+        floats = self._filmed if image is self._source else np.multiply(image, np.float32(1 / 255))
+        return cv2.convertScaleAbs(draw_in_order(self.works, floats, until), alpha=255)

@@ -1,4 +1,7 @@
-"""The declaration of an effect."""
+"""The :func:`effect` decorator, the :class:`Effect` record that it makes, and the code that runs an effect's function.
+
+That function may be a generator, which yields the next layer of :mod:`soundini.kit.order` to let other effects draw first.
+"""
 
 import inspect
 import json
@@ -39,56 +42,58 @@ class Effect(Trigger):
     velocity: tuple[float, float]
     sway: tuple[float, float] | None
     spreads: bool
-    takes_things: bool = False
+    takes_things: bool
     flows_along: bool
-    moves_picture: bool = False
+    moves_picture: bool
+    darkens: bool
+    jolts: bool
     edge: Edge
-    layer: Layer = "grade"
+    layer: Layer
     needs: frozenset[str]
-    lingers: float = 0.0
+    lingers: float
     settings: type[Section]
     place: Place | None
-    spot: Locate | None = None
+    spot: Locate | None
 
     @property
     def has_hits(self) -> bool:
-        """Whether it strikes, or flashes with music."""
+        """Whether the effect reacts to onsets: it starts again at each, or flashes with music."""
         return self.strikes or "music" in self.needs
 
     def __call__(self, scene: Scene) -> np.ndarray:
-        """Return the scene's picture with the effect. Values can be slightly outside [0, 1]."""
-        return Exposure(self, scene).draw(scene.picture, HIGHEST)
+        """Return the scene's image with the effect. Values can be slightly outside [0, 1]."""
+        return EffectRun(self, scene).draw(scene.picture, HIGHEST)
 
     def read_settings(self, given: Mapping[str, object]) -> Section:
-        """Return its settings, with those of the user's that it declares.
+        """Return the effect's settings, with the values that the user gave for them. Other names are ignored.
 
         Raises:
             ConfigError: a value is wrong.
         """
-        own = {name: given[name] for name in given.keys() & self.settings.model_fields.keys()}
+        declared = {name: given[name] for name in given.keys() & self.settings.model_fields.keys()}
         try:
-            return settings_from(own, self.settings)
+            return settings_from(declared, self.settings)
         except ConfigError as error:
             raise ConfigError("effect.settings.{why}", why=error) from None
 
     def spot_in(self, scene: Scene) -> Spot | None:
         """Return where the effect stands in a scene, or None if it has no one place there."""
-        with self._blamed():
+        with self._report_plugin_errors():
             return self.spot(replace(scene, effect=self)) if self.spot else None
 
     def sites_in(self, shot: Shot) -> list[Any]:
         """Return the effect's own sites in each frame of a shot, as JSON would give them back."""
         if self.place is None:
             return [None] * len(shot)
-        with self._blamed():
+        with self._report_plugin_errors():
             sites = json.loads(json.dumps(list(self.place(shot)), allow_nan=False))
             if len(sites) != len(shot):
                 raise ValueError(f"it chose sites for {len(sites)} of {len(shot)} frames")
         return sites
 
     @contextmanager
-    def _blamed(self) -> Iterator[None]:
-        """Turn a plug-in's exception into one line. That of a built-in effect is our bug, and keeps its traceback."""
+    def _report_plugin_errors(self) -> Iterator[None]:
+        """Turn a plug-in's exception into one line. An exception in a built-in effect is our bug, and keeps its traceback."""
         try:
             yield
         except Exception as error:
@@ -103,13 +108,11 @@ class Effect(Trigger):
             ) from error
 
 
-class Exposure:
-    """An effect that is being drawn at one moment: a :class:`~soundini.kit.order.Work`.
-
-    Its scene shows the picture in which it begins.
+class EffectRun:
+    """One effect that is being drawn at one moment: a :class:`~soundini.kit.order.Work`.
 
     Attributes:
-        hidden: how much of the footage it has said that it hides.
+        hidden: the alpha with which the effect has declared that it hides the footage, see :meth:`Canvas.hide`.
     """
 
     def __init__(self, effect: Effect, scene: Scene) -> None:
@@ -117,38 +120,36 @@ class Exposure:
         self.effect = effect
         self.scene = scene
         self.hidden: np.ndarray | None = None
-        self._begun: tuple[Canvas, Iterator[int]] | None = None
+        self._paused: tuple[Canvas, Iterator[Layer]] | None = None
 
-    def draw(self, picture: np.ndarray, until: int) -> np.ndarray:
+    def draw(self, image: np.ndarray, until: int) -> np.ndarray:
         effect = self.effect
-        if self._begun:
-            self._begun[0]._go_on(picture)
-        canvas, layers = self._begun or self._begin(picture)
-        with effect._blamed():
+        if self._paused:
+            canvas, steps = self._paused
+            canvas._resume(image)
+        else:
+            settings = effect.settings() if self.scene.settings is None else self.scene.settings
+            scene = replace(self.scene, picture=image, effect=effect, settings=settings)
+            canvas = Canvas(scene)
+            steps = self._steps(scene, canvas)
+        with effect._report_plugin_errors():
             while self.layer <= until:
                 self.top = self.layer
-                self.layer = max(self.layer, next(layers, HIGHEST + 1))
-            picture, self.hidden = canvas._shown(effect.edge), canvas._shown_hidden(effect.edge)
-            if effect.package and not np.isfinite(picture).all():
+                self.layer = max(self.layer, next(map(_layer_index, steps), HIGHEST + 1))
+            image, self.hidden = canvas._result(effect.edge), canvas._hidden_alpha(effect.edge)
+            if effect.package and not np.isfinite(image).all():
                 raise ValueError("it drew values that are not finite")
-        self._begun = (canvas, layers) if self.layer <= HIGHEST else None
-        return picture
+        self._paused = (canvas, steps) if self.layer <= HIGHEST else None
+        return image
 
-    def _begin(self, picture: np.ndarray) -> tuple[Canvas, Iterator[int]]:
-        effect = self.effect
-        settings = effect.settings() if self.scene.settings is None else self.scene.settings
-        scene = replace(self.scene, picture=picture, effect=effect, settings=settings)
-        canvas = Canvas(scene)
-
-        def names() -> Iterator[Layer]:
-            if isinstance(steps := effect.draw(scene, canvas), Iterator):
-                yield from steps
-            yield from canvas._last_layers()
-
-        return canvas, map(_number, names())
+    def _steps(self, scene: Scene, canvas: Canvas) -> Iterator[Layer]:
+        """Run the effect's function, and pause before each later layer that it or its canvas asks for."""
+        if isinstance(steps := self.effect.draw(scene, canvas), Iterator):
+            yield from steps
+        yield from canvas._draw_deferred()
 
 
-def _number(layer: Layer) -> int:
+def _layer_index(layer: Layer) -> int:
     if layer not in LAYERS:
         raise ValueError(f"the layer {layer!r} must be one of {[*LAYERS]}")
     return LAYERS.index(layer)
@@ -168,6 +169,8 @@ def effect(
     takes_things: bool = False,
     flows_along: bool = False,
     moves_picture: bool = False,
+    darkens: bool = False,
+    jolts: bool = False,
     edge: Edge = "parts",
     layer: Layer = "grade",
     needs: Iterable[str] = (),
@@ -193,8 +196,12 @@ def effect(
         takes_things: whether it gets the whole frame when the user chooses an object, and finds that in ``scene.thing``.
             Otherwise its region is the object's surroundings.
         flows_along: whether it moves along the longer side of its region.
-        moves_picture: whether it shakes, zooms or displaces much of the picture. A transparent layer cannot hold that as a
-            movement, only as a copy of the moved picture.
+        moves_picture: whether it shakes, zooms or displaces much of the frame. A transparent layer cannot hold that as a
+            movement, only as a copy of the moved image.
+        darkens: whether it darkens the scene fully at a low level already, so as not to flicker. An ``effect.amount`` below 1
+            then lowers its opacity too.
+        jolts: whether it shakes the frame hard at a low level already. A lower opacity would show two frames at once, so an
+            ``effect.amount`` below 1 lowers its level further instead.
         edge: how it fades out inside a chosen region. ``parts`` fades only where the region cuts through the sky, the ground
             or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere, unless the region follows the outline of a
             part; ``none`` is for what has an edge of its own.
@@ -216,7 +223,7 @@ def effect(
         raise ValueError(f"the color {color!r} must be written as #rrggbb")
     if edge not in EDGES:
         raise ValueError(f"the edge {edge!r} must be one of {[*EDGES]}")
-    _number(layer)
+    _layer_index(layer)
     if isinstance(words, str) or isinstance(needs, str):
         raise TypeError("words and needs must be collections of strings")
     settings()  # fails if a default is missing
@@ -238,6 +245,8 @@ def effect(
             takes_things=takes_things,
             flows_along=flows_along,
             moves_picture=moves_picture,
+            darkens=darkens,
+            jolts=jolts,
             edge=edge,
             layer=layer,
             needs=frozenset(needs) | ({"layout"} if place else set()),
@@ -249,7 +258,7 @@ def effect(
             package=module.partition(".")[0],
         )
         if module.startswith("soundini.effects."):
-            # The words and strikes of a built-in effect stand in sound/hearing/triggers.csv.
+            # How a built-in effect follows the sound is declared in sound/hearing/triggers.csv.
             return replace(declared, **vars(builtin_triggers()[name]))
         return declared
 

@@ -1,47 +1,51 @@
-"""Flashes, as criterion 2.3.1 of WCAG 2.2 defines them: two opposite changes of the relative luminance of a large area."""
+"""Detect flashes, which can cause seizures, as criterion 2.3.1 of WCAG 2.2 defines them.
+
+A flash is a pair of opposite changes of the relative luminance in a large area. The flash guard of drawn edits and
+:func:`~soundini.kit.testing.check_effect` both count them with this module.
+"""
 
 import cv2
 import numpy as np
 
-MOST_FLASHES = 3  # in a second
-HALVES = 12  # along each side; an area of two by two is a quarter of the field of view that counts
-LUMINANCE = np.array([0.2126, 0.7152, 0.0722])
-FLASH_STEP = 0.1
-BRIGHTEST_DARK = 0.8  # luminance above which changes are no flashes
+MAX_FLASHES_PER_SECOND = 3
+GRID_CELLS = 12  # along each side; two by two cells are a large area in the sense of WCAG
+LUMINANCE_WEIGHTS = np.array([0.2126, 0.7152, 0.0722])
+FLASH_LUMINANCE_STEP = 0.1
+MAX_DARK_LUMINANCE = 0.8  # a change counts only if its darker side is below this
 
 
-def linear(values: np.ndarray) -> np.ndarray:
+def srgb_to_linear(values: np.ndarray) -> np.ndarray:
     return ((np.clip(values, 0, 1) + 0.055) / 1.055) ** 2.4
 
 
 def area_colors(light: np.ndarray) -> np.ndarray:
-    """Return the mean linear light of large areas that overlap by half: ``[H, W, 3]`` -> ``[HALVES - 1, HALVES - 1, 3]``."""
-    halves = cv2.resize(light, (HALVES, HALVES), interpolation=cv2.INTER_AREA)
-    return cv2.blur(halves, (2, 2))[1:, 1:]
+    """Return the mean linear light of large areas that overlap by half: ``[H, W, 3]`` -> ``[11, 11, 3]``."""
+    cells = cv2.resize(light, (GRID_CELLS, GRID_CELLS), interpolation=cv2.INTER_AREA)
+    return cv2.blur(cells, (2, 2))[1:, 1:]
 
 
 def luminance_of(colors: np.ndarray) -> np.ndarray:
-    return np.minimum(colors @ LUMINANCE, BRIGHTEST_DARK + FLASH_STEP)
+    return np.minimum(colors @ LUMINANCE_WEIGHTS, MAX_DARK_LUMINANCE + FLASH_LUMINANCE_STEP)
 
 
 class Reversals:
-    """Follows values over time, and finds where they go a step against their last direction."""
+    """Follows an array of values over time, and finds where one moves by at least ``step`` against its last direction."""
 
     def __init__(self, first: np.ndarray, step: float) -> None:
         self._step = step
         self._low = self._high = first
-        self._way = np.zeros(first.shape)
+        self._direction = np.zeros(first.shape)
 
-    def of(self, values: np.ndarray) -> np.ndarray:
-        """Return where the next values would turn up (1) or down (-1), and 0 elsewhere."""
-        up = (self._way <= 0) & (values - self._low >= self._step)
-        down = (self._way >= 0) & (self._high - values >= self._step)
+    def peek(self, values: np.ndarray) -> np.ndarray:
+        """Return where the next values would turn up (1) or down (-1), and 0 elsewhere, without recording them."""
+        up = (self._direction <= 0) & (values - self._low >= self._step)
+        down = (self._direction >= 0) & (self._high - values >= self._step)
         return np.where(up, 1, -1 * down)
 
     def add(self, values: np.ndarray) -> np.ndarray:
-        """Go on to the next values, and return where they turn."""
-        turns = self.of(values)
-        self._way = np.where(turns, turns, self._way)
+        """Record the next values, and return where they turn."""
+        turns = self.peek(values)
+        self._direction = np.where(turns, turns, self._direction)
         self._low = np.where(turns < 0, values, np.minimum(self._low, values))
         self._high = np.where(turns > 0, values, np.maximum(self._high, values))
         return turns != 0

@@ -1,4 +1,7 @@
-"""The colour grade of a scene whose daylight changes."""
+"""The colour grade of a scene whose daylight changes, behind :meth:`soundini.kit.Canvas.grade`.
+
+Two things need more than a colour matrix: blue water turns grey with the sky, and lamps stay bright when the daylight goes.
+"""
 
 import cv2
 import numpy as np
@@ -7,58 +10,64 @@ from soundini.base.pixels import LUMA, blend, blur, grey, patches, scale, smooth
 from soundini.kit.scene import Scene
 from soundini.scene.parts import LIVING, PARTS
 
-DUSK = (0.28, 0.38)  # mean light at dusk and by day, when bright things are sunlit and no lamps
-NEVER_LAMPS = ("ground", "water", "mountain", *LIVING)
+DUSK_LUMINANCES = (0.28, 0.38)  # between which bright things count less and less as lamps
+NON_LAMP_PARTS = ("ground", "water", "mountain", *LIVING)
 
 
-def graded(
-    picture: np.ndarray, scene: Scene, gain: np.ndarray, fade: float, power: float
+def apply_grade(
+    image: np.ndarray, scene: Scene, gain: np.ndarray, desaturation: float, contrast_power: float
 ) -> np.ndarray:
-    """Return a picture in another daylight.
+    """Return an image in another daylight.
 
     Args:
-        fade: fraction of the saturation that is lost.
-        power: exponent of the local light that the picture is multiplied by. Below 0, sunlight and shadow come closer.
+        gain: factor on red, green and blue.
+        desaturation: fraction of the saturation that is lost.
+        contrast_power: exponent of the local luminance that multiplies the image. Below 0, sunlight and shadow come closer.
     """
-    matrix = (1 - fade) * np.eye(3) + fade * np.ones((3, 1)) * LUMA
-    faded = cv2.transform(picture, (gain[:, None] * matrix).astype(np.float32))
-    if fade > 0 and scene.coverage("water") > 0.01:
-        _grey_water(scene, faded, fade, gain / max(float(gain.mean()), 1e-3))
-    usual = max(0.05, float(grey(scene.picture[::8, ::8]).mean()))
-    if power:
-        factors = ((np.linspace(0, 1, 256).clip(0.04) / usual) ** power).astype(np.float32)
+    matrix = (1 - desaturation) * np.eye(3) + desaturation * np.ones((3, 1)) * LUMA
+    graded = cv2.transform(image, (gain[:, None] * matrix).astype(np.float32))
+    if desaturation > 0 and scene.coverage("water") > 0.01:
+        _desaturate_water(scene, graded, desaturation, gain / max(float(gain.mean()), 1e-3))
+    mean_luminance = max(0.05, float(grey(scene.picture[::8, ::8]).mean()))
+    if contrast_power:
+        relative = np.linspace(0, 1, 256).clip(0.04) / mean_luminance
+        factors = (relative**contrast_power).astype(np.float32)
         levels = cv2.convertScaleAbs(scene.base_light, alpha=255)
-        for rows in strips(faded):
-            scale(faded[rows], cv2.LUT(levels[rows], factors), out=faded[rows])
-    return _keep_lamps(scene, picture, faded, usual)
+        for rows in strips(graded):
+            scale(graded[rows], cv2.LUT(levels[rows], factors), out=graded[rows])
+    return _keep_lamps(scene, image, graded, mean_luminance)
 
 
-def _grey_water(scene: Scene, faded: np.ndarray, fade: float, color: np.ndarray) -> None:
-    """Fade blue water in place, because its blue is the sky's."""
-    near = blur(scene.layers.shares[PARTS.index("water")].astype(np.float32), 4)
-    near = scene.enlarged(fade * np.minimum(2 * near, 1))
-    for box in patches(near, 0.01):
+def _desaturate_water(
+    scene: Scene, graded: np.ndarray, desaturation: float, color: np.ndarray
+) -> None:
+    """Desaturate blue water further, in place, because its blue is a reflection of the sky."""
+    weight = blur(scene.layers.shares[PARTS.index("water")].astype(np.float32), 4)
+    weight = scene.enlarged(desaturation * np.minimum(2 * weight, 1))
+    for box in patches(weight, 0.01):
         blue = smoothstep(scene.picture[box][..., 2] - scene.picture[box][..., 0], 0, 0.15)
-        faded[box] = blend(faded[box], tint(grey(faded[box]), color), blue * near[box])
+        graded[box] = blend(graded[box], tint(grey(graded[box]), color), blue * weight[box])
 
 
-def _keep_lamps(scene: Scene, picture: np.ndarray, dark: np.ndarray, usual: float) -> np.ndarray:
-    """Keep fires and lamps bright in a dark scene. They are recognised by their warm colour."""
-    brightest = max(0.6, 2.2 * usual)
-    dusk = 1 - float(smoothstep(usual, *DUSK))
+def _keep_lamps(
+    scene: Scene, image: np.ndarray, graded: np.ndarray, mean_luminance: float
+) -> np.ndarray:
+    """Restore fires and lamps in the graded image of a dark scene. They are recognised by their warm colour."""
+    threshold = max(0.6, 2.2 * mean_luminance)
+    dusk = 1 - float(smoothstep(mean_luminance, *DUSK_LUMINANCES))
     if dusk == 0:
-        return dark
+        return graded
     small = scene.coarse(scene.picture)
-    may_shine = 1 - scene.coarse_parts(*NEVER_LAMPS)
-    bright = may_shine * smoothstep(grey(small), brightest - 0.2, brightest + 0.1)
+    may_shine = 1 - scene.coarse_parts(*NON_LAMP_PARTS)
+    bright = may_shine * smoothstep(grey(small), threshold - 0.2, threshold + 0.1)
     # The middle of a flame is white, so its surroundings count.
     warm = blur(np.maximum(small[..., 0] - small[..., 2], 0) * bright, 12)
     lamps = dusk * may_shine * smoothstep(warm / (blur(bright, 12) + 0.005), 0.05, 0.12)
     if not lamps.any():
-        return dark
+        return graded
     lamps = scene.enlarged(lamps)
-    for box in patches(scene.base_light, brightest - 0.2):
-        shines = lamps[box] * smoothstep(scene.base_light[box], brightest - 0.2, brightest + 0.1)
+    for box in patches(scene.base_light, threshold - 0.2):
+        shines = lamps[box] * smoothstep(scene.base_light[box], threshold - 0.2, threshold + 0.1)
         if shines.any():
-            dark[box] = blend(dark[box], picture[box], shines)
-    return dark
+            graded[box] = blend(graded[box], image[box], shines)
+    return graded

@@ -1,4 +1,8 @@
-"""Coloured light that falls on the scene, and the glow around its sources."""
+"""Coloured light that falls on a darkened scene, and the glow around its sources, such as beacons, fireworks and fireflies.
+
+Light is smooth, so it is computed on the *light grid*, ``scene.grid(LIGHT_SPACING)``. A *unit* is a pixel of a frame that is
+540 pixels high, and *figures* are people, animals and vehicles.
+"""
 
 from collections.abc import Sequence
 
@@ -10,64 +14,67 @@ from soundini.base.resize import shrink
 from soundini.kit.canvas import Canvas
 from soundini.kit.scene import Scene
 
-SPACING = 4  # units between the points of the grid on which light is computed
-PALE = 0.35  # fraction of their colour that things lose, since nothing reflects one colour only
-SKY_LIGHT = 0.3  # fraction of the light that the air sends back
-SHEEN = 0.02  # light that even black things reflect
+LIGHT_SPACING = 4  # units between the points of the light grid
+DESATURATION = 0.35  # of lit things, since nothing reflects one colour only
+SKY_REFLECTANCE = 0.3
+BLACK_REFLECTANCE = 0.02
 
 
 def illuminate(scene: Scene, canvas: Canvas, light: np.ndarray) -> None:
-    """Let light fall on a picture that may have been darkened. Things reflect it as they reflected the daylight.
+    """Let light fall on the canvas, which may have been darkened. Things reflect the light as they reflected the daylight.
 
-    The sky takes a little of it, with a wide fade: a sharp one would show every error of the skyline as a rim.
+    The sky reflects little, and fades in widely: a sharp edge would show every error of the skyline as a rim.
 
     Args:
-        light: red, green and blue on the grid of light, regardless of the amount.
+        light: red, green and blue on the light grid. The canvas's amount does not scale it.
     """
-    picture = canvas.picture
-    day, now = (each[::8, ::8].mean((0, 1)) + 0.01 for each in (scene.filmed, picture))
-    pale = (1 - PALE) * np.eye(3) + PALE * np.ones((3, 1)) * LUMA
-    reflected = cv2.transform(picture, np.column_stack([pale * day / now, np.full(3, SHEEN)]))
-    cv2.min(
-        reflected, scene.filmed + np.float32(4 * SHEEN), reflected
-    )  # the subject is lit already
-    sky = glow(scene, canvas.sky, ((1, 24),)) * (1 - figures(scene))
-    cv2.multiply(reflected, scene.enlarged(scale(light, (1 - SKY_LIGHT) * sky - 1)), reflected)
-    # The picture approaches white, so that strong light keeps the structure of what it falls on.
+    image = canvas.picture
+    daylight, current = (each[::8, ::8].mean((0, 1)) + 0.01 for each in (scene.filmed, image))
+    desaturate = (1 - DESATURATION) * np.eye(3) + DESATURATION * np.ones((3, 1)) * LUMA
+    undarken = desaturate * daylight / current
+    reflected = cv2.transform(image, np.column_stack([undarken, np.full(3, BLACK_REFLECTANCE)]))
+    # A key light has kept the subject bright, so its reflectance would be overestimated.
+    cv2.min(reflected, scene.filmed + np.float32(4 * BLACK_REFLECTANCE), reflected)
+    sky = halo_around(scene, canvas.sky, ((1, 24),)) * (1 - figure_matte(scene))
+    negative_light = scene.enlarged(scale(light, (1 - SKY_REFLECTANCE) * sky - 1))
+    cv2.multiply(reflected, negative_light, reflected)
+    # Each pixel approaches white exponentially, so that strong light keeps the structure of what it falls on.
     cv2.exp(reflected, reflected)
-    reflected *= 1 - picture
-    np.subtract(1, reflected, out=picture)
+    reflected *= 1 - image
+    np.subtract(1, reflected, out=image)
 
 
-def figures(scene: Scene) -> np.ndarray:
-    """Return people, animals and vehicles on the grid of light."""
-    return shrink(scene.layers.front, scene.grid_size(SPACING))
+def figure_matte(scene: Scene) -> np.ndarray:
+    """Return the matte of figures on the light grid."""
+    return shrink(scene.layers.front, scene.grid_size(LIGHT_SPACING))
 
 
-def facing_right(scene: Scene) -> np.ndarray:
-    """Guess how surfaces are turned, from -1 for left to 1 for right, on the grid of light.
+def surface_facing(scene: Scene) -> np.ndarray:
+    """Guess which way surfaces face, from -1 for left to 1 for right, on the light grid.
 
-    Figures are taken to be round, and what is brighter to stand out.
+    The guess takes figures to be round, and brighter places to stand out.
     """
-    solid = figures(scene)
-    light = grey(scene.layers.pyramid.shrunk(solid.shape[::-1]))
-    round_body = 0.3 * blur(solid, 2) + 3.2 * blur(solid, 9)
-    slope = solid**2 * cv2.Sobel(round_body, cv2.CV_32F, 1, 0)
-    slope += (0.3 + 1.1 * solid) * cv2.Sobel(blur(light, 2), cv2.CV_32F, 1, 0)
+    figures = figure_matte(scene)
+    luminance = grey(scene.layers.pyramid.shrunk(figures.shape[::-1]))
+    round_body = 0.3 * blur(figures, 2) + 3.2 * blur(figures, 9)
+    slope = figures**2 * cv2.Sobel(round_body, cv2.CV_32F, 1, 0)
+    slope += (0.3 + 1.1 * figures) * cv2.Sobel(blur(luminance, 2), cv2.CV_32F, 1, 0)
     return np.tanh(-slope)
 
 
-def glow(scene: Scene, light: np.ndarray, halos: Sequence[tuple[float, float]]) -> np.ndarray:
-    """Return the glow around lights, a field or a picture, on the grid of light.
+def halo_around(
+    scene: Scene, light: np.ndarray, halos: Sequence[tuple[float, float]]
+) -> np.ndarray:
+    """Return the glow around the lights in a grey or coloured image, on the light grid.
 
     Args:
-        halos: the brightness of each, and its width in units, from narrow to wide.
+        halos: the brightness of each halo and its sigma in units, from narrow to wide.
     """
-    size = scene.grid_size(SPACING)
+    size = scene.grid_size(LIGHT_SPACING)
     small = shrink(light, size).astype(np.float32)
     total = np.zeros_like(small)
     for brightness, width in halos:
-        spacing = max(SPACING, width / 2)
+        spacing = max(LIGHT_SPACING, width / 2)
         small = shrink(small, scene.grid_size(spacing))
         total += brightness * cv2.resize(blur(small, width / spacing), size)
     return total

@@ -1,4 +1,9 @@
-"""What is chosen once for a whole shot, so that effects stay in their places."""
+"""What is decided once for a whole shot, so that effects stay in their places from frame to frame.
+
+A :class:`Shot` holds a few parsed frames, its *views*. From these it derives a :class:`ShotLayout`: the horizon, and maps of
+the sky, the ground and the walls. A *share* is the probability with which the scene parser sees a part, such as ``sky``, at a
+pixel. *Figures* are people, animals and vehicles.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,29 +17,21 @@ from soundini.base.resize import shrink
 from soundini.scene.framing import Framing
 from soundini.scene.parts import FOREGROUND, total_share
 
-GRID_ROWS = 54
-"""Rows of the grid on which a shot's frames are judged."""
+GRID_ROWS = 54  # of the small grid on which views are judged
 
-HORIZON_SHARE = 0.15
-"""Share of a row that must be ground or water, or sky, for the row to count as such."""
-DEFAULT_HORIZON = 0.45
-"""Horizon of a frame without ground and sky, as a share of its height."""
-WIDE_GROUND = 0.2
-"""Frame heights that a stretch of ground must have to count although something hides its near end."""
-SURE_GROUND = 0.65
-"""Probability from which a cell certainly shows ground or water. Far slopes stay below it."""
+MIN_ROW_COVERAGE = 0.15  # from which a row counts as ground, or as sky
+DEFAULT_HORIZON = 0.45  # frame heights, in a frame without ground and sky
+DEEP_GROUND_HEIGHT = 0.2  # frame heights from which ground counts even behind a hedge
+CERTAIN_GROUND_SHARE = 0.65  # far slopes stay below it
 
-WHITE = 0.75
-"""Darkest channel from which a colour is white."""
+WHITE_LEVEL = 0.75  # of the darkest channel, from which a colour is white
 
-RETURN = 0.002
-"""Fraction by which a tracked point returns to its first scale in each frame, so that errors do not add up."""
+SCALE_RELAXATION = 0.002  # per frame, towards a tracked point's first scale; errors do not add up
 
-SCALES = (0.05, 5.0)
-"""Limits of a tracked point's scale."""
+MIN_SCALE = 0.05  # of a tracked point
+MAX_SCALE = 5.0
 
-FAST_GROWTH = 0.03
-"""Growth in one frame from which the ground moves clearly differently at the two ends of a step."""
+FAST_GROWTH = 0.03  # per frame, from which the ground's speed differs between the ends of a step
 
 GroundMotion = Callable[[int, float, float], tuple[float, float, float]]
 """Takes a frame, a row and a column. Returns how the ground there moves to the next frame: right, down, and relative growth."""
@@ -46,9 +43,9 @@ class View:
 
     Args:
         picture: of any size, ``[H, W, 3]`` in [0, 1] or ``uint8``.
-        shares: see :class:`soundini.scene.layers.Layers`.
+        shares: the share of each part at each pixel, ``[parts, h, w]``.
         camera: shift of the scene since the shot's first frame (right, down), frame heights.
-        frame: its number in the shot.
+        frame: the number of the frame in the shot.
     """
 
     picture: np.ndarray
@@ -57,13 +54,13 @@ class View:
     frame: int = 0
 
     def on_grid(self, values: np.ndarray) -> np.ndarray:
-        """Shrink a field or a picture to :data:`GRID_ROWS` rows."""
+        """Shrink a field or an image to :data:`GRID_ROWS` rows."""
         height, width = self.picture.shape[:2]
         return shrink(values, (max(2, round(GRID_ROWS * width / height)), GRID_ROWS))
 
     @cached_property
     def colors(self) -> np.ndarray:
-        """The picture on the grid, in [0, 1]."""
+        """The frame on the grid, in [0, 1]."""
         colors = self.on_grid(self.picture).astype(np.float32)
         return colors / 255 if self.picture.dtype == np.uint8 else colors
 
@@ -73,9 +70,9 @@ class View:
 
     @property
     def horizon(self) -> float:
-        """The first row with ground, or else the last with sky, frame heights."""
+        """The first row with ground, or else the last row with sky, in frame heights."""
         ground, sky = (
-            np.flatnonzero((total_share(self.shares, *names) > 0.5).mean(1) > HORIZON_SHARE)
+            np.flatnonzero((total_share(self.shares, *names) > 0.5).mean(1) > MIN_ROW_COVERAGE)
             for names in (("ground", "water"), ("sky",))
         )
         rows = [*ground[:1], *sky[-1:] + 1]
@@ -84,7 +81,7 @@ class View:
 
 @dataclass(frozen=True, eq=False)
 class SceneMap:
-    """Values at the places of a scene, on a grid with :data:`GRID_ROWS` rows in a frame height.
+    """A map of a shot's scene, which stays still while the camera moves. It has :data:`GRID_ROWS` rows to a frame height.
 
     Args:
         values: ``[rows, columns]``.
@@ -96,7 +93,7 @@ class SceneMap:
 
     @classmethod
     def total(cls, fields: Sequence[np.ndarray], shifts: np.ndarray) -> SceneMap:
-        """Add up fields of frames where they overlap. ``shifts`` are those of the scene in each, in rows and columns."""
+        """Add up the fields of several views, each shifted back by the scene's shift in rows and columns."""
         first = -shifts.max(0)
         total = np.zeros(np.array(fields[0].shape) - shifts.min(0) - first, np.float32)
         for values, (top, left) in zip(fields, -shifts - first, strict=True):
@@ -109,7 +106,7 @@ class SceneMap:
         return cls(cls.total(fields, shifts).values / (count.values + 1e-6), count.first)
 
     def at(self, rows: np.ndarray | float, columns: np.ndarray) -> np.ndarray:
-        """Return the values at rows and columns of the first frame, in frame heights. The last ones go on beyond the ends."""
+        """Look up rows and columns of the shot's first frame, in frame heights. The map's border repeats beyond its ends."""
         row = (np.floor(GRID_ROWS * np.asarray(rows)) - self.first[0]).astype(int)
         column = (np.floor(GRID_ROWS * columns) - self.first[1]).astype(int)
         high, wide = self.values.shape
@@ -118,29 +115,29 @@ class SceneMap:
 
 @dataclass(frozen=True, eq=False)
 class ShotLayout:
-    """The layout of a shot, in one of its frames. Fractions of the picture are medians over the shot.
+    """The layout of a shot in one of its frames. Jobs store these fields. Fractions of the frame are medians over the shot.
 
     Args:
         horizon: row where the ground begins, frame heights, before the camera's shift is added.
-        sky: fraction of the picture that is open sky.
-        water: fraction that is open water. What is all white is snow that was taken for water.
+        sky: fraction of the frame that is open sky.
+        water: fraction that is open water. White water is left out, because it is snow that the parser mistook.
         ground: fraction that certainly is ground or water. Only the lower half counts, because a far field behind a wall gives
             water no place.
-        open: how much sky is seen in each column, or at least nothing in front.
-        low: how much free ground and water is seen at each point.
-        rise: how far a zoom has raised the horizon, which includes this.
+        open: a map with one row: how much of the frame's upper half is sky in each column, or at least free of figures.
+        low: a map of the ground and the water.
+        rise: how far a zoom has raised the horizon. ``horizon`` includes it.
         zoom: how large the scene is, relative to its usual size in the shot.
-        tilt: how far it lies below its place in the frames that look lowest, frame heights.
+        tilt: how far the scene lies below its place in the frames that look lowest, in frame heights.
         reach: rows below the vanishing point in a usual frame, divided by those in this one.
         drift: how far the camera has come over the ground (right, forwards), in addition to what its turning explains. Lengths
-            are frame heights at the picture's foot.
-        travel: how far it comes over the ground in the whole shot, if that is a long way.
+            are frame heights at the frame's foot.
+        travel: the same over the whole shot, if that is a long way.
         sites: what each effect's ``place`` chose for this frame, by the effect's name.
         pointed: this frame's item of :attr:`Shot.pointed`, if there is one.
         close_up: see :attr:`Framing.close_up`.
-        sure_sky: see :func:`certainty`.
-        walls: how surely a wall is at each point, also behind figures.
-        waters: how much open water is seen at each point.
+        sure_sky: the :func:`mean_confidence` of the sky.
+        walls: a map of the walls, which continue behind figures.
+        waters: a map of the open water.
         road_end: like ``horizon``, the row towards which the camera drives, or None if it mostly does not drive.
     """
 
@@ -190,7 +187,7 @@ class Shot:
         length: number of frames, which ``len`` gives too.
         pointed: row, column and scale in each frame of the point that the user chose, as :meth:`track` returns them. It is
             empty if there is none, and for an effect that declares no ``spot``.
-        framed: its :attr:`framing`, if that was decided by more than the views.
+        framed: the shot's framing, if more than the views went into deciding it.
     """
 
     views: Sequence[View]
@@ -213,26 +210,26 @@ class Shot:
         return np.round(GRID_ROWS * cameras).astype(int)
 
     def coverage(self, *names: str) -> float:
-        """Return the median fraction of the picture that some parts cover together."""
+        """Return the median fraction of the frame that some parts cover together."""
         return float(np.median([total_share(view.shares, *names).mean() for view in self.views]))
 
     def track(self, frame: int, row: float, column: float) -> list[tuple[float, float, float]]:
         """Follow a point on the ground from one frame through all others, and return its row, column and scale in each."""
 
-        def follow(frames: range, way: int) -> list[tuple[float, float, float]]:
+        def follow(frames: range, direction: int) -> list[tuple[float, float, float]]:
             path = [(row, column, 1.0)]
             for number in frames:
                 y, x, scale = path[-1]
                 right, down, growth = self.ground_motion(number, y, x)
-                if way < 0 and abs(growth) > FAST_GROWTH:
+                if direction < 0 and abs(growth) > FAST_GROWTH:
                     # Ask again where the step began. In perspective, it was this much shorter than the next.
                     share = 1 / max(1 + 2 * growth, 0.5)
-                    right, down, growth = self.ground_motion(
-                        number, y - share * down, x - share * right
-                    )
+                    start = y - share * down, x - share * right
+                    right, down, growth = self.ground_motion(number, *start)
                     growth /= 1 + growth
-                scale = min(max((1 + way * growth) * scale ** (1 - RETURN), SCALES[0]), SCALES[1])
-                path.append((y + way * down, x + way * right, scale))
+                scale = (1 + direction * growth) * scale ** (1 - SCALE_RELAXATION)
+                scale = min(max(scale, MIN_SCALE), MAX_SCALE)
+                path.append((y + direction * down, x + direction * right, scale))
             return path
 
         earlier = follow(range(frame - 1, -1, -1), -1)
@@ -244,43 +241,45 @@ class Shot:
         views = self.views
         grounds = [view.parts("ground", "water") for view in views]
         half = GRID_ROWS // 2
-        above = [view.parts("sky") + 0.1 * (1 - view.parts(*FOREGROUND)) for view in views]
-        water = [view.parts("water") * (view.colors.min(-1) < WHITE) for view in views]
-        near_ground = [(ground[half:] > SURE_GROUND).sum() / ground.size for ground in grounds]
+        openness = [view.parts("sky") + 0.1 * (1 - view.parts(*FOREGROUND)) for view in views]
+        water = [view.parts("water") * (view.colors.min(-1) < WHITE_LEVEL) for view in views]
+        near_ground = [(each[half:] > CERTAIN_GROUND_SHARE).sum() / each.size for each in grounds]
         walls, figures = (
             SceneMap.mean([view.parts(*names) for view in views], self.shifts)
             for names in (("building",), FOREGROUND)
         )
         return ShotLayout(
-            horizon=float(np.median([_horizon(view) - view.camera[1] for view in views])),
+            horizon=float(np.median([_find_ground_top(view) - view.camera[1] for view in views])),
             sky=self.coverage("sky"),
             water=float(np.median(np.mean(water, (1, 2)))),
             ground=float(np.median(near_ground)),
-            open=SceneMap.mean([each[:half].mean(0)[None] for each in above], self.shifts * (0, 1)),
+            open=SceneMap.mean(
+                [each[:half].mean(0)[None] for each in openness], self.shifts * (0, 1)
+            ),
             low=SceneMap.mean(grounds, self.shifts),
             close_up=self.framing.close_up,
-            sure_sky=certainty(np.array([view.parts("sky") for view in views])),
+            sure_sky=mean_confidence(np.array([view.parts("sky") for view in views])),
             walls=SceneMap(walls.values / (1.02 - figures.values), walls.first),
             waters=SceneMap.mean(water, self.shifts),
         )
 
 
-def certainty(share: np.ndarray) -> float:
-    """Return the mean probability of a part where it is seen."""
+def mean_confidence(share: np.ndarray) -> float:
+    """Return the mean share of a part where it is seen."""
     return float((share**3).sum() / ((share**2).sum() + 1e-3))
 
 
-def _horizon(view: View) -> float:
-    """Return the row up to which the ground reaches without a gap from the picture's foot, frame heights.
+def _find_ground_top(view: View) -> float:
+    """Return the row up to which the ground reaches without a gap from the bottom of the frame, in frame heights.
 
     Whatever stands in front of a wide stretch of ground, such as a hedge, is no gap.
     """
-    ground = view.parts("ground", "water") > SURE_GROUND
-    free = view.parts(*FOREGROUND) < 0.5
-    seen = ground.sum(1, keepdims=True) / np.maximum(free.sum(1, keepdims=True), 1)
-    if seen.max() < HORIZON_SHARE:
+    ground = view.parts("ground", "water") > CERTAIN_GROUND_SHARE
+    is_uncovered = view.parts(*FOREGROUND) < 0.5
+    row_coverage = ground.sum(1, keepdims=True) / np.maximum(is_uncovered.sum(1, keepdims=True), 1)
+    if row_coverage.max() < MIN_ROW_COVERAGE:
         return view.horizon
-    wide = np.flatnonzero(seen > 0.5)
-    foot = wide[-1] if len(wide) > WIDE_GROUND * GRID_ROWS else GRID_ROWS
-    rows = np.flatnonzero(cv2.blur(seen, (1, 5))[:foot] < HORIZON_SHARE)
+    ground_rows = np.flatnonzero(row_coverage > 0.5)
+    foot = ground_rows[-1] if len(ground_rows) > DEEP_GROUND_HEIGHT * GRID_ROWS else GRID_ROWS
+    rows = np.flatnonzero(cv2.blur(row_coverage, (1, 5))[:foot] < MIN_ROW_COVERAGE)
     return float(rows[-1] + 1) / GRID_ROWS if len(rows) else 0.0

@@ -1,4 +1,8 @@
-"""The image that level water shows of what stands on it."""
+"""The reflection of a scene in level water, for drawn and for sampled water.
+
+One flip about the horizon would not do: the far shore, each thing in the water and each *figure* (a person, an animal or a
+vehicle) is mirrored about its own foot. The reflection is blurred anyway, so it is computed on a small grid.
+"""
 
 import cv2
 import numpy as np
@@ -9,17 +13,14 @@ from soundini.kit.scene import Scene
 from soundini.kit.water import Basin
 from soundini.scene.parts import FOREGROUND
 
-SPACING = 4  # units between its points
-ABOVE = 0.6  # how far the backdrop goes on above the picture, relative to its height
-HIGHLIGHTS = 1.6  # light that a camera has cut off from what is white
-BLUR = 0.05  # how far the roughest water draws out images, picture heights
-SKYWARD = 0.5  # fraction of tall things that it replaces by the sky
-OFFSHORE = (
-    0.01,
-    0.04,
-)  # distance from the shore between which a thing has its own image, picture heights
-WIDEST_THING = 0.4  # picture heights
-SMALLEST_FIGURE = 30  # points
+SPACING = 4  # between the points of that grid, in pixels of a frame that is 540 pixels high
+BACKDROP_OVERHANG = 0.6  # how far the background continues above the frame, relative to its height
+HIGHLIGHT_GAIN = 1.6  # restores light that the camera has clipped
+MAX_BLUR = 0.05  # frame heights by which the roughest water draws out reflections
+SKY_SHARE = 0.5  # of tall things, which the roughest water replaces by the sky
+OFFSHORE_RANGE = (0.01, 0.04)  # frame heights from the shore; beyond it a thing is mirrored alone
+MAX_THING_WIDTH = 0.4  # frame heights; anything wider is part of the shore
+MIN_FIGURE_POINTS = 30
 
 
 def mirror_image(
@@ -30,94 +31,100 @@ def mirror_image(
     roughness: float,
     spacing: float = SPACING,
 ) -> np.ndarray:
-    """Return the linear light of the scene upside down, small. Each thing is mirrored about its own foot.
+    """Return the reflection of the scene in linear light, on the small grid.
 
-    It is twice as high as the picture, so that waves can show what is above that.
+    The result is twice as high as the frame, so that waves can show what is above the frame.
 
     Args:
-        cover: how much of each pixel is water, ``[r, W]``.
-        sky: linear light of the sky above the picture.
+        cover: the alpha of the water in the frame's lowest rows.
+        sky: linear light of the sky above the frame.
         roughness: of the water, in [0, 1]. Rough water blurs images, and shows the sky sooner.
     """
     width, height = scene.grid_size(spacing)
     small = np.square(scene.shrunk((width, height)))
-    small *= 1 + HIGHLIGHTS * (1 - float(small.mean())) ** 2 * small * small
+    small *= 1 + HIGHLIGHT_GAIN * (1 - float(small.mean())) ** 2 * small * small
     count = max(1, round(height * len(cover) / scene.size[0]))
     wet = np.pad(shrink(cover, (width, count)), ((height - count, 0), (0, 0)))
     figures = shrink(scene.layers.front, (width, height))
-    backdrop = _without_figures(scene, small)
+    backdrop = _inpaint_figures(scene, small)
 
-    feet = _feet(scene, basin, wet, figures)
+    shoreline = _find_shoreline(scene, basin, wet, figures)
     rows, columns = np.indices((2 * height, width), np.float32)
-    rows = feet - np.abs(rows - feet)
+    rows = shoreline - np.abs(rows - shoreline)
+    # OpenCV reads four channels faster than three.
     padded = cv2.cvtColor(backdrop, cv2.COLOR_RGB2RGBA)
     image = cv2.remap(padded, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
     image = cv2.cvtColor(image, cv2.COLOR_RGBA2RGB)
-    # What is high in the picture goes on above it.
-    reach = 0.05 * height + ABOVE * float(feet.mean())
+    # The background continues a little above the frame, and then gives way to clouds.
+    reach = 0.05 * height + BACKDROP_OVERHANG * float(shoreline.mean())
     clouds = scene.noise("mirrored clouds", (55 * scene.unit, 260 * scene.unit), octaves=2)
     overhead = tint(cv2.resize(0.45 + 1.5 * smoothstep(clouds, 0.35, 0.75), rows.shape[::-1]), sky)
     skyward = smoothstep(rows, 0.03 * height, -reach)
-    torn = SKYWARD * roughness * smoothstep(feet - rows, 0.03 * height, 0.4 * height)
-    image = blend(image, overhead, np.maximum(skyward, torn))
+    broken_up = SKY_SHARE * roughness * smoothstep(shoreline - rows, 0.03 * height, 0.4 * height)
+    image = blend(image, overhead, np.maximum(skyward, broken_up))
 
-    image[:height] = _with_things(image[:height], backdrop, wet, figures, feet)
+    image[:height] = _mirror_things_in_water(image[:height], backdrop, wet, figures, shoreline)
     figures = figures * (1 - wet)
+    # Figures are mirrored one by one, from far to near.
     _, labels, boxes, _ = cv2.connectedComponentsWithStats((figures > 0.3).view(np.uint8))
     for number in 1 + np.argsort(boxes[1:, 1] + boxes[1:, 3]):
         left, top, wide, high, area = boxes[number].tolist()
-        if area >= SMALLEST_FIGURE * (SPACING / spacing) ** 2:
+        if area >= MIN_FIGURE_POINTS * (SPACING / spacing) ** 2:
             box = np.s_[top : top + high, left : left + wide]
             below = np.s_[top + high - 1 : top + 2 * high - 1, left : left + wide]
             alpha = figures[box] * (labels[box] == number)
             image[below] = blend(image[below], small[box][::-1], alpha[::-1])
-    return cv2.blur(image, (1, round(roughness * BLUR * height) | 1))
+    return cv2.blur(image, (1, round(roughness * MAX_BLUR * height) | 1))
 
 
-def _with_things(
+def _mirror_things_in_water(
     image: np.ndarray, backdrop: np.ndarray, wet: np.ndarray, figures: np.ndarray, shore: np.ndarray
 ) -> np.ndarray:
     """Mirror what stands in the water, nearer than its shore, about its own foot."""
-    free = np.maximum(wet, cv2.dilate(figures, np.ones((3, 3))))
+    open_water = np.maximum(wet, cv2.dilate(figures, np.ones((3, 3))))
     rows, columns = np.mgrid[: len(wet), : wet.shape[1]].astype(np.float32)
-    mirrored = mirrored_rows(free)
-    is_near = smoothstep(((rows + mirrored) / 2 - shore) / len(wet), *OFFSHORE)
-    alpha = is_near * (1 - read(free, mirrored, columns)) * smoothstep(mirrored, 0, 0.1 * len(wet))
-    # A wide one is part of the shore.
-    wide = np.ones((1, round(WIDEST_THING * len(wet)) | 1), np.uint8)
-    alpha -= cv2.blur(cv2.morphologyEx(alpha, cv2.MORPH_OPEN, wide), (5, 1)).clip(0, alpha)
+    mirrored = mirrored_rows(open_water)
+    is_near = smoothstep(((rows + mirrored) / 2 - shore) / len(wet), *OFFSHORE_RANGE)
+    alpha = is_near * (1 - read(open_water, mirrored, columns))
+    alpha *= smoothstep(mirrored, 0, 0.1 * len(wet))
+    kernel = np.ones((1, round(MAX_THING_WIDTH * len(wet)) | 1), np.uint8)
+    alpha -= cv2.blur(cv2.morphologyEx(alpha, cv2.MORPH_OPEN, kernel), (5, 1)).clip(0, alpha)
     return blend(image, read(backdrop, mirrored, columns), cv2.blur(alpha, (3, 1)))
 
 
-def _without_figures(scene: Scene, small: np.ndarray) -> np.ndarray:
-    """Fill the places of people, animals and vehicles in a small picture with the colours beside them."""
+def _inpaint_figures(scene: Scene, small: np.ndarray) -> np.ndarray:
+    """Fill the places of people, animals and vehicles in a small image with the colours beside them."""
     hidden = np.minimum(2 * cv2.dilate(scene.coarse_parts(*FOREGROUND), np.ones((3, 3))), 1)
-    known = 1.001 - hidden
-    side = len(known) // 2 | 1, 3
-    beside = cv2.blur(scale(cv2.resize(small, known.shape[::-1]), known), side)
-    beside = scale(beside, 1 / cv2.blur(known, side))
+    weight = 1.001 - hidden
+    kernel = len(weight) // 2 | 1, 3
+    beside = cv2.blur(scale(cv2.resize(small, weight.shape[::-1]), weight), kernel)
+    beside = scale(beside, 1 / cv2.blur(weight, kernel))
     size = small.shape[1::-1]
     return blend(small, cv2.resize(beside, size), cv2.resize(hidden, size))
 
 
-def _feet(scene: Scene, basin: Basin, wet: np.ndarray, figures: np.ndarray) -> np.ndarray:
-    """Return the row on which the backdrop stands in each column of small fields, ``[1, w]``."""
+def _find_shoreline(scene: Scene, basin: Basin, wet: np.ndarray, figures: np.ndarray) -> np.ndarray:
+    """Return the row of the small grid on which the background stands in each column, ``[1, w]``."""
     height, width = wet.shape
     level = wet
     if not basin.in_front:
         level = np.maximum(wet, cv2.resize(scene.coarse_parts("ground", "water"), (width, height)))
-    # Behind a figure it is level or not, as it is beside it.
-    known = 1.001 - np.minimum(2 * cv2.dilate(figures, np.ones((3, 5))), 1)
-    side = height | 1, 1
-    beside = cv2.blur(level * known, side) / cv2.blur(known, side)
-    level = smoothstep(lerp(beside, level, known), 0.3, 0.7)
+    # Behind a figure, the surface is taken to be the same as beside it.
+    weight = 1.001 - np.minimum(2 * cv2.dilate(figures, np.ones((3, 5))), 1)
+    kernel = height | 1, 1
+    beside = cv2.blur(level * weight, kernel) / cv2.blur(weight, kernel)
+    level = smoothstep(lerp(beside, level, weight), 0.3, 0.7)
     return height - cv2.blur(level.sum(0, keepdims=True), (height // 4 | 1, 1))
 
 
 def seen_in_waves(
     image: np.ndarray, first: float, down: np.ndarray, right: np.ndarray, last: float = 1.0
 ) -> np.ndarray:
-    """Read a :func:`mirror_image` for the water from a row on, shifted by two fields ``[r, w]``. Lengths are picture heights."""
+    """Sample a :func:`mirror_image` for the water between two rows, displaced by waves. All lengths are frame heights.
+
+    Args:
+        down: with ``right``, the displacement at each point of the result.
+    """
     count, width = down.shape
     height = len(image) // 2
     rows = np.linspace(first * height, last * height, count, dtype=np.float32)[:, None] - 0.5

@@ -1,25 +1,27 @@
-"""What the music does at a moment."""
+"""The state of the music at one moment, for effects that follow its beat. :mod:`soundini.rendering.cues.music` measures it.
+
+A *drop* is the moment at which dance music comes back in full after a build-up.
+"""
 
 import math
 from dataclasses import dataclass, replace
 
 import numpy as np
 
-LONG_AGO = 1000.0
-"""Seconds since something that has not happened."""
+NEVER_SECONDS = 1000.0  # the age of something that has not happened
 
 
 @dataclass(frozen=True)
 class Music:
     """What the music does at a moment. The default is loud dance music, just after a kick.
 
-    An effect that changes suddenly only at hits is safe to watch: they come at most three times a second, unless the user lifts
-    that limit.
+    An effect that changes suddenly only at onsets is safe to watch: they come at most three times a second, unless the user
+    lifts that limit.
 
     Args:
-        hit: number of the last hit, for random choices. Hits are the strongest kicks and beats; music without a beat has none.
-        age: seconds since that hit.
-        force: how hard it was, in [0, 1].
+        hit: number of the last onset, for random choices. Onsets are the strongest kicks and beats, if there is a beat.
+        age: seconds since that onset.
+        force: how hard that onset was, in [0, 1].
         bar: number of the bar, for random choices. Music without a beat has slow bars too.
         bar_before: number of the bar before it.
         phase: how much of the bar has passed, in [0, 1].
@@ -41,7 +43,7 @@ class Music:
     clarity: float = 1.0
     energy: float = 1.0
     build: float = 0.0
-    since_drop: float = LONG_AGO
+    since_drop: float = NEVER_SECONDS
     harmony: float = 0.0
     punch: float = 0.0
     depth: float = 0.0
@@ -55,13 +57,13 @@ class Music:
 
     @property
     def swell(self) -> float:
-        """The energy of music without a beat, or 0."""
+        """The energy of music without a beat. It is 0 if the beat is clear."""
         return (1 - self.clarity) * self.energy
 
     def pulse(self, seconds: float) -> float:
-        """Return a value that leaps up at each hit, and falls to a third within some seconds.
+        """Return a value that leaps up at each onset, and falls to a third within some seconds.
 
-        It reaches 1 at a hard hit in a loud passage, a third of that in a quiet one, and up to 1.5 after a drop.
+        It reaches 1 at a hard onset in a loud passage, a third of that in a quiet one, and up to 1.5 after a drop.
         """
         height = 0.35 + 0.65 * self.energy + 0.5 * self.rush(1.5)
         return height * self.force * math.exp(-self.age / seconds)

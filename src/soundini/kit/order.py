@@ -1,4 +1,8 @@
-"""Effects combine as light does: what covers is darkened with the scene, what shines is not, and the camera films it all."""
+"""The order in which several effects are drawn into one frame.
+
+They combine as light does: what covers the scene is darkened with it, what shines is not, and the camera films it all. So each
+effect is drawn in up to four *layers*, and all effects finish one layer before any begins the next.
+"""
 
 from collections.abc import Sequence
 from typing import Literal, Protocol, get_args
@@ -12,26 +16,40 @@ HIGHEST = len(LAYERS) - 1
 
 
 class Work(Protocol):
-    """Something that is drawn layer by layer, so that others can draw in between. Layers are places in :data:`LAYERS`."""
+    """Something that is drawn layer by layer, so that others can draw in between. Layers are indices into :data:`LAYERS`."""
 
     @property
     def layer(self) -> int:
-        """The one that it draws next; above :data:`HIGHEST` once it is done."""
+        """The layer that is drawn next. It is above :data:`HIGHEST` once all is drawn."""
         ...
 
     @property
     def top(self) -> int:
-        """The highest that it has drawn."""
+        """The highest layer that has been drawn."""
         ...
 
-    def draw(self, picture: np.ndarray, until: int, /) -> np.ndarray:
-        """Return a picture with its next layers, up to and including one."""
+    def draw(self, image: np.ndarray, until: int, /) -> np.ndarray:
+        """Return an image with the next layers, up to and including ``until``."""
         ...
 
 
-def in_order(works: Sequence[Work], picture: np.ndarray, until: int) -> np.ndarray:
-    """Draw works up to a layer. Within a layer they keep their order, and each goes on for as long as it can."""
+class WorkGroup[W: Work]:
+    """The base of a :class:`Work` that consists of others."""
+
+    works: Sequence[W]
+
+    @property
+    def layer(self) -> int:
+        return min(work.layer for work in self.works)
+
+    @property
+    def top(self) -> int:
+        return max(work.top for work in self.works)
+
+
+def draw_in_order(works: Sequence[Work], image: np.ndarray, until: int) -> np.ndarray:
+    """Draw works up to a layer. Within a layer they keep their order, and each continues for as long as it can."""
     while (first := min(works, key=lambda work: work.layer)).layer <= until:
         others = (work.layer - 1 for work in works if work is not first)
-        picture = first.draw(picture, max(first.layer, min([until, *others])))
-    return picture
+        image = first.draw(image, max(first.layer, min([until, *others])))
+    return image

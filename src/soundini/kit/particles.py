@@ -1,4 +1,8 @@
-"""Particles: drops and flakes in layers, soft dots, bubbles, debris, and rings on water."""
+"""Particles without a simulation: falling drops and flakes, floating specks, bubbles, and the trails of sparks.
+
+Positions follow from the seed and the time alone, so frames can be drawn in any order. Falling particles are a tile of streaks
+that scrolls. A *unit* is a pixel of a frame that is 540 pixels high, and a *field* is an array with one value a pixel.
+"""
 
 import math
 from collections.abc import Sequence
@@ -8,22 +12,13 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import BLUR_REACH, add_scaled, box_above, patches
+from soundini.base.pixels import BLUR_REACH, box_above
 from soundini.base.seeds import Draws
 from soundini.kit.scene import Scene
 
 TILE_UNITS = 640  # after which falling particles repeat
 MAX_SLANT = 50.0  # columns for each row, of particles that fly level
-GRAVITY = 0.9  # on debris, in sizes of its burst
-TRAIL_SECONDS = 0.014  # of its way that the trail of a burning piece shows
-TRAIL_DOTS = 14
-
-RING_GROUPS = 5  # of rings that start one after the other
-RING_COUNT = 130  # in a group at the full amount
-RING_SECONDS = 0.55
-RING_RADIUS = 17.0  # of the largest at the lowest row, units
-RING_FLATNESS = 0.33  # height of a ring relative to its width
-CIRCLE = np.stack([f(np.linspace(0, 2 * np.pi, 13)[:-1]) for f in (np.cos, np.sin)], -1)
+DOTS_PER_TRAIL = 14
 
 
 @dataclass(frozen=True)
@@ -54,7 +49,7 @@ class Particles:
         return replace(self, spacing=spacing, length=size * self.length, width=size * self.width)
 
 
-def falling(
+def falling_alpha(
     scene: Scene,
     layers: Sequence[Particles],
     amount: float,
@@ -62,16 +57,17 @@ def falling(
     fall: float | None,
     sheets: bool,
 ) -> np.ndarray:
-    """Return the opacity of all layers together. A smaller amount shows some of the particles of a larger one."""
+    """Return the alpha of all layers together. See :meth:`soundini.kit.Canvas.particles` for the arguments."""
     unit = scene.unit
     height, width = scene.size
     camera = scene.moment.camera
     moved, slant = _motion(scene, wind, fall)
-    missing = 1 - max(amount**0.6, 0.01)
-    table = np.clip((np.arange(256, dtype=np.float32) / 255 - missing) / (1 - missing), 0, 1)
+    # A smaller amount shows only the brightest streaks of the tile.
+    threshold = 1 - max(amount**0.6, 0.01)
+    table = np.clip((np.arange(256, dtype=np.float32) / 255 - threshold) / (1 - threshold), 0, 1)
     table *= min(1.0, 0.1 + 2.5 * amount)
     side = max(32, round(TILE_UNITS * unit))
-    # Whoever fills the frame hides fewer of them than somebody who stands far away.
+    # Somebody who fills the frame hides fewer particles than somebody who stands far away.
     hiding = 1 - 0.5 * scene.close_up
     # The layers are put together in bytes, which takes a quarter of the memory.
     box = box_above(scene.layers.front, 0) or np.s_[:1, :1]
@@ -83,14 +79,13 @@ def falling(
             round(layer.length * unit, 1),
             round(layer.width * unit, 2),
         )
-        tile = _tile(scene.seed, layer.name, side, *lengths, round(slant, 1))
+        tile = _streak_tile(scene.seed, layer.name, side, *lengths, round(slant, 1))
         right = round(layer.speed * moved[0] + camera[0])
         down = round(layer.speed * moved[1] + camera[1])
         shown = np.roll(tile, (down, right), (0, 1))[:height, :width]
         shown = cv2.LUT(shown, np.rint(255 * np.minimum(layer.opacity * table, 1)).astype(np.uint8))
-        alpha = cv2.copyMakeBorder(
-            shown, 0, height - len(shown), 0, width - shown.shape[1], cv2.BORDER_WRAP
-        )
+        below, beside = height - len(shown), width - shown.shape[1]
+        alpha = cv2.copyMakeBorder(shown, 0, below, 0, beside, cv2.BORDER_WRAP)
         if layer.hidden:
             alpha[box] -= cv2.multiply(alpha[box], front, scale=hiding * layer.hidden / 255)
         (cv2.add if sheets else cv2.max)(total, alpha, total)
@@ -98,8 +93,8 @@ def falling(
         return total * np.float32(1 / 255)
     rows, columns = scene.grid(12)
     at = rows - 0.25 * moved[1], columns - 0.25 * moved[0]
-    thick = scene.noise("sheets", (160 * unit, 90 * unit), at)
-    return total * scene.enlarged((0.45 + 1.1 * thick) / 255)
+    sheet_density = scene.noise("sheets", (160 * unit, 90 * unit), at)
+    return total * scene.enlarged((0.45 + 1.1 * sheet_density) / 255)
 
 
 def _motion(scene: Scene, wind: float, fall: float | None) -> tuple[tuple[float, float], float]:
@@ -116,14 +111,15 @@ def _motion(scene: Scene, wind: float, fall: float | None) -> tuple[tuple[float,
 
 
 @lru_cache(maxsize=16)
-def _tile(
+def _streak_tile(
     seed: int, name: str, size: int, spacing: float, length: float, width: float, slant: float
 ) -> np.ndarray:
-    """Draw streaks on a tile that repeats without seams, each as bright as it is likely to fall: uint8 ``[size, size]``."""
+    """Draw streaks on a seamless tile, ``uint8 [size, size]``. The brighter a streak, the lower the amount that shows it."""
     rng = Draws(seed, name).rng
     count = round((size / spacing) ** 2)
     field = np.zeros((size, size), np.float32)
     field[tuple(rng.integers(0, size, (2, count)))] = rng.random(count)
+    # Convolve the points with one slanted streak.
     reach = math.ceil(0.5 * length + 3 * width) + 1
     offsets = np.arange(-reach, reach + 1, dtype=np.float32)
     right, down = np.meshgrid(offsets, offsets)
@@ -167,99 +163,54 @@ def dots(field: np.ndarray, points: np.ndarray, strengths: np.ndarray, radius: f
     sigma = max(radius, 0.35)
     # A dot is as wide as the blur of its pixel, so that it is as bright between two pixels as on one.
     width = math.sqrt(sigma**2 + 1 / 6)
-    pixels, offsets = _around(points, BLUR_REACH * width)
+    pixels, offsets = _pixels_around(points, BLUR_REACH * width)
     weights = np.exp(-0.5 * (offsets / width) ** 2)
     weights /= weights.sum(-1, keepdims=True)
     light = 0.8 * 2 * np.pi * sigma**2 * strengths[:, None, None]
     _stamp(field, pixels, light * weights[:, 0, :, None] * weights[:, 1, None])
 
 
-def bubbles(
+def draw_bubbles(
     field: np.ndarray, points: np.ndarray, strengths: np.ndarray, radii: np.ndarray
 ) -> None:
     """Add bubbles to a field in place: clear in the middle, bright at the rim, with a highlight. See :func:`dots`."""
-    pixels, offsets = _around(points, radii.max(initial=0) + 1)
+    pixels, offsets = _pixels_around(points, radii.max(initial=0) + 1)
     radii = radii.astype(np.float32)[:, None, None]
     y = offsets[:, 0, :, None] / radii
     x = offsets[:, 1, None] / radii
-    out = np.sqrt(x * x + y * y)
-    inside = np.clip((1 - out) * radii + 0.5, 0, 1)
+    distance = np.sqrt(x * x + y * y)
+    inside = np.clip((1 - distance) * radii + 0.5, 0, 1)
     highlight = np.exp(-np.minimum((x + 0.35) ** 2 + (y + 0.4) ** 2, 1) / 0.05)
-    light = 0.12 + 0.6 * np.minimum(out, 1) ** 5 + 0.8 * highlight
+    light = 0.12 + 0.6 * np.minimum(distance, 1) ** 5 + 0.8 * highlight
     _stamp(field, pixels, strengths[:, None, None] * inside * light)
 
 
-def _around(points: np.ndarray, reach: float) -> tuple[np.ndarray, np.ndarray]:
+def _pixels_around(points: np.ndarray, reach: float) -> tuple[np.ndarray, np.ndarray]:
     """Return the rows and columns around points, ``[N, 2, side]``, and their offsets from them."""
-    pixels = np.round(points).astype(int)[..., None] + np.arange(
-        -math.ceil(reach), math.ceil(reach) + 1
-    )
+    steps = np.arange(-math.ceil(reach), math.ceil(reach) + 1)
+    pixels = np.round(points).astype(int)[..., None] + steps
     return pixels, (pixels - points[..., None]).astype(np.float32)
 
 
 def _stamp(field: np.ndarray, pixels: np.ndarray, stamps: np.ndarray) -> None:
-    """Add squares ``[N, side, side]`` to a field at the pixels of :func:`_around`."""
-    inside = pixels.clip(0, np.array(field.shape)[:, None] - 1)
-    seen = inside == pixels
-    stamps = stamps * (seen[:, 0, :, None] & seen[:, 1, None])
-    index = inside[:, 0, :, None] * field.shape[1] + inside[:, 1, None]
+    """Add squares ``[N, side, side]`` to a field at the pixels of :func:`_pixels_around`."""
+    clipped = pixels.clip(0, np.array(field.shape)[:, None] - 1)
+    is_inside = clipped == pixels
+    stamps = stamps * (is_inside[:, 0, :, None] & is_inside[:, 1, None])
+    index = clipped[:, 0, :, None] * field.shape[1] + clipped[:, 1, None]
     np.add.at(field.ravel(), index.ravel(), stamps.astype(np.float32).ravel())
 
 
-def trails(scene: Scene, starts: np.ndarray, ends: np.ndarray, light: np.ndarray) -> np.ndarray:
-    """Draw sparks as hairlines that are brightest at their ends, ``[H, W]``. Points are rows and columns, ``[N, 2]``."""
-    along = np.linspace(0, 1, TRAIL_DOTS)[:, None]
+def draw_trails(
+    scene: Scene, starts: np.ndarray, ends: np.ndarray, light: np.ndarray
+) -> np.ndarray:
+    """Return a field of sparks, as hairlines that are brightest at their ends. Points are rows and columns, ``[N, 2]``."""
+    along = np.linspace(0, 1, DOTS_PER_TRAIL)[:, None]
     points = starts[:, None] + along * (ends - starts)[:, None]
     # The dots of a short trail overlap.
-    apart = np.linalg.norm(ends - starts, axis=1) / (TRAIL_DOTS * scene.unit)
-    strengths = (light * np.clip(apart, 0.15, 1.5))[:, None] * (0.25 + along.T**2)
+    dot_spacing = np.linalg.norm(ends - starts, axis=1) / (DOTS_PER_TRAIL * scene.unit)
+    strengths = (light * np.clip(dot_spacing, 0.15, 1.5))[:, None] * (0.25 + along.T**2)
     strengths *= min(1.0, 2 * scene.unit)  # a dot is never smaller than a pixel
     field = np.zeros(scene.size, np.float32)
     dots(field, points.reshape(-1, 2), strengths.ravel(), 0.55 * scene.unit)
     return field
-
-
-def debris(scene: Scene, row: float, column: float, size: float, count: int) -> np.ndarray:
-    """Draw burning pieces that fly in arcs from a burst of some size in pixels, since the last onset: ``[H, W]``."""
-    age = scene.moment.age
-    random = scene.draws("thrown", scene.moment.strike).rng.random((count, 4))
-    flight = (row, column), size, random[:, 0], 1.8 + 3.2 * random[:, 1]
-    ends = thrown(*flight, age)
-    starts = thrown(*flight, np.maximum(age - TRAIL_SECONDS * (0.3 + random[:, 2]), 0))
-    glowing = (1 + 4 * random[:, 2] ** 3) * np.exp(-age / (0.3 + 0.7 * random[:, 3]))
-    flying = (ends[:, 0] < row + 0.3 * size * random[:, 2]) & (glowing > 0.01)
-    return trails(scene, starts[flying], ends[flying], glowing[flying])
-
-
-def thrown(
-    start: Sequence[float], size: float, aim: np.ndarray, pace: np.ndarray, time: np.ndarray | float
-) -> np.ndarray:
-    """Return the rows and columns of pieces that a burst throws, from right (aim 0) to left (1), at some sizes a second."""
-    angle = np.pi * (0.06 + 0.88 * aim)
-    far = size * pace * (1 - np.exp(-1.4 * time)) / 1.4
-    return (
-        np.stack([GRAVITY * size * time**2 - far * np.sin(angle), far * np.cos(angle)], 1) + start
-    )
-
-
-def ripple_rings(picture: np.ndarray, scene: Scene, amount: float, pools: np.ndarray) -> None:
-    """Draw the rings of raindrops in the lowest rows of a picture, in place. ``pools`` is their contrast at each pixel."""
-    height, width = scene.size
-    horizon = min(scene.horizon, 0.9 * height)
-    field = np.zeros(pools.shape, np.uint8)
-    count = round(RING_COUNT * amount)
-    for group in range(RING_GROUPS):
-        number, age = divmod(scene.moment.time / RING_SECONDS + group / RING_GROUPS, 1)
-        random = scene.draws(f"rings{group}", int(number)).rng.random((count, 3))
-        near = 0.08 + 0.92 * random[:, 0]
-        row = horizon + (height - horizon) * near
-        column = (random[:, 1] * width + scene.moment.camera[0]) % width
-        radius = RING_RADIUS * scene.unit * near * (0.15 + 0.85 * age) * (0.6 + 0.4 * random[:, 2])
-        centres = np.stack([column, row - (height - len(pools))], -1)[:, None]
-        corners = centres + radius[:, None, None] * CIRCLE * (1, RING_FLATNESS)
-        lines = list(np.round(8 * corners[centres[:, 0, 1] > -radius]).astype(np.int32))
-        cv2.polylines(field, lines, True, 255 * (1 - age), 1, cv2.LINE_AA, 3)
-    around = cv2.blur(field, (max(3, round(5 * scene.unit) | 1),) * 2)
-    for box in patches(pools, 0.01):
-        slopes = cv2.subtract(field[box], around[box], dtype=cv2.CV_32F)
-        add_scaled(picture[box], picture[box], cv2.multiply(slopes, pools[box], scale=1 / 255))

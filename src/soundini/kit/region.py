@@ -1,4 +1,7 @@
-"""A chosen region: what it says of the scene, and how an effect fades out towards its edge."""
+"""The region that the user has chosen for an effect: its size, what it says about the scene, and the fade at its edge.
+
+The scene parser divides a frame into *parts*, such as sky, ground and people, and gives each part a *share* of each pixel.
+"""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -8,59 +11,71 @@ import numpy as np
 
 from soundini.base.pixels import distance_inside, smoothstep
 from soundini.base.resize import shrink
-from soundini.kit.scene import Scene, to_outlines
+from soundini.kit.scene import Scene, extend_to_outlines
 from soundini.scene.layers import Layers, bystanders
 from soundini.scene.outlines import FittedOutlines
 from soundini.scene.parts import PARTS
 
 Edge = Literal["parts", "wide", "narrow", "none"]
 
-ENOUGH_GROUND = (0.1, 0.25)  # fraction of a mask between which the rest of it becomes ground too
+GROUND_COVERAGE_RANGE = (0.1, 0.25)  # in which the rest of a mask becomes ground too
+
+THING_REGION_SCALE = 2.5  # side of the region around a chosen object, relative to its size
 
 
-def with_ground(layers: Layers, mask: np.ndarray) -> Layers:
-    """Relabel the pixels of a mask on the ground as ground, except occluders. The parser takes a car's shadow for the car."""
+def relabel_as_ground(layers: Layers, mask: np.ndarray) -> Layers:
+    """Turn all under a mask into ground, if enough of it is ground already. The sky and figures in front stay what they are.
+
+    The parser takes a car's shadow for the car, and water would leave it out.
+    """
     inside = shrink(mask, layers.shares.shape[:0:-1])
-    is_level = np.isin(PARTS, ("ground", "water"))
-    level = float((layers.shares[is_level] * inside).sum() / (inside.sum() + 1e-3))
-    is_taken = ~is_level & ~np.isin(PARTS, ("sky", *bystanders(layers.shares, mask)))
-    taken = layers.shares[is_taken] * (inside * smoothstep(level, *ENOUGH_GROUND))
+    is_ground = np.isin(PARTS, ("ground", "water"))
+    coverage = float((layers.shares[is_ground] * inside).sum() / (inside.sum() + 1e-3))
+    is_relabelled = ~is_ground & ~np.isin(PARTS, ("sky", *bystanders(layers.shares, mask)))
+    moved = layers.shares[is_relabelled] * (inside * smoothstep(coverage, *GROUND_COVERAGE_RANGE))
     shares = layers.shares.astype(np.float32)
-    shares[is_taken] -= taken
-    shares[PARTS.index("ground")] += taken.sum(0)
-    flooded = FittedOutlines(shares, layers.picture, layers.figures or ())
-    steady = layers.outlines or flooded
+    shares[is_relabelled] -= moved
+    shares[PARTS.index("ground")] += moved.sum(0)
+    new_outlines = FittedOutlines(shares, layers.picture, layers.figures or ())
+    old_outlines = layers.outlines or new_outlines
 
     def outlines(names: tuple[str, ...]) -> np.ndarray | None:
-        is_changed = np.isin(PARTS, names) & (is_taken | is_level)
-        return flooded(names) if is_changed.any() else steady(names)
+        is_changed = np.isin(PARTS, names) & (is_relabelled | is_ground)
+        return new_outlines(names) if is_changed.any() else old_outlines(names)
 
     return replace(layers, shares=shares, outlines=outlines, ground_logits=None)
 
 
 def region_mean(scene: Scene, field: np.ndarray) -> float:
-    """Average a coarse field over the region."""
+    """Average a field at the size of ``scene.coarse`` over the region."""
     matte = scene.coarse(scene.matte)
     return float((field * matte).sum()) / (float(matte.sum()) + 1e-3)
 
 
-def _by_parts(scene: Scene) -> np.ndarray:
-    """Fade out where the region ends in the middle of the sky, of the ground or of a thing, and not along their outlines."""
+def _fade_within_parts(scene: Scene) -> np.ndarray:
+    """Fade out where the region cuts through the sky, the ground or an object, but not along their outlines."""
     layers = scene.layers
-    outside = ~to_outlines(scene.matte >= 0.5, layers)
-    total = np.zeros(scene.size, np.float32)
+    outside = ~extend_to_outlines(scene.matte >= 0.5, layers)
+    opacity = np.zeros(scene.size, np.float32)
     reach = min(0.3 * max(scene.box_size), 0.5 * min(scene.box_size))
-    level = layers.of("ground", "water")
-    for part in (layers.sky, level, 1 - layers.sky - level):
+    ground = layers.of("ground", "water")
+    for part in (layers.sky, ground, 1 - layers.sky - ground):
         cut = outside & (part > 0.5)
-        total += part * (smoothstep(distance_inside(~cut), 0, reach) if cut.any() else 1)
-    return total
+        opacity += part * (smoothstep(distance_inside(~cut), 0, reach) if cut.any() else 1)
+    return opacity
 
 
 EDGES: dict[Edge, Callable[[Scene], np.ndarray]] = {
-    "parts": _by_parts,
+    "parts": _fade_within_parts,
     "wide": lambda scene: scene.soft_matte,
     "narrow": lambda scene: np.minimum(2 * scene.soft_matte, 1),
     "none": lambda scene: np.ones(scene.size, np.float32),
 }
 """The opacity of an effect at each pixel, for each kind of edge."""
+
+
+def region_side(scene: Scene) -> float:
+    """Return the side in pixels of a square as large as the region. Unlike the region's box, it does not jump."""
+    if scene.thing:
+        return THING_REGION_SCALE * scene.thing.size
+    return float(np.sqrt(np.minimum(4 * scene.matte[::4, ::4], 1).mean() * scene.matte.size)) + 1

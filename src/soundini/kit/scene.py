@@ -1,4 +1,9 @@
-"""Scenes that effects are drawn into: a frame and its parts, a region, an amount, a moment and random numbers."""
+""":class:`Scene`, which is all that an effect is told about a frame: its parts, the region, the amount, the time and a seed.
+
+A *field* is an array with one value a pixel that covers the frame, at any resolution. A *coarse* field has an eighth of the
+frame's size. *Parts* are what the scene parser finds, such as sky and ground; *figures* are people, animals and vehicles. A
+*unit* is a pixel of a frame that is 540 pixels high.
+"""
 
 import math
 from dataclasses import dataclass, field
@@ -19,21 +24,21 @@ from soundini.scene.framing import Framing
 from soundini.scene.layers import BESIDE, Layers, bystanders, guided
 from soundini.scene.parts import PARTS
 
-COARSE_STEP = 8  # pixels of the picture for each cell of a coarse field
-LATTICE = 128  # nodes along each side of a noise lattice, after which the noise repeats
+COARSE_STEP = 8  # pixels of the frame for each cell of a coarse field
+LATTICE_NODES = 128  # along each side of a noise lattice, after which the noise repeats
 OCTAVES = ((1.0, 1.0), (2.0, 0.5), (4.0, 0.25))  # frequency and weight
-REGION_LEVEL = 0.05  # matte from which a pixel belongs to the region
+REGION_THRESHOLD = 0.05  # matte from which a pixel belongs to the region
 SOFT_FADE = 0.3  # width of the soft matte's fade, relative to the largest distance to the rim
-SURE_PART = 0.8  # probability from which a cell certainly shows a part
-OWN_PART = 0.03  # fraction of a region that a part must cover to belong to it, and that a cut must leave out
-SPECK = 0.08  # side of what a region can miss of such a part without cutting it, relative to the picture's shorter side
-RIM_CELLS = 6  # of the noise that makes the rim uneven, along the picture's longer side
-CLEARLY = 0.04  # picture heights by which a figure stands beyond a burst that hides it
-USUAL_BRIGHTNESS = 0.42  # mean of a picture taken on a usual day
+CERTAIN_SHARE = 0.8  # probability from which a cell certainly shows a part
+MIN_PART_FRACTION = 0.03  # of a region, that a part must cover, and that a cut must leave out
+SPECK_SIDE = 0.08  # of a hole in a region that is no cut, relative to the frame's shorter side
+RIM_CELLS = 6  # of the noise that makes the rim uneven, along the frame's longer side
+DEPTH_MARGIN = 0.04  # frame heights by which a figure must stand behind an effect to be hidden
+DAYLIGHT_MEAN = 0.42  # mean value of a frame that was filmed on a usual day
 
 
 class Declared(Protocol):
-    """What a scene knows of the effect that is drawn into it."""
+    """What a scene knows of the :class:`~soundini.kit.Effect` that is drawn into it."""
 
     @property
     def name(self) -> str: ...
@@ -47,7 +52,7 @@ class Declared(Protocol):
 @lru_cache(maxsize=256)
 def lattice(seed: int, name: str, number: int) -> np.ndarray:
     """Return independent values in [0, 1] for a noise field, read-only ``[LATTICE, LATTICE]``."""
-    values = Draws(seed, name, number).rng.random((LATTICE, LATTICE), np.float32)
+    values = Draws(seed, name, number).rng.random((LATTICE_NODES, LATTICE_NODES), np.float32)
     values.setflags(write=False)
     return values
 
@@ -60,15 +65,15 @@ class Moment:
         time: seconds of the video.
         moved: how far the effect has moved (right, down), pixels.
         heading: direction in which it moves (right, down), of any length. None picks one at random.
-        strike: number of the current bolt or burst.
-        age: seconds since it struck, 0 or more.
-        camera: how far the scene has moved in the picture since the first frame (right, down), pixels.
-        camera_since_onset: how far it has moved since the strike.
-        decay: how loud the sound is, as a fraction of its loudest since the strike.
-        music: its beat and mood, for effects that need ``music``.
-        earlier: this moment as seen from up to seven strikes before the current one, the oldest first. Each has its own
-            ``strike``, ``age``, ``camera_since_onset`` and ``amounts``.
-        amounts: of an earlier strike, the highest amount that it reached, and its last before the next strike.
+        strike: number of the last onset, for the random choices of its bolt or burst.
+        age: seconds since that onset, 0 or more.
+        camera: how far the scene has moved in the frame since the first frame (right, down), pixels.
+        camera_since_onset: how far the scene has moved since that onset.
+        decay: how loud the sound is, as a fraction of its loudest since that onset.
+        music: the beat and the mood, for effects that need ``music``.
+        earlier: this moment as seen from up to seven onsets before the last one, the oldest first. Each has its own ``strike``,
+            ``age``, ``camera_since_onset`` and ``amounts``.
+        amounts: for an earlier onset, the highest amount after it, and the last amount before the next onset.
     """
 
     time: float = 0.0
@@ -94,10 +99,10 @@ class Scene[SettingsT]:
         picture: the whole frame, ``[H, W, 3]`` in [0, 1]. It must not be changed.
         layers: its parts. ``layers.of("sky")`` is a field in [0, 1]; see :data:`soundini.scene.parts.PARTS`.
         matte: the region that the effect is meant for, ``[H, W]`` in [0, 1]. It is 1 everywhere if none was chosen.
-        amount: how much of the effect, above 0 and up to 1. Half the amount changes the picture about half as much.
+        amount: how much of the effect, above 0 and up to 1. Half the amount changes the frame about half as much.
         shot_layout: None chooses :attr:`layout` from this frame alone.
         settings: an instance of the effect's settings. None stands for its defaults until it is drawn.
-        variety: of sizes and numbers, see :class:`Draws`.
+        variety: how far random sizes and numbers may stray from the middle of their ranges, from 0 to 1.
         effect: the effect that is being drawn.
         thing: the object that the user has chosen, if any. Among the parts it counts as an animal.
         occluders: the :attr:`bystanders` of a region in all of its shot. None judges them by this frame alone.
@@ -121,7 +126,7 @@ class Scene[SettingsT]:
     @property
     def layout(self) -> ShotLayout:
         """What stays the same through the shot: its horizon, and how much sky, ground and water it shows."""
-        return self.shot_layout or self._still.layout
+        return self.shot_layout or self._single_frame_shot.layout
 
     @property
     def has_layout(self) -> bool:
@@ -134,11 +139,10 @@ class Scene[SettingsT]:
         assert self.effect is not None
         if self.shot_layout and self.effect.name in self.shot_layout.sites:
             return self.shot_layout.sites[self.effect.name]
-        return self.effect.sites_in(self._still)[0]
+        return self.effect.sites_in(self._single_frame_shot)[0]
 
     @cached_property
-    def _still(self) -> Shot:
-        """A shot of this frame alone."""
+    def _single_frame_shot(self) -> Shot:
         right, down = self.moment.camera
         camera = right / self.size[0], down / self.size[0]
         return Shot([View(self.filmed, self.layers.shares, camera)])
@@ -155,13 +159,13 @@ class Scene[SettingsT]:
 
     @property
     def unit(self) -> float:
-        """Pixels of the unit for sizes of drops, flakes and bolts: 1 in a frame that is 540 pixels high."""
+        """The pixels of a unit, in which sizes of drops, flakes and bolts are given: 1 in a frame that is 540 pixels high."""
         return self.size[0] / 540
 
     @cached_property
     def brightness(self) -> float:
-        """How bright the picture is: 1 for a usual day, less for dusk and rooms."""
-        return brightness_of(self.picture[::8, ::8])
+        """How bright the frame is: 1 for a usual day, less for dusk and rooms."""
+        return float(np.clip(self.picture[::8, ::8].mean() / DAYLIGHT_MEAN, 0.12, 1.2))
 
     @cached_property
     def base_light(self) -> np.ndarray:
@@ -176,7 +180,7 @@ class Scene[SettingsT]:
 
     @cached_property
     def has_region(self) -> bool:
-        """Whether the effect is meant for a part of the picture only."""
+        """Whether the effect is meant for a part of the frame only."""
         return self.is_masked and bool(self.matte.min() <= 0.5)
 
     @cached_property
@@ -184,7 +188,7 @@ class Scene[SettingsT]:
         """The matte with a wide fade, for what has no edge of its own, such as haze and light: ``[H, W]``."""
         if not self.is_masked:
             return self.matte
-        if (region := to_outlines(self.matte > REGION_LEVEL, self.layers)).all():
+        if (region := extend_to_outlines(self.matte > REGION_THRESHOLD, self.layers)).all():
             return self.matte
         distance = distance_inside(region)
         return self.matte * smoothstep(distance, 0, SOFT_FADE * max(float(distance.max()), 1))
@@ -192,7 +196,7 @@ class Scene[SettingsT]:
     @cached_property
     def box(self) -> tuple[slice, slice]:
         """Rows and columns that the region covers."""
-        return box_above(self.matte, REGION_LEVEL) or np.s_[0 : self.size[0], 0 : self.size[1]]
+        return box_above(self.matte, REGION_THRESHOLD) or np.s_[0 : self.size[0], 0 : self.size[1]]
 
     @property
     def box_size(self) -> tuple[int, int]:
@@ -208,7 +212,7 @@ class Scene[SettingsT]:
         return np.array([float((matte * place).sum()) / total for place in self.coarse_grid])
 
     def coarse(self, values: np.ndarray) -> np.ndarray:
-        """Shrink a field of any size to an eighth of the picture's, for what has no fine edge: light, smoke."""
+        """Shrink a field of any size to an eighth of the frame's, for what has no fine edge: light, smoke."""
         height, width = self.size
         size = max(2, width // COARSE_STEP), max(2, height // COARSE_STEP)
         if values is self.matte and not self.is_masked:
@@ -216,7 +220,7 @@ class Scene[SettingsT]:
         return self.shrunk(size).copy() if values is self.picture else shrink(values, size)
 
     def shrunk(self, size: tuple[int, int]) -> np.ndarray:
-        """Return the picture at a smaller width and height. It must not be changed."""
+        """Return the frame at a smaller width and height. It must not be changed."""
         return self._pyramid.shrunk(size)
 
     @cached_property
@@ -241,28 +245,29 @@ class Scene[SettingsT]:
 
     @cached_property
     def contact(self) -> np.ndarray:
-        """Row where each thing meets the :attr:`ground` below it, or the picture's height: ``[H, w]``."""
+        """For each pixel, the first row at or below it that is :attr:`ground`, or the frame's height: ``[H, w]``."""
         return self.contact_with(self.ground)
 
     def contact_with(self, surface: np.ndarray) -> np.ndarray:
         """Return :attr:`contact` for the alpha of any level surface."""
         height, columns = self.size[0], np.s_[:, :: self.layers.step]
-        own, front = np.arange(height, dtype=np.float32)[:, None], self.layers.front[columns].copy()
+        row_numbers = np.arange(height, dtype=np.float32)[:, None]
+        front = self.layers.front[columns].copy()
         # Along outlines and between legs, people cover a fraction of the pixel, so ground needs half of the rest.
-        seen = (surface[columns] > 0.5 * (1 - front)) & (front < 0.5)
-        rows = np.where(seen, own, np.float32(height))
+        is_surface = (surface[columns] > 0.5 * (1 - front)) & (front < 0.5)
+        rows = np.where(is_surface, row_numbers, np.float32(height))
         accumulate_rows(np.minimum, rows[::-1])
         return rows
 
     @cached_property
     def bystanders(self) -> tuple[str, ...]:
-        """The kinds of figure that can stand in front of the effect, because it is not meant for them."""
+        """The kinds of figure that can stand in front of the effect, because it is not aimed at them."""
         if self.has_region and self.occluders is not None:
             return self.occluders
         return bystanders(self.layers.shares, self.matte if self.has_region else None)
 
     def behind(self, row: float) -> np.ndarray:
-        """Return where something that stands on a row of the ground is not hidden by nearer :attr:`bystanders`."""
+        """Return the matte in which something that stands on a row of the ground is not hidden by nearer :attr:`bystanders`."""
         if row not in self._behind:
             self._behind[row] = 1 - self.layers.hiding(row, self.bystanders)
         return self._behind[row]
@@ -272,9 +277,9 @@ class Scene[SettingsT]:
 
         In a close-up, the position of feet does not indicate depth, so it hides nobody unless the user has placed it.
         """
-        is_put = self.has_region or bool(self.shot_layout and self.shot_layout.pointed)
-        depth = min(row, self.size[0]) - CLEARLY * self.size[0]
-        return depth if is_put and row < self.size[0] else max(1, depth * (1 - self.close_up))
+        is_placed = self.has_region or bool(self.shot_layout and self.shot_layout.pointed)
+        depth = min(row, self.size[0]) - DEPTH_MARGIN * self.size[0]
+        return depth if is_placed and row < self.size[0] else max(1, depth * (1 - self.close_up))
 
     @property
     def subject(self) -> np.ndarray:
@@ -283,23 +288,20 @@ class Scene[SettingsT]:
 
     @cached_property
     def subject_foot(self) -> float:
-        """The row on which the largest figure of the :attr:`subject` stands, or the picture's height if there is none."""
+        """The row on which the largest figure of the :attr:`subject` stands, or the frame's height if there is none."""
         figures = self.layers.foreground
-        own = figures.labels[self.subject[:, :: self.layers.step] > 0.5]
-        return float(figures.bottom[np.bincount(own).argmax()] if len(own) else self.size[0])
+        labels = figures.labels[self.subject[:, :: self.layers.step] > 0.5]
+        return float(figures.bottom[np.bincount(labels).argmax()] if len(labels) else self.size[0])
 
     @cached_property
     def at_thing(self) -> np.ndarray:
-        """Where something that comes from the :attr:`thing` is seen: in front of it and of whoever holds it."""
+        """The matte in which something that comes from the :attr:`thing` is visible: in front of it and of whoever holds it."""
         return self.behind(self.subject_foot - BESIDE[0] * self.size[0])
 
     @cached_property
     def close_up(self) -> float:
         """1 if the shot is a portrait or shows no ground, 0 if it shows enough, or a value between."""
-        layout = self.shot_layout
-        if layout:
-            return layout.close_up
-        return Framing.of([self.layers.shares]).close_up
+        return (self.shot_layout or Framing.of([self.layers.shares])).close_up
 
     @property
     def horizon(self) -> float:
@@ -311,7 +313,7 @@ class Scene[SettingsT]:
 
     @cached_property
     def coarse_grid(self) -> tuple[np.ndarray, np.ndarray]:
-        """Row and column in the picture of each coarse cell, pixels."""
+        """Row and column in the frame of each coarse cell, pixels."""
         height, width = (max(2, side // COARSE_STEP) for side in self.size)
         rows, columns = np.mgrid[:height, :width].astype(np.float32) + np.float32(0.5)
         return rows * (self.size[0] / height), columns * (self.size[1] / width)
@@ -329,11 +331,11 @@ class Scene[SettingsT]:
         return (y + 0.5) * (height / rows) - 0.5, (x + 0.5) * (width / columns) - 0.5
 
     def enlarged(self, values: np.ndarray) -> np.ndarray:
-        """Enlarge a field to the size of the picture."""
+        """Enlarge a field to the size of the frame."""
         return values if values.shape[:2] == self.size else cv2.resize(values, self.size[::-1])
 
     def draws(self, name: str, number: int = 0) -> Draws:
-        """Return the random choices for one part of the effect."""
+        """Return the random generator for one part of the effect. It depends on the seed, the name and the number alone."""
         return Draws(self.seed, name, number, self.variety)
 
     def noise(
@@ -365,18 +367,30 @@ class Scene[SettingsT]:
         total = np.zeros(rows.shape, np.float32)
         parts = OCTAVES[:octaves]
         for number, (frequency, weight) in enumerate(parts):
-            values = self._values(f"{name}{number}", period)
+            values = self._morphing_lattice(f"{name}{number}", period)
             total += weight * read_lattice(values, frequency * y, frequency * x)
         return total / sum(weight for _, weight in parts)
 
-    def _values(self, name: str, period: float) -> np.ndarray:
-        """Return a lattice, or one on the way from a lattice to the next. Its spread stays the same."""
+    def _morphing_lattice(self, name: str, period: float) -> np.ndarray:
+        """Return a lattice of noise that turns into the next one in each period, and keeps its variance meanwhile."""
         if not period:
             return lattice(self.seed, name, 0)
         number, fraction = divmod(self.moment.time / period, 1)
         before, after = (lattice(self.seed, name, int(number) + later) for later in (0, 1))
         kept, gained = math.cos(fraction * math.pi / 2), math.sin(fraction * math.pi / 2)
         return cv2.addWeighted(before, kept, after, gained, 0.5 * (1 - kept - gained))
+
+
+def pointed(scene: Scene) -> tuple[float, float, float] | None:
+    """Return the row and column of the user's point in pixels, and by which factor the scene has grown there since then.
+
+    It is None if the user has chosen no point, or a region or a thing.
+    """
+    point = scene.shot_layout and scene.shot_layout.pointed
+    if not point or scene.has_region or scene.thing:
+        return None
+    row, column, scale = point
+    return row * scene.size[0], column * scene.size[0], scale
 
 
 def accumulate_rows(operation: np.ufunc, values: np.ndarray) -> np.ndarray:
@@ -386,25 +400,29 @@ def accumulate_rows(operation: np.ufunc, values: np.ndarray) -> np.ndarray:
     return values
 
 
-def to_outlines(region: np.ndarray, layers: Layers) -> np.ndarray:
-    """Extend a region that mostly follows outlines, ``bool [H, W]``, so that it has a rim only where it cuts through a part."""
+def extend_to_outlines(region: np.ndarray, layers: Layers) -> np.ndarray:
+    """Extend a region, ``bool [H, W]``, so that it has an edge only where it cuts through a part.
+
+    A mask of the sky should be filled right up to the skyline. A region whose edge mostly cuts through parts stays as it is.
+    """
     shares = layers.shares[:, ::2, ::2].astype(np.float32)
     inside = cv2.resize(region.view(np.uint8), shares.shape[:0:-1]) > 0
-    speck = np.ones((round(SPECK * min(inside.shape)) | 1,) * 2, np.uint8)
+    speck = np.ones((round(SPECK_SIDE * min(inside.shape)) | 1,) * 2, np.uint8)
     core = cv2.erode(inside.view(np.uint8), speck) > 0  # a feather reaches into other parts
-    is_own = (shares[:, core] > SURE_PART).sum(1) > OWN_PART * core.sum()
-    cut = cv2.erode(((shares[is_own].sum(0) > 0.5) & ~inside).view(np.uint8), speck)
-    cut = cv2.dilate(cut * (cut.sum() > OWN_PART * core.sum()), speck, iterations=2)
+    # Find the parts that the region is meant for, and what it leaves out of them.
+    is_in_region = (shares[:, core] > CERTAIN_SHARE).sum(1) > MIN_PART_FRACTION * core.sum()
+    cut = cv2.erode(((shares[is_in_region].sum(0) > 0.5) & ~inside).view(np.uint8), speck)
+    cut = cv2.dilate(cut * (cut.sum() > MIN_PART_FRACTION * core.sum()), speck, iterations=2)
     rim = cv2.dilate(inside.view(np.uint8), np.ones((3, 3))) > inside
-    if not is_own.any() or 2 * cut[rim].sum() >= rim.sum():
+    if not is_in_region.any() or 2 * cut[rim].sum() >= rim.sum():
         return region
     return region | (cv2.resize(cut, region.shape[::-1]) == 0)
 
 
-def matte_of(region: np.ndarray, seed: int, layers: Layers | None = None) -> np.ndarray:
+def fade_region(region: np.ndarray, seed: int, layers: Layers) -> np.ndarray:
     """Return how much of the effect shows: 1 deep inside the region, falling to 0 towards its rim.
 
-    The rim is uneven, like the ends of flames and clouds. The picture's border does not count as rim, nor do the outlines of
+    The rim is uneven, like the ends of flames and clouds. The frame's border does not count as rim, nor do the outlines of
     the parts in ``layers``. Both fields are ``[H, W]`` in [0, 1].
     """
     draws = Draws(seed, "matte")
@@ -414,7 +432,7 @@ def matte_of(region: np.ndarray, seed: int, layers: Layers | None = None) -> np.
     if inside.all():
         return np.ones_like(region)
     matte = np.clip(1.5 * region, 0, 1)
-    if layers is not None and (inside := to_outlines(inside, layers)).all():
+    if (inside := extend_to_outlines(inside, layers)).all():
         return matte
     distance = distance_inside(inside) * (1 + spread * _rim_noise(seed, *region.shape))
     return np.minimum(smoothstep(distance, 0, reach), matte)
@@ -427,8 +445,3 @@ def _rim_noise(seed: int, height: int, width: int) -> np.ndarray:
     coarse = read_lattice(lattice(seed, "rim1", 0), rows, columns)
     fine = read_lattice(lattice(seed, "rim2", 0), 2 * rows, 2 * columns)
     return 0.7 * coarse + 0.3 * fine - 0.5
-
-
-def brightness_of(picture: np.ndarray) -> float:
-    """Return :attr:`Scene.brightness` for a picture in [0, 1]."""
-    return float(np.clip(picture.mean() / USUAL_BRIGHTNESS, 0.12, 1.2))

@@ -1,4 +1,4 @@
-"""Types for the settings of effects, and arithmetic on their colours."""
+"""The types that effects use in their settings, and two functions on colours."""
 
 from collections.abc import Sequence
 from typing import Annotated
@@ -45,21 +45,23 @@ def rgb(color: RGB) -> np.ndarray:
 
 
 def recolor(palette: RGB, natural: str, chosen: str, *, glows: bool = True) -> np.ndarray:
-    """Turn colours ``[..., 3]`` that surround a natural colour into ones that surround a chosen one.
+    """Shift a palette ``[..., 3]``, which was designed around a ``natural`` colour, so that it lies around a ``chosen`` one.
 
-    Their hues mirror on the way to the opposite hue, so that flames from red to yellow become flames from blue to cyan.
+    Hues are mirrored on the way to the opposite hue, so that flames from red to yellow become flames from blue to cyan.
 
     Args:
-        glows: whether they keep their brightness, as light does. Otherwise a darker colour darkens them.
+        glows: whether the colours keep their brightness, as light does. Otherwise a darker choice darkens them.
     """
     colors = rgb(palette)
     if chosen == natural:
         return colors
     pixels = np.vstack([rgb(natural), rgb(chosen), colors.reshape(-1, 3)])
     hsv = cv2.cvtColor(pixels[None], cv2.COLOR_RGB2HSV)[0]
-    old, new, moved = hsv[0], hsv[1], hsv[2:]
-    offset = (moved[:, 0] - old[0] + 180) % 360 - 180
-    moved[:, 0] = (new[0] + offset * np.cos(np.radians(new[0] - old[0]))) % 360
-    scaled = slice(1, 2 if glows else 3)
-    moved[:, scaled] = np.minimum(moved[:, scaled] * new[scaled] / np.maximum(old[scaled], 0.01), 1)
-    return cv2.cvtColor(moved[None], cv2.COLOR_HSV2RGB).reshape(colors.shape)
+    natural_hsv, chosen_hsv, result = hsv[0], hsv[1], hsv[2:]
+    offset = (result[:, 0] - natural_hsv[0] + 180) % 360 - 180
+    mirroring = np.cos(np.radians(chosen_hsv[0] - natural_hsv[0]))
+    result[:, 0] = (chosen_hsv[0] + offset * mirroring) % 360
+    channels = slice(1, 2 if glows else 3)
+    scaled = result[:, channels] * chosen_hsv[channels] / np.maximum(natural_hsv[channels], 0.01)
+    result[:, channels] = np.minimum(scaled, 1)
+    return cv2.cvtColor(result[None], cv2.COLOR_HSV2RGB).reshape(colors.shape)

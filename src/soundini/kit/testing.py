@@ -1,4 +1,4 @@
-"""The contract of every effect, for the tests of built-in effects and of plug-ins alike."""
+"""Synthetic scenes, and the contract that every effect must keep. The tests of built-in effects and of plug-ins use both."""
 
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -11,24 +11,24 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from soundini.kit.effect import Effect
 from soundini.kit.flashes import (
-    FLASH_STEP,
-    MOST_FLASHES,
+    FLASH_LUMINANCE_STEP,
+    MAX_FLASHES_PER_SECOND,
     Reversals,
     area_colors,
-    linear,
     luminance_of,
+    srgb_to_linear,
 )
 from soundini.kit.scene import Moment, Scene
 from soundini.scene.layers import Layers, unknown
 from soundini.scene.parts import PARTS
 
 SIZE = (216, 384)
-TINY = (36, 64)
+TINY_SIZE = (36, 64)
 
-FLASH_RATE = 24  # frames a second in which flashes are looked for
-SATURATED = 0.8  # share of red in a saturated red
-RED_STEP = 0.2  # in the chromaticity diagram of CIE 1976
-VEIL = 0.002  # light of a black screen, without which black has no chromaticity
+FLASH_TEST_FPS = 24
+SATURATED_RED_SHARE = 0.8
+RED_FLASH_STEP = 0.2  # distance in the chromaticity diagram of CIE 1976
+SCREEN_BLACK = 0.002  # linear light of a black screen, without which black has no chromaticity
 
 SCENES = {
     "street": (
@@ -58,16 +58,16 @@ SCENES = {
 
 def sample_scene(name: str = "street") -> Scene:
     """Return a small synthetic scene at the full amount, shortly after an onset: ``street``, ``car``, ``lake`` or ``room``."""
-    picture = np.zeros((*SIZE, 3))
+    image = np.zeros((*SIZE, 3))
     labels = np.zeros(SIZE, int)
     for part, box, color in SCENES[name]:
         labels[box] = PARTS.index(part)
-        picture[box] = color
-    picture += 0.04 * (np.random.default_rng(0).random((*SIZE, 1)) - 0.5)
-    picture = picture.clip(0, 1).astype(np.float32)
+        image[box] = color
+    image += 0.04 * (np.random.default_rng(0).random((*SIZE, 1)) - 0.5)
+    image = image.clip(0, 1).astype(np.float32)
     shares = (np.arange(len(PARTS))[:, None, None] == labels[::2, ::2]).astype(np.float32)
     moment = Moment(1.0, (6.0, 20.0), (0.15, 1.0), age=0.3)
-    return Scene(picture, Layers(shares, picture), np.ones(SIZE, np.float32), 1.0, 3, moment)
+    return Scene(image, Layers(shares, image), np.ones(SIZE, np.float32), 1.0, 3, moment)
 
 
 def check_effect(effect: Effect) -> None:
@@ -75,35 +75,35 @@ def check_effect(effect: Effect) -> None:
 
     It has a description, and draws frames of any shape and content, with and without a region. A frame depends on its scene
     alone, which it leaves as it was. A larger amount changes more, and a tiny one hardly anything. Each setting has a help
-    text, and changes the picture. It does not flash more than three times a second by itself, even with all settings at their
+    text, and changes the frame. It does not flash more than three times a second by itself, even with all settings at their
     maximum.
     """
 
-    def require(condition: object, wish: str) -> None:
+    def require(condition: object, requirement: str) -> None:
         if not condition:
-            raise AssertionError(f"{effect.name}: {wish}")
+            raise AssertionError(f"{effect.name}: {requirement}")
 
     def draw(scene: Scene) -> np.ndarray:
         before = scene.picture.copy(), scene.matte.copy()
-        picture = effect(scene)
-        require(np.isfinite(picture).all(), "must draw finite values")
+        image = effect(scene)
+        require(np.isfinite(image).all(), "must draw finite values")
         kept = map(np.array_equal, before, (scene.picture, scene.matte), strict=True)
         require(all(kept), "must leave the scene as it was")
-        return np.clip(picture, 0, 1)
+        return np.clip(image, 0, 1)
 
     require(effect.description, "needs a docstring")
     for scene in _odd_scenes():
         draw(scene)
     scenes = [sample_scene(name) for name in SCENES]
-    pictures = [draw(scene) for scene in scenes]
+    images = [draw(scene) for scene in scenes]
     with ThreadPoolExecutor(len(scenes)) as pool:
-        same = map(np.array_equal, pictures, pool.map(draw, scenes), strict=True)
+        same = map(np.array_equal, images, pool.map(draw, scenes), strict=True)
         require(all(same), "must draw a scene the same way every time")
     tiny, small, half = (
         sum(np.abs(draw(replace(each, amount=amount)) - each.picture).mean() for each in scenes)
         for amount in (0.02, 0.15, 0.5)
     )
-    full = sum(np.abs(a - b.picture).mean() for a, b in zip(pictures, scenes, strict=True))
+    full = sum(np.abs(a - b.picture).mean() for a, b in zip(images, scenes, strict=True))
     require(tiny <= small < half < full, "must change more with a larger amount")
     require(tiny < 0.15 * full, "must change hardly anything with a tiny amount")
     for name, schema in effect.settings.model_json_schema()["properties"].items():
@@ -114,32 +114,31 @@ def check_effect(effect: Effect) -> None:
         for value in values:
             settings = effect.settings.model_validate({name: value})
             others = (draw(replace(scene, settings=settings)) for scene in scenes)
-            changes = (np.abs(a - b).max() > 0.01 for a, b in zip(others, pictures, strict=True))
+            changes = (np.abs(a - b).max() > 0.01 for a, b in zip(others, images, strict=True))
             if not any(changes):
                 same_as_default.append(value)
         # A choice that is made automatically equals one of the others.
         for value in same_as_default[schema["default"] == "auto" :]:
             require(False, f"the setting {name}={value} must change the picture")
     for values in ({}, _largest_settings(effect)):
-        is_safe = _own_flashes(effect, values) <= MOST_FLASHES
+        is_safe = _flashes_in_steady_sound(effect, values) <= MAX_FLASHES_PER_SECOND
         require(is_safe, f"must not flash more than three times a second with settings {values}")
 
 
-def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> int:
+def flashes_a_second(images: Sequence[np.ndarray], rate: float) -> int:
     """Return the most flashes that any large area shows within a second, as criterion 2.3.1 of WCAG 2.2 defines them.
 
     A flash is two opposite changes of the relative luminance by a tenth, or of saturated red. An area is large from a sixth of
-    the picture's height and width, which is a quarter of the field of view that counts. Its mean is measured.
+    the frame's height and width, which is a quarter of the field of view that counts. Its mean is measured.
 
     Args:
-        pictures: ``[H, W, 3]`` in [0, 1].
-        rate: pictures a second.
+        images: ``[H, W, 3]`` in [0, 1].
+        rate: images a second.
     """
-    colors = np.array([area_colors(linear(picture)).reshape(-1, 3) for picture in pictures])
-    from_red = _distance_from_red(colors + VEIL)
-    changes = np.hstack(
-        [_reversals(luminance_of(colors), FLASH_STEP), _reversals(from_red, RED_STEP)]
-    )
+    colors = np.array([area_colors(srgb_to_linear(image)).reshape(-1, 3) for image in images])
+    from_red = _distance_from_red(colors + SCREEN_BLACK)
+    of_luminance = _reversals(luminance_of(colors), FLASH_LUMINANCE_STEP)
+    changes = np.hstack([of_luminance, _reversals(from_red, RED_FLASH_STEP)])
     seconds = sliding_window_view(changes, min(round(rate), len(changes)), 0)
     return int(seconds.sum(-1).max()) // 2
 
@@ -150,7 +149,7 @@ def _distance_from_red(colors: np.ndarray) -> np.ndarray:
     places = (xyz @ (4, 9j, 0)) / (xyz @ (1, 15, 3))  # u' + i v'
     red = colors[..., 0] / colors.sum(-1)
     reddest = np.take_along_axis(places, red.argmax(0)[None], 0)
-    return np.abs(places - reddest) * (red.max(0) >= SATURATED)
+    return np.abs(places - reddest) * (red.max(0) >= SATURATED_RED_SHARE)
 
 
 def _reversals(values: np.ndarray, step: float) -> np.ndarray:
@@ -159,10 +158,10 @@ def _reversals(values: np.ndarray, step: float) -> np.ndarray:
 
 
 def detailed_picture() -> np.ndarray:
-    """Return the street at the size ``TINY``, with light and dark patches that flash if they move fast."""
-    picture = cv2.resize(sample_scene().picture, TINY[::-1], interpolation=cv2.INTER_AREA)
-    patches = np.random.default_rng(0).uniform(-0.4, 0.4, (TINY[0] // 4, TINY[1] // 4, 1))
-    return np.clip(picture + patches.repeat(4, 0).repeat(4, 1), 0, 1).astype(np.float32)
+    """Return the street at ``TINY_SIZE``, with light and dark patches that flash if they move fast."""
+    image = cv2.resize(sample_scene().picture, TINY_SIZE[::-1], interpolation=cv2.INTER_AREA)
+    patches = np.random.default_rng(0).uniform(-0.4, 0.4, (TINY_SIZE[0] // 4, TINY_SIZE[1] // 4, 1))
+    return np.clip(image + patches.repeat(4, 0).repeat(4, 1), 0, 1).astype(np.float32)
 
 
 def _largest_settings(effect: Effect) -> dict[str, Any]:
@@ -170,14 +169,15 @@ def _largest_settings(effect: Effect) -> dict[str, Any]:
     return {name: schema["maximum"] for name, schema in schemas.items() if "maximum" in schema}
 
 
-def _own_flashes(effect: Effect, values: dict[str, Any]) -> int:
-    """Return how often an effect flashes by its own clock, while the sound stays the same. No cue sheet can limit that."""
-    picture = detailed_picture()
-    layers = Layers(sample_scene().layers.shares[:, ::3, ::3], picture)
+def _flashes_in_steady_sound(effect: Effect, values: dict[str, Any]) -> int:
+    """Return how often a second an effect flashes by its own clock. No limit on the sound's onsets can prevent that."""
+    image = detailed_picture()
+    layers = Layers(sample_scene().layers.shares[:, ::3, ::3], image)
     settings = effect.settings.model_validate(values)
-    scene = Scene(picture, layers, np.ones(TINY, np.float32), 1.0, 3, settings=settings)
-    moments = (Moment(time, age=time) for time in (np.arange(FLASH_RATE + 1) / FLASH_RATE).tolist())
-    return flashes_a_second([effect(replace(scene, moment=each)) for each in moments], FLASH_RATE)
+    scene = Scene(image, layers, np.ones(TINY_SIZE, np.float32), 1.0, 3, settings=settings)
+    times = (np.arange(FLASH_TEST_FPS + 1) / FLASH_TEST_FPS).tolist()
+    frames = [effect(replace(scene, moment=Moment(time, age=time))) for time in times]
+    return flashes_a_second(frames, FLASH_TEST_FPS)
 
 
 def _odd_scenes() -> Iterator[Scene]:
@@ -185,11 +185,11 @@ def _odd_scenes() -> Iterator[Scene]:
     rng = np.random.default_rng(0)
     nonsense = rng.dirichlet(np.ones(len(PARTS)), (9, 12)).astype(np.float32).transpose(2, 0, 1)
     for size in ((17, 96), (96, 17), (64, 64)):
-        picture = rng.random((*size, 3), np.float32)
+        image = rng.random((*size, 3), np.float32)
         whole = np.ones(size, np.float32)
-        for layers in (unknown(picture), Layers(nonsense, picture)):
+        for layers in (unknown(image), Layers(nonsense, image)):
             for amount, matte in ((0.02, whole), (1.0, whole), (1.0, np.tril(whole))):
-                yield Scene(picture, layers, matte, amount, 3, Moment(1.0, age=0.2))
+                yield Scene(image, layers, matte, amount, 3, Moment(1.0, age=0.2))
 
 
 def _other_values(schema: dict[str, Any]) -> list[Any]:

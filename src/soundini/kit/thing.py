@@ -1,4 +1,7 @@
-"""The one thing that the user has chosen for an effect."""
+""":class:`Thing`: the object that the user has selected in the video, as an effect sees it in one frame.
+
+Its size and position come from the image moments of its matte. Flames, smoke and lightning attach to it through these.
+"""
 
 from dataclasses import dataclass
 from functools import cached_property
@@ -8,13 +11,13 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 
-TRAILING = 0.5  # speed at which what rises from a thing trails far behind, frame heights a second
-NEAR = 0.3  # how far its surroundings reach beyond it, frame heights
+TRAILING_SPEED = 0.5  # frame heights a second, at which flames and smoke trail far behind
+SURROUNDINGS_REACH = 0.3  # frame heights beyond the object
 
 
 @dataclass(frozen=True, eq=False)
 class Thing:
-    """A chosen object in one frame. Lengths are pixels. They come from all of its matte, so a ragged edge does not shake them.
+    """A chosen object in one frame. Lengths are pixels, measured on the whole matte, so a ragged edge does not shake them.
 
     Args:
         matte: ``[H, W]`` in [0, 1], with its own soft edge.
@@ -31,12 +34,12 @@ class Thing:
 
     @property
     def size(self) -> float:
-        """The side of a square that is as large."""
+        """The side of a square with the object's area."""
         return max(1.0, self._moments["m00"] ** 0.5)
 
     @property
     def centre(self) -> tuple[float, float]:
-        """Row and column."""
+        """The row and column of its centre of mass."""
         moments = self._moments
         return moments["m01"] / moments["m00"], moments["m10"] / moments["m00"]
 
@@ -48,8 +51,8 @@ class Thing:
 
     @property
     def lean(self) -> float:
-        """How far what rises from it trails to the right, from -1 to 1."""
-        return -float(np.tanh(self.velocity[0] / TRAILING))
+        """How far flames or smoke trail to the right while the object moves, from -1 to 1."""
+        return -float(np.tanh(self.velocity[0] / TRAILING_SPEED))
 
     def points(self, across: np.ndarray, down: np.ndarray) -> np.ndarray:
         """Return rows and columns that stay on the thing while it moves and changes its shape, ``[N, 2]``.
@@ -60,6 +63,7 @@ class Thing:
         """
         columns = _quantile(self.matte.sum(0), across)
         offsets = np.arange(self.matte.shape[1])[:, None] - columns
+        # For each point, sum the matte over the columns around it.
         strips = self.matte @ (1 / (1 + (16 * offsets / self.size) ** 2) ** 2).astype(np.float32)
         rows = [_quantile(strip, share) for strip, share in zip(strips.T, down, strict=True)]
         return np.stack([rows, columns], 1)
@@ -69,11 +73,13 @@ class Thing:
         """A soft region around the thing, which is open above: ``[H, W]``."""
         height, width = self.matte.shape
         (row, column), (high, wide) = self.centre, self.reach
-        below = np.maximum(np.arange(height, dtype=np.float32) - row, 0) / (high + NEAR * height)
-        aside = (np.arange(width, dtype=np.float32) - column) / (wide + NEAR * height)
+        below = np.maximum(np.arange(height, dtype=np.float32) - row, 0)
+        below /= high + SURROUNDINGS_REACH * height
+        aside = (np.arange(width, dtype=np.float32) - column) / (wide + SURROUNDINGS_REACH * height)
         return smoothstep(np.hypot(below[:, None], aside), 1.5, 0.9)
 
 
 def _quantile(weights: np.ndarray, shares: np.ndarray) -> np.ndarray:
+    """Return the positions before which some fractions of the total weight lie."""
     total = np.cumsum(weights, dtype=float)
     return np.interp(np.clip(shares, 0.01, 0.99) * total[-1], total, np.arange(len(total)))

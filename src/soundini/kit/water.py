@@ -1,14 +1,16 @@
-"""What the sea and rivers have in common: a place in the scene, things that stand in the water, and daylight on it.
+"""Where the sea and rivers lie in a scene, and what their water covers. Sampled water uses these functions too.
 
-Waves and reflections are wider than high, so they are computed at every second column of large pictures, see
-:attr:`soundini.scene.layers.Layers.step`. ``[r, w]`` is a field with these columns, from the first row of the water on.
-``[R, w]`` goes on below the picture, because waves can rise into it from there.
+The *nearness* of a row is the size of things there, relative to the frame's lowest row; *figures* are people, animals and
+vehicles. Waves raise the water, so a pixel shows a point of the surface that belongs to a nearer row. ``shown_rows`` holds
+that row for each pixel.
+
+Shapes: ``r`` counts the rows from the water's first one to the bottom of the frame. ``R`` continues below the frame, from where
+waves can rise into it. ``w`` counts every ``scene.layers.step``-th column, because waves are wider than high.
 """
 
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any
 
 import cv2
 import numpy as np
@@ -26,34 +28,38 @@ from soundini.base.pixels import (
     smoothstep,
 )
 from soundini.base.resize import shrink
-from soundini.kit.ground import FARTHEST, in_view, nearness
+from soundini.kit.ground import MIN_NEARNESS, crop_to_frame, nearness
 from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene, accumulate_rows
-from soundini.kit.waves import pack
+from soundini.kit.waves import pack_channels
 from soundini.scene.layers import Foreground
 from soundini.scene.legs import find_dry_part
 from soundini.scene.parts import FOREGROUND, total_share
 
-HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
-HAS_GROUND = 0.1  # fraction of the region that must be ground for water to cover it
-IN_FRONT = 0.38  # fraction of a region without ground that water in front of it covers at 1
-CLOSE_UP_LEVEL = 0.88  # row at which people stand in water in front, picture heights
-SEEN_BELOW = 0.1  # depth to which they are seen in it, picture heights
-BELOW = 0.22  # from how far below the picture waves can rise into it, picture heights
-ABOVE = 0.14  # how far waves reach above the end of water in front, picture heights
-OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)  # an unseen sky, relative to the highlights
-BROAD_STEP = 8  # columns between the points at which breakers and rapids are computed
-SLIVER = 30.0  # width below which ground outside the region does not push the water back, units
-WADE = 0.25
-OVERHANG = (
-    1.0,
-    2.0,
-)  # height above the feet beside it between which a thing has none, in depths of the water
-STEEPEST = 0.7  # slope of the line along which a wall meets the ground
-BULGE = 0.05  # width within which a column counts as high as its neighbours, picture heights
-FOOT = 0.2  # length of a foot, relative to the height of its figure
-CUT_OFF = 0.5  # how far below the picture it stands, in its heights, if the cut is longer by its own height
-WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
+HAS_WATER = 0.2  # fraction of a region from which its own water gets waves, and no flood comes
+HAS_GROUND = 0.1  # fraction of a region that must be ground for water to cover it
+WADE = 0.25  # fraction of a figure's height that water covers at most
+UNSEEN_SKY_COLOR = np.array([0.88, 0.95, 1.0], np.float32)  # relative to the frame's highlights
+
+# Water in front of a scene without ground.
+FRONT_COVERAGE = 0.38  # fraction of the region that it covers at the full amount
+FRONT_EYE_LEVEL = 0.14  # frame heights from its far edge up to its horizon
+FRONT_WATERLINE = 0.88  # row below which people are under water, in frame heights
+FRONT_VISIBLE_DEPTH = 0.1  # frame heights below that row to which they are still seen
+
+# Lengths in frame heights.
+ROWS_BELOW_FRAME = 0.22  # from which waves can rise into the frame
+ROWS_ABOVE_EDGE = 0.14  # which waves can reach above the far edge of water in front
+BULGE_WIDTH = 0.05  # within which a thing counts as being as high as its neighbouring columns
+
+# Lengths in pixels of a frame that is 540 pixels high.
+SLIVER_WIDTH = 30.0  # below which ground outside the region does not push the water back
+LEG_REACH = 130.0  # within which the legs that carry a pixel are looked for
+
+OVERHANG_RANGE = (1.0, 2.0)  # height above its legs, in water depths, at which a thing overhangs
+MAX_WALL_SLOPE = 0.7  # of the line along which a wall meets the ground
+FOOT_LENGTH = 0.2  # relative to the height of its figure
+CUT_OFF_DEPTH = 0.5  # frame heights below the frame at which a figure stands, per width of its cut
 
 
 @dataclass(frozen=True)
@@ -61,108 +67,101 @@ class Basin:
     """The place of water in a scene.
 
     Args:
-        first: row of the picture where it begins.
-        near: size of things at each row from there on, relative to the lowest row of the picture: ``[R]``.
-        has_water: whether the scene has water there.
-        in_front: whether no ground is seen, so that the water is in front of everything but people.
-        end: row where water in front ends, counted from ``first``.
-        level: row of the picture at which people stand in water in front.
-        is_portrait: whether it is in front because people fill the picture's foot.
+        first: the row of the frame at which the water begins.
+        near: the nearness of each row from there on, ``[R]``.
+        has_water: whether the scene has water of its own there.
+        in_front: whether no ground is seen, so that the water lies in front of everything but people.
+        far_edge: the row at which water in front ends, counted from ``first``.
+        waterline: the row of the frame below which water in front covers people.
+        is_portrait: whether the water lies in front because people fill the bottom of the frame.
     """
 
     first: int
     near: np.ndarray
     has_water: bool = False
     in_front: bool = False
-    end: float = 0.0
-    level: float = 0.0
+    far_edge: float = 0.0
+    waterline: float = 0.0
     is_portrait: bool = False
 
     @property
-    def below_end(self) -> np.ndarray:
-        """Distance of each row below :attr:`end`, pixels: ``[R, 1]``."""
-        return np.arange(len(self.near), dtype=np.float32)[:, None] - np.float32(self.end)
+    def below_far_edge(self) -> np.ndarray:
+        """The distance in pixels of each row below :attr:`far_edge`, ``[R, 1]``."""
+        return np.arange(len(self.near), dtype=np.float32)[:, None] - np.float32(self.far_edge)
 
 
-def find_basin(scene: Scene, eye_level: float = 0.3, portrait: float = 0.0) -> Basin:
-    """Choose the scene's own water, its ground, or a place in front of everything: the first that is possible.
+def find_basin(scene: Scene, is_portrait: bool = False) -> Basin:
+    """Choose the first possible place: the scene's own water, its ground, or in front of everything.
 
     Args:
-        eye_level: how far the horizon is above the end of water in front, picture heights.
-        portrait: how surely the shot is one. The scraps of ground beside a portrait are too small for water.
+        is_portrait: whether the shot is a portrait. The scraps of ground beside one are too small for water.
     """
-    height = scene.size[0]
-    is_portrait = portrait > 0.5 and not scene.has_region
-    water, ground = (0, 0) if is_portrait else _water_and_ground(scene)
+    height, layout = scene.size[0], scene.layout
+    is_portrait = is_portrait and not scene.has_region
+    water, ground = (0, 0) if is_portrait else (layout.water, layout.ground)
+    if scene.has_region:
+        maps = layout.waters, layout.low
+        water, ground = (region_mean(scene, crop_to_frame(scene, each)) for each in maps)
     has_water = water > HAS_WATER
     in_front = not has_water and ground <= HAS_GROUND
-    end = 0.0
+    far_edge = 0.0
     if in_front:
         rows = scene.box[0]
-        line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
-        top = line - eye_level * height
-        below = height - top
-        if not scene.has_region:  # it stays where it is in the scene
-            zoom, middle = scene.layout.zoom, height / 2
-            moved = middle * (1 - zoom) + height * scene.layout.tilt
-            line, top = zoom * line + moved, zoom * top + moved
-        near = np.maximum((np.arange(height, dtype=np.float32) - top) / below, FARTHEST)
-        first = min(max(0, int(line - ABOVE * height)), height - 1)
-        end = line - first
+        edge = rows.stop - FRONT_COVERAGE * scene.amount * (rows.stop - rows.start)
+        horizon = edge - FRONT_EYE_LEVEL * height
+        below_horizon = height - horizon
+        if not scene.has_region:  # the water follows the zoom and the tilt of the camera
+            shift = height / 2 * (1 - layout.zoom) + height * layout.tilt
+            edge, horizon = layout.zoom * edge + shift, layout.zoom * horizon + shift
+        near = (np.arange(height, dtype=np.float32) - horizon) / below_horizon
+        near = np.maximum(near, MIN_NEARNESS)
+        first = min(max(0, int(edge - ROWS_ABOVE_EDGE * height)), height - 1)
+        far_edge = edge - first
     else:
         near = nearness(scene)
-        first = max(0, int(np.argmax(near > FARTHEST)) - round(0.02 * height))
-    # A shore or a bank is in front of other water.
-    below = np.arange(1, (has_water or in_front) * round(BELOW * height) + 1)
+        first = max(0, int(np.argmax(near > MIN_NEARNESS)) - round(0.02 * height))
+    # Water that floods the ground ends at a shore, so none of it lies below the frame.
+    below = np.arange(1, (has_water or in_front) * round(ROWS_BELOW_FRAME * height) + 1)
     near = np.append(near, near[-1] + (near[-1] - near[-2]) * below).astype(np.float32)
     # In a chosen region, people get wet like everything else.
-    level = 0.0 if scene.has_region else CLOSE_UP_LEVEL * height
-    if is_portrait:  # in an upright picture, the face is higher up
-        level -= 0.35 * max(0, height - scene.size[1])
-    return Basin(first, near[first:], has_water, in_front, end, level, is_portrait)
+    waterline = 0.0 if scene.has_region else FRONT_WATERLINE * height
+    if is_portrait:  # in an upright frame, the face is higher up
+        waterline -= 0.35 * max(0, height - scene.size[1])
+    return Basin(first, near[first:], has_water, in_front, far_edge, waterline, is_portrait)
 
 
-def _water_and_ground(scene: Scene) -> tuple[float, float]:
-    """Return the fractions of the region that usually are water, and water or ground."""
-    if not scene.has_region:
-        return scene.layout.water, scene.layout.ground
-    layout = scene.layout
-    water, ground = (region_mean(scene, in_view(scene, m)) for m in (layout.waters, layout.low))
-    return water, ground
-
-
-def own_water(scene: Scene, basin: Basin) -> np.ndarray:
-    """Return where the scene has water: ``[R, w]``, from -1 on land to 1."""
+def filmed_water(scene: Scene, basin: Basin) -> np.ndarray:
+    """Return where the scene has water of its own, from -1 on land to 1: ``[R, w]``."""
     height, width = scene.size
     size = len(range(0, width, scene.layers.step)), height
     # Spray and thin things make no holes in the water.
-    free = cv2.blur(1 - scene.coarse_parts(*FOREGROUND), (9, 3))
-    water = cv2.blur(scene.coarse_parts("water"), (9, 3)) / np.maximum(free, 0.05)
+    uncovered = cv2.blur(1 - scene.coarse_parts(*FOREGROUND), (9, 3))
+    water = cv2.blur(scene.coarse_parts("water"), (9, 3)) / np.maximum(uncovered, 0.05)
     water = cv2.resize(np.clip(3 * water - 1.5, -1, 1), size)[basin.first :]
-    return with_rows_below(water, basin)
+    return extend_below_frame(water, basin)
 
 
-def with_rows_below(field: np.ndarray, basin: Basin) -> np.ndarray:
-    """Continue a field below the picture, ``[r, w]`` -> ``[R, w]``."""
-    more = len(basin.near) - len(field)
-    return cv2.copyMakeBorder(field.astype(np.float32), 0, more, 0, 0, cv2.BORDER_REPLICATE)
+def extend_below_frame(field: np.ndarray, basin: Basin) -> np.ndarray:
+    """Repeat the last row of a field: ``[r, w]`` -> ``[R, w]``."""
+    missing = len(basin.near) - len(field)
+    return cv2.copyMakeBorder(field.astype(np.float32), 0, missing, 0, 0, cv2.BORDER_REPLICATE)
 
 
-def rim_height(scene: Scene, basin: Basin) -> np.ndarray | float:
-    """Return how much the ground rises towards the region's rim, so that water is not cut off there.
+def rim_height(scene: Scene, basin: Basin) -> np.ndarray:
+    """Raise the ground towards the region's edge, so that water ends at a shore there and is not cut off.
 
-    It is in pixels of the lowest row, ``[r, w]``, or 0 if no rim is on the ground.
+    Returns:
+        The height in pixels of the lowest row, ``[r, w]``. It is a single 0 if the edge does not cross the ground.
     """
-    region = scene.matte > 0.05
+    region, ground = scene.matte > 0.05, scene.ground
     if region.all():
-        return 0.0
-    ground = scene.ground
-    # Slivers of ground along legs and walls do not count as rim. They come and go from frame to frame.
-    side = round(SLIVER * scene.unit) | 1
+        return np.zeros((1, 1), np.float32)
+    # Slivers of ground along legs and walls do not count. They come and go from frame to frame.
+    side = round(SLIVER_WIDTH * scene.unit) | 1
     outside = (~region & (ground > 0.5)).view(np.uint8)
     inside = cv2.morphologyEx(outside, cv2.MORPH_OPEN, np.ones((side, side))) == 0
     if inside.all():
-        return 0.0
+        return np.zeros((1, 1), np.float32)
     noise = scene.noise("rim", 60 * scene.unit)
     distance = distance_inside(inside) * scene.enlarged(0.1 + 1.8 * noise)
     reach = min(0.15 * min(scene.box_size), 0.5 * float((distance * region * ground).max()))
@@ -170,171 +169,149 @@ def rim_height(scene: Scene, basin: Basin) -> np.ndarray | float:
     return 0.4 * scene.size[0] * (1 - smoothstep(distance / max(reach, 1), 0, 1))
 
 
-def nearest_points(rows: np.ndarray) -> np.ndarray:
-    """Return which point of a surface each pixel shows: the nearest one that is seen there.
+def find_shown_rows(projected: np.ndarray) -> np.ndarray:
+    """Return the row of a wavy surface that each pixel shows. A near wave hides what lies behind it.
 
     Args:
-        rows: where each point is seen. The last point of a column is the nearest.
-
-    Shape:
-        ``[R, w]`` -> ``[R, w]``.
+        projected: the row of the image at which each point of the surface appears. The last point of a column is the nearest.
     """
-    count, width = rows.shape
-    number = np.arange(count, dtype=np.float32)[:, None]
+    count, width = projected.shape
+    rows = np.arange(count, dtype=np.float32)[:, None]
 
     def flat_index(whole_rows: np.ndarray) -> np.ndarray:
-        index = whole_rows.astype(np.intp)
-        index *= width
-        index += np.arange(width)
-        return index
+        return whole_rows.astype(np.intp) * width + np.arange(width)
 
-    point = np.zeros(rows.shape, np.float32)
-    # Of several points at one pixel, the last one is kept.
-    point.ravel()[flat_index(np.ceil(rows).clip(0, count - 1)).ravel()] = np.repeat(number, width)
-    index = flat_index(accumulate_rows(np.maximum, point))
-    row, next_row = rows.take(index), rows[1:].take(index, mode="clip")
-    return point + np.clip((number - row) / (next_row - row).clip(0.25, np.inf), 0, 1)
+    shown = np.zeros(projected.shape, np.float32)
+    # Of several points at one pixel, the last is kept. Pixels without a point take the one above them.
+    pixels = flat_index(np.ceil(projected).clip(0, count - 1))
+    shown.ravel()[pixels.ravel()] = np.repeat(rows, width)
+    index = flat_index(accumulate_rows(np.maximum, shown))
+    row, next_row = projected.take(index), projected[1:].take(index, mode="clip")
+    return shown + np.clip((rows - row) / (next_row - row).clip(0.25, np.inf), 0, 1)
 
 
-def as_seen(seen: np.ndarray, *fields: np.ndarray) -> list[np.ndarray]:
-    """Return what each pixel shows of up to four fields of one width: ``[R, any]`` -> ``[r, w]``.
-
-    Args:
-        seen: which row of the field each pixel shows, see :func:`nearest_points`.
-    """
-    columns = _column_map(fields[0].shape[1], seen.shape[1], len(fields[0]))[: len(seen)]
-    values = read(pack([field.astype(np.float32, copy=False) for field in fields]), seen, columns)
+def sample_rows(shown_rows: np.ndarray, *fields: np.ndarray) -> list[np.ndarray]:
+    """Return what each pixel shows of up to four fields of the surface. The fields may be narrower than ``shown_rows``."""
+    columns = _column_map(*fields[0].shape, shown_rows.shape[1])[: len(shown_rows)]
+    packed = pack_channels([field.astype(np.float32, copy=False) for field in fields])
+    values = read(packed, shown_rows, columns)
     return [cv2.extractChannel(values, channel) for channel in range(len(fields))]
 
 
 @lru_cache(maxsize=4)
-def _column_map(field_width: int, width: int, height: int) -> np.ndarray:
+def _column_map(height: int, field_width: int, width: int) -> np.ndarray:
     columns = (np.arange(width, dtype=np.float32) + 0.5) * (field_width / width) - 0.5
     return np.tile(columns.clip(0, field_width - 1), (height, 1))
 
 
-def covered(
-    scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray, wade: float = WADE
-) -> np.ndarray:
-    """Return how much of each pixel water covers: ``[H - first, W]``. It hides what stands behind the point that is seen.
+def covered(scene: Scene, basin: Basin, shown_rows: np.ndarray, wet: np.ndarray) -> np.ndarray:
+    """Return the alpha of the water, ``[r, W]``. Water hides whatever stands behind the point of it that a pixel shows.
 
     Args:
-        seen: which row of the water each pixel shows: ``[r, w]``.
-        wet: how much water there is, in [0, 1]: ``[r, w]``.
-        wade: fraction of a person's height that it covers at most.
+        wet: how much water there is at that point, in [0, 1]: ``[r, w]``.
     """
-    size = scene.size[1], len(seen)
+    size = scene.size[1], len(shown_rows)
     if basin.in_front:
         # A body fades below a smooth waterline.
-        above = blur(basin.level - basin.first - seen, 4 * scene.unit)
-        fading = smoothstep(above, -SEEN_BELOW * scene.size[0], 0)
+        above = blur(basin.waterline - basin.first - shown_rows, 4 * scene.unit)
+        fading = smoothstep(above, -FRONT_VISIBLE_DEPTH * scene.size[0], 0)
         behind = lerp(np.clip(above, 0, 1), fading, 0.45)
-        people = 1 - scene.layers.background[basin.first :]
-        return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
-    sunk = wet * _submerged(scene, scene.contact, seen, wade, 1.0)
+        figures = 1 - scene.layers.background[basin.first :]
+        return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * figures)
+    sunk = wet * _find_submerged(scene, scene.contact, shown_rows, lapping=1.0)
     ground = scene.ground[basin.first :]
     return cv2.accumulateProduct(cv2.resize(wet - sunk, size), ground, cv2.resize(sunk, size))
 
 
 def submerged(
-    scene: Scene, contact: np.ndarray, seen: np.ndarray, wade: float = WADE, lapping: float = 1.0
+    scene: Scene, contact: np.ndarray, shown_rows: np.ndarray, lapping: float = 1.0
 ) -> np.ndarray:
-    """Return how much of what stands on a surface is below its water or its grass, in the lowest rows: ``[r, W]``.
+    """Return how much of what stands on a surface is below its water or its grass, ``[r, W]``.
 
-    Figures and things wade alike. What has no foot of its own stays dry, such as a table top or somebody who jumps.
+    What has no foot of its own stays dry, such as a table top or somebody who jumps.
 
     Args:
         contact: see :meth:`~soundini.kit.Scene.contact_with`.
-        seen: see :func:`covered`, as for ``wade``.
-        lapping: how far a wall is covered at most, picture heights.
+        lapping: how high a wall is covered at most, in frame heights.
     """
-    sunk = _submerged(scene, contact, seen, wade, lapping)
-    return cv2.resize(sunk, (scene.size[1], len(seen)))
+    sunk = _find_submerged(scene, contact, shown_rows, lapping)
+    return cv2.resize(sunk, (scene.size[1], len(shown_rows)))
 
 
-def _submerged(
-    scene: Scene, contact: np.ndarray, seen: np.ndarray, wade: float, lapping: float
+def _find_submerged(
+    scene: Scene, contact: np.ndarray, shown_rows: np.ndarray, lapping: float
 ) -> np.ndarray:
-    height, step, people = scene.size[0], scene.layers.step, scene.layers.foreground
-    first, rows = height - len(seen), np.arange(height, dtype=np.float32)[:, None]
+    """Return :func:`submerged` as ``[r, w]``. A pixel is submerged if the water there is nearer than the feet that carry it."""
+    height, step, figures = scene.size[0], scene.layers.step, scene.layers.foreground
+    first, rows = height - len(shown_rows), np.arange(height, dtype=np.float32)[:, None]
     is_surface = contact == rows
     tops = accumulate_rows(np.maximum, is_surface * rows)[first:]
-    contact, rows, is_surface, seen = (
-        contact[first:],
-        rows[first:],
-        is_surface[first:],
-        seen + first,
-    )
-    labels = people.labels[first:]
-    is_figure = labels > 0
-    # Few rows have a pixel in which water passes in front of something. Only those are computed.
-    is_reached = (seen + 1 > contact) & ~is_surface
-    beside = np.ones((1, 2 * round(WADE_GAP * scene.unit / step) + 1), np.uint8)
-    sunk = np.zeros(seen.shape, np.float32)
+    contact, rows, is_surface = contact[first:], rows[first:], is_surface[first:]
+    water_rows, labels = shown_rows + first, figures.labels[first:]
+    # Water passes in front of something in few places, so only those are computed.
+    is_reached, is_figure = (water_rows + 1 > contact) & ~is_surface, labels > 0
+    # What the frame cuts off stands far below the frame.
+    contact = np.where(contact < height, contact, np.float32(2 * height))
+    reach = np.ones((1, 2 * round(LEG_REACH * scene.unit / step) + 1), np.uint8)
+    sunk = np.zeros(shown_rows.shape, np.float32)
 
-    def contact_in(chosen: Any) -> np.ndarray:
-        # What the frame cuts off stands far below it.
-        return np.where(contact[chosen] < height, contact[chosen], np.float32(2 * height))
+    if (part := (is_reached & ~is_figure).any(1)).any():
+        foot, legs = contact[part], _legs_of_things(contact[part], reach, MAX_WALL_SLOPE * step)
+        overhang = (legs - foot) / (np.abs(water_rows[part] - rows[part]) + 2)
+        feet = lerp(foot, legs, smoothstep(overhang, *OVERHANG_RANGE))
+        top = cv2.erode(tops[part], np.ones((1, round(BULGE_WIDTH * height / step) | 1), np.uint8))
+        is_narrow = cv2.morphologyEx(is_surface[part].view(np.uint8), cv2.MORPH_CLOSE, reach) > 0
+        deepest = np.minimum(WADE * (foot - top), np.where(is_narrow, height, lapping * height))
+        depth = np.minimum(water_rows[part] - feet, rows[part] - (foot - deepest))
+        sunk[part] = (depth + 1).clip(0, 1) * ~is_figure[part]
 
-    if (chosen := (is_reached & ~is_figure).any(1)).any():
-        foot = contact_in(chosen)
-        top = cv2.erode(tops[chosen], np.ones((1, round(BULGE * height / step) | 1), np.uint8))
-        legs = _legs_of_things(foot, beside, STEEPEST * step)
-        overhang = (legs - foot) / (np.abs(seen[chosen] - rows[chosen]) + 2)
-        feet = lerp(foot, legs, smoothstep(overhang, *OVERHANG))
-        is_narrow = cv2.morphologyEx(is_surface[chosen].view(np.uint8), cv2.MORPH_CLOSE, beside) > 0
-        deepest = np.minimum(wade * (foot - top), np.where(is_narrow, height, lapping * height))
-        below = np.minimum(seen[chosen] - feet, rows[chosen] - (foot - deepest))
-        sunk[chosen] = (below + 1).clip(0, 1) * ~is_figure[chosen]
-    if chosen := box_above((is_reached & is_figure).view(np.uint8), 0):
-        reach = beside.size
-        chosen = chosen[0], slice(max(0, chosen[1].start - reach), chosen[1].stop + reach)
-        feet = _feet_of_figures(people, labels[chosen], contact_in(chosen), beside, step)
-        waterlines = people.bottom - wade * (people.bottom - people.top)
-        below = np.minimum(
-            seen[chosen] - feet,
-            rows[chosen[0]] - waterlines.astype(np.float32).take(labels[chosen]),
-        )
-        sunk[chosen] += (below + 1).clip(0, 1) * is_figure[chosen]
+    if box := box_above((is_reached & is_figure).view(np.uint8), 0):
+        box = box[0], slice(max(0, box[1].start - reach.size), box[1].stop + reach.size)
+        numbers = labels[box].astype(np.intp)
+        feet = _feet_of_figures(figures, numbers, contact[box], reach, step)
+        waterlines = (figures.bottom - WADE * (figures.bottom - figures.top)).astype(np.float32)
+        depth = np.minimum(water_rows[box] - feet, rows[box[0]] - waterlines.take(numbers))
+        sunk[box] += (depth + 1).clip(0, 1) * is_figure[box]
+
     for dry in _dry_parts_of_animals(scene):
-        sunk *= 1 - cv2.resize(dry, people.labels.shape[::-1])[first:]
+        sunk *= 1 - cv2.resize(dry, figures.labels.shape[::-1])[first:]
     # The soft edge of a thing is as wet as the thing.
     np.maximum(sunk, is_surface, out=sunk)
-    cv2.copyTo(cv2.erode(sunk, np.ones((3, 3), np.uint8)), is_surface.view(np.uint8), sunk)
-    return sunk
+    return cv2.copyTo(cv2.erode(sunk, np.ones((3, 3), np.uint8)), is_surface.view(np.uint8), sunk)
 
 
-def _legs_of_things(contact: np.ndarray, beside: np.ndarray, steepest: float) -> np.ndarray:
+def _legs_of_things(contact: np.ndarray, reach: np.ndarray, max_slope: float) -> np.ndarray:
     """Return the row on which the legs stand that may carry each pixel.
 
     A wall meets the ground along a slant. What overhangs has legs on both sides, or a steeper step beside it.
     """
-    slant = steepest * np.arange(contact.shape[1], dtype=np.float32)
+    slant = max_slope * np.arange(contact.shape[1], dtype=np.float32)
     left = np.maximum.accumulate(contact + slant, 1) - slant
     right = np.maximum.accumulate((contact - slant)[:, ::-1], 1)[:, ::-1] + slant
-    return np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, beside), np.maximum(left, right))
+    return np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, reach), np.maximum(left, right))
 
 
 def _feet_of_figures(
-    people: Foreground, labels: np.ndarray, contact: np.ndarray, beside: np.ndarray, step: int
+    figures: Foreground, labels: np.ndarray, contact: np.ndarray, reach: np.ndarray, step: int
 ) -> np.ndarray:
     """Return the row on which each pixel of a figure stands. A raised leg is as deep in the water as the foot next to it."""
-    height = len(people.labels)
-    soles = np.where(people.last < height - 2, people.last + 1, 2 * height)
-    nearest = cv2.blur(cv2.dilate(contact, beside), (beside.size // 2 | 1, 1))
-    lifts = (people.bottom - people.last).clip(0)
-    labels = labels.astype(np.intp)
-    feet = np.maximum(np.minimum(nearest, soles.astype(np.float32).take(labels)), contact)
-    # Where the frame cuts off no more than a foot, the figure stands on its last row. The more it cuts, the farther below.
-    widths = step * np.bincount(people.labels[-1], minlength=len(soles))
-    beyond = CUT_OFF * (widths / (people.last - people.top + 1) - FOOT).clip(0)
-    return np.minimum(feet, (height * (1 + beyond)).astype(np.float32).take(labels)) + lifts.astype(
-        np.float32
-    ).take(labels)
+
+    def per_pixel(per_figure: np.ndarray) -> np.ndarray:
+        return per_figure.astype(np.float32).take(labels)
+
+    height = len(figures.labels)
+    soles = np.where(figures.last < height - 2, figures.last + 1, 2 * height)
+    nearest = cv2.blur(cv2.dilate(contact, reach), (reach.size // 2 | 1, 1))
+    feet = np.maximum(np.minimum(nearest, per_pixel(soles)), contact)
+    # If the frame cuts off no more than a foot, the figure stands on its last row. The more it cuts, the farther below.
+    cuts = step * np.bincount(figures.labels[-1], minlength=len(soles))
+    beyond = CUT_OFF_DEPTH * (cuts / (figures.last - figures.top + 1) - FOOT_LENGTH).clip(0)
+    jumps = (figures.bottom - figures.last).clip(0)
+    return np.minimum(feet, per_pixel(height * (1 + beyond))) + per_pixel(jumps)
 
 
 def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:
-    """Yield where water must not cover each animal that the parser sees, since it may have lowered its head there."""
+    """Yield where water must not cover each animal that the parser sees, since the animal may have lowered its head."""
     animals = total_share(scene.layers.shares, "animal")
     for figure in scene.layers.figures or ():
         alpha = shrink(figure.alpha, animals.shape[::-1])
@@ -343,30 +320,33 @@ def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:
 
 
 def pour(
-    scene: Scene, picture: np.ndarray, colors: np.ndarray, cover: np.ndarray, rows: slice = np.s_[:]
+    scene: Scene, image: np.ndarray, colors: np.ndarray, alpha: np.ndarray, rows: slice = np.s_[:]
 ) -> None:
-    """Composite water over the lowest rows of a picture in place. Its colours are enlarged to its alpha, ``cover``."""
-    front = scene.layers.front[-len(cover) :][rows]
-    picture, cover = picture[rows], cover[rows]
-    decontaminate(picture, front, cover)
-    colors = cv2.resize(colors, cover.shape[::-1])
-    for box in patches(cover, 0):
-        picture[box] = blend(picture[box], colors[box], cover[box])
+    """Composite water in place over an image, which holds the lowest rows of the frame.
+
+    Args:
+        colors: of the water in some of the image's ``rows``, at any size.
+    """
+    figures = scene.layers.front[-len(alpha) :][rows]
+    image, alpha = image[rows], alpha[rows]
+    decontaminate(image, figures, alpha)
+    colors = cv2.resize(colors, alpha.shape[::-1])
+    for box in patches(alpha, 0):
+        image[box] = blend(image[box], colors[box], alpha[box])
 
 
 def daylight(scene: Scene) -> np.ndarray:
-    """Return the colour of the daylight, ``[3]``: the sky's, or that of the picture's bright parts if no sky is seen."""
+    """Return the colour of the daylight, ``[3]``: the sky's, or that of the frame's highlights if no sky is seen."""
     small = scene.shrunk((64, 36))
-    bright = grey(small)
-    lit = bright >= np.quantile(bright, 0.8)
-    usual = small[lit].mean(0)
-    unseen = lerp(usual, usual.max() ** 0.7 * OPEN_SKY, 0.8)
+    luminance = grey(small)
+    highlights = small[luminance >= np.quantile(luminance, 0.8)].mean(0)
+    unseen_sky = lerp(highlights, highlights.max() ** 0.7 * UNSEEN_SKY_COLOR, 0.8)
     sky = shrink(scene.coarse_parts("sky"), (64, 36))[..., None]
-    light = ((small * sky).mean((0, 1)) + 0.03 * unseen) / (sky.mean() + 0.03)
-    # A dark background can be taken for sky.
-    return np.maximum(light, 0.8 * unseen).astype(np.float32)
+    light = ((small * sky).mean((0, 1)) + 0.03 * unseen_sky) / (sky.mean() + 0.03)
+    # The parser can take a dark background for sky.
+    return np.maximum(light, 0.8 * unseen_sky).astype(np.float32)
 
 
-def sunlight(light: np.ndarray) -> np.ndarray:
-    """Return the light on white things in the open. It is less blue than the sky."""
-    return lerp(light, light.max(), 0.8)
+def sunlight(sky_color: np.ndarray) -> np.ndarray:
+    """Return the light on white things in the open, which is less blue than the sky."""
+    return lerp(sky_color, sky_color.max(), 0.8)

@@ -1,4 +1,8 @@
-"""The cloud of an explosion: billows of fire and smoke in space, and what is seen of them."""
+"""The coarse shape of an explosion's cloud, as a volume of fire and smoke that is rendered along the line of sight.
+
+Round *puffs* fill a grid of voxels, and 3D noise carves *creases* into them, which leaves billows. The result is a few small
+fields, to which :mod:`.fireball` adds fine detail and colour. Lengths are in sizes of the cloud, counted from the burst.
+"""
 
 from dataclasses import dataclass
 from functools import lru_cache
@@ -11,26 +15,26 @@ from soundini.base.pixels import smoothstep
 ROWS = 144
 COLUMNS = 168
 DEPTH = 24  # voxels along the line of sight
-CLOUD_TOP = -1.85  # ends of the cloud's space, from the burst, in sizes of the cloud
+CLOUD_TOP = -1.85  # the ends of the volume
 CLOUD_BOTTOM = 0.2
 CLOUD_SIDE = 1.35
 
-COOLS = 1.3  # seconds in which the fire falls to a third of its heat
-THICK = 0.55  # extinction of the smoke at first
-CLEARS = 1.6  # seconds in which it gets thin
-ROUGH = 0.22  # depth of the creases between billows, in sizes of the cloud
+COOLING_SECONDS = 1.3  # in which the fire falls to a third of its heat
+SMOKE_EXTINCTION = 0.55  # per voxel, at first
+CLEARING_SECONDS = 1.6  # in which the smoke gets thin
+CREASE_DEPTH = 0.22
 
 
 @dataclass(frozen=True)
 class Billows:
-    """What is seen of a burst. Each field is ``[ROWS, COLUMNS]``.
+    """What the camera sees of the cloud. Each field is ``[ROWS, COLUMNS]``.
 
     Args:
-        cover: how much it hides.
-        burning: the part of that which burns.
-        hot: how hot that is, up to about 1.
-        smoke: daylight on the smoke, times its cover.
-        within: light of the fire on the smoke, times its cover.
+        cover: the alpha.
+        burning: the part of the alpha that burns.
+        hot: the heat of that part, up to about 1.
+        smoke: the daylight on the smoke, premultiplied by the alpha.
+        within: the light of the fire on the smoke, premultiplied likewise.
     """
 
     cover: np.ndarray
@@ -40,48 +44,51 @@ class Billows:
     within: np.ndarray
 
 
-def billows(rng: np.random.Generator, age: float) -> Billows:
-    """Look at a burst ``age`` seconds after it."""
-    solid, heat = (cv2.resize(field, (COLUMNS, ROWS)) for field in _puffs(rng, age))
+def render_billows(rng: np.random.Generator, age: float) -> Billows:
+    """Render the cloud ``age`` seconds after the burst."""
+    solid, heat = (cv2.resize(field, (COLUMNS, ROWS)) for field in _place_puffs(rng, age))
     shifts = [tuple(rng.integers(0, (ROWS, COLUMNS, DEPTH)).tolist()) for _ in range(2)]
-    first, second = map(_moved_noise, (0, 1), shifts, strict=True)
-    # One field turns into the other as the cloud rolls.
-    turned = np.float32(np.cos(0.5 * age))
-    back = np.float32(np.sin(0.5 * age))
-    patches = turned * second
-    patches -= back * first
-    creases = turned * first
-    creases += back * second
+    first_noise, second_noise = map(_moved_noise, (0, 1), shifts, strict=True)
+    # One field of noise turns into the other as the cloud rolls.
+    cosine = np.float32(np.cos(0.5 * age))
+    sine = np.float32(np.sin(0.5 * age))
+    hot_spots = cosine * second_noise
+    hot_spots -= sine * first_noise
+    creases = cosine * first_noise
+    creases += sine * second_noise
     np.abs(creases, out=creases)
 
+    # Density: the puffs with their creases, cut off softly at the ends of the volume.
     rows = np.linspace(CLOUD_TOP, CLOUD_BOTTOM, ROWS, dtype=np.float32)[:, None, None]
     sides = np.abs(np.linspace(-CLOUD_SIDE, CLOUD_SIDE, COLUMNS, dtype=np.float32))[:, None]
     beyond = np.maximum(np.maximum(rows - 0.02, CLOUD_TOP + 0.4 - rows), sides - CLOUD_SIDE + 0.3)
-    solid += ROUGH * np.minimum(creases, 2)
+    solid += CREASE_DEPTH * np.minimum(creases, 2)
     solid -= 0.165 + 4 * np.maximum(beyond, 0)
     density = solid * np.float32(1 / (0.14 + 0.25 * min(age, 2.5)))
     np.clip(density, 0, 1, out=density)
 
-    heat *= float(1.08 * np.exp(-age / COOLS) + 0.5 * np.exp(-age / 0.06))
+    # Heat: it falls with the age, and lasts longest deep inside, in the creases and low down.
+    heat *= float(1.08 * np.exp(-age / COOLING_SECONDS) + 0.5 * np.exp(-age / 0.06))
     np.clip(solid, 0, 0.5, out=solid)
     solid *= 0.5
     heat += solid
     creases *= 0.32 * min(1, 4 * age)
     heat -= creases
-    patches *= 0.12 * min(1, 2 * age)
-    heat += patches
+    hot_spots *= 0.12 * min(1, 2 * age)
+    heat += hot_spots
     heat += 0.6 * 0.32 * min(1, 4 * age) + 0.3 * min(age, 1) * (rows + 0.6) - 0.28 * age**1.4
     np.clip(heat, 0, 1.15, out=heat)
 
-    thick = THICK * float(np.exp(-((max(age - 0.8, 0) / CLEARS) ** 1.5)))
-    seen = _visible(density, thick)
-    cover = np.einsum("ijk->ij", seen)
+    # Render: sum each quantity along the line of sight.
+    extinction = SMOKE_EXTINCTION * float(np.exp(-((max(age - 0.8, 0) / CLEARING_SECONDS) ** 1.5)))
+    visibility = _visibility(density, extinction)
+    cover = np.einsum("ijk->ij", visibility)
     tone = 0.16 + 0.1 * min(age, 2.5)
-    smoke = tone * _sum_along(seen, _daylight_in(density))
+    smoke = tone * _sum_along(visibility, _daylight_in(density))
     squared = heat * heat
-    within = 2 * _sum_along(seen, _glow_in(density * heat * squared))
-    burning = _sum_along(seen, smoothstep(heat, 0.2, 0.55))
-    hot = _sum_along(seen, squared) / np.maximum(_sum_along(seen, heat), 1e-3)
+    within = 2 * _sum_along(visibility, _glow_in(density * heat * squared))
+    burning = _sum_along(visibility, smoothstep(heat, 0.2, 0.55))
+    hot = _sum_along(visibility, squared) / np.maximum(_sum_along(visibility, heat), 1e-3)
     return Billows(cover, burning, hot, smoke, within)
 
 
@@ -93,13 +100,13 @@ def _transmittance(density: np.ndarray, extinction: float) -> np.ndarray:
     return cv2.exp(depth)
 
 
-def _visible(density: np.ndarray, thick: float) -> np.ndarray:
-    """Return how much of each voxel is seen through what is in front of it."""
-    through = _transmittance(density.reshape(-1, DEPTH).T, thick).T.reshape(density.shape)
-    seen = np.empty_like(density)
-    np.subtract(1, through[..., 0], out=seen[..., 0])
-    np.subtract(through[..., :-1], through[..., 1:], out=seen[..., 1:])
-    return seen
+def _visibility(density: np.ndarray, extinction: float) -> np.ndarray:
+    """Return the weight with which each voxel is seen through the voxels in front of it."""
+    through = _transmittance(density.reshape(-1, DEPTH).T, extinction).T.reshape(density.shape)
+    visibility = np.empty_like(density)
+    np.subtract(1, through[..., 0], out=visibility[..., 0])
+    np.subtract(through[..., :-1], through[..., 1:], out=visibility[..., 1:])
+    return visibility
 
 
 def _daylight_in(density: np.ndarray) -> np.ndarray:
@@ -115,9 +122,9 @@ def _daylight_in(density: np.ndarray) -> np.ndarray:
     return light
 
 
-def _sum_along(seen: np.ndarray, values: np.ndarray) -> np.ndarray:
+def _sum_along(visibility: np.ndarray, values: np.ndarray) -> np.ndarray:
     """Sum values along the line of sight, weighted by how much is seen of each voxel."""
-    return np.einsum("ijk,ijk->ij", seen, values)
+    return np.einsum("ijk,ijk->ij", visibility, values)
 
 
 def _glow_in(light: np.ndarray) -> np.ndarray:
@@ -128,38 +135,39 @@ def _glow_in(light: np.ndarray) -> np.ndarray:
     return cv2.resize(small, (COLUMNS, ROWS))
 
 
-def _puffs(rng: np.random.Generator, age: float) -> tuple[np.ndarray, np.ndarray]:
+def _place_puffs(rng: np.random.Generator, age: float) -> tuple[np.ndarray, np.ndarray]:
     """Return how deep each voxel is in a puff, below 0 outside, and its heat. Both have half the rows and columns.
 
-    20 puffs are the body, and 6 of them stay low. The others are tongues of 6 puffs each.
+    The body has 20 puffs, of which 6 stay low. A few tongues of 6 puffs each shoot out of it.
     """
-    way = rng.normal(size=(20, 3))
-    way /= np.linalg.norm(way, axis=1, keepdims=True)
+    directions = rng.normal(size=(20, 3))
+    directions /= np.linalg.norm(directions, axis=1, keepdims=True)
     reach = rng.random(20) ** 0.6
     risen = 1 - float(np.exp(-age / 0.8))
-    body = reach[:, None] * way * (0.72, 0.52, 0.45)
+    body = reach[:, None] * directions * (0.72, 0.52, 0.45)
     body[:, 0] = 0.07 * reach - np.abs(body[:, 0]) - 0.9 * risen * rng.random(20)
     body[:6, :2] = np.stack([np.full(6, -0.08), rng.normal(0, 0.33, 6)], -1)
     count = int(rng.integers(5, 9))
-    out = np.linspace(0.35, 1, 6)
+    along = np.linspace(0.35, 1, 6)
     least = (0.2, 0.8, -0.35, 0.17, 0.7)
     most = (2.9, 1.5, 0.35, 0.3, 1.3)
-    angle, far, deep, wide, hot = rng.uniform(least, most, (count, 5)).T[..., None]
-    down = 0.3 * out**2 - np.sin(angle) * far * out - 0.25 * risen
-    tongues = np.stack([down, 0.75 * np.cos(angle) * far * out, deep * out], -1).reshape(-1, 3)
+    angle, length, depth, width, heat = rng.uniform(least, most, (count, 5)).T[..., None]
+    down = 0.3 * along**2 - np.sin(angle) * length * along - 0.25 * risen
+    right = 0.75 * np.cos(angle) * length * along
+    tongues = np.stack([down, right, depth * along], -1).reshape(-1, 3)
     centres = np.concatenate([body, tongues]).astype(np.float32)
     centres[:, 1] -= np.float32(rng.uniform(-0.25, 0.25)) * centres[:, 0]
     sizes = (0.2 + 0.22 * rng.random(20)) * (1 - 0.25 * reach)
-    sizes = np.concatenate([sizes, (wide * (1.2 - 0.85 * out)).ravel()])
+    sizes = np.concatenate([sizes, (width * (1.2 - 0.85 * along)).ravel()])
     heats = 1.1 - 0.3 * reach + rng.normal(0, 0.2, 20)
-    heats = np.concatenate([heats, (hot - 0.3 * out).ravel()])
-    return _fill_space(centres, sizes.astype(np.float32), heats.astype(np.float32))
+    heats = np.concatenate([heats, (heat - 0.3 * along).ravel()])
+    return _voxelize(centres, sizes.astype(np.float32), heats.astype(np.float32))
 
 
-def _fill_space(
+def _voxelize(
     centres: np.ndarray, sizes: np.ndarray, heats: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Draw round puffs into space, see :func:`_puffs`."""
+    """Draw round puffs into the volume, and return the two fields of :func:`_place_puffs`."""
     shape = (ROWS // 2, COLUMNS // 2, DEPTH)
     ends = ((CLOUD_TOP, CLOUD_BOTTOM), (-CLOUD_SIDE, CLOUD_SIDE), (-0.8, 0.8))
     axes = [
@@ -201,7 +209,8 @@ def _noise() -> np.ndarray:
     shape = (ROWS, COLUMNS, DEPTH)
     noise = np.random.default_rng(0).standard_normal((2, *shape), np.float32)
     down, right, back = (np.fft.fftfreq(count) * COLUMNS for count in shape)
-    waves = np.sqrt(down[:, None, None] ** 2 + right[:, None] ** 2 + back[: DEPTH // 2 + 1] ** 2)
-    weights = np.where(waves < 2, 0, np.maximum(waves, 1) ** -2.1)
+    squares = down[:, None, None] ** 2 + right[:, None] ** 2 + back[: DEPTH // 2 + 1] ** 2
+    frequencies = np.sqrt(squares)
+    weights = np.where(frequencies < 2, 0, np.maximum(frequencies, 1) ** -2.1)
     rough = np.fft.irfftn(np.fft.rfftn(noise, axes=(1, 2, 3)) * weights, shape, axes=(1, 2, 3))
     return (rough / rough.std()).astype(np.float32)

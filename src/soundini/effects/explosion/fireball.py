@@ -1,80 +1,85 @@
-"""The picture of a burst: its coarse billows with fine ones on them, glowing in linear light."""
+"""The image of an explosion's cloud: the coarse render of :mod:`.billows`, with fine billows added and coloured like flames.
+
+Light is added up in linear light, which is the square of the image's values.
+"""
 
 import cv2
 import numpy as np
 
 from soundini.base.pixels import box_above, read, scale, smoothstep, tint
-from soundini.effects.explosion.billows import CLOUD_BOTTOM, CLOUD_TOP, COLUMNS, ROWS, billows
-from soundini.kit.cauliflower import TILE, heads_at
-from soundini.kit.flames import flame_light
+from soundini.effects.explosion.billows import (
+    CLOUD_BOTTOM,
+    CLOUD_TOP,
+    COLUMNS,
+    ROWS,
+    render_billows,
+)
+from soundini.kit.billow_texture import BILLOW_TILE, take_billows
+from soundini.kit.flames import flame_colors
 
-FINER = 3  # pixels of the picture along a voxel
-BULGE = 1.6  # pixels by which fine billows carry the coarse fields outwards, at a slope of 1
-SOOTY = 0.5  # fraction of a billow's heat that the soot on top of it hides
-FOOT = (0.14, -0.12)  # rows between which it rises out of the dust, in sizes of the cloud
-ROLL = 26.0  # pixels a second that they rise
-SOOT = np.array([1.1, 1.0, 0.92], np.float32)
-GLOW_LEVEL = 45  # of the flames' light that shines inside the smoke
+UPSCALE = 3  # pixels of the image along one voxel
+BULGE_PIXELS = 1.6  # by which fine billows displace the coarse fields, at a slope of 1
+SOOT_OPACITY = 0.5  # fraction of a billow's heat that the soot on top of it hides
+FOOT_FADE = (0.14, -0.12)
+"""Rows between which the cloud rises out of the dust, in sizes of the cloud."""
+BILLOW_RISE = 26.0  # pixels a second
+SOOT_COLOR = np.array([1.1, 1.0, 0.92], np.float32)
+INNER_GLOW_LEVEL = 45  # index of the flames' colour that shines inside the smoke
 
 
 def fireball(
     rng: np.random.Generator, age: float, daylight: np.ndarray, color: str
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Draw a burst ``age`` seconds after it.
+    """Draw the cloud ``age`` seconds after the burst.
 
     Returns:
-        Its colours times cover with the cover, ``[FINER * ROWS, FINER * COLUMNS, 4]``, and how brightly it burns,
-        ``[ROWS, COLUMNS]``.
+        Its premultiplied RGBA image, ``[UPSCALE * ROWS, UPSCALE * COLUMNS, 4]``, and how brightly it burns, ``[ROWS, COLUMNS]``.
     """
-    seen = billows(rng, age)
-    whole = np.zeros((FINER * ROWS, FINER * COLUMNS, 4), np.float32)
-    if not (voxels := box_above(seen.cover, 0.01, margin=3)):
-        return whole, seen.burning
-    box = tuple(slice(FINER * each.start, FINER * each.stop) for each in voxels)
-    down, right = rng.integers(TILE, size=2).tolist()
-    down += round(ROLL * age)
+    coarse_render = render_billows(rng, age)
+    rgba = np.zeros((UPSCALE * ROWS, UPSCALE * COLUMNS, 4), np.float32)
+    if not (voxels := box_above(coarse_render.cover, 0.01, margin=3)):
+        return rgba, coarse_render.burning
+    box = tuple(slice(UPSCALE * each.start, UPSCALE * each.stop) for each in voxels)
+    down, right = rng.integers(BILLOW_TILE, size=2).tolist()
+    down += round(BILLOW_RISE * age)
     rows = np.arange(box[0].start, box[0].stop)
     columns = np.arange(box[1].start, box[1].stop)
-    relief, lit, wisps, pushed_down, pushed_right = heads_at(rows + down, columns + right)
+    relief, lit, wisps, slope_down, slope_right = take_billows(rows + down, columns + right)
 
     # Old smoke is soft.
-    crisp = float(np.exp(-age / 2.5))
-    solid = np.maximum(seen.cover, 0.02)
-    coarse = cv2.merge(
-        [
-            seen.cover,
-            seen.hot * np.sqrt(seen.burning / solid),
-            seen.smoke / solid,
-            seen.within / solid,
-        ]
-    )
+    sharpness = float(np.exp(-age / 2.5))
+    solid = np.maximum(coarse_render.cover, 0.02)
+    heat = coarse_render.hot * np.sqrt(coarse_render.burning / solid)
+    smoke, inner_glow = coarse_render.smoke / solid, coarse_render.within / solid
+    coarse = cv2.merge([coarse_render.cover, heat, smoke, inner_glow])
+    # Enlarge the coarse fields, displaced by the fine billows.
     at = (
-        pushed * np.float32(crisp * BULGE / FINER) + ((each + 0.5) / FINER - 0.5).astype(np.float32)
-        for pushed, each in ((pushed_down, rows[:, None]), (pushed_right, columns))
+        slope * np.float32(sharpness * BULGE_PIXELS / UPSCALE)
+        + ((each + 0.5) / UPSCALE - 0.5).astype(np.float32)
+        for slope, each in ((slope_down, rows[:, None]), (slope_right, columns))
     )
-    cover, heat, smoke, within = cv2.split(read(coarse, *at))
-    cover += crisp * (
-        smoothstep(cover * (1 + 0.25 * relief + 0.3 * wisps * (1 - cover)), 0.06, 0.7) - cover
-    )
-    above = CLOUD_TOP + rows[:, None] * ((CLOUD_BOTTOM - CLOUD_TOP) / len(whole))
-    cover *= smoothstep(above, *FOOT)
-    # The heads of hot billows are brightest. Once they cool, soot closes over them and their creases glow on.
+    alpha, heat, smoke, inner_glow = cv2.split(read(coarse, *at))
+    ragged = smoothstep(alpha * (1 + 0.25 * relief + 0.3 * wisps * (1 - alpha)), 0.06, 0.7)
+    alpha += sharpness * (ragged - alpha)
+    above = CLOUD_TOP + rows[:, None] * ((CLOUD_BOTTOM - CLOUD_TOP) / len(rgba))
+    alpha *= smoothstep(above, *FOOT_FADE)
+    # The tops of hot billows are brightest. Once they cool, soot closes over them, and only their creases glow.
     heat += relief * np.clip(0.45 * (heat - 0.45), -0.05, 0.1) * np.minimum(6 * heat, 1)
     sooty = smoothstep(0.07 * lit - 0.1 * relief + 0.13 * wisps - heat, -0.95, -0.1)
-    heat *= 1 - SOOTY * sooty
+    heat *= 1 - SOOT_OPACITY * sooty
     levels = cv2.cvtColor(cv2.convertScaleAbs(_glow(heat), alpha=255), cv2.COLOR_GRAY2RGB)
-    table = flame_light(color)
+    table = flame_colors(color)
     light = cv2.LUT(levels, table[None])
-    smoke *= 1 + crisp * (0.13 * lit + 0.15 * relief + 0.1 * wisps)
-    within *= 0.45 - crisp * (0.17 * lit + 0.08 * relief)
-    light += tint(smoke * smoke, np.square(daylight * SOOT))
-    light += tint(within * within, table[GLOW_LEVEL])
-    colors = scale(cv2.sqrt(np.minimum(light, 1, out=light)), cover)
-    whole[box] = cv2.merge([*cv2.split(colors), cover])
-    return whole, seen.burning * seen.hot
+    smoke *= 1 + sharpness * (0.13 * lit + 0.15 * relief + 0.1 * wisps)
+    inner_glow *= 0.45 - sharpness * (0.17 * lit + 0.08 * relief)
+    light += tint(smoke * smoke, np.square(daylight * SOOT_COLOR))
+    light += tint(inner_glow * inner_glow, table[INNER_GLOW_LEVEL])
+    colors = scale(cv2.sqrt(np.minimum(light, 1, out=light)), alpha)
+    rgba[box] = cv2.merge([*cv2.split(colors), alpha])
+    return rgba, coarse_render.burning * coarse_render.hot
 
 
 def _glow(heat: np.ndarray) -> np.ndarray:
-    """Return the level of :func:`soundini.kit.flames.flame_light` at a heat, in [0, 1] or more."""
+    """Return the level of :func:`soundini.kit.flames.flame_colors` at a heat, in [0, 1] or more."""
     heat = np.maximum(heat - 0.12, 0)
     return heat * (0.3 + 0.62 * heat)

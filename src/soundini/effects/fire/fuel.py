@@ -1,48 +1,52 @@
-"""Choose what burns in a shot."""
+"""Choose once for a whole shot what burns: a vehicle that the camera follows, or *sites* on the ground.
+
+A shot is judged by a few parsed frames, its *views*, on a small grid. Each cell gets a *score* from its fuel, from how well a
+fire would be seen there, and from how few people it would cover. The best site is then tracked through all frames. Lengths are
+frame heights.
+"""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 import cv2
 import numpy as np
 
 from soundini.base.pixels import smoothstep
-from soundini.kit.layout import GRID_ROWS, SceneMap, Shot, Spot, View
+from soundini.kit import Shot, Spot
+from soundini.kit.layout import GRID_ROWS, SceneMap, View
 from soundini.scene.parts import LIVING
 
 MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
-MIN_WORTH = 0.002  # of a site, below which nothing burns there
-SURE = 0.8  # probability from which a cell certainly shows a vehicle, and no gate or trough
-LARGE_VEHICLE = 0.008  # fraction of the picture from which it burns rather than anything else
-FOLLOWED = 0.8  # fraction of the views that must show it at one position
-OUTDOORS = 0.1  # fraction of the picture from which land, or water, is searched for a site
-NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
-ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
-FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
-IN_VIEW = (0.08, 0.33)  # fractions of the width from a side, between which a fire comes into view
-DISTANT = 0.15  # height below which a fire is far away, picture heights
-PASSED = 1.3  # row from which it has passed below the camera
-APART = (0.1, 0.35)  # rows or columns between two fires, at least, picture heights
-OPAQUE = 0.7  # fraction of their height up to which flames cover a figure
-COVERING = 0.015  # fraction of the flames with figures behind it, at which a site is worth half
-LAST_RESORT = (
-    0.2  # fraction of its worth that it always keeps, so that no fire flees to the horizon
-)
-TRAILING = 0.02  # speed at which flames trail far behind a vehicle, picture heights a frame
-LEAN = 0.7  # see Flames.lean, at the highest speed
+MIN_SCORE = 0.002
+CERTAIN_VEHICLE = 0.8  # probability from which a cell shows a vehicle, and no gate or trough
+MIN_VEHICLE_AREA = 0.008  # fraction of the frame
+MIN_VEHICLE_VIEWS = 0.8  # fraction of the views that must show the vehicle at one position
+MIN_SURFACE_AREA = 0.1  # fraction of the frame from which land or water is searched for a site
+GRASS_ROUGHNESS = (0.03, 0.07)  # range of local contrast in which dry ground becomes grass
+FLAMMABILITY = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}
+SIDE_MARGINS = (0.08, 0.33)  # fractions of the width from a side, in which a fire comes into view
+DISTANT_HEIGHT = 0.15  # below which a fire counts as far away
+PASSED_ROW = 1.3  # from which a fire has passed below a driving camera
+MIN_ROW_GAP = 0.1  # between two fires
+MIN_COLUMN_GAP = 0.35
+OPAQUE_FRACTION = 0.7  # of their height, up to which flames hide a person
+OVERLAP_AT_HALF_SCORE = 0.015  # fraction of the flames that lies over people
+MIN_OVERLAP_FACTOR = 0.2  # on the score, so that no fire flees from a crowd to the horizon
+TRAILING_SPEED = 0.02  # per frame, at which flames trail far behind a vehicle
+MAX_LEAN = 0.7  # see Flames.lean
 
 
 @dataclass(frozen=True)
 class FireSite:
-    """A site that burns. Lengths are frame heights.
+    """A stretch of the ground that burns.
 
     Args:
         row: of the fire's foot.
         left: first column that burns.
         right: last column that burns.
         height: of the highest flames.
-        bare: whether no trees or bushes grow there, so that it needs wood.
+        bare: nothing reads this, but the sites of stored jobs have it.
     """
 
     row: float
@@ -53,31 +57,25 @@ class FireSite:
 
     @property
     def spot(self) -> Spot:
-        return Spot(
-            self.row,
-            (self.left + self.right) / 2,
-            self.height,
-            self.right - self.left,
-            is_foot=True,
-        )
+        middle, width = (self.left + self.right) / 2, self.right - self.left
+        return Spot(self.row, middle, self.height, width, is_foot=True)
 
     @property
     def is_near(self) -> bool:
-        """Whether it is neither far ahead of a camera that drives, nor has passed below it."""
-        return self.height > DISTANT and self.row < PASSED
+        """Whether the site is neither far ahead of a driving camera, nor has passed below it."""
+        return self.height > DISTANT_HEIGHT and self.row < PASSED_ROW
 
 
-def what_burns(shot: Shot) -> list[dict[str, Any]]:
-    """Choose what burns in a shot: a vehicle, or sites on the ground. Without either, fires burn behind people."""
+def choose_what_burns(shot: Shot) -> list[dict[str, Any]]:
+    """Return for each frame the vehicle or the sites that burn. Without either, flames rise behind people."""
     framing = shot.framing
-    vehicle, paths = _followed_vehicle(shot) if framing.has_footing else None, []
+    vehicle = _followed_vehicle(shot) if framing.has_footing else None
+    paths = []
     if vehicle is None and framing.has_footing:
-        is_wet = framing.share("water") > OUTDOORS
-        has_land = framing.share("ground", "plants", "mountain") >= OUTDOORS
+        has_land = framing.share("ground", "plants", "mountain") >= MIN_SURFACE_AREA
         paths = _choose_sites(shot) if has_land else []
-        paths = paths or _choose_sites(shot, afloat=is_wet, least=0)
-        # Dark water can be taken for a bank. The wood drifts there.
-        paths = [[replace(site, bare=site.bare or is_wet) for site in path] for path in paths]
+        afloat = framing.share("water") > MIN_SURFACE_AREA
+        paths = paths or _choose_sites(shot, afloat=afloat, min_score=0)
     return [
         {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
         | ({"lean": lean} if vehicle else {})
@@ -91,165 +89,162 @@ def _leans(shot: Shot) -> list[float]:
     if len(frames) < 2:
         return [0.0] * len(shot)
     speeds = np.gradient([shot.views[number].camera[0] for number in first], frames)
-    return (LEAN * np.tanh(np.interp(range(len(shot)), frames, speeds) / TRAILING)).tolist()
+    speeds = np.interp(range(len(shot)), frames, speeds)
+    return (MAX_LEAN * np.tanh(speeds / TRAILING_SPEED)).tolist()
 
 
-def moved_site(path: Sequence[tuple[float, float, float]], site: FireSite) -> list[FireSite]:
+def site_along_path(path: Sequence[tuple[float, float, float]], site: FireSite) -> list[FireSite]:
     """Return a site at each point of a :meth:`Shot.track`."""
     half = (site.right - site.left) / 2
     return [
-        FireSite(row, column - scale * half, column + scale * half, scale * site.height, site.bare)
+        FireSite(row, column - scale * half, column + scale * half, scale * site.height)
         for row, column, scale in path
     ]
 
 
 def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
     """Return the row and column of a large vehicle that most frames show there, or None."""
-    always = np.mean([view.parts("vehicle") > SURE for view in shot.views], 0) >= FOLLOWED
-    if float(always.mean()) < LARGE_VEHICLE:
+    is_vehicle = [view.parts("vehicle") > CERTAIN_VEHICLE for view in shot.views]
+    always = np.mean(is_vehicle, 0) >= MIN_VEHICLE_VIEWS
+    if float(always.mean()) < MIN_VEHICLE_AREA:
         return None
     rows, columns = np.nonzero(always)
     return (float(rows.mean()) + 0.5) / GRID_ROWS, (float(columns.mean()) + 0.5) / GRID_ROWS
 
 
 def _choose_sites(
-    shot: Shot, *, afloat: bool = False, least: float = MIN_WORTH
+    shot: Shot, *, afloat: bool = False, min_score: float = MIN_SCORE
 ) -> list[list[FireSite]]:
     """Choose the sites that burn: the best one, and others for the frames in which it is out of sight.
 
-    Each is followed through all frames.
+    Each site is returned as a list with an item for every frame.
 
     Args:
         afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
-        least: the worth below which not even the best site burns.
+        min_score: the score below which not even the best site burns.
     """
     hiding = (*LIVING, "other") if shot.framing.kind == "tabletop" else LIVING
-    sites = [_Ratings.of(view, hiding, afloat=afloat) for view in shot.views]
+    ratings = [_Ratings.of(view, hiding, afloat=afloat) for view in shot.views]
     shifts = shot.shifts
-    open_views = list(range(len(sites)))
+    unserved = list(range(len(ratings)))
     chosen: list[list[FireSite]] = []
     columns: list[int] = []
-    while open_views and len(chosen) < MAX_FIRES:
-        total = SceneMap.total([sites[n].worth for n in open_views], shifts[open_views])
-        if float(total.values.max()) < (MIN_WORTH if chosen else least) * len(open_views):
+    while unserved and len(chosen) < MAX_FIRES:
+        total = SceneMap.total([ratings[n].score for n in unserved], shifts[unserved])
+        if float(total.values.max()) < (MIN_SCORE if chosen else min_score) * len(unserved):
             break
+        # Take the cell that is best over all views that have no fire yet, and shape its fire in its best view.
         cell = total.first + np.unravel_index(int(total.values.argmax()), total.values.shape)
-        best = max(open_views, key=lambda n: _at(sites[n].worth, cell + shifts[n]))
-        site = sites[best].site(cell + shifts[best])
+        best = max(unserved, key=lambda n: _value_at(ratings[n].score, cell + shifts[n]))
+        site = ratings[best].site(cell + shifts[best])
         frame = shot.views[best].frame
-        path = moved_site(shot.track(frame, site.row, (site.left + site.right) / 2), site)
+        path = site_along_path(shot.track(frame, site.row, site.spot.column), site)
         if all(
-            abs(column - cell[1]) > APART[1] * GRID_ROWS
-            or abs(other[frame].row - site.row) > APART[0]
+            abs(column - cell[1]) > MIN_COLUMN_GAP * GRID_ROWS
+            or abs(other[frame].row - site.row) > MIN_ROW_GAP
             for column, other in zip(columns, chosen, strict=True)
         ):
             chosen.append(path)
             columns.append(cell[1])
         left_over = [
             n
-            for n in open_views
-            if _at(sites[n].seen, cell + shifts[n]) < 0.3 or not path[shot.views[n].frame].is_near
+            for n in unserved
+            if _value_at(ratings[n].in_sight, cell + shifts[n]) < 0.3
+            or not path[shot.views[n].frame].is_near
         ]
-        open_views = [n for n in left_over if n != best]
-    return _with_one_in_view(shot, sites, chosen) if chosen else []
+        unserved = [n for n in left_over if n != best]
+    return _fill_gaps_of_pan(shot, ratings, chosen) if chosen else []
 
 
-def _with_one_in_view(
+def _fill_gaps_of_pan(
     shot: Shot, ratings: Sequence[_Ratings], paths: list[list[FireSite]]
 ) -> list[list[FireSite]]:
     """Add fires for the frames that a fast pan leaves without one. The nearest view says where one can stand."""
-    aspect = ratings[0].worth.shape[1] / GRID_ROWS
+    aspect = ratings[0].score.shape[1] / GRID_ROWS
     for frame in range(len(shot)):
-        asides = [abs(x[frame].spot.column / aspect - 0.5) for x in paths if x[frame].is_near]
-        if not asides or min(asides) < 0.5 - IN_VIEW[0] or len(paths) >= MAX_FIRES:
+        sites = [path[frame] for path in paths]
+        offsets = [abs(site.spot.column / aspect - 0.5) for site in sites if site.is_near]
+        if not offsets or min(offsets) < 0.5 - SIDE_MARGINS[0] or len(paths) >= MAX_FIRES:
             continue
         rated = ratings[int(np.argmin([abs(view.frame - frame) for view in shot.views]))]
-        if rated.worth.max() >= MIN_WORTH:
-            site = rated.site(np.array(np.unravel_index(rated.worth.argmax(), rated.worth.shape)))
-            paths = [*paths, moved_site(shot.track(frame, site.row, site.spot.column), site)]
+        if rated.score.max() >= MIN_SCORE:
+            site = rated.site(np.array(np.unravel_index(rated.score.argmax(), rated.score.shape)))
+            paths = [*paths, site_along_path(shot.track(frame, site.row, site.spot.column), site)]
     return paths
 
 
 @dataclass(frozen=True)
 class _Ratings:
-    """Rate the cells of a frame for a fire, on a grid of :data:`GRID_ROWS` rows.
+    """How well a fire would suit each cell of one view.
 
     Args:
-        fuel: how well it burns there.
-        plants: fraction of trees and bushes around it.
-        worth: how good a fire there would look.
-        seen: how well it would be in sight.
-        heights: how high its flames would be at each row, frame heights.
-        covered: see :func:`_covered`.
+        fuel: how well the cell burns.
+        score: all criteria together.
+        in_sight: how much of a fire there would be inside the frame.
+        heights: how high the flames would be at each row.
+        overlap: see :func:`_overlap_with_people`.
     """
 
     fuel: np.ndarray
-    plants: np.ndarray
-    worth: np.ndarray
-    seen: np.ndarray
+    score: np.ndarray
+    in_sight: np.ndarray
     heights: np.ndarray
-    covered: np.ndarray
+    overlap: np.ndarray
 
     @classmethod
     def of(cls, view: View, hiding: tuple[str, ...], *, afloat: bool) -> _Ratings:
-        fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
+        fuel = FLAMMABILITY["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
         horizon = view.horizon
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
         columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
         near = np.clip((rows - horizon) / max(1 - horizon, 0.1), 0, 1)
         heights = 0.3 + 0.42 * near
-        seen = smoothstep(rows / heights, 0.5, 1.2) * smoothstep(1 - rows, 0.02, 0.12)
+        in_sight = smoothstep(rows / heights, 0.5, 1.2) * smoothstep(1 - rows, 0.02, 0.12)
         aside = np.minimum(columns, columns[-1] + 0.5 / GRID_ROWS - columns)
-        seen = seen * smoothstep(aside / columns[-1], *IN_VIEW)
+        in_sight = in_sight * smoothstep(aside / columns[-1], *SIDE_MARGINS)
         # Flames would hide behind whoever stands where they rise.
         living = view.parts(*hiding)
         body = (GRID_ROWS // 4 | 1, GRID_ROWS // 4 | 1)
         hidden = cv2.blur(living, body, anchor=(body[0] // 2, body[1] - 1))
-        free = np.clip(1 - 4 * hidden, 0, 1)
-        covered = _covered(living, heights[:, 0])
-        crowd = cv2.blur(covered, (2 * GRID_ROWS // 3 | 1, 1))
-        free *= np.maximum(COVERING / (COVERING + crowd), LAST_RESORT)
+        uncrowded = np.clip(1 - 4 * hidden, 0, 1)
+        overlap = _overlap_with_people(living, heights[:, 0])
+        crowd = cv2.blur(overlap, (2 * GRID_ROWS // 3 | 1, 1))
+        penalty = OVERLAP_AT_HALF_SCORE / (OVERLAP_AT_HALF_SCORE + crowd)
+        uncrowded *= np.maximum(penalty, MIN_OVERLAP_FACTOR)
         around = (GRID_ROWS // 4 | 1, 3)
         ground = cv2.blur(fuel, around)
         if not afloat:
             ground *= np.clip(1 - 8 * cv2.blur(view.parts("water"), around), 0, 1)
-        worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
-        return cls(
-            fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0], covered
-        )
+        score = ground * uncrowded * in_sight * (0.12 + 0.88 * near) + 1e-4 * in_sight
+        return cls(fuel, score, in_sight, heights[:, 0], overlap)
 
     def site(self, cell: np.ndarray) -> FireSite:
-        """Return the fire at a cell. It spreads up to a figure or the end of its fuel, the farther the better it burns."""
+        """Return the fire at a cell. It spreads up to a person or to the end of its fuel, and farther on better fuel."""
         row, column = cell.tolist()
-        high = float(self.heights[row])
-        burns = cv2.blur(self.fuel, (3, 3))[row]
-        covers = cv2.blur(self.covered, (GRID_ROWS // 6 | 1, 1))[row] > COVERING
-        poor = np.flatnonzero((burns < 0.6 * burns[column]) | (covers & ~covers[column]))
-        reach = GRID_ROWS * high * (0.15 + 1.3 * float(min(burns[column], 1)))
-        left = max([column - reach, *poor[poor < column]])
-        right = min([column + reach, *poor[poor > column]])
-        return FireSite(
-            (row + 0.5) / GRID_ROWS,
-            (left + 0.5) / GRID_ROWS,
-            (right + 0.5) / GRID_ROWS,
-            high,
-            bare=float(self.plants[row, column]) < NEEDS_WOOD,
-        )
+        height = float(self.heights[row])
+        fuel = cv2.blur(self.fuel, (3, 3))[row]
+        has_people = cv2.blur(self.overlap, (GRID_ROWS // 6 | 1, 1))[row] > OVERLAP_AT_HALF_SCORE
+        stops = np.flatnonzero((fuel < 0.6 * fuel[column]) | (has_people & ~has_people[column]))
+        reach = GRID_ROWS * height * (0.15 + 1.3 * float(min(fuel[column], 1)))
+        left = max([column - reach, *stops[stops < column]])
+        right = min([column + reach, *stops[stops > column]])
+        row, left, right = ((cells + 0.5) / GRID_ROWS for cells in (row, left, right))
+        return FireSite(row, left, right, height)
 
 
-def _covered(living: np.ndarray, heights: np.ndarray) -> np.ndarray:
+def _overlap_with_people(living: np.ndarray, heights: np.ndarray) -> np.ndarray:
     """Return the fraction of a flame at each cell that would be in front of people and animals."""
     _, labels, boxes, _ = cv2.connectedComponentsWithStats((living > 0.3).view(np.uint8))
     feet = (boxes[:, cv2.CC_STAT_TOP] + boxes[:, cv2.CC_STAT_HEIGHT])[labels.astype(int)]
     figures = living * (labels > 0)
-    covered = np.zeros_like(living)
-    for row, high in enumerate(GRID_ROWS * OPAQUE * heights):
-        flame = np.s_[max(0, round(row - high)) : row + 1]
-        covered[row] = (figures[flame] * (feet[flame] <= row + 3)).sum(0) / high
-    return covered
+    overlap = np.zeros_like(living)
+    for row, height in enumerate(GRID_ROWS * OPAQUE_FRACTION * heights):
+        flame = np.s_[max(0, round(row - height)) : row + 1]
+        overlap[row] = (figures[flame] * (feet[flame] <= row + 3)).sum(0) / height
+    return overlap
 
 
-def _at(field: np.ndarray, cell: np.ndarray) -> float:
+def _value_at(field: np.ndarray, cell: np.ndarray) -> float:
     inside = (cell >= 0).all() and (cell < field.shape).all()
     return float(field[tuple(cell)]) if inside else 0.0
 
@@ -260,13 +255,13 @@ def _fuel_in(view: View) -> np.ndarray:
     # Dry grass is rougher than sand.
     light = view.picture[..., 1].astype(np.float32) / (255 if view.picture.dtype == np.uint8 else 1)
     rough = np.sqrt(np.maximum(view.on_grid(light * light) - green * green, 0))
-    dry = smoothstep(red - blue, 0.05, 0.2) * smoothstep(rough, *ROUGH)
+    dry = smoothstep(red - blue, 0.05, 0.2) * smoothstep(rough, *GRASS_ROUGHNESS)
     grass = smoothstep(green - np.maximum(red, blue), 0, 0.05)
-    grown = FUEL["grown"] * np.maximum(dry, grass)
+    grown = FLAMMABILITY["grown"] * np.maximum(dry, grass)
     ground = view.parts("ground")
     near_ground = cv2.blur(ground, (1, 7), anchor=(0, 0))
     fuel = view.parts("plants") * (0.5 + 0.5 * np.clip(2 * near_ground, 0, 1))
-    fuel += ground * (FUEL["bare"] + grown)
-    fuel += view.parts("mountain", "other") * (FUEL["wall"] + grown)
-    fuel += view.parts("building") * FUEL["wall"] * np.clip(2 * near_ground, 0, 1)
+    fuel += ground * (FLAMMABILITY["bare"] + grown)
+    fuel += view.parts("mountain", "other") * (FLAMMABILITY["wall"] + grown)
+    fuel += view.parts("building") * FLAMMABILITY["wall"] * np.clip(2 * near_ground, 0, 1)
     return fuel

@@ -1,4 +1,8 @@
-"""Music: stage lights, a neon outline, a pulse or a glitch, on the beat and in the colours of the harmony."""
+"""The effect ``music``: stage lights, a neon outline, a pulse or a glitch, on the beat and in the colours of the harmony.
+
+``scene.moment.music`` says what the music does, see :class:`~soundini.kit.music.Music`. The first two styles have modules of
+their own. A *unit* is a pixel of a frame that is 540 pixels high.
+"""
 
 import math
 from collections.abc import Iterator
@@ -7,11 +11,18 @@ from typing import Literal
 import cv2
 import numpy as np
 
-from soundini.base.pixels import LUMA, scale, screen, tint
-from soundini.effects.music import distortion
-from soundini.effects.music.neon import in_neon
-from soundini.effects.music.stage_lights import on_stage
-from soundini.kit import Canvas, Factor, Layer, Scene, Settings, effect, lerp, rgb, smoothstep
+from soundini.base.pixels import LUMA, lerp, scale, screen, smoothstep, tint
+from soundini.effects.music.distortion import (
+    add_ghosts,
+    scan_lines,
+    split_channels,
+    tear,
+    transform,
+    zoom_blur_with_fringes,
+)
+from soundini.effects.music.neon import render_neon
+from soundini.effects.music.stage_lights import render_stage_lights
+from soundini.kit import Canvas, Factor, Layer, Scene, Settings, effect, rgb
 from soundini.kit.music import Music
 
 PALETTES = {
@@ -24,13 +35,18 @@ PALETTES = {
 }
 """Pairs of colours, in their order around the circle of fifths. None is a saturated red, whose flashes do most harm."""
 
-DRUMS = 4.5  # punch from which a recording is driven by drums
-HARD_DRUMS = 6.5
-DEEP = 0.125  # depth from which it is driven by its bass
+DRUMS_PUNCH = 4.5  # from which a recording is driven by drums, see Music.punch
+HARD_DRUMS_PUNCH = 6.5
+BASS_DEPTH = 0.125  # from which it is driven by its bass, see Music.depth
 
-PUNCH = 0.15  # seconds in which zoom and exposure fall back; if they differed, one hit would flash twice
-MOVES = {"lights": (0.022, 0), "neon": (0.022, 0), "pulse": (0.1, 11), "glitch": (0.035, 4)}
-"""Fraction by which a hit zooms in, and units by which it shakes, in each style."""
+PULSE_DECAY_SECONDS = 0.15  # of zoom and exposure; if they differed, one onset would flash twice
+ZOOM_AND_SHAKE = {
+    "lights": (0.022, 0),
+    "neon": (0.022, 0),
+    "pulse": (0.1, 11),
+    "glitch": (0.035, 4),
+}
+"""The fraction by which an onset zooms in, and the units by which it shakes, in each style."""
 
 
 class MusicSettings(Settings):
@@ -55,95 +71,93 @@ class MusicSettings(Settings):
 def music(scene: Scene[MusicSettings], canvas: Canvas) -> Iterator[Layer]:
     """Light the scene like a stage, outline it in neon, or let it pulse or glitch, on the beat."""
     chosen = scene.settings.style
-    suited = "neon" if scene.thing else style_of(scene.moment.music)
+    suited = "neon" if scene.thing else choose_style(scene.moment.music)
     style = suited if chosen == "auto" else chosen
     amount = 1 - (1 - scene.amount) ** 2  # the house lights stay down through a softer bar
-    colors = _colors(scene)
+    colors = _choose_colors(scene)
     if style in ("lights", "neon"):
-        dark, light = (on_stage if style == "lights" else in_neon)(scene, colors)
+        dark, light = (render_stage_lights if style == "lights" else render_neon)(scene, colors)
         canvas.picture = cv2.addWeighted(dark, amount, scene.picture, 1 - amount, 0)
         yield "light"
-        cv2.accumulateProduct(
-            light, cv2.addWeighted(dark, -amount, dark, 0, amount), canvas.picture
-        )
+        headroom = cv2.addWeighted(dark, -amount, dark, 0, amount)  # amount * (1 - dark)
+        cv2.accumulateProduct(light, headroom, canvas.picture)
     yield "lens"
-    picture = canvas.picture
+    image = canvas.picture
     if style == "glitch":
-        picture = _glitched(scene, picture, colors, amount)
+        image = _glitch(scene, image, colors, amount)
     elif style == "pulse":
-        picture = cv2.addWeighted(_pulsed(scene, picture, colors), amount, picture, 1 - amount, 0)
+        image = cv2.addWeighted(_pulse(scene, image, colors), amount, image, 1 - amount, 0)
     force = 0 if scene.is_masked else amount * scene.settings.shake
-    canvas.picture = _punched(picture, scene, force, style)
+    canvas.picture = _move_camera(image, scene, force, style)
 
 
-def style_of(music: Music) -> str:
+def choose_style(music: Music) -> str:
     """Choose a style from the whole recording, so that it is the same in every part of it."""
-    if music.depth >= DEEP and music.punch >= DRUMS:
-        return "pulse" if music.punch >= HARD_DRUMS else "glitch"
-    return "neon" if music.punch >= HARD_DRUMS else "lights"
+    if music.depth >= BASS_DEPTH and music.punch >= DRUMS_PUNCH:
+        return "pulse" if music.punch >= HARD_DRUMS_PUNCH else "glitch"
+    return "neon" if music.punch >= HARD_DRUMS_PUNCH else "lights"
 
 
-def _colors(scene: Scene[MusicSettings]) -> np.ndarray:
-    """Return two colours, ``[2, 3]``."""
+def _choose_colors(scene: Scene[MusicSettings]) -> np.ndarray:
+    """Return the two colours of the user's palette, or of the current harmony: ``[2, 3]``."""
     if scene.settings.palette != "auto":
         return np.array([rgb(color) for color in PALETTES[scene.settings.palette]])
     music = scene.moment.music
     pairs = np.array([[rgb(color) for color in pair] for pair in PALETTES.values()])
     number, fraction = divmod(music.harmony * len(pairs), 1)
     before, after = pairs.take([int(number), int(number) + 1], 0, mode="wrap")
-    soft = 0.5 - 0.49 * music.clarity  # mixtures are paler, and only needed where colours glide
-    mixed = lerp(before, after, smoothstep(fraction, 0.5 - soft, 0.5 + soft))
+    softness = 0.5 - 0.49 * music.clarity  # mixtures are paler, and only needed where colours glide
+    mixed = lerp(before, after, smoothstep(fraction, 0.5 - softness, 0.5 + softness))
     return mixed / mixed.max(1, keepdims=True)
 
 
-def _punched(picture: np.ndarray, scene: Scene, force: float, style: str) -> np.ndarray:
-    """Zoom in at each hit, through a build-up and with a swell, and shake."""
+def _move_camera(image: np.ndarray, scene: Scene, force: float, style: str) -> np.ndarray:
+    """Zoom in and shake at each onset. Also zoom in slowly through a build-up, and while music without a beat swells."""
     music = scene.moment.music
-    zoom, shake = MOVES[style]
-    kick = force * music.pulse(PUNCH)
+    zoom, shake = ZOOM_AND_SHAKE[style]
+    kick = force * music.pulse(PULSE_DECAY_SECONDS)
     smear = 0.06 * force * (music.pulse(0.09) + 0.5 * music.build**3)
     if style == "pulse" and smear > 0.004:
-        picture = distortion.rushing(picture, smear)
+        image = zoom_blur_with_fringes(image, smear)
     zoom *= kick + force * (1.2 * music.build**2 + 0.7 * music.swell)
     if zoom < 1e-4:
-        return picture
-    way = scene.draws("punch", music.hit).rng.uniform(0, 2 * np.pi)
-    shift = shake * kick * complex(math.cos(way), math.sin(way))
-    return distortion.zoomed(picture, 1 + zoom, 0.12 * shift.real, scene.unit * shift)
+        return image
+    angle = scene.draws("punch", music.hit).rng.uniform(0, 2 * np.pi)
+    shift = shake * kick * complex(math.cos(angle), math.sin(angle))
+    return transform(image, 1 + zoom, 0.12 * shift.real, scene.unit * shift)
 
 
-def _pulsed(scene: Scene, picture: np.ndarray, colors: np.ndarray) -> np.ndarray:
-    """Return a contrasty picture whose exposure leaps at each hit, while colour leaks in from its corners."""
+def _pulse(scene: Scene, image: np.ndarray, colors: np.ndarray) -> np.ndarray:
+    """Return a contrasty image whose exposure leaps at each onset, while colour leaks in from its corners."""
     music = scene.moment.music
     rows, columns = scene.coarse_grid
     across = 2 * columns / scene.size[1] - 1
     corners = smoothstep(np.hypot(across, 2 * rows / scene.size[0] - 1), 0.4, 1.5)
-    # Contrast about the picture's own mean, so that dark scenes stay visible.
-    slope = 0.45 * (picture - np.float32(0.4 * scene.brightness))
-    graded = cv2.transform(
-        picture + slope * picture * (1 - picture) * 3, 1.1 * np.eye(3) - 0.1 * LUMA
-    )
+    # Contrast about the frame's own mean, so that dark scenes stay visible.
+    slope = 0.45 * (image - np.float32(0.4 * scene.brightness))
+    graded = cv2.transform(image + slope * image * (1 - image) * 3, 1.1 * np.eye(3) - 0.1 * LUMA)
     lit = scale(graded, scene.enlarged(0.9 - (0.6 + 0.25 * music.build) * corners))
-    flash = 0.85 * music.pulse(PUNCH) + 0.5 * music.swell
+    flash = 0.85 * music.pulse(PULSE_DECAY_SECONDS) + 0.5 * music.swell
     screen(lit, np.float32(flash) * lit)
     side = smoothstep(across * scene.draws("leak", music.bar).rng.choice([-1, 1]), -0.6, 0.6)
-    leak = corners * (0.08 + 0.6 * music.pulse(PUNCH) + 0.3 * music.swell) + 0.4 * music.rush(0.25)
+    level = 0.08 + 0.6 * music.pulse(PULSE_DECAY_SECONDS) + 0.3 * music.swell
+    leak = corners * level + 0.4 * music.rush(0.25)
     screen(lit, scene.enlarged(tint(leak * side, colors[0]) + tint(leak * (1 - side), colors[1])))
     return lit
 
 
-def _glitched(scene: Scene, picture: np.ndarray, colors: np.ndarray, amount: float) -> np.ndarray:
-    """Return the picture on a failing monitor: each hit parts its colours, tears it, and leaves ghosts of figures."""
+def _glitch(scene: Scene, image: np.ndarray, colors: np.ndarray, amount: float) -> np.ndarray:
+    """Return the image on a failing monitor: each onset splits its colours, tears it, and leaves ghosts of people."""
     music = scene.moment.music
     restless = 0.35 * music.build**2 + 0.3 * music.swell
     force = amount * min(1.0, 1.2 * music.pulse(0.15) + restless)
     gain = 1 + amount * (0.06 * colors[0] + 0.03)
     lift = amount * (0.07 * colors[1] - 0.08)
-    picture = cv2.transform(picture, np.column_stack([np.diag(gain), lift]))
+    image = cv2.transform(image, np.column_stack([np.diag(gain), lift]))
     rng = scene.draws("glitch", music.hit if music.clarity else music.bar).rng
-    way = scene.unit * complex(rng.choice([-1, 1]), rng.uniform(-0.2, 0.2))
-    picture = distortion.haunted(picture, scene.subject, 55 * force * way, colors)
-    picture = distortion.split(picture, (1.5 * amount + 8 * force) * way)
-    distortion.tear(picture, rng, force, colors)
-    picture *= distortion.scan_lines(scene, 0.06 * amount + 0.06 * force)
-    return picture
+    direction = scene.unit * complex(rng.choice([-1, 1]), rng.uniform(-0.2, 0.2))
+    image = add_ghosts(image, scene.subject, 55 * force * direction, colors)
+    image = split_channels(image, (1.5 * amount + 8 * force) * direction)
+    tear(image, rng, force, colors)
+    image *= scan_lines(scene, 0.06 * amount + 0.06 * force)
+    return image

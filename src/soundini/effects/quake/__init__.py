@@ -1,31 +1,36 @@
-"""Quake: the camera shakes, dust and rubble fall, and the ground cracks."""
+"""The effect ``quake``: the camera shakes, the ground or the walls crack, and dust and rubble fall.
+
+:mod:`.cracks` and :mod:`.debris` draw the parts, and this module decides from the shot which of them appear. A *unit* is a
+pixel of a frame that is 540 pixels high.
+"""
 
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import shrink
 from soundini.effects.quake.cracks import crack_ground, crack_walls
 from soundini.effects.quake.debris import (
+    DUST_SPACING,
     FAR_RUBBLE,
     NEAR_RUBBLE,
-    SPACING,
-    billows,
     drop_rubble,
-    streams,
+    dust_cloud,
+    dust_streams,
 )
-from soundini.kit import Canvas, Factor, Particles, Scene, Settings, blur, effect, smoothstep
-from soundini.kit.action import eager
-from soundini.kit.fragments import ambient
-from soundini.kit.volumes import steady
+from soundini.kit import Canvas, Factor, Particles, Scene, Settings, effect
+from soundini.kit.amounts import fast_rising_amount, weather_amount
+from soundini.kit.fragments import ambient_light
 from soundini.kit.water import HAS_GROUND
 
-DUST = (0.78, 0.72, 0.64)
-THICKEST = 0.85  # its opacity
-MURK = 0.42  # fraction of the light that it takes from the surroundings
-SHAKE = 13.0  # units
-ROLL = 0.9  # degrees
-OVERSCAN = 0.07  # zoom that keeps the border of the shaking picture out of sight
-OPEN_AIR = (0.03, 0.2)  # fractions of sky between which less and less falls from above
+DUST_COLOR = (0.78, 0.72, 0.64)
+MAX_DUST_OPACITY = 0.85
+DUST_DARKENING = 0.42  # fraction of the light that dust takes from the surroundings
+SHAKE_DISTANCE = 13.0  # units
+ROLL_DEGREES = 0.9
+OVERSCAN = 0.07  # zoom that keeps the border of the shaking image out of sight
+OPEN_AIR_RANGE = (0.03, 0.2)
+"""Fractions of sky in the frame, in which less and less falls from above."""
 GRIT = (Particles("grit", 17, 2.5, 0.55, speed=0.6, opacity=0.6, hidden=0.6),)
 
 
@@ -44,6 +49,7 @@ class QuakeSettings(Settings):
     color="#b08968",
     velocity=(0.0, 1.1),
     moves_picture=True,
+    jolts=True,
     edge="narrow",
     needs={"layout"},
     layer="cover",
@@ -53,50 +59,50 @@ def quake(scene: Scene[QuakeSettings], canvas: Canvas) -> None:
     """Shake the camera, tear the ground open, and let dust and rubble fall. Where no ground is seen, walls crack."""
     settings = scene.settings
     layout = scene.layout
-    roof = 1 - float(smoothstep(layout.sky, *OPEN_AIR))
+    indoors = 1 - float(smoothstep(layout.sky, *OPEN_AIR_RANGE))
     on_ground = layout.ground - layout.water > HAS_GROUND
-    opening = eager(scene.amount)
+    opening = fast_rising_amount(scene.amount)
     if settings.cracks and on_ground:
         canvas.picture = crack_ground(canvas.picture, scene, opening, settings.cracks)
-    if settings.cracks and (scene.has_region or (roof > 0.9 and not on_ground)):
+    if settings.cracks and (scene.has_region or (indoors > 0.9 and not on_ground)):
         canvas.picture = crack_walls(canvas.picture, scene, opening, settings.cracks)
     if settings.dust:
         horizon = max(scene.horizon / scene.size[0], 0.3)
-        _raise_dust(scene, canvas, roof, horizon if on_ground else None)
+        _raise_dust(scene, canvas, indoors, horizon if on_ground else None)
     canvas.zoom(OVERSCAN * settings.shake)
-    canvas.shake(SHAKE * settings.shake, roll=ROLL * settings.shake)
+    canvas.shake(SHAKE_DISTANCE * settings.shake, roll=ROLL_DEGREES * settings.shake)
 
 
 def _raise_dust(
-    scene: Scene[QuakeSettings], canvas: Canvas, roof: float, horizon: float | None
+    scene: Scene[QuakeSettings], canvas: Canvas, indoors: float, horizon: float | None
 ) -> None:
-    """Draw dust and falling stones, and darken the picture around its subject.
+    """Draw dust and falling stones, and darken the frame around its subject.
 
     Args:
-        roof: how much falls from above, from 0 to 1.
-        horizon: row from which the dust rises, picture heights. None stands for the bottom of a picture without ground.
+        indoors: how much falls from above, from 0 to 1.
+        horizon: row from which the dust rises, frame heights. None stands for the bottom of an image without ground.
     """
     dust = scene.settings.dust
-    color = ambient(scene) * DUST
+    color = ambient_light(scene) * DUST_COLOR
     air = canvas.air(color)
-    foot, high = (1.0, 0.5) if horizon is None else (horizon, 0.3)
-    alpha, light = billows(scene, foot, high)
-    around = dust * steady(scene.amount) * _surroundings(scene)
-    air.brighten(1 - MURK * (1 if horizon is None else 0.5) * np.minimum(around, 1))
-    size = scene.grid_size(SPACING)
-    free = cv2.resize(around, size) * (1 - 0.7 * shrink(scene.layers.front, size))
-    air.cover(np.minimum(free * alpha, THICKEST), light)
-    if roof > 0.05:
-        air.cover(np.minimum(roof * free * streams(scene), THICKEST), 1.0)
-        canvas.particles(GRIT, color, density=dust * roof, sheets=True)
-        share = dust * roof * scene.amount
+    foot, height = (1.0, 0.5) if horizon is None else (horizon, 0.3)
+    alpha, light = dust_cloud(scene, foot, height)
+    weights = dust * weather_amount(scene.amount) * _dust_weights(scene)
+    air.brighten(1 - DUST_DARKENING * (1 if horizon is None else 0.5) * np.minimum(weights, 1))
+    size = scene.grid_size(DUST_SPACING)
+    density = cv2.resize(weights, size) * (1 - 0.7 * shrink(scene.layers.front, size))
+    air.cover(np.minimum(density * alpha, MAX_DUST_OPACITY), light)
+    if indoors > 0.05:
+        air.cover(np.minimum(indoors * density * dust_streams(scene), MAX_DUST_OPACITY), 1.0)
+        canvas.particles(GRIT, color, density=dust * indoors, sheets=True)
+        share = dust * indoors * scene.amount
         drop_rubble(canvas.picture, scene, FAR_RUBBLE, share, foot, scene.behind(0))
-        spared = 1 - scene.close_up * scene.subject
-        drop_rubble(canvas.picture, scene, NEAR_RUBBLE, share, 1.2, spared)
+        visible = 1 - scene.close_up * scene.subject
+        drop_rubble(canvas.picture, scene, NEAR_RUBBLE, share, 1.2, visible)
 
 
-def _surroundings(scene: Scene) -> np.ndarray:
-    """Return a coarse weight for the dust, which spares figures and the middle of the picture."""
+def _dust_weights(scene: Scene) -> np.ndarray:
+    """Return a small field of how much dust there is. It spares people and the middle of the frame."""
     figures = blur(scene.coarse(scene.layers.front), 4 * scene.unit)
     rows, columns = (np.hanning(side).astype(np.float32) for side in figures.shape)
     middle = 0 if scene.has_region else np.sqrt(np.outer(rows, columns))

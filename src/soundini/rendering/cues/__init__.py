@@ -1,1 +1,1 @@
-"""What happens at each frame of an edit, worked out before anything is drawn or sampled."""
+"""The cue sheet: what happens at each frame of an edit, worked out before anything is drawn or sampled."""

@@ -1,4 +1,8 @@
-"""The onsets that an edit follows, of whichever kind: leaps of the level, the kicks of music, or beats."""
+"""Tell other parts of an edit which onsets its effects follow: leaps of the sound's level, the kicks of music, or beats.
+
+The web app's marks and the edit's warnings show these onsets, and the fades of ``sound.during`` wait for them. The *driver* is
+the sound that sets the strength of the effects, aligned with the frames.
+"""
 
 from collections.abc import Sequence
 
@@ -15,7 +19,7 @@ from soundini.sound.track.onsets import FULL_AFTER, PAUSE, effect_onsets, withou
 def onsets_along(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
 ) -> np.ndarray | None:
-    """Return the seconds of the video at which effects have an onset within some frames, or None if they follow none.
+    """Return the seconds of the video at which effects have an onset, or None if the effects follow no onsets.
 
     Args:
         times: second of the video at which each frame begins.
@@ -23,7 +27,7 @@ def onsets_along(
     starts = times - times[0]
     if any(effect.strikes for effect in effects):
         onsets = effect_onsets(driver, starts, effects, recipe).clip(0)
-        # Until the first onset, effects show one in the first frame.
+        # If the sound is audible before its first onset, effects begin with an onset in the first frame.
         is_early = starts < min([FULL_AFTER, *onsets[:1] - FULL_AFTER])
         if driver.given_times is None and (driver.strength()[1][is_early] >= UNSEEN).any():
             onsets = np.array([0.0, *onsets])
@@ -39,20 +43,22 @@ def onsets_along(
 def fades_along(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
 ) -> np.ndarray:
-    """Return how much of its drawing each frame shows near the ends of ``sound.during``. An onset begins at once.
+    """Return the opacity of the drawing in each frame, which fades near the ends of ``sound.during``. An onset shows at once.
 
     The strength cannot do this alone, because a fireball looks much the same at any strength.
     """
     if not driver.config.during:
         return np.ones(len(times))
-    pulses = any(effect.has_hits for effect in effects)
-    onsets = onsets_along(driver, times, effects, recipe) if pulses else None
+    has_onsets = any(effect.has_hits for effect in effects)
+    onsets = onsets_along(driver, times, effects, recipe) if has_onsets else None
     onsets = np.zeros(0) if onsets is None else onsets - times[0]
     ends = np.append(times[1:] - times[0], driver.duration)
-    shown = np.zeros(len(times))
+    opacity = np.zeros(len(times))
     for begin, end in driver.during:
         fade = min(max(driver.config.transition, SAME_TIME), (end - begin) / 3)
         has_begun = ends > onsets[onsets >= begin - FULL_AFTER].min(initial=np.inf) + SAME_TIME
-        come = np.maximum((driver.times - begin) / fade, has_begun)
-        shown = np.maximum(shown, np.minimum(come, (end - driver.times) / fade).clip(0, 1))
-    return without_flicker(shown, times, PAUSE * pulses) if recipe.effect.limit_flashes else shown
+        fade_in = np.maximum((driver.times - begin) / fade, has_begun)
+        opacity = np.maximum(opacity, np.minimum(fade_in, (end - driver.times) / fade).clip(0, 1))
+    if not recipe.effect.limit_flashes:
+        return opacity
+    return without_flicker(opacity, times, PAUSE * has_onsets)

@@ -1,6 +1,8 @@
-"""The cue sheet: what happens at each frame, in plain arrays.
+"""The cue sheet, which says in plain arrays what happens at each frame: how strong each effect is, and when its last onset was.
 
-Nothing in it is accumulated while frames are edited, so a frame is the same in every slice of the sheet.
+Drawing, painting and sampling all read it, so they agree on the timing. Jobs store its fields. Nothing in it is accumulated
+while frames are edited, so a frame is the same in every slice of the sheet. The *stage* of a frame is its area between any
+black bars, with its roll and its fade.
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,16 +27,11 @@ from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.hearing import Classes
 from soundini.sound.track.onsets import earlier_onsets, strength_and_onsets
 
-SMALLEST_SHARE = 0.1
-"""Probability of a class below which it has no effect."""
-SHARPNESS = 10.0
-"""Log odds by which ``sound.typical=1`` favours a class that is certain."""
-TALL = 1.2
-"""Ratio of a region's height to its width above which its longer side is upright."""
-MARK_STEP = 2**20
-"""More than the frames of a video."""
-LONG_FRAME = 0.24
-"""Seconds from which an effect is seen to stand still in a frame."""
+MIN_CLASS_SHARE = 0.1  # probability below which a class of sound has no effect
+TYPICAL_LOG_ODDS = 10.0  # by which ``sound.typical=1`` favours a class that is certain
+UPRIGHT_ASPECT = 1.2  # height over width, above which a region counts as upright
+MARK_STEP = 2**20  # more than the frames of any video
+LONG_FRAME_SECONDS = 0.24  # from which an effect is seen to stand still in a frame
 
 
 @dataclass(frozen=True, eq=False)
@@ -52,17 +49,17 @@ class Cues:
         shares: of each effect in that, ``[T, C]``; rows sum to 1.
         positions: how far each effect has moved (right, down), in region heights, ``[T, C, 2]``.
         onsets: frame of the video with the last onset of the sound, or the first frame. Only effects that strike have onsets.
-        strikes: number of the bolt or burst, by that frame and its picture. So two clips get different ones.
+        strikes: a number for that onset, made of its frame's number and content, so that two clips get different bolts.
         ages: seconds since that onset.
         decay: strength as a fraction of the highest since that frame.
-        music: what the music does, ``[T, K]``; without columns if no effect needs that.
+        music: the fields of :class:`~soundini.kit.music.Music`, ``[T, K]``. It has no columns if no effect needs them.
         camera: shift of the scene since the first frame of its shot (right, down), in heights of the stage, ``[T, 2]``.
         camera_since_onset: the same since the last onset.
         earlier: see :func:`soundini.sound.track.onsets.earlier_onsets`.
-        stages: see :meth:`stage`.
+        stages: the rows from which :meth:`stage` reads each frame's stage.
         tones: colours of a monochrome film from black to white, ``[T, TONES, 3]``; 0 for a film in colour.
         hidden: whether a flash or something else spoils the frame.
-        layouts: where things are in each frame; empty if no effect needs that.
+        layouts: where things are in each frame's shot. It is empty if no effect needs that.
     """
 
     names: tuple[str, ...]
@@ -103,7 +100,7 @@ class Cues:
 
     @property
     def edges(self) -> np.ndarray:
-        """The times, and the end of the last frame."""
+        """The time at which each frame begins, and the end of the last frame."""
         return np.append(self.times, self.times[-1] + self.durations[-1])
 
     @property
@@ -123,10 +120,10 @@ class Cues:
         ]
 
     def standstills(self, is_masked: Sequence[bool]) -> Iterator[Message]:
-        """Say when effects stand still, because the frames that they are seen in last so long."""
+        """Yield a warning if effects stand still, because the video holds one of their frames for long."""
         # A short sound can be over by the middle of a long frame, where its strength is taken.
         is_heard = self.strength > 0 if self.strength.any() else True
-        is_long = (self.durations > LONG_FRAME) & is_heard & np.array(is_masked)
+        is_long = (self.durations > LONG_FRAME_SECONDS) & is_heard & np.array(is_masked)
         if is_long.any():
             row = int(is_long.argmax())
             yield Message(
@@ -136,9 +133,9 @@ class Cues:
             )
 
     def turned(self, size: tuple[int, int]) -> Cues:
-        """Turn the effects that flow along the longer side of their region, for a region of some height and width."""
+        """Swap the axes of the effects that flow along the longer side of their region, if a region of this size is upright."""
         columns = [column for column, effect in self.effects.items() if effect.flows_along]
-        if size[0] <= TALL * size[1] or not columns:
+        if size[0] <= UPRIGHT_ASPECT * size[1] or not columns:
             return self
         velocities = self.velocities.copy()
         positions = self.positions.copy()
@@ -162,7 +159,7 @@ def write_cues(
 
     Args:
         classes: what the sound is at each frame.
-        driver: the sound that says how strong effects are, and when they strike.
+        driver: the sound that says how strong effects are, and when their onsets come.
         striking: effects that are sampled in place of being drawn. The sheet has their onsets.
     """
     footage = placements.footage
@@ -179,8 +176,8 @@ def write_cues(
     layouts = placements.layouts(effects)
     # Only what lies in the scene turns with the camera.
     shots = [shot.level if layouts else shot for shot in footage.camera.shots]
-    moved = np.concatenate([shot.moved for shot in shots])
-    begins = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
+    camera = np.concatenate([shot.moved for shot in shots])
+    shot_starts = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
     marks = np.concatenate([shot.marks for shot in shots])
     numbers = frames + MARK_STEP * marks
     return Cues(
@@ -197,21 +194,24 @@ def write_cues(
         ages=times - onset_seconds,
         decay=_decay(strength, onsets),
         music=music_along(driver, times, effects, recipe),
-        camera=moved,
-        camera_since_onset=moved - moved[np.maximum(begins, onsets)],
-        earlier=earlier_onsets(onsets, numbers, times, onset_seconds, moved, begins, strength),
+        camera=camera,
+        camera_since_onset=camera - camera[np.maximum(shot_starts, onsets)],
+        earlier=earlier_onsets(
+            onsets, numbers, times, onset_seconds, camera, shot_starts, strength
+        ),
         layouts=layouts,
-        **_of_shots(shots, footage.camera.pixel_aspect),
+        **_footage_arrays(shots, footage.camera.pixel_aspect),
     )
 
 
 def _decay(strength: np.ndarray, onsets: np.ndarray) -> np.ndarray:
+    """Return the strength of each frame as a fraction of the highest since its last onset."""
     runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
     highest = np.concatenate([np.maximum.accumulate(run) for run in runs])
     return strength / np.maximum(np.maximum(highest, strength[onsets]), 1e-3)
 
 
-def _of_shots(shots: Sequence[ShotFootage], pixel_aspect: float) -> dict[str, np.ndarray]:
+def _footage_arrays(shots: Sequence[ShotFootage], pixel_aspect: float) -> dict[str, np.ndarray]:
     """Return the arrays of :class:`Cues` that no sound changes."""
     lengths = [len(shot) for shot in shots]
     stages = [shot.stage(n, pixel_aspect).row for shot in shots for n in range(len(shot))]
@@ -225,14 +225,14 @@ def _of_shots(shots: Sequence[ShotFootage], pixel_aspect: float) -> dict[str, np
 
 
 def shown_classes(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:
-    """Return the classes that show in any frame, and their shares. The likeliest is favoured, so that doubt draws no mixture."""
+    """Return the classes of sound that show in any frame, and their shares. Doubt draws the likeliest, not a mixture."""
     shares = classes.shares
     if not classes.names:
         return (), shares
     certainty = shares / np.linalg.norm(shares, axis=1, keepdims=True)
-    shares = (shares > 0) * shares ** (1 - typical) * np.exp(SHARPNESS * typical * certainty)
+    shares = (shares > 0) * shares ** (1 - typical) * np.exp(TYPICAL_LOG_ODDS * typical * certainty)
     shares /= shares.sum(1, keepdims=True)
-    shares *= shares >= np.minimum(SMALLEST_SHARE, shares.max(1, keepdims=True))
+    shares *= shares >= np.minimum(MIN_CLASS_SHARE, shares.max(1, keepdims=True))
     columns = np.flatnonzero(shares.any(0))
     names = tuple(classes.names[column] for column in columns)
     return names, shares[:, columns] / shares.sum(1, keepdims=True)

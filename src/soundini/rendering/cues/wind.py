@@ -1,4 +1,8 @@
-"""Choose between an effect and its snowy form: leaves or snow for the sound of wind."""
+"""Choose between an effect and its snowy form, such as flying leaves or a blizzard for the sound of wind.
+
+A sound track gives each effect and each class of sound a *share* of every frame. To let it snow, the plain effect's share moves
+to the snowy one.
+"""
 
 from dataclasses import replace
 
@@ -11,37 +15,36 @@ from soundini.scene.parts import PARTS
 from soundini.sound.track.hearing import Classes, SoundTrack
 from soundini.sound.track.names import snowy_forms
 
-SNOW_LIGHT = 175
-SNOW_TINT = 45
-"""Grey levels: the least of any channel of snow, and the most by which it is bluer than red."""
-SNOWY = 0.5
-LEAST_GROUND = 0.1
-"""Share of the ground that is white in a snowy scene, and share of the picture that must be ground for it."""
-NOTICED = 0.05
-"""Share of wind below which it never shows."""
+MIN_SNOW_LEVEL = 175  # of each channel, out of 255
+MAX_SNOW_TINT = 45  # grey levels by which snow may be bluer than red
+MIN_SNOW_FRACTION = 0.5  # of the ground, in a snowy scene
+MIN_GROUND_FRACTION = 0.1  # of the frame, for a scene to be judged
+MIN_WIND_SHARE = 0.05  # below which the wind never shows
 
 
 def with_wind(track: SoundTrack, footage: Footage, recipe: Recipe) -> SoundTrack:
     """Let wind bring snow if ``effect.wind`` says so, or else if the sound's name or the scene does."""
-    meant, shown = track.chosen_effects, track.chosen_classes
+    effects, classes = track.chosen_effects, track.chosen_classes
     for plain, snowy in snowy_forms().items():
-        names = meant.names
-        if not {plain, snowy} <= set(names) or meant.shares[:, names.index(plain)].max() < NOTICED:
+        names = effects.names
+        if (
+            not {plain, snowy} <= set(names)
+            or effects.shares[:, names.index(plain)].max() < MIN_WIND_SHARE
+        ):
             continue
         if recipe.effect.wind in (plain, snowy):
             snows = recipe.effect.wind == snowy
         else:
             snows = not track.is_labelled and (snowy in track.named or _is_snowy(footage))
         if snows:
-            meant = _moved(meant, [plain], snowy)
-        if snows and snowy in shown.names:
-            shown = _moved(
-                shown, [n for n, row in track.table.items() if row.effect == plain], snowy
-            )
-    return replace(track, chosen_effects=meant, chosen_classes=shown)
+            effects = _move_shares(effects, [plain], snowy)
+        if snows and snowy in classes.names:
+            names_of_plain = [n for n, row in track.table.items() if row.effect == plain]
+            classes = _move_shares(classes, names_of_plain, snowy)
+    return replace(track, chosen_effects=effects, chosen_classes=classes)
 
 
-def _moved(classes: Classes, old: list[str], new: str) -> Classes:
+def _move_shares(classes: Classes, old: list[str], new: str) -> Classes:
     is_old = np.isin(classes.names, old)
     shares = classes.shares * ~is_old
     shares[:, classes.names.index(new)] += classes.shares[:, is_old].sum(1)
@@ -49,12 +52,14 @@ def _moved(classes: Classes, old: list[str], new: str) -> Classes:
 
 
 def _is_snowy(footage: Footage) -> bool:
+    """Return whether most of the ground is white at the beginning of the footage."""
     shot = footage.camera.shots[0]
-    picture = shot.picture(min(shot.copies))
-    parts = footage.mattes.parts(picture)
+    image = shot.picture(min(shot.copies))
+    parts = footage.mattes.parts(image)
     height, width = parts.shape[1:]
-    ground = shrink(picture, (width, height))[parts[PARTS.index("ground")] > 0.5].astype(int)
-    if len(ground) < LEAST_GROUND * height * width:
+    ground = shrink(image, (width, height))[parts[PARTS.index("ground")] > 0.5].astype(int)
+    if len(ground) < MIN_GROUND_FRACTION * height * width:
         return False
     tint = ground[:, 2] - ground[:, 0]
-    return bool(np.mean((ground.min(1) >= SNOW_LIGHT) & (tint >= 0) & (tint <= SNOW_TINT)) >= SNOWY)
+    is_snow = (ground.min(1) >= MIN_SNOW_LEVEL) & (tint >= 0) & (tint <= MAX_SNOW_TINT)
+    return bool(np.mean(is_snow) >= MIN_SNOW_FRACTION)

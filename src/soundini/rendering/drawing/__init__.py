@@ -1,1 +1,1 @@
-"""Draw effects into frames, by a cue sheet. This needs no torch."""
+"""Draw effects into the frames of an edit, as its cue sheet says. Nothing here needs torch."""

@@ -1,4 +1,4 @@
-"""The declarations of all effects as plain data, for the command line, the web app and the docs."""
+"""List all effects and their settings as plain data, for ``soundini effects``, the HTTP API and the generated docs."""
 
 from typing import Any, Literal
 
@@ -71,13 +71,15 @@ def catalog() -> list[EffectEntry]:
 
 
 def _settings_of(declared: type[Section]) -> tuple[EffectSetting, ...]:
-    whole = declared.model_json_schema(by_alias=False)
+    """Describe the fields of a class of settings, from its JSON schema."""
+    model_schema = declared.model_json_schema(by_alias=False)
     defaults = declared().model_dump(mode="json")
     settings = []
     for name, field in declared.model_fields.items():
-        schema = whole["properties"][name]
+        schema = model_schema["properties"][name]
+        # An optional field and an enum keep their type one level deeper.
         schema = schema | schema.get("anyOf", [{}])[0]
-        schema |= whole.get("$defs", {}).get(schema.get("$ref", "").rpartition("/")[2], {})
+        schema |= model_schema.get("$defs", {}).get(schema.get("$ref", "").rpartition("/")[2], {})
         default = defaults[name]
         settings.append(
             EffectSetting(

@@ -1,16 +1,16 @@
-"""Measure how much an edit changes each frame, and how closely that follows the sound."""
+"""Measure how much an edit changes each frame, and how closely that change follows the strength of the sound.
+
+An edit reports the correlation to its user, and sampling compares the changes on both sides of a seam between its windows.
+"""
 
 from collections.abc import Sequence
 
 import cv2
 import numpy as np
 
-PIXEL_STEP = 4
-"""Every fourth row and column is measured."""
-MIN_FRAMES = 12
-"""Frames that a correlation needs."""
-MIN_RANGE = 0.15
-"""Range of the strength that a correlation needs. A steadier sound gives nothing to follow."""
+PIXEL_STEP = 4  # only every fourth row and column is measured
+MIN_FRAMES = 12  # that a correlation needs
+MIN_STRENGTH_RANGE = 0.15  # a steadier sound gives nothing to correlate with
 
 
 def change_in(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
@@ -23,14 +23,15 @@ def change_of(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
     return measured(edited).astype(np.int16) - measured(source)
 
 
-def measured(picture: np.ndarray) -> np.ndarray:
-    rows = picture[::PIXEL_STEP]
-    size = -(-picture.shape[1] // PIXEL_STEP), len(rows)
+def measured(image: np.ndarray) -> np.ndarray:
+    """Return the pixels of an image that are measured."""
+    rows = image[::PIXEL_STEP]
+    size = -(-image.shape[1] // PIXEL_STEP), len(rows)
     return cv2.resize(rows, size, interpolation=cv2.INTER_NEAREST)
 
 
 def mean_size(change: np.ndarray, weight: np.ndarray) -> float:
-    """Return the mean size of a change over channels and weighted pixels, or 0 without weight."""
+    """Return the mean absolute value of a change over its channels and weighted pixels, or 0 if all weights are 0."""
     total = float(weight.sum())
     if total == 0:
         return 0.0
@@ -40,7 +41,7 @@ def mean_size(change: np.ndarray, weight: np.ndarray) -> float:
 
 def loudness_correlation(strength: np.ndarray, changes: Sequence[float]) -> float | None:
     """Return how closely the change of the frames follows the sound; None if it cannot be measured."""
-    if len(changes) < MIN_FRAMES or np.ptp(strength) < MIN_RANGE:
+    if len(changes) < MIN_FRAMES or np.ptp(strength) < MIN_STRENGTH_RANGE:
         return None
     return rank_correlation(strength, np.array(changes))
 

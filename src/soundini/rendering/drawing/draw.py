@@ -1,4 +1,9 @@
-"""Draw the effects of a cue sheet into a stream of frames."""
+"""Draw the effects of one sound into a stream of frames.
+
+The *cue sheet* says for each frame how strong each effect is, and when the last onset was. :class:`Drawing` turns that into a
+:class:`~soundini.kit.compose.Composition` for each frame, and composites the result over the footage. Each sound of an edit is
+one *pass*. If a later pass must go below the light of earlier ones, as night goes below a fire, those are drawn again.
+"""
 
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -17,7 +22,7 @@ from soundini.kit.compose import Composition, Take, covered_part
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
 from soundini.kit.music import Music
-from soundini.kit.order import HIGHEST, in_order
+from soundini.kit.order import HIGHEST, WorkGroup, draw_in_order
 from soundini.kit.scene import Moment
 from soundini.kit.thing import Thing
 from soundini.rendering.compositing.compositor import Compositor, EditLayer, Staged
@@ -28,45 +33,35 @@ from soundini.rendering.placement.placement import Placements
 from soundini.scene.footage import Seen
 from soundini.scene.stage import FAINTEST, Stage
 
-SMALLEST_AMOUNT = 0.02
-"""Amount of an effect below which nothing of it is visible."""
-_DARKENING, _LIGHTER = ("thunderstorm", "fireworks", "night", "siren", "sparks"), 0.3
-"""Effects that darken the scene at a low level already, lest it flicker, and the exponent of the amount in their opacity."""
-_JOLTING, _CALMER = ("impact", "quake"), 0.7
-"""Effects that are strong at a low level but shake the picture, so cannot fade. The amount to this power lowers their level."""
-FADE_IN = 0.1
-"""Strength of the sound up to which an effect fades in. Otherwise it would jump after silence."""
-LONGEST_SIDE = 1920
-SHORTEST_SIDE = 16
-LARGEST_ASPECT = 16
-"""Limits of the picture that effects are drawn into. A thinner frame is stretched for drawing."""
-SHUTTER = 0.5
-"""Fraction of a frame's time for which the shutter is open, if several exposures are averaged."""
-PIXELS_AT_ONCE = 8_000_000
-"""Largest number of pixels in all frames that are drawn at the same time."""
-THREAD_PIXELS = 60_000
-"""Drawing gets one thread for every so many pixels of a frame. On small frames, more would only wait for the GIL."""
-PIXEL_BYTES = 150
-"""Bytes that a pixel takes while it is drawn."""
-STRIDE = 0.2
-"""Deviation of the time over which the velocity of a thing is measured, seconds. Swinging limbs average out."""
+MIN_VISIBLE_AMOUNT = 0.02
+DARKENING_OPACITY_POWER = 0.3  # of ``effect.amount`` in the opacity of an effect that ``darkens``
+JOLTING_LEVEL_POWER = 0.7  # of ``effect.amount`` in the level of an effect that ``jolts``
+FADE_IN_STRENGTH = 0.1  # up to which an effect fades in, so that it does not jump after silence
+MAX_SIDE = 1920  # of the image that effects are drawn into
+MIN_SIDE = 16
+MAX_ASPECT = 16  # a thinner frame is stretched for drawing
+SHUTTER_FRACTION = 0.5  # of a frame's time, over which several exposures are spread
+MAX_PIXELS_AT_ONCE = 8_000_000  # in all frames that are drawn at the same time
+PIXELS_PER_THREAD = 60_000  # on small frames, more threads would only wait for the GIL
+BYTES_PER_PIXEL = 150  # while a frame is drawn
+VELOCITY_SIGMA_SECONDS = 0.2  # over which an object's velocity is fitted, to average out its limbs
 
 
 @dataclass(frozen=True, eq=False)
 class Drawing:
     """How the effects of one sound are drawn.
 
-    They are drawn at a size at which the region has ``region.detail`` pixels, and only the change is enlarged: the frame keeps
-    its own detail.
+    They are drawn at a size at which the region has ``region.detail`` pixels. Only the change is enlarged again, so the frame
+    keeps its own detail.
 
     Args:
         settings: of each effect, by its name.
         frame_size: height and width of the frames.
-        region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
-        velocities: of the thing that the region is, if it is one, see :func:`velocities_of`.
-        fades: how much of the drawing is shown, by the number of each frame in which that is less than all.
-        placements: without them, each frame alone decides which figures stand in front of a region.
-        instead: what is drawn in place of some effects, by their names.
+        region_size: height and width of the region in them, see :func:`region_size`. Velocities are in its heights.
+        velocities: of the chosen object, if the region is one, see :func:`velocities_of`.
+        fades: the opacity of the drawing, by the number of each frame in which it is below 1.
+        placements: where the edit lies in each shot. Without them, each frame decides which figures stand in front.
+        instead: variants that are drawn in place of some effects, by their names.
     """
 
     recipe: Recipe
@@ -80,60 +75,63 @@ class Drawing:
 
     @property
     def size(self) -> tuple[int, int]:
-        """Height and width of the picture that effects are drawn into, if it has square pixels and no bars."""
+        """Height and width of the image that effects are drawn into, if the video has square pixels and no black bars."""
         return self._sizes(Stage())[0]
 
     def _sizes(self, stage: Stage) -> tuple[tuple[int, int], int]:
-        """Return the height and width of the picture that effects are drawn into, and the height of the region there."""
-        picture = stage.size_of(self.frame_size)
-        region = [*map(min, stage.squared(self.region_size), picture, strict=True)]
-        scale = min(1.0, self.recipe.region.detail / max(region), LONGEST_SIDE / max(picture))
-        shortest = max(SHORTEST_SIDE, round(scale * max(picture) / LARGEST_ASPECT))
-        height, width = (max(shortest, round(scale * side)) for side in picture)
+        """Return the height and width of the image that effects are drawn into, and the height of the region in it."""
+        size = stage.size_of(self.frame_size)
+        region = [*map(min, stage.squared(self.region_size), size, strict=True)]
+        scale = min(1.0, self.recipe.region.detail / max(region), MAX_SIDE / max(size))
+        shortest = max(MIN_SIDE, round(scale * max(size) / MAX_ASPECT))
+        height, width = (max(shortest, round(scale * side)) for side in size)
         return (height, width), round(scale * region[0])
 
     @property
     def threads(self) -> int:
         height, width = self.size
-        useful = min(height * width // THREAD_PIXELS, PIXELS_AT_ONCE // (height * width))
+        useful = min(height * width // PIXELS_PER_THREAD, MAX_PIXELS_AT_ONCE // (height * width))
         return max(1, min(thread_count(), useful))
 
     @property
     def bytes(self) -> int:
         """Memory that drawing takes, beyond the frames."""
         height, width = self.size
-        return PIXEL_BYTES * height * width * self.threads
+        return BYTES_PER_PIXEL * height * width * self.threads
 
     def run(
         self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None = None
     ) -> Stream:
-        """Draw into the frames.
+        """Draw into the frames, in several threads.
 
         Args:
             spent: called with the seconds that each frame takes.
         """
-        begin = partial(self._begin, cues.turned(self.region_size))
-        drawn = edit_in_threads(stream, len(cues), begin, self.threads, spent)
-        return self._guarded(drawn, cues) if self.recipe.effect.limit_flashes else drawn
+        prepare = partial(self._prepare, cues.turned(self.region_size))
+        drawn = edit_in_threads(stream, len(cues), prepare, self.threads, spent)
+        return self._limit_flashes(drawn, cues) if self.recipe.effect.limit_flashes else drawn
 
     def run_over(self, stream: Stream, cues: Cues, *, everywhere: bool) -> Stream:
-        """Draw into frames that their pass has already edited, inside their masks or beyond them too."""
-        given: deque[Frame] = deque()
+        """Draw over frames that their pass has already sampled: inside their masks, or ``everywhere``."""
+        waiting: deque[Frame] = deque()
 
-        def below(frame: Frame) -> Frame:
-            given.append(frame)
+        def as_source(frame: Frame) -> Frame:
+            waiting.append(frame)
             mask = np.full_like(frame.mask, frame.mask.any()) if everywhere else frame.mask
             return replace(frame.passed_on(mask), front=frame.front, overlay=frame.overlay)
 
         # No thread draws ahead, because the frames are being sampled meanwhile.
         rows = count()
         drawn = (
-            self._begin(cues, below(x), next(rows))() if isinstance(x, Frame) else x for x in stream
+            self._prepare(cues, as_source(each), next(rows))() if isinstance(each, Frame) else each
+            for each in stream
         )
-        for item in self._guarded(drawn, cues) if self.recipe.effect.limit_flashes else drawn:
-            yield replace(given.popleft(), edited=item.edited) if isinstance(item, Frame) else item
+        for item in self._limit_flashes(drawn, cues) if self.recipe.effect.limit_flashes else drawn:
+            if isinstance(item, Frame):
+                item = replace(waiting.popleft(), edited=item.edited)
+            yield item
 
-    def _guarded(self, drawn: Stream, cues: Cues) -> Stream:
+    def _limit_flashes(self, drawn: Stream, cues: Cues) -> Stream:
         guard = None
         rows = count()
         for item in drawn:
@@ -144,60 +142,61 @@ class Drawing:
             if guard is None or cues.shots[row] != cues.shots[row - 1]:
                 guard = FlashGuard(item)
             # In silence the frame stays the source.
-            allowed = opacity(float(cues.strength[row] > 0), item.mask, self.recipe)
+            allowed = _opacity_of(float(cues.strength[row] > 0), item.mask, self.recipe)
             yield guard.guarded(item, float(cues.times[row]), allowed)
 
-    def _begin(self, cues: Cues, frame: Frame, row: int) -> Callable[[], Frame]:
-        if not self._is_visible(frame, cues, row):
+    def _prepare(self, cues: Cues, frame: Frame, row: int) -> Callable[[], Frame]:
+        """Look up what only the main thread may read, and return the work that is left for a frame."""
+        if not (cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.max()):
             return lambda: frame
         layout = cues.layouts[row] if cues.layouts else None
         placement = self.placements and self.placements.of_frame(int(cues.frames[row]))
         occluders = placement.occluders if placement and placement.is_given else None
         return partial(self._draw, frame, cues[[row]], layout, occluders)
 
-    @staticmethod
-    def _is_visible(frame: Frame, cues: Cues, row: int) -> bool:
-        return bool(cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.max())
-
-    def _staged(self, picture: np.ndarray, stage: Stage) -> Staged:
-        return Staged.of(picture, stage, self._sizes(stage)[0])
+    def _stage(self, image: np.ndarray, stage: Stage) -> Staged:
+        """Crop a frame's black bars, level it, undo its fade, and scale it to the size for drawing."""
+        return Staged.of(image, stage, self._sizes(stage)[0])
 
     def _draw(
         self, frame: Frame, cue: Cues, layout: ShotLayout | None, occluders: tuple[str, ...] | None
     ) -> Frame:
-        strength, less = float(cue.strength[0]), min(self.recipe.effect.amount, 1)
-        takes = [
-            Take(
-                drawn := self.instead.get(effect.name) or effect,
-                self.settings[effect.name],
-                amount * less**_CALMER if effect.name in _JOLTING else amount,
-                self._moments(cue, column, drawn.strikes),
-            )
-            for column, effect in cue.effects.items()
-            if (amount := strength * float(cue.shares[0, column])) >= SMALLEST_AMOUNT
-        ]
+        takes = []
+        for column, effect in cue.effects.items():
+            amount = float(cue.strength[0]) * float(cue.shares[0, column])
+            if amount < MIN_VISIBLE_AMOUNT:
+                continue
+            effect = self.instead.get(effect.name, effect)
+            if effect.jolts:
+                amount *= min(self.recipe.effect.amount, 1) ** JOLTING_LEVEL_POWER
+            moments = self._moments(cue, column, effect.strikes)
+            takes.append(Take(effect, self.settings[effect.name], amount, moments))
         if not takes:
             return frame
-        begin = partial(_Pass, self, replace(frame, history=None), cue, takes, layout, occluders)
-        own = begin()
-        before = frame.history or Drawn(frame.source, (), 0, frame.source)
-        if before.top <= own.layer:
-            edited = own.draw(frame.source, HIGHEST)
-        else:
-            edited = in_order([*(each() for each in before.passes), own], before.base, HIGHEST)
-        drawn = Drawn(before.base, (*before.passes, begin), max(before.top, own.top), edited)
-        return replace(frame, edited=edited, history=drawn).hiding_more(
-            own.hidden_in(frame), frame.front
+        begin = partial(
+            _FramePass, self, replace(frame, history=None), cue, takes, layout, occluders
         )
+        current = begin()
+        earlier = frame.history or Drawn(frame.source, (), 0, frame.source)
+        if earlier.top <= current.layer:
+            edited = current.draw(frame.source, HIGHEST)
+        else:  # this pass begins below a layer that is drawn already
+            passes = [*(begin_again() for begin_again in earlier.passes), current]
+            edited = draw_in_order(passes, earlier.base, HIGHEST)
+        top = max(earlier.top, current.top)
+        history = Drawn(earlier.base, (*earlier.passes, begin), top, edited)
+        drawn = replace(frame, edited=edited, history=history)
+        return drawn.hiding_more(current.hidden_in(frame), frame.front)
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
-        """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""
-        steps = self.recipe.effect.exposures
-        delays = SHUTTER * float(cue.durations[0]) * (np.arange(steps) - (steps - 1) / 2) / steps
+        """Return the moments at which an effect is exposed in one frame. The camera stands still between them."""
+        count, duration = self.recipe.effect.exposures, float(cue.durations[0])
+        delays = SHUTTER_FRACTION * duration * (np.arange(count) - (count - 1) / 2) / count
         (height, _), region_height = self._sizes(cue.stage(0))
         velocity = cue.velocities[column]
-        moments = [
-            Moment(
+        moments = []
+        for delay in delays.tolist():
+            moment = Moment(
                 time=float(cue.times[0]) + delay,
                 moved=_pair(region_height * (cue.positions[0, column] + delay * velocity)),
                 heading=_pair(velocity),
@@ -208,30 +207,23 @@ class Drawing:
                 decay=float(cue.decay[0]),
                 music=Music.of(cue.music[0], delay),
             )
-            for delay in delays.tolist()
-        ]
-        return (
-            [self._with_earlier(moment, cue, height) for moment in moments] if strikes else moments
-        )
-
-    def _with_earlier(self, moment: Moment, cue: Cues, height: int) -> Moment:
-        delay = moment.age - float(cue.ages[0])
-        earlier = (
-            replace(
-                moment,
-                strike=int(strike[0]),
-                age=float(strike[1]) + delay,
-                camera_since_onset=_pair(height * strike[2:4]),
-                amounts=_pair(strike[4:]),
+            earlier = (
+                replace(
+                    moment,
+                    strike=int(onset[0]),
+                    age=float(onset[1]) + (moment.age - float(cue.ages[0])),
+                    camera_since_onset=_pair(height * onset[2:4]),
+                    amounts=_pair(onset[4:]),
+                )
+                for onset in cue.earlier[0]
+                if strikes and onset[0] >= 0
             )
-            for strike in cue.earlier[0]
-            if strike[0] >= 0
-        )
-        return replace(moment, earlier=tuple(earlier))
+            moments.append(replace(moment, earlier=tuple(earlier)))
+        return moments
 
 
-class _Pass:
-    """The effects of one sound in one whole frame: a :class:`~soundini.kit.order.Work`."""
+class _FramePass(WorkGroup[Composition]):
+    """The effects of one sound in one whole frame. It converts between the frame and the image that they are drawn into."""
 
     def __init__(
         self,
@@ -243,28 +235,29 @@ class _Pass:
         occluders: tuple[str, ...] | None,
     ) -> None:
         self._overlay, frame = frame.overlay, frame.without_overlay()
+        # What the user has added to the region counts as the part that the effects cover.
         covered = (covered_part(each.effect) for each in takes)
         seen, mask = frame.correct(next(filter(None, covered), "other")), frame.mask
         assert seen.mattes is not None
         recipe = drawing.recipe
         stage = cue.stage(0)
         self._drawing = drawing
-        self._staged = drawing._staged(seen.picture, stage)
-        number, picture = int(cue.frames[0]), self._staged.picture
+        self._staged = drawing._stage(seen.picture, stage)
+        number, image = int(cue.frames[0]), self._staged.picture
         placement = drawing.placements and drawing.placements.of_frame(number)
-        pan = placement and placement.find_motion_blur(number, picture, seen)
-        self._compositor = Compositor(stage, cue, recipe, picture, frame.front, pan)
+        motion_blur = placement and placement.find_motion_blur(number, image, seen)
+        self._compositor = Compositor(stage, cue, recipe, image, frame.front, motion_blur)
         shown = drawing.fades.get(number, 1)
-        if all(each.effect.name in _DARKENING for each in takes):
-            shown *= min(recipe.effect.amount, 1) ** _LIGHTER
-        shown = min(float(cue.strength[0]), FADE_IN * shown)
-        self._opacity = opacity(shown, stage.inside(mask), recipe)
+        if all(each.effect.darkens for each in takes):
+            shown *= min(recipe.effect.amount, 1) ** DARKENING_OPACITY_POWER
+        shown = min(float(cue.strength[0]), FADE_IN_STRENGTH * shown)
+        self._opacity = _opacity_of(shown, stage.inside(mask), recipe)
         self._moves = any(each.effect.moves_picture for each in takes)
+        # Bring the masks to the size and the angle of the drawing.
         mask = stage.fitted(mask, self._staged.fitted.shape[:2])
         mask = mask if mask.min() >= 1 else stage.levelled(mask)
-        added = (
-            None if frame.added is None else stage.levelled(shrink(frame.added, mask.shape[::-1]))
-        )
+        if (added := frame.added) is not None:
+            added = stage.levelled(shrink(added, mask.shape[::-1]))
         velocity = drawing.velocities.get(number, (0.0, 0.0))
         self._effects = Composition(
             Seen(self._staged.picture, seen.mattes.levelled(stage)),
@@ -279,23 +272,17 @@ class _Pass:
             added=added,
             holds_still=frame.front is not None,
         )
-
-    @property
-    def layer(self) -> int:
-        return self._effects.layer
-
-    @property
-    def top(self) -> int:
-        return self._effects.top
+        self.works = [self._effects]
 
     def hidden_in(self, frame: Frame) -> np.ndarray | None:
-        """Return how much of a frame's footage its effects have hidden, if any."""
+        """Return the alpha with which the effects hide the frame's footage, or None if they hide nothing."""
         if (alpha := self._effects.hidden) is None:
             return None
         alpha = shrink(self._compositor.stage.unlevelled(alpha), self._opacity.shape[::-1])
         return frame.seen.in_frame(alpha * self._opacity)
 
     def draw(self, frame: np.ndarray, until: int) -> np.ndarray:
+        """Draw up to a layer, beneath any overlay that the user keeps, such as subtitles."""
         if self._overlay is None:
             return self._draw(frame, until)
         return self._overlay.lay_over(self._draw(self._overlay.lift_from(frame), until), frame)
@@ -303,7 +290,7 @@ class _Pass:
     def _draw(self, frame: np.ndarray, until: int) -> np.ndarray:
         below = self._staged
         if frame is not below.frame:
-            below = self._drawing._staged(frame, self._compositor.stage)
+            below = self._drawing._stage(frame, self._compositor.stage)
         drawn = self._effects.draw(below.picture, until)
         return self._compositor.composite(EditLayer(below, drawn, self._opacity, moves=self._moves))
 
@@ -316,7 +303,7 @@ def region_size(
     if config.spread or not boxes:
         return frame_size
     largest = Box(0, 0, max(box.width for box in boxes), max(box.height for box in boxes))
-    padded = roi_box(largest, frame_size, pad=config.pad, min_size=SHORTEST_SIDE)
+    padded = roi_box(largest, frame_size, pad=config.pad, min_size=MIN_SIDE)
     return padded.height, padded.width
 
 
@@ -327,24 +314,27 @@ def velocities_of(
     boxes = {row: box for row, box in enumerate(bounds) if box is not None}
     rows = list(boxes)
     middles = np.array([(box.x + box.right, box.y + box.bottom) for box in boxes.values()]) / 2
-    places = middles.reshape(-1, 2) / frame_size[0] - cues.camera[rows]
+    positions = middles.reshape(-1, 2) / frame_size[0] - cues.camera[rows]
     times, shots = cues.times[rows], cues.shots[rows]
     velocities = {}
     for frame, now, shot in zip(cues.frames[rows].tolist(), times, shots, strict=True):
-        near = slice(*times.searchsorted((now - 3 * STRIDE, now + 3 * STRIDE)))
-        delays = times[near] - now
-        weights = np.exp(-0.5 * (delays / STRIDE) ** 2) * (shots[near] == shot)
+        # Fit a line to the positions around this frame, with Gaussian weights.
+        reach = 3 * VELOCITY_SIGMA_SECONDS
+        window = slice(*times.searchsorted((now - reach, now + reach)))
+        delays = times[window] - now
+        weights = np.exp(-0.5 * (delays / VELOCITY_SIGMA_SECONDS) ** 2) * (shots[window] == shot)
         delays -= np.average(delays, weights=weights)
-        velocities[frame] = _pair(weights * delays @ places[near] / (weights @ delays**2 + 1e-6))
+        slope = weights * delays @ positions[window] / (weights @ delays**2 + 1e-6)
+        velocities[frame] = _pair(slope)
     return velocities
 
 
-def opacity(strength: float, mask: np.ndarray, recipe: Recipe) -> np.ndarray:
+def _opacity_of(strength: float, mask: np.ndarray, recipe: Recipe) -> np.ndarray:
     """Return how much of a drawn frame to show at each pixel, ``float32 [H, W]``.
 
     The mask makes the soft edge, unless effects may spread. An effect fades in from silence.
     """
-    faded = np.float32(min(1.0, strength / FADE_IN))
+    faded = np.float32(min(1.0, strength / FADE_IN_STRENGTH))
     if recipe.region.spread and mask.any():
         return np.broadcast_to(faded, mask.shape)
     return mask if faded == 1 else faded * mask

@@ -1,6 +1,8 @@
-"""Hold back what would flash in the drawn frames.
+"""Suppress flashes in drawn frames beyond the three a second that WCAG 2.3.1 allows.
 
-The cue sheet limits strikes and swings of the strength. But an effect's own flicker adds to them, which only its frames show.
+The cue sheet already limits the onsets and the swings of the sound's strength. But an effect can flicker by itself, which only
+its frames show. A *reversal* is a change of a large area's luminance against its last direction, and two reversals are one
+flash. The *change* of a frame is the edited frame minus the source.
 """
 
 from collections import deque
@@ -11,36 +13,30 @@ import numpy as np
 
 from soundini.base.pixels import grey, smoothstep
 from soundini.kit.flashes import (
-    FLASH_STEP,
-    HALVES,
-    MOST_FLASHES,
+    FLASH_LUMINANCE_STEP,
+    GRID_CELLS,
+    MAX_FLASHES_PER_SECOND,
     Reversals,
     area_colors,
-    linear,
     luminance_of,
+    srgb_to_linear,
 )
 from soundini.rendering.compositing.stream import Frame
 
-SAMPLES = 96
-"""Pixels along each side of a frame that are measured."""
-STEP = 0.92 * FLASH_STEP
-"""Change that counts, with room for the errors of that."""
-RESTLESS = 3
-"""Reversals of the source within a second from which an area is left alone. Holding it would leave ghosts of what moves."""
-HELD = (0.4, 0.7, 1.0, 1.0)
-"""Fractions of the last frame's change that are tried in turn."""
-MOVED = (15, 50)
-"""Change of the source, in grey levels, between which a place comes to count as moved."""
-GHOST = 0.08
-"""Size of the detail that does not last there, in frame heights."""
-_LINEAR = linear(np.arange(256, dtype=np.float32) / 255)
+SAMPLE_SIDE = 96  # pixels along each side of a frame that are measured
+REVERSAL_STEP = 0.92 * FLASH_LUMINANCE_STEP  # with a margin for the errors of that sampling
+MAX_SOURCE_REVERSALS = 3  # a second; holding a more restless area would leave ghosts
+HOLD_WEIGHTS = (0.4, 0.7, 1.0, 1.0)  # of the previous frame's change, tried in turn
+MOTION_RANGE = (15, 50)  # grey levels of change in the source, in which a place comes to be moving
+GHOST_SIZE = 0.08  # frame heights of the detail that is not held where the source moves
+_LINEAR = srgb_to_linear(np.arange(256, dtype=np.float32) / 255)
 
 
-class _Areas:
-    """The reversals in each large area of successive pictures, within the last second."""
+class _ReversalCounter:
+    """Counts the reversals of the last second in each large area of successive images."""
 
     def __init__(self, first: np.ndarray) -> None:
-        self._reversals = Reversals(_luminance(first), STEP)
+        self._reversals = Reversals(_luminance(first), REVERSAL_STEP)
         self._recent: deque[tuple[float, np.ndarray]] = deque()
 
     def count(self, time: float) -> np.ndarray:
@@ -48,74 +44,77 @@ class _Areas:
             self._recent.popleft()
         return np.sum([turns for _, turns in self._recent], 0)
 
-    def would_turn(self, picture: np.ndarray) -> np.ndarray:
-        return self._reversals.of(_luminance(picture)) != 0
+    def would_turn(self, image: np.ndarray) -> np.ndarray:
+        return self._reversals.peek(_luminance(image)) != 0
 
-    def add(self, picture: np.ndarray, time: float) -> None:
-        self._recent.append((time, self._reversals.add(_luminance(picture))))
+    def add(self, image: np.ndarray, time: float) -> None:
+        self._recent.append((time, self._reversals.add(_luminance(image))))
 
 
 class FlashGuard:
-    """Watches the frames of one pass in their order. Nearly all pass it unchanged."""
+    """Watches the frames of one sound's pass in their order. Nearly all frames pass unchanged."""
 
     def __init__(self, first: Frame) -> None:
-        self._before = first
-        self._source = _Areas(first.seen.picture)
-        self._edited = _Areas(first.edited)
+        self._previous = first
+        self._source = _ReversalCounter(first.seen.picture)
+        self._edited = _ReversalCounter(first.edited)
 
     def guarded(self, frame: Frame, time: float, allowed: np.ndarray) -> Frame:
-        """Where a frame would begin a fourth flash within a second, let the change of the frame before it last.
+        """Where a frame would begin a fourth flash within a second, repeat the change of the previous frame instead.
 
         Args:
             allowed: how far each pixel may be changed, ``[H, W]``.
         """
         self._source.add(frame.seen.picture, time)
-        is_full = self._edited.count(time) >= 2 * MOST_FLASHES
-        is_full &= self._source.count(time) < RESTLESS
-        if is_full.any():
-            frame = self._held(frame, is_full, allowed)
+        is_at_limit = self._edited.count(time) >= 2 * MAX_FLASHES_PER_SECOND
+        is_at_limit &= self._source.count(time) < MAX_SOURCE_REVERSALS
+        if is_at_limit.any():
+            frame = self._hold(frame, is_at_limit, allowed)
         self._edited.add(frame.edited, time)
-        self._before = frame
+        self._previous = frame
         return frame
 
-    def _held(self, frame: Frame, is_full: np.ndarray, allowed: np.ndarray) -> Frame:
+    def _hold(self, frame: Frame, is_at_limit: np.ndarray, allowed: np.ndarray) -> Frame:
+        """Blend in more and more of the previous frame's change, until no area that is at its limit reverses."""
         held = frame
-        areas = np.zeros_like(is_full)
-        for share in HELD:
-            flashing = is_full & self._edited.would_turn(held.edited)
+        areas = np.zeros_like(is_at_limit)
+        for share in HOLD_WEIGHTS:
+            flashing = is_at_limit & self._edited.would_turn(held.edited)
             if not flashing.any():
                 break
             areas |= flashing
-            weight = share * allowed * _softly_covering(areas, allowed.shape)
-            lasting = _with_change_of(self._before, frame)
-            held = replace(frame, edited=cv2.blendLinear(lasting, frame.edited, weight, 1 - weight))
+            weight = share * allowed * _feathered_mask(areas, allowed.shape)
+            repeated = _repeat_change(self._previous, frame)
+            edited = cv2.blendLinear(repeated, frame.edited, weight, 1 - weight)
+            held = replace(frame, edited=edited)
         return held
 
 
-def _with_change_of(before: Frame, frame: Frame) -> np.ndarray:
-    """Add the change of an earlier frame to the footage. Where that has moved, only the light lasts: detail would be a ghost.
+def _repeat_change(previous: Frame, frame: Frame) -> np.ndarray:
+    """Add the change of the previous frame to this frame's footage.
 
-    The change is that of all passes so far. One pass's own would leave a negative of what has vanished beneath it.
+    Where the footage has moved, only the light of that change is repeated, because its detail would be a ghost. The change
+    includes all passes so far; the change of one pass alone would leave a negative of what has vanished beneath it.
     """
-    earlier, filmed = before.seen.picture, frame.seen.picture
-    change = cv2.subtract(before.edited, earlier, dtype=cv2.CV_16S)
-    lasting = cv2.add(filmed, change, dtype=cv2.CV_8U)
-    side = max(3, round(GHOST * len(lasting)))
-    missing = cv2.subtract(lasting, frame.edited, dtype=cv2.CV_16S)
+    earlier, filmed = previous.seen.picture, frame.seen.picture
+    change = cv2.subtract(previous.edited, earlier, dtype=cv2.CV_16S)
+    repeated = cv2.add(filmed, change, dtype=cv2.CV_8U)
+    side = max(3, round(GHOST_SIZE * len(repeated)))
+    missing = cv2.subtract(repeated, frame.edited, dtype=cv2.CV_16S)
     relit = cv2.add(frame.edited, cv2.blur(missing, (side, side)), dtype=cv2.CV_8U)
     moved = cv2.dilate(grey(cv2.absdiff(earlier, filmed)), np.ones((side, side)))
-    weight = smoothstep(cv2.blur(moved, (side, side)), *MOVED)
-    return cv2.blendLinear(relit, lasting, weight, 1 - weight)
+    weight = smoothstep(cv2.blur(moved, (side, side)), *MOTION_RANGE)
+    return cv2.blendLinear(relit, repeated, weight, 1 - weight)
 
 
-def _luminance(picture: np.ndarray) -> np.ndarray:
-    samples = cv2.resize(picture, (SAMPLES, SAMPLES), interpolation=cv2.INTER_NEAREST_EXACT)
+def _luminance(image: np.ndarray) -> np.ndarray:
+    samples = cv2.resize(image, (SAMPLE_SIDE, SAMPLE_SIDE), interpolation=cv2.INTER_NEAREST_EXACT)
     return luminance_of(area_colors(cv2.LUT(samples, _LINEAR)))
 
 
-def _softly_covering(areas: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    """Return a field that is 1 in some areas, and fades out around them."""
-    halves = np.zeros((HALVES, HALVES), np.float32)
+def _feathered_mask(areas: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Return a mask that is 1 in some of the large areas, and fades out around them."""
+    halves = np.zeros((GRID_CELLS, GRID_CELLS), np.float32)
     halves[:-1, :-1] = areas
     halves = cv2.dilate(halves, np.ones((4, 4), np.uint8))
     return cv2.resize(halves, size[::-1])

@@ -1,4 +1,4 @@
-"""Give each effect those of the user's settings that it declares."""
+"""Hand the user's ``effect.settings`` to the effects of an edit. Each effect gets the settings that it declares."""
 
 from collections.abc import Iterable, Mapping
 
@@ -14,9 +14,9 @@ def effect_settings(effects: Iterable[Effect], given: Mapping[str, object]) -> d
     Raises:
         ConfigError: no installed effect has one of the settings, or a value is wrong.
     """
-    known = sorted({name for one in all_effects().values() for name in one.settings.model_fields})
-    for name in given.keys() - set(known):
+    names = sorted({name for each in all_effects().values() for name in each.settings.model_fields})
+    for name in given.keys() - set(names):
         raise ConfigError(
-            "no effect has a setting {name!r}; {suggest}", name=name, suggest=suggest(name, known)
+            "no effect has a setting {name!r}; {suggest}", name=name, suggest=suggest(name, names)
         )
     return {effect.name: effect.read_settings(given) for effect in effects}

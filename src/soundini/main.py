@@ -1,4 +1,7 @@
-"""The entry point: arguments in, exit code out."""
+"""The entry point of the command line: parse the arguments with tyro, run the command, and turn errors into exit codes.
+
+It joins the commands of ``cli/`` with those of the package ``soundini_lab``, which trains and measures.
+"""
 
 import gc
 import io
@@ -21,26 +24,25 @@ from soundini.cli.demo import Demo
 from soundini.cli.doctor import Doctor
 from soundini.cli.edit import Edit, Preview, Resume
 from soundini.cli.effects import Effects
-from soundini.cli.failures import fail, notes_of
-from soundini.cli.flags import running, typed
+from soundini.cli.failures import fail
+from soundini.cli.flags import as_running_command, running_command
 from soundini.cli.hear import Hear
 from soundini.cli.help import commands_help, edit_help
 from soundini.cli.jobs import Jobs
 from soundini.cli.mask import MaskClear, MaskExport, MaskPreview
-from soundini.cli.options import in_one, print_warning, shown
-from soundini.cli.repeated import overridden, refuse_repeated
+from soundini.cli.messages import print_warning, shown
+from soundini.cli.options import join_sounds
+from soundini.cli.repeated import override_warnings, refuse_repeated
 from soundini.cli.settings import Settings
 from soundini.cli.web import Web
 from soundini.cli.weights import Weights
 from soundini.errors import Message, Option, SoundiniError, needing_torch
 from soundini_lab.commands import LabCommand
 
-_DASHED = re.compile(r"-.+", re.DOTALL)
 _FLAG = re.compile(r"(?<!\S)--\w[\w-]*")
 _NUMBERS = re.compile(r"-[\d.,-]+")
 _HELP = ("-h", "--help", "--help-all")
-_BEFORE_FILES = {"-o", "--output", "-s", "--sound", "-m", "--mask", "--recipe"}
-"""Options that take a file name."""
+_FILE_OPTIONS = {"-o", "--output", "-s", "--sound", "-m", "--mask", "--recipe"}
 Command = (
     Annotated[Edit, tyro.conf.subcommand("edit")]
     | Annotated[Web, tyro.conf.subcommand("web")]
@@ -59,11 +61,11 @@ Command = (
     | Annotated[Weights, tyro.conf.subcommand("weights")]
 )
 DESCRIPTION = "Edit a video so that it follows a sound: by the paper's method, with materials, or with effects."
-INTERRUPTED = 130
-_KINDS = {"INT": "a whole number", "FLOAT": "a number, such as 0.5"}
-_WAITING = {"OMP_WAIT_POLICY": "PASSIVE", "GOMP_SPINCOUNT": "3000", "KMP_BLOCKTIME": "0"}
-"""How OpenMP's threads wait. So many spins bridge the gap between two operations."""
-NEW_OBJECTS = 50_000
+_INTERRUPTED_EXIT_CODE = 130
+_METAVAR_WORDS = {"INT": "a whole number", "FLOAT": "a number, such as 0.5"}
+_OPENMP_WAITING = {"OMP_WAIT_POLICY": "PASSIVE", "GOMP_SPINCOUNT": "3000", "KMP_BLOCKTIME": "0"}
+"""Makes OpenMP's idle threads sleep, after spinning long enough to bridge the gap between two operations."""
+_GC_THRESHOLD = 50_000
 """Number of new objects after which Python looks for garbage."""
 
 
@@ -78,19 +80,25 @@ def main(argv: Sequence[str] | None = None) -> int:
     """
     if argv is None:
         _restart_in_utf8()
+    _configure_process()
+    arguments = sys.argv[1:] if argv is None else list(argv)
+    with as_running_command(arguments, Command | LabCommand):
+        return run_command(lambda: _run(arguments))
+
+
+def _configure_process() -> None:
     if not sys.warnoptions:
         warnings.simplefilter("ignore")  # warnings of libraries are for programmers, not for users
     # Threads of torch and NumPy that wait must not keep cores busy. Both read these once, when they are imported.
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # 2**16 cycles
-    if os.environ.keys().isdisjoint(_WAITING):  # each of them would overrule a user's other one
-        os.environ.update(_WAITING)
+    if os.environ.keys().isdisjoint(
+        _OPENMP_WAITING
+    ):  # each of them would overrule a user's other one
+        os.environ.update(_OPENMP_WAITING)
     # Importing torch makes many objects that stay, and the collector would look through them again and again.
-    gc.set_threshold(NEW_OBJECTS)
+    gc.set_threshold(_GC_THRESHOLD)
     if isinstance(sys.stdout, io.TextIOWrapper):  # a log on Windows has few characters
         sys.stdout.reconfigure(errors="backslashreplace")
-    arguments = sys.argv[1:] if argv is None else list(argv)
-    with typed(arguments, Command | LabCommand):
-        return run_command(lambda: _run(arguments))
 
 
 def _restart_in_utf8() -> None:
@@ -109,8 +117,8 @@ def run_command(run: Callable[[], int]) -> int:
     except SoundiniError as error:
         return fail(shown(error.message), error.exit_code, error)
     except KeyboardInterrupt as error:
-        words = "stopped" if notes_of(error) else "stopped; nothing was written"
-        return fail(words, INTERRUPTED, error, kind="")
+        words = "stopped" if hasattr(error, "__notes__") else "stopped; nothing was written"
+        return fail(words, _INTERRUPTED_EXIT_CODE, error, kind="")
     except BrokenPipeError:
         # Nobody reads the output any more. Without this, the flush at exit would fail again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
@@ -142,7 +150,7 @@ def parse(argv: Sequence[str]) -> Command | LabCommand:
     arguments = _with_dashed_files(argv)
     if arguments[:2] in (["mask", "preview"], ["mask", "export"], ["mask", "clear"]):
         arguments = [" ".join(arguments[:2]), *arguments[2:]]
-    groups = [[]]
+    groups = [[]]  # the options of each sound are parsed as a command of their own
     for text in arguments:
         if text == "--and":
             groups.append(arguments[:1])
@@ -163,19 +171,17 @@ def parse(argv: Sequence[str]) -> Command | LabCommand:
         )
         for group in groups
     ]
-    return in_one(commands) if len(commands) > 1 else commands[0]
+    return join_sounds(commands) if len(commands) > 1 else commands[0]
 
 
 def _with_dashed_files(argv: Sequence[str]) -> list[str]:
-    """Return the arguments with file names that begin with a dash marked as files, not options."""
+    """Write ``./`` before each file name that begins with a dash, so that it is not taken for an option."""
     arguments = list(argv)
-    options = arguments.index("--") if "--" in arguments else len(arguments)
-    for i, text in enumerate(arguments[:options]):
-        named = i > 0 and arguments[i - 1] in _BEFORE_FILES
-        named = named and ("." in text or not text.startswith("--"))
-        if not _DASHED.fullmatch(text) or _NUMBERS.fullmatch(text):
+    for i, text in enumerate(takewhile("--".__ne__, argv)):
+        if text == "-" or not text.startswith("-") or _NUMBERS.fullmatch(text):
             continue
-        if named or os.path.lexists(text):
+        is_expected = i > 0 and arguments[i - 1] in _FILE_OPTIONS
+        if (is_expected and ("." in text or not text.startswith("--"))) or os.path.lexists(text):
             arguments[i] = f"./{text}"
     return arguments
 
@@ -192,54 +198,55 @@ def _run(argv: list[str]) -> int:
         with redirect_stderr(errors):
             command = parse(argv)
     except SystemExit as end:  # tyro has printed help, or an error
-        return fail(_first_error(errors.getvalue())) if end.code else 0
+        return fail(_shorten_tyro_error(errors.getvalue())) if end.code else 0
     is_read_by_programs = "--json" in argv or argv[:1] == ["web"]  # whose first line is its address
     with redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
-        for warning in overridden(argv):
+        for warning in override_warnings(argv):
             print_warning(warning)
     return command.run()
 
 
 def _own_help(argv: Sequence[str]) -> str:
-    """Return the help that is asked for, unless tyro prints it."""
+    """Return the help that is asked for, or "" if none is or if tyro writes it."""
     options = set(takewhile("--".__ne__, _with_dashed_files(argv)))
     if options.isdisjoint(_HELP):
         return ""
     if argv[0] in _HELP:
-        groups = {"commands": _commands(Command), "training and measuring": _commands(LabCommand)}
+        groups = {
+            "commands": _commands_by_name(Command),
+            "training and measuring": _commands_by_name(LabCommand),
+        }
         return commands_help(DESCRIPTION, groups)
     command = {"edit": Edit, "preview": Preview}.get(argv[0])
     return edit_help(argv[0], command, with_rare="--help-all" in options) if command else ""
 
 
-def _commands(union: object) -> dict[str, Any]:
+def _commands_by_name(union: object) -> dict[str, Any]:
     return {options.name: command for command, options in map(get_args, get_args(union))}
 
 
-def _first_error(box: str) -> str:
+def _shorten_tyro_error(box: str) -> str:
     """Extract the error from the box that tyro prints, without its help.
 
     Where the terminal cannot show the lines of a box, there are only a title and a rule above the text.
     """
     lines = [line.strip("\u2502| ") for line in box.splitlines() if line[:1] in ("\u2502", "|")]
     lines = lines or [line.strip() for line in box.splitlines()[2:]]
-    first, *others = re.split(r"\n[\u2500-]+\n", "\n".join(lines))
-    helped = {title: rest.split("\n")[0] for title, _, rest in (o.partition("\n") for o in others)}
-    takes = helped.get("Argument helptext:")
-    wrong = re.search(r"'(.*?)'", first)
-    if takes and wrong:
-        option, _, kind = takes.partition(" ")
-        return f"{option} takes {_KINDS.get(kind, kind)}, not {wrong[0]}"
-    words = first.split("\n\n")[0].replace("'None', ", "").rstrip(".")
-    command = f"soundini {running().name}".strip()
-    flags = running().flags
+    error, *sections = re.split(r"\n[\u2500-]+\n", "\n".join(lines))
+    title = "Argument helptext:\n"
+    usages = [text.split("\n")[1] for text in sections if text.startswith(title)]
+    if usages and (value := re.search(r"'(.*?)'", error)):
+        option, _, metavar = usages[0].partition(" ")
+        return f"{option} takes {_METAVAR_WORDS.get(metavar, metavar)}, not {value[0]}"
+    words = error.split("\n\n")[0].replace("'None', ", "").rstrip(".")
+    command, flags = f"soundini {running_command().name}".strip(), running_command().flags
     unknown = [flag for flag in _FLAG.findall(words) if flag not in flags]
-    near = []
     if unknown and words.startswith("Unrecognized"):
         # tyro would take its suggestion from the options of all commands.
         words = f"{command} has no option {unknown[0]}"
-        near = get_close_matches(unknown[0], flags, 1, 0.75)
-    return f"{words}; the nearest is {near[0]}" if near else f"{words}; see {command} --help"
+        if nearest := get_close_matches(unknown[0], flags, 1, 0.75):
+            return f"{words}; the nearest is {nearest[0]}"
+    return f"{words}; see {command} --help"
 
 
 def _is_out_of_memory(error: Exception) -> bool:

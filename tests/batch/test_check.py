@@ -6,8 +6,8 @@ import pytest
 
 import media_factory as make
 from soundini.base import store
-from soundini.editing.batch import run
-from soundini.editing.batch.run import find_clashes
+from soundini.editing.batch import check
+from soundini.editing.batch.check import find_clashes
 from soundini.errors import ConfigError
 from thinning import crossed
 
@@ -19,8 +19,8 @@ def tree(folder):
 
 
 def test_rows_that_differ_only_in_their_outputs_share_a_check(batch, checked, folder, monkeypatch):
-    preparing = Mock(wraps=run.preparing_edit)
-    monkeypatch.setattr(run, "preparing_edit", preparing)
+    preparing = Mock(wraps=check.preparing_edit)
+    monkeypatch.setattr(check, "preparing_edit", preparing)
     (folder / "taken.recipe.json").mkdir()
     settings = [
         {"name": "a", "sound": "self", "gain": 8},
@@ -31,12 +31,30 @@ def test_rows_that_differ_only_in_their_outputs_share_a_check(batch, checked, fo
     ]
     _, (first, second, taken, short, *missing) = checked(batch(**STREET, rows=settings))
     assert preparing.call_count == 3
-    assert (first.frames, second.frames, short.frames) == (7, 7, 3)
-    assert (second.plan, second.doubts) == (first.plan, first.doubts)
+    assert [row.forecast.frames for row in (first, second, short)] == [7, 7, 3]
     assert (first.edit.output, first.edit.layer) == (folder / "a.mp4", None)
     assert (second.edit.output, second.edit.layer) == (folder / "new/b.mp4", folder / "new/b.mov")
     assert "is a folder" in taken.problem
     assert ["none.wav: no such file" in row.problem for row in missing] == [True, True]
+
+
+def test_a_shared_check_tells_no_row_of_the_layer_of_another(batch, checked):
+    keys = {
+        **STREET,
+        "models": "embedded",
+        "set": [],
+        "effect": "quake",
+        "sound": "self",
+        "gain": 8,
+    }
+    rows = [
+        {"name": "first", "layer": "png"},
+        {"name": "second"},
+        {"name": "third", "layer": "mov"},
+    ]
+    together = [row.forecast for row in checked(batch(**keys, rows=rows))[1]]
+    assert together == [checked(batch(**keys, **row))[1][0].forecast for row in rows]
+    assert together[0].frames == 7
 
 
 @pytest.mark.long

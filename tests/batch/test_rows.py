@@ -3,10 +3,9 @@ import os
 
 import pytest
 
-from soundini.cli import options
-from soundini.config import short_names
 from soundini.config.presets import load_preset
-from soundini.editing.batch.file import FileSettings, read_batch
+from soundini.editing.batch.file import read_batch
+from soundini.editing.batch.keys import FileSettings
 from soundini.editing.request.edit import preset_for
 from soundini.editing.request.record import Record
 from soundini.errors import ConfigError
@@ -304,8 +303,3 @@ def test_keys_may_be_written_as_in_a_table(folder):
     path = folder / "jobs.yaml"
     path.write_text("Video: clips/*.mp4\nSOUND: fire.wav\nWhole frame: yes\nHeard-as: fire\n")
     assert [row.problem for row in read_batch(path).rows] == [None, None]
-
-
-def test_the_short_names_are_the_options_of_the_command_line():
-    assert options.MASK_FLAGS == short_names.OF_MASK
-    assert options.EDIT_FLAGS == short_names.OF_EDIT

@@ -8,9 +8,10 @@ import pytest
 
 import effect_plugin
 import media_factory as make
+from soundini.editing.batch.check import job_of
 from soundini.editing.batch.place import Place
-from soundini.editing.batch.row import Outcome
-from soundini.editing.batch.run import Begun, LocalBatch, Manifest, job_of
+from soundini.editing.batch.row import Begun, Outcome
+from soundini.editing.batch.run import LocalBatch, Manifest
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.jobs.job import Job, jobs_folder
 from soundini.editing.jobs.record import read_record
@@ -105,14 +106,13 @@ def test_what_is_done_is_skipped_until_something_of_it_changes(
     assert [(p, p.read_bytes(), p.stat().st_mtime_ns) for p in outputs(made)] == before
     done, skipped = manifest()[0], manifest()[2]
     assert (skipped["state"], skipped["recipe"]) == ("skipped", done["recipe"])
-    assert skipped["warp_ratio"] == done["warp_ratio"]
 
     def harm_input():
         noise = np.random.default_rng(9).uniform(-0.5, 0.5, (1, 24000)).astype(np.float32)
         make.write_sound(folder / "fire.wav", noise)
 
     def harm_weights():
-        for module in ("editing.batch.run", "editing.jobs.job"):
+        for module in ("editing.batch.check", "editing.jobs.job"):
             monkeypatch.setattr(
                 f"soundini.{module}.weight_hashes",
                 lambda *_: {"unet/model.safetensors": "0" * 64},
@@ -295,7 +295,7 @@ def test_row_with_an_effect_needs_no_sound(batch, manifest):
     assert not steps(events)
     assert sum(isinstance(event, FrameDone) for _, event in events) == 7
     (line,) = manifest()
-    assert (line["output"], line["sound"], line["warp_ratio"]) == ("beach-rain.mp4", "", None)
+    assert (line["output"], line["sound"]) == ("beach-rain.mp4", "")
     assert states(doer.run(list(doer.check()))) == ["skipped"]
 
 

@@ -5,8 +5,8 @@ from contextlib import closing
 
 import pytest
 
+from soundini.editing.batch.check import job_of
 from soundini.editing.batch.row import Outcome
-from soundini.editing.batch.run import job_of
 from soundini.editing.jobs.job import jobs_folder
 from soundini.editing.jobs.record import RECORD
 from soundini.events import FrameDone

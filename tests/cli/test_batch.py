@@ -202,7 +202,7 @@ def test_example_of_the_page_works(run, folder, tmp_path):
 
 
 def test_page_tells_of_every_key():
-    from soundini.editing.batch.file import FileSettings
+    from soundini.editing.batch.keys import FileSettings
 
     table = PAGE.read_text().split("## The file")[1].split("## What happens")[0]
     told_of = set(re.findall(r"`(\w+)[`:]", table))

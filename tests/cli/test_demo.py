@@ -1,5 +1,3 @@
-from types import SimpleNamespace
-
 import pytest
 
 import media_factory as make
@@ -41,8 +39,8 @@ def test_demo_without_a_network_ends_well_after_the_drawing(run, tmp_path, monke
 
 
 def test_demo_adds_the_example_files_and_replaces_none(run, tmp_path, monkeypatch):
-    monkeypatch.setattr("soundini.cli.job.do_edit", lambda *_, **__: SimpleNamespace(path=""))
-    monkeypatch.setattr("soundini.cli.demo.Demo._before_after", lambda *_: None)
+    monkeypatch.setattr("soundini.cli.job.do_edit", lambda *_, **__: None)
+    monkeypatch.setattr("soundini.cli.demo._write_comparison", lambda *_: None)
     own = [tmp_path / name for name in ("street.mp4", "music.wav", "crackle-synthetic.wav")]
     for path in own:
         path.write_text("mine")

@@ -57,7 +57,7 @@ def test_doctor_tries_a_device_against_the_cpu(monkeypatch, seconds, factor, adv
     times, factors, output = iter((1, seconds)), iter((1, factor)), UNetDenoiser.output
     monkeypatch.setattr("soundini.sampling.trial.try_loop", lambda _: (next(times), []))
     monkeypatch.setattr(UNetDenoiser, "output", lambda *given: output(*given) * next(factors))
-    assert advice in doctor.against_cpu("debug", "cpu:0")
+    assert advice in doctor.compare_with_cpu("debug", "cpu:0")
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ def test_a_device_that_fails_only_in_the_loop_is_not_advised(monkeypatch):
 
     step, errors = loop.take_step, [0, 0, 1, 1]
     monkeypatch.setattr(loop, "take_step", lambda *x: step(*x) + errors.pop(0))
-    assert "other results" in doctor.against_cpu("debug", "cpu:0")
+    assert "other results" in doctor.compare_with_cpu("debug", "cpu:0")
 
 
 @pytest.mark.long
@@ -84,6 +84,6 @@ def test_doctor_tries_and_forecasts_the_prior_of_the_pipeline(run, installed, mo
     monkeypatch.setattr(
         "soundini.sampling.trial.try_loop", lambda pack: tried.append(pack.denoiser) or (1, [])
     )
-    assert "agrees" in doctor.against_cpu("paper-small", "cpu:0")
+    assert "agrees" in doctor.compare_with_cpu("paper-small", "cpu:0")
     assert [type(each) for each in tried] == [SlimDenoiser] * 2
     assert "100 frames, preset pipeline" in run("doctor")[1]

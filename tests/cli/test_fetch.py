@@ -113,7 +113,9 @@ def test_from_nothing_to_an_edit(run, edit, mirror, dead, home, out, monkeypatch
     assert set(record["models"]["sha256"]) == {*paper_factory.SIX, "vipant_audio"} - {
         "resnet18_audio"
     }
-    monkeypatch.setattr("soundini.cli.doctor._speed", lambda _pack: None)  # timed in test_doctor
+    monkeypatch.setattr(
+        "soundini.cli.doctor._print_speed", lambda _pack: None
+    )  # timed in test_doctor
     assert "vipant_audio" in run("doctor", "--models", "paper-256")[1]
 
 

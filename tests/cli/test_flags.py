@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from soundini.cli.flags import running, typed
-from soundini.cli.options import FLAG_OF, shown
-from soundini.cli.repeated import _ONCE, refuse_repeated
-from soundini.editing.batch.file import FileSettings
+from soundini.cli.flags import FLAG_OF, as_running_command, running_command
+from soundini.cli.messages import shown
+from soundini.cli.repeated import _REMEDIES, refuse_repeated
+from soundini.editing.batch.keys import FileSettings
 from soundini.editing.request.edit import MaskRequest
 from soundini.errors import ConfigError, Message, Option
 from soundini.main import Command
@@ -22,8 +22,8 @@ ROOT = Path(__file__).parents[2]
 FLAG = re.compile(r"(?<!\S)--[a-z][a-z0-9-]*")
 ALL = Command | LabCommand
 BATCH_KEYS = {*FileSettings.model_fields, *MaskRequest.model_fields, *FLAG_OF.values(), "preset"}
-with typed([], ALL):
-    COMMANDS = running().commands
+with as_running_command([], ALL):
+    COMMANDS = running_command().all_flags
 
 
 def calls(name):
@@ -76,7 +76,7 @@ def test_every_recommended_option_is_written_as_a_command_takes_it():
     firsts = (call.args[0] for _, call in calls("Option"))
     names = {first.value for first in firsts if isinstance(first, ast.Constant)} | FLAG_OF.keys()
     for command in COMMANDS:
-        with typed(command.split(), ALL):
+        with as_running_command(command.split(), ALL):
             for name in names:
                 text = shown(Message("{option}", {"option": Option(name, "1")}))
                 assert not lacking(command, text), (command, text)
@@ -97,14 +97,14 @@ def test_every_recommended_option_is_written_as_a_command_takes_it():
     ],
 )
 def test_an_option_is_written_for_the_command_that_runs(command, option, text):
-    with typed([command], ALL):
+    with as_running_command([command], ALL):
         assert shown(Message("{option}", {"option": option})) == text
 
 
 def test_the_remedy_for_a_repeated_option_fits_every_command():
     for command, flags in COMMANDS.items():
-        for flag in flags & _ONCE.keys():
-            with typed(command.split(), ALL), pytest.raises(ConfigError) as caught:
+        for flag in flags & _REMEDIES.keys():
+            with as_running_command(command.split(), ALL), pytest.raises(ConfigError) as caught:
                 refuse_repeated([flag, "1", flag, "2"])
             assert not lacking(command, str(caught.value))
 

@@ -7,7 +7,7 @@ import pytest
 
 import media_factory as make
 from soundini import load_preset
-from soundini.cli.guesses import with_guesses
+from soundini.cli.guesses import confirm_guesses
 from soundini.editing.request.edit import EditRequest
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.sound.track.passages import Passage
@@ -31,7 +31,7 @@ def ask(tmp_path, monkeypatch, capsys):
         monkeypatch.setattr("builtins.input", lambda _: left.pop(0))
         for stream in (sys.stdin, sys.stdout):
             monkeypatch.setattr(stream, "isatty", lambda: is_terminal, raising=False)
-        answered, _, reading = with_guesses(request)
+        answered, _, reading = confirm_guesses(request)
         assert not left
         assert bool(reading) == (answered == request)
         return answered.recipe.sound.heard_as, "".join(capsys.readouterr())

@@ -5,7 +5,7 @@ import time
 import pytest
 
 import media_factory as make
-from soundini.cli.progress import stop_on_interrupt
+from soundini.cli.progress import interruptible
 
 from .conftest import start
 
@@ -31,13 +31,16 @@ def test_ctrl_c_leaves_nothing(out, tmp_path):
     assert list(out.parent.iterdir()) == []
 
 
-def test_the_first_ctrl_c_asks_and_the_second_stops():
-    before = signal.getsignal(signal.SIGINT)
-    with stop_on_interrupt() as stop:
-        stop.check()
-        signal.raise_signal(signal.SIGINT)
-        with pytest.raises(KeyboardInterrupt):
-            stop.check()
-        with pytest.raises(KeyboardInterrupt):
+@pytest.mark.parametrize(("presses", "expected"), [(1, ["first", "second"]), (2, ["first"])])
+def test_the_first_ctrl_c_waits_for_the_next_event_and_the_second_does_not(presses, expected):
+    def work():
+        yield "first"
+        for _ in range(presses):
             signal.raise_signal(signal.SIGINT)
+        yield from ("second", "third")
+
+    before, events = signal.getsignal(signal.SIGINT), []
+    with pytest.raises(KeyboardInterrupt):
+        events.extend(interruptible(work()))
+    assert events == expected
     assert signal.getsignal(signal.SIGINT) is before

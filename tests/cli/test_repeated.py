@@ -3,7 +3,7 @@
 import pytest
 
 from soundini.base.settings_files import parse_json, parse_yaml
-from soundini.cli.repeated import overridden
+from soundini.cli.repeated import override_warnings
 from soundini.editing.batch.file import read_batch
 
 from .conftest import assert_refused
@@ -32,7 +32,7 @@ def test_the_value_that_counts_is_named(run, options):
 
 def test_what_may_be_repeated_gets_no_warning():
     options = "-m a -m b --seed 1 --set a=1 --set b=2 -s x --track --and --seed 2 -s y --track"
-    assert not list(overridden(options.split()))
+    assert not list(override_warnings(options.split()))
 
 
 @pytest.mark.parametrize(

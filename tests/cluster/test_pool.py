@@ -8,9 +8,10 @@ import pytest
 
 pytest.importorskip("ray", reason="Ray has no build for this Python; use Python 3.14")
 
+from soundini.editing.batch.events import Begun, Lost
+
 from soundini.editing.batch.cluster.connection import WorkerNeeds
 from soundini.editing.batch.cluster.pool import MAX_LOSSES, Pool
-from soundini.editing.batch.events import Begun, Lost
 from soundini.errors import ConfigError
 
 # Ray leaves files of its own open.

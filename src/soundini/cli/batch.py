@@ -1,24 +1,29 @@
-"""``soundini batch``."""
+"""``soundini batch``: check all rows of a batch file, and edit them here or on a cluster. A *row* is one edit."""
 
 import os
 import sys
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager, nullcontext
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
-from soundini.cli.options import Force, option, shown
+from soundini.cli.fetching import offer_method
+from soundini.cli.messages import format_count, print_line, shown
+from soundini.cli.options import Force, option
+from soundini.cli.ways import is_slow, print_mattes, print_wait, print_way
+from soundini.config.written import parse_bytes
+from soundini.editing.batch.cluster.connection import WorkerNeeds, connected
+from soundini.editing.batch.memo import OUTPUT_FIELDS, memoize
 from soundini.errors import ConfigError, SoundiniError, first_few, shell_command
 from soundini.models.store import SMALL_PACK
 
 if TYPE_CHECKING:
-    from soundini.cli.progress import BatchProgress
-    from soundini.editing.batch.cluster.connection import WorkerNeeds
     from soundini.editing.batch.file import BatchPlan
-    from soundini.editing.batch.row import Outcome, Row
+    from soundini.editing.batch.row import Row
     from soundini.editing.batch.run import LocalBatch
 
 
@@ -62,69 +67,45 @@ class Batch:
         Returns:
             0 for success, 1 if a row failed, 2 if a row has a problem and nothing was started.
         """
-        from rich.console import Console
+        from rich.progress import track
 
-        from soundini.cli.job import print_mattes, print_passages
-        from soundini.cli.progress import BatchProgress
+        from soundini.cli.progress import CONSOLE
         from soundini.editing.batch.file import read_batch
-        from soundini.editing.batch.place import Place, RemotePlace, is_url
+        from soundini.editing.batch.place import Place, RemotePlace
 
-        root = self.root
-        if root is not None and is_url(root):
-            place = RemotePlace(root)
+        if self.root and "://" in self.root:
+            place = RemotePlace(self.root)
         else:
-            place = Place(self.file.parent, None if root is None else Path(root))
+            place = Place(self.file.parent, None if self.root is None else Path(self.root))
         batch = read_batch(self.file, place)
-        has_told = _foretell(batch.rows, may_offer=self.cluster is None)
-        with BatchProgress(Console(soft_wrap=True)) as progress, self._runner(batch) as runner:
-            rows = _check(runner, progress, again=self.again, force=self.force)
-            bad = [row for row in rows if row.problem]
-            if not bad:
-                _print_ways([row for row in rows if row.finished is None], has_told=has_told)
-            if not bad and not self.dry_run:
-                for mattes, row in {row.mattes: row for row in rows if row.mattes}.items():
-                    print_mattes(
-                        row.edit.with_recipes([r.replace(mattes=mattes) for r in row.edit.recipes])
-                    )
-                for row in (x for x in rows if x.plan):
-                    print(f"row {row.number}/{len(rows)}  {row.name}")
-                    print_passages(row.plan)
-                ended = self._run_rows(runner, rows, progress)
-        for line in _problem_lines(bad):
-            print(f"soundini: error: {line}", file=sys.stderr)
-        if bad:
-            return 2
-        if self.dry_run:
-            for row in rows:
-                state = "done " if row.finished is not None else "to do"
-                print(f"row {row.number}/{len(rows)}  {state}  {row.name} -> {row.edit.output}")
-                print_passages(row.plan)
-                for doubt in row.doubts:
-                    print(f"  warning  {shown(doubt)}")
-            return 0
-        return _print_summary(batch, ended)
+        has_printed_wait = _print_early_wait(batch.rows, may_offer=self.cluster is None)
+        with self._open_runner(batch) as runner:
+            checking = runner.check(force=self.force, again=self.again)
+            if CONSOLE.is_terminal:
+                checking = track(checking, "checking", len(batch.rows), console=CONSOLE)
+            rows = sorted(checking, key=lambda row: row.number)
+            if any(row.problem for row in rows):
+                _print_problems(rows)
+                return 2
+            _print_plan(rows, with_wait=not has_printed_wait, is_dry_run=self.dry_run)
+            return 0 if self.dry_run else self._edit_rows(runner, rows)
 
     @contextmanager
-    def _runner(self, batch: BatchPlan) -> Iterator[LocalBatch]:
+    def _open_runner(self, batch: BatchPlan) -> Iterator[LocalBatch]:
         """Provide what checks and edits the rows: this process, or a cluster."""
-        if self.cluster is None:
-            from soundini.editing.batch.run import LocalBatch
+        from soundini.editing.batch.run import LocalBatch
 
+        if self.cluster is None:
             yield LocalBatch(batch)
             return
-        from soundini.editing.batch.cluster.connection import connected
-
-        needs = self._needs(batch)
+        needs = self._worker_needs(batch)
         with connected(self.cluster):
-            from soundini.editing.batch.cluster.run import ClusterBatch
+            from soundini.editing.batch.cluster.run import ClusterBatch  # only now is Ray set up
 
-            with ClusterBatch(batch, needs, self.workers) as runner:
+            with closing(ClusterBatch(batch, needs, self.workers)) as runner:
                 yield runner
 
-    def _needs(self, batch: BatchPlan) -> WorkerNeeds:
-        from soundini.config.written import parse_bytes
-        from soundini.editing.batch.cluster.connection import WorkerNeeds
-
+    def _worker_needs(self, batch: BatchPlan) -> WorkerNeeds:
         recipes = (recipe for row in batch.rows if row.request for recipe in row.request.recipes)
         usual = "4GB" if any(recipe.samples_frames for recipe in recipes) else "3GB"
         try:
@@ -149,106 +130,95 @@ class Batch:
                 )
         return WorkerNeeds(self.worker_cpus, self.worker_gpus, memory)
 
-    def _run_rows(
-        self, runner: LocalBatch, rows: list[Row], progress: BatchProgress
-    ) -> list[tuple[Row, Outcome]]:
-        from soundini.cli.progress import StopRequest, stop_on_interrupt
+    def _edit_rows(self, runner: LocalBatch, rows: list[Row]) -> int:
+        """Edit the rows, print how they ended, and return the exit code."""
+        from soundini.cli.progress import BatchProgress, interruptible
         from soundini.editing.batch.row import Outcome
 
         # On a cluster, no sampling step runs in this process, so it may stop at once, even while it waits.
-        stopping = stop_on_interrupt() if self.cluster is None else nullcontext(StopRequest())
+        events = runner.run(rows) if self.cluster else interruptible(runner.run(rows))
         ended: list[tuple[Row, Outcome]] = []
-        progress.begin(len(rows))
         try:
-            with stopping as stop, closing(runner.run(rows)) as events:
+            with BatchProgress(len(rows)) as progress, closing(events):
                 for row, event in events:
                     progress.show(row, event)
                     if isinstance(event, Outcome):
                         ended.append((row, event))
-                    stop.check()
         except BaseException as error:
-            error.add_note(f"go on with: {self._command()}")
+            error.add_note(f"go on with: {self._as_shell_command()}")
             raise
-        return ended
+        count = Counter(outcome.state for _, outcome in ended)
+        print()
+        good = f"{count['done']} done, {count['skipped']} done before"
+        print_line("rows", f"{good}, {count['failed']} failed")
+        print_line("manifest", str(runner.batch.manifest))
+        for row, outcome in ended:
+            if outcome.state == "failed":
+                print_line("failed", f"{row.name} ({row.where}): {outcome.error}")
+        return 1 if count["failed"] else 0
 
-    def _command(self) -> str:
+    def _as_shell_command(self) -> str:
         words = ["soundini", "batch", str(self.file)]
-        for field in fields(self):
-            value = getattr(self, field.name)
-            if field.name not in ("file", "dry_run") and value != field.default:
-                words += [
-                    f"--{field.name.replace('_', '-')}",
-                    *([] if value is True else [str(value)]),
-                ]
+        for field in fields(self)[1:]:
+            if (value := getattr(self, field.name)) != field.default:
+                flag = f"--{field.name.replace('_', '-')}"
+                words += [flag] if value is True else [flag, str(value)]
         return shell_command(*words)
 
 
-def _foretell(rows: Sequence[Row], *, may_offer: bool) -> bool:
-    """Offer what the paper's method needs, and guess its time before the check makes the masks. Return whether that was printed.
+def _print_early_wait(rows: Sequence[Row], *, may_offer: bool) -> bool:
+    """Offer the models of the paper's method, and print its time before the check spends minutes on masks.
 
-    Rows that have an output count as finished.
+    Rows that have an output count as finished. Return whether a time was printed.
     """
-    from soundini.cli.fetching import offer_method
-    from soundini.cli.job import is_slow, print_wait
-    from soundini.editing.batch.shared import Shared
     from soundini.editing.overview import Overview
     from soundini.editing.request.default import DEFAULT
 
-    slow = [
-        x.edit for x in rows if x.request and is_slow(x.edit) and not os.path.lexists(x.edit.output)
-    ]
+    requests = (row.edit for row in rows if row.request)
+    slow = [x for x in requests if is_slow(x) and not os.path.lexists(x.output)]
     needs_clip = any(request.models == SMALL_PACK for request in slow)
     if not slow or (needs_clip and DEFAULT.here(offer_method if may_offer else None).fallback):
         return False
     try:
-        guesses = list(map(Shared(Overview.guess_seconds), slow))
+        print_wait([*map(memoize(Overview.guess_seconds, OUTPUT_FIELDS), slow)])
     except SoundiniError:  # the check fetches the files, or says what is wrong
         return False
-    print_wait(sum(guesses), is_all=all(guesses))
     return True
 
 
-def _print_ways(rows: Sequence[Row], *, has_told: bool) -> None:
-    """Print the ways of the rows that will be edited, once why plain ones are drawn, and the wait unless that was told."""
-    from soundini.cli.job import is_slow, print_wait
-    from soundini.cli.ways import print_way
+def _print_plan(rows: Sequence[Row], *, with_wait: bool, is_dry_run: bool) -> None:
+    """Print how the checked rows will be edited. A dry run lists every row, with its warnings."""
+    from soundini.cli.sounds import print_passages
 
-    rows = sorted(rows, key=lambda row: row.fallback is None)
-    print_way(*(row.edit for row in rows), fallback=shown(rows[0].fallback or "" if rows else ""))
-    if not has_told and (guesses := [row.seconds for row in rows if is_slow(row.edit)]):
-        print_wait(sum(guesses), is_all=all(guesses))
-
-
-def _check(runner: LocalBatch, progress: BatchProgress, *, again: bool, force: bool) -> list[Row]:
-    rows = []
-    for row in runner.check(force=force, again=again):
-        progress.show_check(row, len(runner.batch.rows))
-        rows.append(row)
-    return sorted(rows, key=lambda row: row.number)
-
-
-def _problem_lines(rows: list[Row]) -> Iterator[str]:
-    """Say each problem once, with the first of the rows that have it."""
-    having: dict[str, list[Row]] = {}
+    to_do = [row for row in rows if row.finished is None]
+    to_do.sort(key=lambda row: row.fallback is None)  # the first line says why it is drawn
+    print_way(*(row.edit for row in to_do), fallback=to_do[0].fallback if to_do else None)
+    if with_wait and (guesses := [row.forecast.seconds for row in to_do if is_slow(row.edit)]):
+        print_wait(guesses)
+    for row in {row.forecast.mattes: row for row in to_do}.values():
+        print_mattes(row.edit_with_mattes)
     for row in rows:
-        assert row.problem is not None
-        having.setdefault(shown(row.problem), []).append(row)
-    for problem, (first, *others) in having.items():
+        label = f"row {row.number}/{len(rows)}"
+        if is_dry_run:
+            state = "done " if row.finished else "to do"
+            print(f"{label}  {state}  {row.name} -> {row.edit.output}")
+        elif row.forecast.plan:
+            print(f"{label}  {row.name}")
+        print_passages(row.forecast.plan)
+        for warning in row.forecast.warnings if is_dry_run else ():
+            print(f"  warning  {shown(warning)}")
+
+
+def _print_problems(rows: Sequence[Row]) -> None:
+    """Print each problem once, with the first of the rows that have it."""
+    rows_of_problem: dict[str, list[Row]] = defaultdict(list)
+    for row in rows:
+        if row.problem:
+            rows_of_problem[shown(row.problem)].append(row)
+    for problem, (first, *others) in rows_of_problem.items():
         where = first.where + (f" ({first.name})" if first.name else "")
         if others:
-            more = f"and {len(others)} more row{'s' * (len(others) > 1)}"
-            lines = [x.where.rpartition(", ")[2] for x in others if x.where != first.where]
-            where += f" {more} ({first_few(lines)})" if lines else f" {more}"
-        yield " ".join(f"{where}: {problem}".split())
-
-
-def _print_summary(batch: BatchPlan, ended: list[tuple[Row, Outcome]]) -> int:
-    """Print how the rows ended, and return the exit code."""
-    failed = [(row, outcome) for row, outcome in ended if outcome.state == "failed"]
-    skipped = sum(outcome.state == "skipped" for _, outcome in ended)
-    done = len(ended) - len(failed) - skipped
-    print(f"\nrows        {done} done, {skipped} done before, {len(failed)} failed")
-    print(f"manifest    {batch.manifest}")
-    for row, outcome in failed:
-        print(f"failed      {row.name} ({row.where}): {outcome.error}")
-    return 1 if failed else 0
+            where += f" and {format_count(len(others), 'more row')}"
+        if lines := [row.where.rpartition(", ")[2] for row in others if row.where != first.where]:
+            where += f" ({first_few(lines)})"
+        print("soundini: error:", *f"{where}: {problem}".split(), file=sys.stderr)

@@ -1,4 +1,4 @@
-"""``soundini demo``."""
+"""``soundini demo``: edit a sample clip by a synthetic sound, and write the files that the manual's examples name."""
 
 import io
 import os
@@ -9,26 +9,29 @@ from typing import Annotated
 from tyro.conf import FlagCreatePairsOff, arg
 
 from soundini.base.files import make_folder_of, write_whole
-from soundini.cli.files import check_picture
-from soundini.cli.options import Device, Force, check_device, option, print_warning, shown
+from soundini.cli.fetching import fetch
+from soundini.cli.files import check_picture, spread_indices, strip, write_png
+from soundini.cli.messages import print_warning, shown
+from soundini.cli.options import Device, Force, check_device, option
+from soundini.cli.ways import print_way
 from soundini.config.presets import PIPELINE
 from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.editing.request.starting import starting_fields
 from soundini.errors import SoundiniError
+from soundini.models.store import CLIP, SMALL_PACK
 
-BICYCLE = "0.4,0.08,0.42,0.74"
-"""A box around what burns in the demo's clip."""
-SOUNDS = {
-    "fire": "fire",
-    "rain": "rain",
-    "thunder": "thunderstorm",
-    "waves": "sea",
-    "birds": "birds",
-    "music": "music",
+_BICYCLE_BOX = "0.4,0.08,0.42,0.74"
+_EXAMPLE_SOUNDS = {
+    "fire.wav": "fire",
+    "rain.wav": "rain",
+    "thunder.wav": "thunderstorm",
+    "waves.wav": "sea",
+    "birds.wav": "birds",
+    "music.wav": "music",
 }
-"""The effect of each sound that the manual's examples name."""
-MASKS = {"a.png": (260, 60, 400, 200), "b.png": (280, 60, 420, 200)}
-"""The left, top, right and bottom of the ellipse in each of their masks, in pixels."""
+"""The effect whose synthetic sound each file gets."""
+_EXAMPLE_MASKS = {"a.png": (260, 60, 400, 200), "b.png": (280, 60, 420, 200)}
+"""The left, top, right and bottom of the ellipse in each mask, in pixels."""
 
 
 @dataclass(frozen=True)
@@ -56,65 +59,64 @@ class Demo:
     """Where to sample. auto is CUDA or the CPU; soundini doctor says whether to use mps on a Mac."""
 
     def run(self) -> int:
-        """Make the sound, edit the clip, and print where the result is."""
+        from soundini.cli.job import do_edit
+        from soundini.editing.request.default import Asked, start_of
         from soundini.media.synthetic import END, FILE, PACKAGE, START, demo_clip
-        from soundini.models.store import SMALL_PACK
 
         check_device(self.device)
-        own = self.video is not None
+        is_sample = self.video is None
         video = self.video or demo_clip()
-        start, end = ("0", "24") if own else (START, END)
         film = self.output / "demo.mp4"
         make_folder_of(film)
-        if not own:
-            print(f"video: frames {start} to {int(end) - 1} of {FILE}, from the package {PACKAGE}")
-        strip = check_picture(self.output / "before-after.png", force=self.force)
-        sound = self.sound or self._write_crackle()
-        from soundini.cli.job import do_edit
-        from soundini.cli.options import shown
-        from soundini.cli.ways import print_way
-        from soundini.editing.request.default import Asked, start_of
-
+        if is_sample:
+            print(f"video: frames {START} to {int(END) - 1} of {FILE}, from the package {PACKAGE}")
+        image = check_picture(self.output / "before-after.png", force=self.force)
         asked = [Asked(has_sound=True, values={})]
-        plain = start_of(asked, self.models, self.preset).here()
-        first = start_of(asked, self.models, self.preset or (None if self.models else "fast"))
-        fields = starting_fields(first.models, first.preset)
-        request = EditRequest(
+        usual = start_of(asked, self.models, self.preset).here()  # what soundini edit would take
+        start = start_of(asked, self.models, self.preset or (None if self.models else "fast"))
+        fields = starting_fields(start.models, start.preset)
+        first = EditRequest(
             video=video,
-            sound=sound,
+            sound=self.sound or self._write_crackle(),
             output=film,
-            mask=MaskRequest(box=self.box or (None if own or self.sound else BICYCLE)),
+            mask=MaskRequest(
+                box=self.box or (_BICYCLE_BOX if is_sample and not self.sound else None)
+            ),
             recipe=fields["recipe"].replace(compute__device=self.device),
             models=fields["models"],
-            start=start,
-            end=end,
+            start=START if is_sample else "0",
+            end=END if is_sample else "24",
         )
 
         def announce(request: EditRequest) -> EditRequest:
-            is_lacking = request.output == film and not self.sampled
-            print_way(request, fallback=shown(plain.fallback or "") if is_lacking else "")
+            is_only_edit = request.output == film and not self.sampled
+            print_way(request, fallback=usual.fallback if is_only_edit else None)
             return request
 
-        done = do_edit(request, force=self.force, announce=announce)
-        self._before_after([request], strip)
-        print(f"\nThe result is {done.path}; {strip} shows it under the source.")
-        if not own and (names := write_examples(self.output)):
+        do_edit(first, force=self.force, announce=announce)
+        _write_comparison([first], image)
+        print(f"\nThe result is {film}; {image} shows it under the source.")
+        if is_sample and (names := write_examples(self.output)):
             print(f"For the manual's examples, {self.output} now has {', '.join(names)}.")
-        if (self.sampled or plain.is_default) and _has_clip():
-            changes = {
-                "output": self.output / "demo-sampled.mp4",
-                "recipe": preset_for(SMALL_PACK, PIPELINE).replace(
-                    compute__device=self.device, effect__figures="followed" if own else "parsed"
-                ),
-                "models": SMALL_PACK,
-            }
-            if not own and self.box is None:
-                changes["mask"] = MaskRequest(box=BICYCLE)
-            second = EditRequest(**{**dict(request), **changes})
-            sampled = do_edit(second, force=self.force, announce=announce)
-            self._before_after([request, second], strip)
-            print(f"\nDrawn: {done.path}. Sampled: {sampled.path}. {strip} shows both.")
+        if (self.sampled or usual.is_default) and _fetch_clip():
+            second = self._sampled_request(first)
+            do_edit(second, force=self.force, announce=announce)
+            _write_comparison([first, second], image)
+            print(f"\nDrawn: {film}. Sampled: {second.output}. {image} shows both.")
         return 0
+
+    def _sampled_request(self, drawn: EditRequest) -> EditRequest:
+        """Return the same edit by the paper's method."""
+        is_sample = self.video is None
+        changes = {
+            "output": self.output / "demo-sampled.mp4",
+            "recipe": preset_for(SMALL_PACK, PIPELINE).replace(
+                compute__device=self.device, effect__figures="parsed" if is_sample else "followed"
+            ),
+            "models": SMALL_PACK,
+            "mask": MaskRequest(box=self.box or (_BICYCLE_BOX if is_sample else None)),
+        }
+        return EditRequest.model_validate(dict(drawn) | changes)
 
     def _write_crackle(self) -> str:
         from soundini.media.synthetic import sounds
@@ -127,21 +129,20 @@ class Demo:
             print(f"sound: {path}, a fire's crackle that is SYNTHETIC: computed, not recorded")
         return str(path)
 
-    @staticmethod
-    def _before_after(requests: list[EditRequest], path: Path) -> None:
-        from soundini.cli.files import spread, strip, write_png
-        from soundini.media.video import Video
 
-        rows = []
-        for request in requests:
-            assert request.start is not None
-            with Video(request.output) as reader:
-                edited = [f.rgb for f in reader.frames()]
-            first = int(request.start)
-            with Video(request.video) as reader:
-                source = [f.rgb for f in reader.frames(first, first + len(edited))]
-            rows += [[frames[i] for i in spread(len(source), 4)] for frames in (source, edited)]
-        write_png(path, strip(rows))
+def _write_comparison(requests: list[EditRequest], path: Path) -> None:
+    """Write an image with four frames of each edit, below those of its source."""
+    from soundini.media.video import Video
+
+    rows = []
+    for request in requests:
+        with Video(request.output) as reader:
+            edited = [frame.rgb for frame in reader.frames()]
+        first = int(request.start or 0)
+        with Video(request.video) as reader:
+            source = [frame.rgb for frame in reader.frames(first, first + len(edited))]
+        rows += [[frames[i] for i in spread_indices(len(source), 4)] for frames in (source, edited)]
+    write_png(path, strip(rows))
 
 
 def write_examples(folder: Path) -> list[str]:
@@ -153,19 +154,19 @@ def write_examples(folder: Path) -> list[str]:
     from soundini.media.synthetic.synthetic import SYNTHETIC
     from soundini.media.video import Video
 
-    names = ["street.mp4", "street.jpg", *(f"{name}.wav" for name in SOUNDS), *MASKS]
+    names = ["street.mp4", "street.jpg", *_EXAMPLE_SOUNDS, *_EXAMPLE_MASKS]
     missing = [name for name in names if not os.path.lexists(folder / name)]
     with Video(demo_clip()) as reader:
         (frame,) = reader.frames(int(START), int(START) + 1)
     still = Image.fromarray(frame.rgb)
     for name in missing:
         path, data = folder / name, io.BytesIO()
-        if path.suffix == ".wav":
-            write_wav(path, SYNTHETIC[SOUNDS[path.stem]](10.0))
+        if name in _EXAMPLE_SOUNDS:
+            write_wav(path, SYNTHETIC[_EXAMPLE_SOUNDS[name]](10.0))
             continue
-        if name in MASKS:
+        if name in _EXAMPLE_MASKS:
             mask = Image.new("L", still.size)
-            ImageDraw.Draw(mask).ellipse(MASKS[name], fill=255)
+            ImageDraw.Draw(mask).ellipse(_EXAMPLE_MASKS[name], fill=255)
             mask.save(data, "PNG")
         elif path.suffix == ".jpg":
             still.save(data, "JPEG", quality=95)
@@ -175,11 +176,9 @@ def write_examples(folder: Path) -> list[str]:
     return missing
 
 
-def _has_clip() -> bool:
+def _fetch_clip() -> bool:
     """Download CLIP if it is missing. Without it, say so and return False."""
-    from soundini.cli.fetching import fetch
     from soundini.models.joint.paper import import_open_clip
-    from soundini.models.store import CLIP
 
     print("\nNow the paper's method: guided diffusion with CLIP, which takes minutes.")
     print("Missing networks are downloaded first. Ctrl-C stops.", flush=True)

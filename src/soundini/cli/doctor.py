@@ -1,4 +1,7 @@
-"""``soundini doctor``: print what is installed, and how fast this machine is."""
+"""``soundini doctor``: print what is installed, and how fast this machine is. It also runs without torch.
+
+A *pack* is a set of models that are used together, and its *prior* is the diffusion model.
+"""
 
 import os
 import sys
@@ -8,22 +11,30 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
-from soundini.cli.options import Device, Force, Output, OwnPrior, option, shown
+from soundini.base.generators import finish
+from soundini.base.memory import free_bytes
+from soundini.cli.fetching import offer_models
+from soundini.cli.files import check_picture, write_png
+from soundini.cli.messages import shown
+from soundini.cli.options import Device, Force, Output, OwnModel, option
+from soundini.config.presets import preset_of
+from soundini.editing.request.edit import EditRequest, preset_for
+from soundini.editing.request.mattes import chosen_mattes
+from soundini.editing.request.record import MATTES, follower_versions, versions
+from soundini.editing.request.starting import starting_fields
 from soundini.errors import SoundiniError, message_of
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
-from soundini.models.store import SMALL_PACK, SOUND_HEAD
+from soundini.models.store import RECOMMENDED, SMALL_PACK, SOUND_HEAD, fetched_as, status_of
 
 if TYPE_CHECKING:
-    import torch
-
     from soundini.models.packs.pack import ModelPack
 
 _LOWEST_DRIVERS = {"11": 450, "12": 525, "13": 580}
 """NVIDIA's driver that a major version of CUDA needs on Linux (docs.nvidia.com, CUDA Compatibility)."""
 _NO_DRIVER = "no NVIDIA driver"
 """Words of torch's message when it finds no driver."""
-_MOST_ERROR = 0.01
+_MAX_RELATIVE_ERROR = 0.01
 """Relative difference up to which two devices agree."""
 
 
@@ -33,7 +44,7 @@ class Doctor:
 
     models: Annotated[str | None, option("PACK")] = None
     """The model pack to check and to time; by default paper-small, if CLIP is installed."""
-    prior: OwnPrior = None
+    prior: OwnModel = None
     """Sample one picture of a fire with this diffusion model instead, and say whether CLIP names it. Stable
     Diffusion has never run with real weights, so this is its first test."""
     output: Output = None
@@ -46,19 +57,18 @@ class Doctor:
     def run(self) -> int:
         """Print everything. Each missing part has its own line."""
         from soundini.editing.request.default import DEFAULT
-        from soundini.editing.request.record import versions
 
         if self.prior:
             return self._try_prior(self.prior)
         print("versions")
         for name, version in versions().items():
             _print_row(name, version)
-        _codecs()
-        _downloads()
+        _print_codecs()
+        _print_downloads()
         plain = DEFAULT.here()
         _print_row("a plain edit", shown(plain.fallback or "runs the paper's method"))
-        is_named = self.models not in (None, EMBEDDED, READY_PACK)
-        if find_spec("torch") is None and not is_named:
+        names_sampling_pack = self.models not in (None, EMBEDDED, READY_PACK)
+        if find_spec("torch") is None and not names_sampling_pack:
             print("compute")
             _print_row(
                 "torch",
@@ -73,30 +83,22 @@ class Doctor:
 
         device = pick_device(self.device)
         _compute(self.device)
-        if not (name := self.models if is_named else plain.models):
+        if not (name := self.models if names_sampling_pack else plain.models):
             return 0
         if torch.backends.mps.is_available():
-            _print_row("Apple's GPU", against_cpu(name, "mps"))
+            _print_row("Apple's GPU", compare_with_cpu(name, "mps"))
         pack = load_pack(name, device=device, dtype=pick_dtype("auto", device))
-        _weights(pack)
-        _speed(pack)
+        _print_weights(pack)
+        _print_speed(pack)
         return 0
 
     def _try_prior(self, name: str) -> int:
-        """Return 1 if CLIP takes the picture for something else."""
-        from rich.console import Console
-
-        from soundini.base.generators import finish
-        from soundini.cli.fetching import offer_models
-        from soundini.cli.files import check_picture, write_png
-        from soundini.cli.progress import EditProgress
-        from soundini.editing.request.edit import EditRequest
-        from soundini.editing.request.starting import starting_fields
-
+        """Sample one image with a prior, and return 1 if CLIP takes it for something else than was asked for."""
         output = check_picture(self.output or Path("prior.png"), [], force=self.force)
         offer_models(name)
         fields = starting_fields(prior=name)
         recipe = fields["recipe"].replace(compute__device=self.device)
+        from soundini.cli.progress import EditProgress
         from soundini.editing.models import ModelCache
         from soundini.models.packs import with_prior
         from soundini.sampling.trial import OTHERS, WANTED, try_prior
@@ -109,7 +111,7 @@ class Doctor:
         way = f"{recipe.sampling.method}, cfg_scale {recipe.sampling.cfg_scale:g}"
         _print_row("sampling", f"{way}, {recipe.region.size} pixels, on {pack.device}")
         began = time.perf_counter()
-        with EditProgress(Console()) as progress:
+        with EditProgress() as progress:
             trial = finish(try_prior(pack, recipe), progress.show)
         write_png(output, trial.picture)
         _print_row("picture", f"{output}, in {time.perf_counter() - began:.1f} s")
@@ -125,9 +127,9 @@ def _print_row(name: str, value: object) -> None:
 
 
 def _compute(name: str = "auto") -> None:
+    """Print the device, the GPUs, the precision and the memory that torch would use."""
     import torch
 
-    from soundini.base.memory import free_bytes
     from soundini.models.arithmetic import pick_dtype
     from soundini.models.compute import cuda_fault, pick_device
 
@@ -149,7 +151,7 @@ def _compute(name: str = "auto") -> None:
     _print_row("cpu capability", torch.backends.cpu.get_cpu_capability())
 
 
-def against_cpu(models: str, name: str) -> str:
+def compare_with_cpu(models: str, name: str) -> str:
     """Run the networks, their gradients, two steps of the loop and SAM on a device and on the CPU, and say which to use."""
     import torch
 
@@ -167,22 +169,23 @@ def against_cpu(models: str, name: str) -> str:
         frames = noise.to(device).requires_grad_()
         views = torch.nn.functional.interpolate(frames, pack.joint.image_size)
         outputs = pack.denoiser.output(frames, 500), pack.joint.embed_images(views)
-        gradients = [torch.autograd.grad(one.exp().sum(), frames)[0] for one in outputs]
+        gradients = [torch.autograd.grad(output.exp().sum(), frames)[0] for output in outputs]
         seconds, sampled = try_loop(pack)
         results = *outputs, *gradients, *sampled
-        return seconds, [one.detach().cpu() for one in results]
+        return seconds, [result.detach().cpu() for result in results]
 
-    usual, expected = trial("cpu")
+    cpu_seconds, expected = trial("cpu")
     try:
         seconds, found = trial(name)
     except (RuntimeError, TypeError, SoundiniError) as error:
         return f"fails, so use the CPU: {message_of(error)}"
     if not all(
-        (a - b).norm() <= _MOST_ERROR * a.norm() for a, b in zip(expected, found, strict=True)
+        (a - b).norm() <= _MAX_RELATIVE_ERROR * a.norm()
+        for a, b in zip(expected, found, strict=True)
     ):
         return "computes other results than the CPU, so use the CPU"
-    advice = f"use --device {name}" if seconds < usual else "use the CPU"
-    return f"agrees with the CPU and is {usual / seconds:.1f} times as fast, so {advice}"
+    advice = f"use --device {name}" if seconds < cpu_seconds else "use the CPU"
+    return f"agrees with the CPU and is {cpu_seconds / seconds:.1f} times as fast, so {advice}"
 
 
 def check_cuda() -> None:
@@ -203,7 +206,7 @@ def check_cuda() -> None:
         _print_row("", "for older GPUs and drivers, pytorch.org names a torch with an older CUDA")
 
 
-def _codecs() -> None:
+def _print_codecs() -> None:
     import av
 
     print("media")
@@ -217,11 +220,7 @@ def _codecs() -> None:
             _print_row(f"{name} encoder", "MISSING: install PyAV from PyPI (pip install av)")
 
 
-def _downloads() -> None:
-    from soundini.editing.request.mattes import chosen_mattes
-    from soundini.editing.request.record import MATTES, follower_versions
-    from soundini.models.store import RECOMMENDED, fetched_as, status_of
-
+def _print_downloads() -> None:
     print("downloads")
     for entry in fetched_as(RECOMMENDED):
         remedy = f"missing; run: soundini weights fetch {RECOMMENDED}"
@@ -231,7 +230,7 @@ def _downloads() -> None:
         _print_row("outlines of objects" if name == MATTES else name, value)
 
 
-def _weights(pack: ModelPack) -> None:
+def _print_weights(pack: ModelPack) -> None:
     from soundini.models.perceptual import load_perceptual
 
     print(f"weights ({pack.name})")
@@ -242,23 +241,22 @@ def _weights(pack: ModelPack) -> None:
         _print_row("none", "the models are random")
         return
     if pack.sound_encoder:
-        trained = f"; {SOUND_HEAD} for the pipeline" * (pack.name == SMALL_PACK)
+        trained = f"; {SOUND_HEAD} for the pipeline" if pack.name == SMALL_PACK else ""
         _print_row("sound encoder (auto)", pack.sound_encoder + trained)
-    _print_row("flow (auto)", _chosen(pack.flow, "RAFT is used where its weights are"))
+    _print_row("flow (auto)", _name_network(pack.flow, "RAFT"))
     perceptual = load_perceptual("auto", pack.perceptual_folder)
-    _print_row("perceptual (auto)", _chosen(perceptual, "LPIPS is used where its weights are"))
+    _print_row("perceptual (auto)", _name_network(perceptual, "LPIPS"))
 
 
-def _chosen(found: object, otherwise: str) -> str:
-    name = type(found).__name__
-    return name if name.upper().startswith(otherwise.split()[0]) else f"{name}; {otherwise}"
+def _name_network(network: object, best: str) -> str:
+    name = type(network).__name__
+    return (
+        name if name.upper().startswith(best) else f"{name}; {best} is used where its weights are"
+    )
 
 
-def _speed(pack: ModelPack) -> None:
+def _print_speed(pack: ModelPack) -> None:
     """Print how the pack computes here, and how long sampling takes."""
-    from soundini.base.memory import free_bytes
-    from soundini.config.presets import preset_of
-    from soundini.editing.request.edit import preset_for
     from soundini.sampling.cost import forecast
 
     preset = preset_of(pack.models)

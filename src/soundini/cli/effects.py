@@ -1,4 +1,4 @@
-"""``soundini effects``: the effects from their declarations, and the ready materials."""
+"""``soundini effects``: list the effects that can be drawn, and the materials that ship with soundini."""
 
 import json
 import sys
@@ -10,10 +10,11 @@ from typing import Annotated
 from tyro.conf import FlagCreatePairsOff
 
 from soundini.base.files import make_folder_of
-from soundini.cli.options import option, shown
+from soundini.cli.messages import shown
+from soundini.cli.options import option
 from soundini.models.ready import ready_materials
 
-SOUND_SECONDS = 8.0
+_SOUND_SECONDS = 8.0
 
 
 @dataclass(frozen=True)
@@ -54,7 +55,7 @@ class Effects:
 
 
 def _print_materials() -> None:
-    names = (" or ".join((each.name, *each.other_names)) for each in ready_materials().values())
+    names = (" or ".join((x.name, *x.other_names)) for x in ready_materials().values())
     listed = textwrap.fill(
         ", ".join(names), 110, initial_indent=f"{'materials':<14}", subsequent_indent=" " * 14
     )
@@ -70,6 +71,6 @@ def _write_sounds(folder: Path) -> int:
         path = folder / file_name(name)
         make_folder_of(path)
         if not path.exists():
-            write_wav(path, make(SOUND_SECONDS))
+            write_wav(path, make(_SOUND_SECONDS))
         print(path)
     return 0

@@ -1,11 +1,11 @@
-"""Print errors as single lines, and go on after a bad file."""
+"""Print each error as one line on stderr, and let a command with several files go on after a bad one."""
 
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from soundini.cli.options import shown
+from soundini.cli.messages import shown
 from soundini.errors import SoundiniError
 
 MAX_MESSAGE_CHARS = 1000
@@ -31,13 +31,9 @@ class Failures:
 def fail(
     message: str, code: int = 2, error: BaseException | None = None, kind: str = "error: "
 ) -> int:
-    """Print an error as one line, with its notes, which say how to continue."""
+    """Print a message with the notes of an error, which say how to continue. Return the exit code."""
     if len(message) > MAX_MESSAGE_CHARS:
         message = f"{message[: MAX_MESSAGE_CHARS // 2]} ... {message[-MAX_MESSAGE_CHARS // 2 :]}"
-    words = "; ".join([message, *notes_of(error)])
+    words = "; ".join([message, *getattr(error, "__notes__", [])])
     print(f"soundini: {kind}{' '.join(words.split())}", file=sys.stderr)
     return code
-
-
-def notes_of(error: BaseException | None) -> list[str]:
-    return getattr(error, "__notes__", [])

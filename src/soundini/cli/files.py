@@ -1,4 +1,4 @@
-"""Write pictures, and curves of an effect's strength."""
+"""Write the small files that commands make besides videos: PNG images, and curves of an effect's level over time."""
 
 import csv
 import io
@@ -16,16 +16,13 @@ from soundini.errors import ConfigError, MediaError
 if TYPE_CHECKING:
     import numpy as np
 
-MAX_WIDTH = 4096
-GAP = 4
-"""White pixels between the pictures of a strip."""
+_MAX_STRIP_WIDTH = 4096
+_GAP = 4
+"""White pixels between the images of a strip."""
 
 
 def check_picture(path: Path, inputs: Iterable[Path] = (), *, force: bool = False) -> Path:
-    """Check that a PNG can be written to a path.
-
-    It replaces no input, and with ``force`` it may replace a file that soundini did not write.
-    """
+    """Check that a PNG can be written. It never replaces an input, and only with ``force`` a file of another program."""
     if path.suffix.lower() != ".png":
         raise MediaError(
             "{file}: a picture is written as PNG; choose a name that ends in .png", file=path
@@ -37,41 +34,37 @@ def check_picture(path: Path, inputs: Iterable[Path] = (), *, force: bool = Fals
     return path
 
 
-PNG_STRATEGY = zlib.Z_RLE
-"""Compression of previews. On footage it is as quick as the lowest level, and a fifth smaller."""
-
-
 def write_png(path: Path, rgb: np.ndarray) -> None:
-    """Write ``uint8 [H, W, 3]``; the file appears by atomic rename."""
+    """Write ``uint8 [H, W, 3]`` atomically, with the mark by which soundini knows its own files."""
     from PIL import Image
     from PIL.PngImagePlugin import PngInfo
 
     about = PngInfo()
     about.add_text("Software", "soundini")
     png = io.BytesIO()
-    Image.fromarray(rgb).save(png, format="PNG", pnginfo=about, compress_type=PNG_STRATEGY)
+    # On footage, this compression is as quick as the lowest level, and a fifth smaller.
+    Image.fromarray(rgb).save(png, format="PNG", pnginfo=about, compress_type=zlib.Z_RLE)
     write_whole(path, png.getvalue())
 
 
 def strip(rows: Sequence[Sequence[np.ndarray]]) -> np.ndarray:
-    """Combine rows of pictures ``uint8 [H, W, 3]`` of one size, shrunk if they are wider than 4096 pixels together."""
+    """Combine rows of images ``uint8 [H, W, 3]`` of one size, shrunk if they are wider than 4096 pixels together."""
     import cv2
     import numpy as np
 
     height, width = rows[0][0].shape[:2]
-    scale = min(1.0, MAX_WIDTH / (width * len(rows[0])))
+    scale = min(1.0, _MAX_STRIP_WIDTH / (width * len(rows[0])))
     width, height = (max(1, round(side * scale)) for side in (width, height))
-    down = height + GAP
-    across = width + GAP
-    sheet = np.full((len(rows) * down - GAP, len(rows[0]) * across - GAP, 3), 255, np.uint8)
+    down, across = height + _GAP, width + _GAP
+    sheet = np.full((len(rows) * down - _GAP, len(rows[0]) * across - _GAP, 3), 255, np.uint8)
     for y, row in enumerate(rows):
-        for x, picture in enumerate(row):
-            small = cv2.resize(picture, (width, height), interpolation=cv2.INTER_AREA)
+        for x, image in enumerate(row):
+            small = cv2.resize(image, (width, height), interpolation=cv2.INTER_AREA)
             sheet[y * down :, x * across :][:height, :width] = small
     return sheet
 
 
-def spread(count: int, wanted: int) -> list[int]:
+def spread_indices(count: int, wanted: int) -> list[int]:
     """Pick ``wanted`` of ``count`` indices, spread evenly."""
     wanted = max(1, min(count, wanted))
     return [int((i + 0.5) * count / wanted) for i in range(wanted)]
@@ -87,7 +80,7 @@ def write_curve(
 
     Args:
         times: seconds in the video.
-        values: the strength at each of them.
+        values: the level at each of them.
         sound_times: seconds in the sound, negative before it begins. ``sound.envelope`` reads them, so that it gives the same
             curve again. They are empty for a sound that repeats.
     """

@@ -1,4 +1,4 @@
-"""The flags of each command, so that a message recommends only what the running command takes."""
+"""Find out which flags each command takes, so that a message recommends only those of the running command."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -7,75 +7,86 @@ from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
 from tyro.conf import FlagCreatePairsOff, Positional, Suppress
 
+from soundini.config.short_names import OF_EDIT, OF_MASK
+
+SETTING_OF = OF_MASK | OF_EDIT
+"""The setting for which each flag is short: ``heard_as`` for ``sound.heard_as``."""
+FLAG_OF = {setting: flag for flag, setting in SETTING_OF.items()}
+
 
 @dataclass(frozen=True)
-class Running:
-    """The command that runs.
+class RunningCommand:
+    """The command that runs, among all others.
 
-    Attributes:
+    Args:
         name: its words, such as ``mask export``; empty if the arguments name no command.
-        commands: the long flags of every command, by its name.
+        all_flags: the long flags of every command, by its name.
     """
 
     name: str
-    commands: Mapping[str, frozenset[str]]
+    all_flags: Mapping[str, frozenset[str]]
 
     @property
     def flags(self) -> frozenset[str]:
-        return self.commands.get(self.name, frozenset())
+        return self.all_flags.get(self.name, frozenset())
 
-    def owner(self, flag: str) -> str | None:
-        """Return the first command that has a flag which this one lacks, or None."""
-        owners = (name for name, flags in self.commands.items() if flag in flags)
-        return None if flag in self.flags else next(owners, None)
-
-
-_running = [Running("", {})]  # no context variable, because other threads print warnings too
+    def other_command_with(self, flag: str) -> str | None:
+        """Return the first command that has a flag, or None if this one has it or none does."""
+        names = (name for name, flags in self.all_flags.items() if flag in flags)
+        return None if flag in self.flags else next(names, None)
 
 
-def running() -> Running:
-    return _running[-1]
+_stack = [RunningCommand("", {})]  # no context variable, because other threads print warnings too
+
+
+def running_command() -> RunningCommand:
+    return _stack[-1]
 
 
 @contextmanager
-def typed(argv: Sequence[str], commands: Any) -> Iterator[None]:
-    """Take the command that some arguments name, out of a union of tyro's subcommands, as the running one."""
-    flags = dict(_commands(commands))
-    named = (name for name in flags if name.split() == list(argv[: len(name.split())]))
-    _running.append(Running(max(named, key=len, default=""), flags))
+def as_running_command(argv: Sequence[str], commands: Any) -> Iterator[None]:
+    """Within the block, take the command that some arguments name as the running one.
+
+    Args:
+        commands: a union of tyro's subcommands.
+    """
+    all_flags = dict(_list_commands(commands))
+    named = (name for name in all_flags if name.split() == list(argv[: len(name.split())]))
+    _stack.append(RunningCommand(max(named, key=len, default=""), all_flags))
     try:
         yield
     finally:
-        _running.pop()
+        _stack.pop()
 
 
-def _commands(union: Any) -> Iterator[tuple[str, frozenset[str]]]:
+def _list_commands(union: Any) -> Iterator[tuple[str, frozenset[str]]]:
+    """Yield the name and the flags of each subcommand in a union, and of those nested in them."""
     for member in get_args(union):
-        command, marks = _marked(member)
-        name = next((mark.name for mark in marks if hasattr(mark, "prefix_name")), None)
+        command, markers = _split_annotated(member)
+        name = next((marker.name for marker in markers if hasattr(marker, "prefix_name")), None)
         if name and is_dataclass(command):
-            yield name, frozenset(_flags(command))
+            yield name, frozenset(_list_flags(command))
             for hint in get_type_hints(command, include_extras=True).values():
-                for action, flags in _commands(_marked(hint)[0]):
+                for action, flags in _list_commands(_split_annotated(hint)[0]):
                     yield f"{name} {action}", flags
 
 
-def _flags(options: Any) -> Iterator[str]:
+def _list_flags(options: Any) -> Iterator[str]:
     for field, hint in get_type_hints(options, include_extras=True).items():
-        kind, marks = _marked(hint)
-        name = next(filter(None, (getattr(mark, "name", None) for mark in marks)), field)
+        kind, markers = _split_annotated(hint)
+        name = next(filter(None, (getattr(marker, "name", None) for marker in markers)), field)
         flag = name.replace("_", "-")
         if is_dataclass(kind):
-            yield from _flags(kind)
+            yield from _list_flags(kind)
         elif field == "also":
             yield "--and"
-        elif not (Positional in marks or Suppress in marks or any(_commands(kind))):
+        elif not (Positional in markers or Suppress in markers or any(_list_commands(kind))):
             yield f"--{flag}"
-            if kind is bool and FlagCreatePairsOff not in marks:
+            if kind is bool and FlagCreatePairsOff not in markers:
                 yield f"--no-{flag}"
 
 
-def _marked(hint: Any) -> tuple[Any, list[Any]]:
-    """Split a type from tyro's marks on it."""
-    kind, *marks = get_args(hint) if get_origin(hint) is Annotated else (hint,)
-    return kind, marks
+def _split_annotated(hint: Any) -> tuple[Any, list[Any]]:
+    """Split a type from tyro's markers on it."""
+    kind, *markers = get_args(hint) if get_origin(hint) is Annotated else (hint,)
+    return kind, markers

@@ -1,112 +1,106 @@
-"""Say what a sound is heard as before minutes are spent on sampling it, and ask where the ear is unsure."""
+"""Say what each sound is heard as before minutes are spent on sampling, and ask the user where the classifier is unsure.
+
+A *passage* is a stretch of the recording with one kind of sound. The answers become the setting ``sound.heard_as``.
+"""
 
 import sys
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
-from soundini.cli.options import print_warning, shown
+from soundini.cli.fetching import can_ask
+from soundini.cli.messages import print_line, print_warning, shown
+from soundini.editing.inputs import Reading
+from soundini.editing.models import load_listener
+from soundini.editing.overview import Overview
 from soundini.editing.request.edit import SELF, EditRequest
 from soundini.errors import Message
 from soundini.models.config import EMBEDDED
 from soundini.models.store import SMALL_PACK
+from soundini.sound.track.guesses import Guess, guesses_of
+from soundini.sound.track.hearing import SoundTrack, hear, listen
+from soundini.sound.track.opening import quiet_opening
+from soundini.sound.track.passages import Passage, format_shares, passages, sound_doubts
+from soundini.sound.track.stems import with_own_ranges
 
-if TYPE_CHECKING:
-    from soundini.editing.inputs import Reading
-    from soundini.sound.track.hearing import SoundTrack
-    from soundini.sound.track.passages import Passage
 
-
-def with_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], Reading | None]:
-    """Print what each sampled sound is heard as.
+def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], Reading | None]:
+    """Print what each sound of the paper's method is heard as, and let the user correct it.
 
     Returns:
-        The request with the user's answers, the doubts that were told, and a reading with the sounds as they were heard.
-        There is none if the user has corrected a guess, because that changes how a sound is measured.
+        The request with the user's answers, the warnings that need no repeating, and the classified sounds for the edit to take
+        over. Those are None if the user has corrected a guess, because that changes how a sound is measured.
     """
     if request.models != SMALL_PACK:
         return request, [], None
-    from soundini.editing.inputs import Reading
-    from soundini.editing.models import load_listener
-    from soundini.editing.overview import Overview
-    from soundini.sound.track.hearing import hear, listen
-    from soundini.sound.track.opening import quiet_opening
-    from soundini.sound.track.passages import format_shares, sound_doubts
-    from soundini.sound.track.stems import with_own_ranges
-
-    told, recipes = [], list(request.recipes)
+    warnings, recipes = [], list(request.recipes)
     overview = Overview.of(request)
     loaded = overview.load()
-    for number, alone in enumerate(request.each):
-        sound = loaded[number].along(overview.edges)
-        recipe, name = alone.recipe, f"{alone.sound_path}: " * bool(request.also)
-        quiet = None if alone.driven_by else quiet_opening(sound, is_own=alone.sound == SELF)
-        if quiet:
+    for number, single in enumerate(request.each):
+        sound, recipe = loaded[number].along(overview.edges), single.recipe
+        name = f"{single.sound_path}: " if request.also else ""
+        if not single.driven_by and (quiet := quiet_opening(sound, is_own=single.sound == SELF)):
             print_warning(f"{name}{shown(quiet)}")
-            told.append(quiet)
-        is_said = recipe.sound.heard_as or recipe.guidance.words or recipe.effect.name
-        if is_said or not alone.sound:
+            warnings.append(quiet)
+        if recipe.sound.heard_as or recipe.guidance.words or recipe.effect.name or not single.sound:
             continue
         listener = load_listener(EMBEDDED, request.listener)
         track = listen(sound, listener)
         loaded[number] = replace(loaded[number], track=track)
         track = with_own_ranges(track) if recipe.samples_frames else track
-        if sound.sound and not track.strength.any():  # name what comes later
+        if sound.sound and not track.strength.any():  # the part is silent, so name what comes later
             track = hear(sound.sound, listener, recipe.sound)
-        print(f"heard       {name}{format_shares(track.summary)}", flush=True)
+        print_line("heard", f"{name}{format_shares(track.summary)}")
         doubts = list(sound_doubts(track))
-        told += doubts
-        if (answers := _ask(track)) is None:
+        warnings += doubts
+        if (answers := _ask_about_passages(track)) is None:
             for doubt in doubts:
                 print_warning(f"{name}{shown(doubt)}")
         else:
             recipes[number] = recipe.replace(sound__heard_as=answers)
     reading = Reading(sounds=loaded) if recipes == [*request.recipes] else None
-    return request.with_recipes(recipes), told, reading
+    return request.with_recipes(recipes), warnings, reading
 
 
-def _ask(track: SoundTrack) -> str | None:
+def _ask_about_passages(track: SoundTrack) -> str | None:
     """Ask about each doubtful passage, and return ``sound.heard_as``: empty if the guesses hold, None if nobody was asked."""
-    from soundini.sound.track.passages import passages
-
     found = passages(track)
-    is_terminal = sys.stdin and sys.stdin.isatty() and sys.stdout.isatty()
-    if not (is_terminal and track.table and any(each.is_doubtful for each in found)):
+    is_terminal = can_ask() and sys.stdout.isatty()
+    if not (is_terminal and track.table and any(passage.is_doubtful for passage in found)):
         return None
-    words: dict[float, str] = {}
+    word_from: dict[float, str] = {}
     heard_until, is_changed = -1.0, False
-    for each in found:
-        moments = each.track.aligned.moments.round(2)
-        if moments[0] <= heard_until:  # a loop plays it again
+    for passage in found:
+        sound_times = passage.track.aligned.moments.round(2)
+        if sound_times[0] <= heard_until:  # a loop plays it again
             continue
-        heard_until = moments.max()
-        guess, word = _choose(each, is_alone=len(found) == 1)
-        words[float(moments[0]) if words else 0.0] = word
-        is_changed |= word != guess
-    timeline = ",".join(f"{begin:g}s:{word}" for begin, word in words.items())
-    return (timeline if len(words) > 1 else words[0.0]) if is_changed else ""
+        heard_until = sound_times.max()
+        row = passage.track.main_class
+        assert row is not None
+        guess = Guess.of(row, passage.track.summary.get(row.kind, 0))
+        word = guess.word
+        if passage.is_doubtful:
+            others = [other for other in guesses_of(passage, row) if other.name != guess.name]
+            word = _ask_for_word(passage, [guess, *others], names_time=len(found) > 1)
+        word_from[float(sound_times[0]) if word_from else 0.0] = word
+        is_changed |= word != guess.word
+    if not is_changed:
+        return ""
+    timeline = ",".join(f"{begin:g}s:{word}" for begin, word in word_from.items())
+    return timeline if len(word_from) > 1 else word_from[0.0]
 
 
-def _choose(passage: Passage, *, is_alone: bool) -> tuple[str, str]:
-    """Return the word for the ear's guess, and the user's if the passage is doubtful."""
-    from soundini.sound.track.guesses import Guess, guesses_of
-
-    row = passage.track.main_class
-    assert row is not None
-    guess = Guess.of(row, passage.track.summary.get(row.kind, 0))
-    if not passage.is_doubtful:
-        return guess.word, guess.word
-    offered = [guess, *(each for each in guesses_of(passage, row) if each.name != guess.name)]
+def _ask_for_word(passage: Passage, guesses: list[Guess], *, names_time: bool) -> str:
+    """Let the user choose one of some guesses, by default the first, or name another sound."""
     begin, end = (passage.track.aligned.began + time for time in (passage.begin, passage.end))
-    print(
-        f"it is not clear what the sound is{f' from {begin:.1f} to {end:.1f} s' * (not is_alone)}:"
-    )
-    for number, each in enumerate(offered, 1):
-        print(f"  {number}  {each.name} {each.share:.0%} → {each.picture or 'no change'}")
-    choices = {str(number): each.word for number, each in enumerate(offered, 1)} | {"": guess.word}
+    span = f" from {begin:.1f} to {end:.1f} s" if names_time else ""
+    print(f"it is not clear what the sound is{span}:")
+    choices = {"": guesses[0].word}
+    for number, guess in enumerate(guesses, 1):
+        print(f"  {number}  {guess.name} {guess.share:.0%} → {guess.picture or 'no change'}")
+        choices[str(number)] = guess.word
     while True:
         try:
             answer = input("choose a number, or name another sound [1] ").strip()
         except EOFError:
             raise KeyboardInterrupt from None
         if answer in choices or not answer.isdecimal():
-            return guess.word, choices.get(answer, answer)
+            return choices.get(answer, answer)

@@ -1,4 +1,8 @@
-"""``soundini hear``: what the models hear in sounds."""
+"""``soundini hear``: print and plot what sounds are classified as.
+
+A *class* is a label of the classifier, such as Crackle, and a table maps each class to an *effect*, such as fire. A *passage* is
+a stretch of the recording with one kind of sound.
+"""
 
 import io
 import json
@@ -10,23 +14,23 @@ from typing import TYPE_CHECKING, Annotated
 
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
+from soundini.base.files import write_whole
 from soundini.cli.failures import Failures
 from soundini.cli.fetching import offer_models
 from soundini.cli.files import check_picture
-from soundini.cli.options import Force, OwnListener, Table, option, shown, table_text
+from soundini.cli.messages import shown
+from soundini.cli.options import Force, OwnModel, Table, option, read_table_file
 from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
     from soundini.sound.track.hearing import Classes, SoundTrack
 
-_LEAST_SHOWN = 0.05
+_MIN_LISTED_SHARE = 0.05
 """Smallest share of a class that is listed next to the likeliest."""
-_OTHERS = ("#78716c", "#e879f9", "#facc15")
-_POINTS = 1200
-"""Points of a waveform."""
-_HEIGHT = 2.6
-"""Height of a sound's panel in inches."""
+_SPARE_COLOURS = ("#78716c", "#e879f9", "#facc15")
+_WAVEFORM_POINTS = 1200
+_PANEL_INCHES = 2.6
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -44,7 +48,7 @@ class Hear:
     """Print one JSON object a file and line: file, mean, times, shares, classes, also, phrase."""
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack that listens."""
-    listener: OwnListener = None
+    listener: OwnModel = None
     """A CLAP model to use instead, such as laion/clap-htsat-unfused. It has only run with random weights."""
     table: Table = None
     """Your own rows for the table that maps each class of sound to an effect or a material."""
@@ -52,7 +56,6 @@ class Hear:
     """Replace a picture that soundini did not write."""
 
     def run(self) -> int:
-        """Print what is heard in each file."""
         if not self.sounds:
             raise ConfigError("name one or more sounds, such as: soundini hear fire.wav")
         if self.plot is not None:
@@ -69,7 +72,7 @@ class Hear:
                 "the models {models} have no words for sounds; listen with --models embedded",
                 models=self.models,
             )
-        config = SoundConfig(table=table_text(self.table) if self.table else "")
+        config = SoundConfig(table=read_table_file(self.table) if self.table else "")
         found: list[tuple[str, SoundTrack]] = []
         failures = Failures()
         for path in self.sounds:
@@ -77,36 +80,41 @@ class Hear:
                 sound = load_sound(path)
                 require_audible(sound, path)
                 heard = hear(sound, listener, config)
-                print(_json_line(path, heard) if self.json else _table(path, heard), flush=True)
+                print(
+                    _format_json(path, heard) if self.json else _format_passages(path, heard),
+                    flush=True,
+                )
                 for doubt in sound_doubts(heard):
                     print(f"warning: {path}: {shown(doubt)}", file=sys.stderr)
                 if self.plot is not None:
                     found.append((path.name, heard))
         if self.plot is not None and found:
-            write_hearing(self.plot, found)
+            _write_plot(self.plot, found)
             print(f"{self.plot} shows it", file=sys.stderr if self.json else sys.stdout)
         return failures.exit_code
 
 
-def _table(path: Path, heard: SoundTrack) -> str:
+def _format_passages(path: Path, heard: SoundTrack) -> str:
     from soundini.sound.track.passages import format_shares, passages
 
     lines = [f"{path}: {format_shares(heard.summary)} ({heard.aligned.duration:.1f} s)"]
-    for each in passages(heard):
-        name = each.effect
-        others = each.track.predicted_effects.mean
-        share = others.pop(name)
-        also = each.track.predicted_classes.mean if heard.table else others
-        span = f"{each.begin:.1f} to {each.end:.1f} s"
-        line = f"  {span:>16}  {name:<12} {share:>4.0%}  {format_shares(also, _LEAST_SHOWN)}"
-        lines.append(line.rstrip())
-        lines += (f"  {'':16}  with {also}" for also in _second_sounds(each.track))
+    for passage in passages(heard):
+        other_effects = passage.track.predicted_effects.mean
+        share = other_effects.pop(passage.effect)
+        shares = passage.track.predicted_classes.mean if heard.table else other_effects
+        span, details = (
+            f"{passage.begin:.1f} to {passage.end:.1f} s",
+            format_shares(shares, _MIN_LISTED_SHARE),
+        )
+        lines.append(f"  {span:>16}  {passage.effect:<12} {share:>4.0%}  {details}".rstrip())
+        lines += (f"  {'':16}  with {sound}" for sound in _second_sounds(passage.track))
     if heard.phrase:
         lines.append(f'  in words: "{heard.phrase}"')
     return "\n".join(lines)
 
 
 def _second_sounds(track: SoundTrack) -> Iterator[str]:
+    """Name each sound that is heard beside the main one, with the time at which it begins."""
     from soundini.base.runs import runs
     from soundini.sound.hearing.said import short_name
 
@@ -117,27 +125,29 @@ def _second_sounds(track: SoundTrack) -> Iterator[str]:
         yield f"{name} at {track.aligned.times[first]:.1f} s"
 
 
-def _json_line(path: Path, heard: SoundTrack) -> str:
+def _format_json(path: Path, heard: SoundTrack) -> str:
     return json.dumps(
         {
             "file": str(path),
             "mean": {name: round(share, 4) for name, share in heard.mean_predicted.items()},
             "times": [round(time, 3) for time in heard.aligned.times.tolist()],
-            "shares": _columns(heard.predicted_effects, 0.0),
-            "classes": _columns(heard.predicted_classes, _LEAST_SHOWN),
-            "also": _columns(heard.also_heard, _LEAST_SHOWN) if heard.also_heard else {},
+            "shares": _shares_over_time(heard.predicted_effects, 0.0),
+            "classes": _shares_over_time(heard.predicted_classes, _MIN_LISTED_SHARE),
+            "also": _shares_over_time(heard.also_heard, _MIN_LISTED_SHARE)
+            if heard.also_heard
+            else {},
             "phrase": heard.phrase,
         }
     )
 
 
-def _columns(classes: Classes, least: float) -> dict[str, list[float]]:
+def _shares_over_time(classes: Classes, least: float) -> dict[str, list[float]]:
     """Return the shares over time of those classes that ever reach some share."""
     columns = zip(classes.names, classes.shares.T.tolist(), strict=True)
     return {name: [round(v, 4) for v in column] for name, column in columns if max(column) >= least}
 
 
-def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
+def _write_plot(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
     """Draw the waveform, the envelope and the shares of the classes of some sounds below each other, as a PNG."""
     try:
         from matplotlib.figure import Figure
@@ -145,28 +155,27 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
         raise ConfigError(
             '--plot needs matplotlib; in your clone of soundini, run: pip install ".[benchmark]"'
         ) from None
-    from soundini.base.files import write_whole
     from soundini.effects.registry import all_effects
     from soundini.media.loudness import peaks
     from soundini.sound.track.passages import format_shares
 
     colours = {name: effect.color for name, effect in all_effects().items()} | {"none": "#d6d3d1"}
-    figure = Figure(figsize=(10, _HEIGHT * len(sounds)), layout="constrained")
+    figure = Figure(figsize=(10, _PANEL_INCHES * len(sounds)), layout="constrained")
     for part, (title, heard) in zip(
         figure.subfigures(len(sounds), 1, squeeze=False)[:, 0], sounds, strict=True
     ):
         wave, shares = part.subplots(2, 1, sharex=True)
         part.suptitle(f"{title}: {format_shares(heard.summary)}", fontsize="medium")
         assert heard.sound is not None
-        times, loud = peaks(heard.sound, _POINTS)
+        times, loud = peaks(heard.sound, _WAVEFORM_POINTS)
         wave.fill_between(times, -loud, loud, color="#a8a29e", linewidth=0)
         wave.plot(heard.aligned.times, heard.strength, color="#c2410c", label="effect")
         wave.set(ylim=(-1, 1.05), yticks=[])
         wave.legend(loc="upper left", fontsize="x-small", bbox_to_anchor=(1.0, 1.0))
         effects = heard.predicted_effects
-        visible = _columns(effects, 0.01)
+        visible = _shares_over_time(effects, 0.01)
         names = [name for name in effects.mean if name in visible]
-        spare = iter(_OTHERS * len(names))
+        spare = iter(_SPARE_COLOURS * len(names))
         shares.stackplot(
             heard.aligned.times,
             [effects.shares[:, effects.names.index(name)] for name in names],

@@ -1,4 +1,4 @@
-"""The help of ``soundini``, ``edit`` and ``preview``, in the order in which a new user needs it. tyro prints the others."""
+"""Write the help of ``soundini``, ``edit`` and ``preview``, in the order in which a new user needs it. tyro writes the rest."""
 
 import ast
 import inspect
@@ -7,15 +7,18 @@ import textwrap
 from collections.abc import Iterator, Mapping
 from itertools import pairwise
 
-from soundini.cli.options import ClipOptions, MaskOptions, RecipeOptions, setting_help
+from soundini.cli.flags import SETTING_OF
+from soundini.cli.options import ClipOptions, MaskOptions, RecipeOptions, describe_flag
 
-_COLUMN = 26
-_WIDEST = 120
+_NAME_WIDTH = 26
+_MAX_WIDTH = 120
 _EXAMPLES = """\
   soundini edit in.mp4 --sound waves.wav -o out.mp4                 # the paper's method
   soundini edit in.mp4 --sound fire.wav --preset fast -o out.mp4    # a drawn effect
   soundini edit in.mp4 --text marble --object subject -o out.mp4    # a material"""
-_AND = "Begin another sound, with its own look, place and time: --text gold --and --effect snow."
+_AND_HELP = (
+    "Begin another sound, with its own look, place and time: --text gold --and --effect snow."
+)
 _GROUPS = {
     "sound": (
         "-s, --sound SOUND; --heard-as KIND; --volume FACTOR; --gain FACTOR; --and",
@@ -47,44 +50,46 @@ def commands_help(description: str, groups: Mapping[str, Mapping[str, type]]) ->
     lines = ["usage: soundini COMMAND [--help] | soundini --version", "", description]
     for heading, commands in groups.items():
         lines += ["", f"{heading}:"]
-        lines += [_entry(name, _summary(command), 16) for name, command in commands.items()]
+        lines += [
+            _format_entry(name, _first_paragraph(command), 16) for name, command in commands.items()
+        ]
     return "\n".join(lines)
 
 
 def edit_help(name: str, command: type, *, with_rare: bool) -> str:
     """Return the help of a command that takes the options of an edit. Unless they are asked for, rare ones are only named."""
-    texts = {"and": _AND} | setting_help(with_settings=with_rare)
+    texts = {"and": _AND_HELP} | {x: describe_flag(x, names_setting=with_rare) for x in SETTING_OF}
     for options in (ClipOptions, MaskOptions, RecipeOptions, command):
-        texts |= _docstrings(options)
+        texts |= _field_docstrings(options)
     lines = [f"usage: soundini {name} VIDEO [OPTIONS] -o FILE", ""]
-    lines += [_summary(command), ""]
+    lines += [_first_paragraph(command), ""]
     lines += [_EXAMPLES, ""] if name == "edit" else []
-    lines.append(_entry("VIDEO", texts["video"]))
+    lines.append(_format_entry("VIDEO", texts["video"]))
     for heading, (common, rare) in _GROUPS.items():
         lines += ["", f"{heading}:"]
-        shown = _options(f"{common}; {rare}" if with_rare else common, texts)
-        lines += [_entry(usage, texts[key]) for key, usage in shown]
+        explained = _split_usages(f"{common}; {rare}" if with_rare else common, texts)
+        lines += [_format_entry(usage, texts[key]) for key, usage in explained]
         if not with_rare:
-            flags = " ".join(usage.split()[0] for _, usage in _options(rare, texts))
-            lines.append(_entry("more:", flags))
+            flags = " ".join(usage.split()[0] for _, usage in _split_usages(rare, texts))
+            lines.append(_format_entry("more:", flags))
     if not with_rare:
         lines += ["", "-h, --help prints this, and --help-all explains every option."]
     return "\n".join(lines)
 
 
-def _summary(command: type) -> str:
+def _first_paragraph(command: type) -> str:
     return (inspect.getdoc(command) or "").partition("\n\n")[0]
 
 
-def _options(usages: str, texts: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """Yield the name and the usage of each of some options that the command has."""
+def _split_usages(usages: str, texts: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Split usages such as ``--seed N; --track``, and yield the field name and the usage of those that have a help text."""
     for usage in usages.split("; "):
         key = usage.partition("--")[2].split()[0].replace("-", "_")
         if key in texts:
             yield key, usage
 
 
-def _docstrings(options: type) -> dict[str, str]:
+def _field_docstrings(options: type) -> dict[str, str]:
     """Return the docstrings of the fields that a dataclass itself declares."""
     (declared,) = ast.parse(inspect.getsource(options)).body
     assert isinstance(declared, ast.ClassDef)
@@ -95,10 +100,11 @@ def _docstrings(options: type) -> dict[str, str]:
     }
 
 
-def _entry(name: str, text: str, column: int = _COLUMN) -> str:
+def _format_entry(name: str, text: str, column: int = _NAME_WIDTH) -> str:
+    """Wrap a text to the terminal's width, beside a name."""
     return textwrap.fill(
         " ".join(text.split()),
-        max(2 * column, min(_WIDEST, shutil.get_terminal_size((_WIDEST, 0)).columns)),
+        max(2 * column, min(_MAX_WIDTH, shutil.get_terminal_size((_MAX_WIDTH, 0)).columns)),
         initial_indent=f"  {name} ".ljust(column),
         subsequent_indent=" " * column,
         break_on_hyphens=False,

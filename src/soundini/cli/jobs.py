@@ -1,4 +1,4 @@
-"""``soundini jobs``: lists the edits that were begun, and deletes their jobs."""
+"""``soundini jobs``: list and delete *jobs*, the folders from which edits can be resumed."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -8,16 +8,15 @@ from typing import TYPE_CHECKING, Annotated
 import tyro
 from tyro.conf import FlagCreatePairsOff, OmitSubcommandPrefixes, Positional, arg
 
-from soundini.cli.fetching import agreed
+from soundini.cli.fetching import confirm
+from soundini.cli.messages import format_count
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
     from soundini.editing.jobs.listing import JobStatus
 
-_MINUTE = 60
-_HOUR = 3600
-_DAY = 86_400
-_STAYING = {"running": "is running", "newer": "is of a newer soundini"}
+_KEPT_STATES = {"running": "is running", "newer": "is of a newer soundini"}
+"""Why jobs in some states are not deleted."""
 _Folder = Annotated[Path | None, arg(name="in", metavar="FOLDER", help_behavior_hint="")]
 
 
@@ -29,8 +28,8 @@ class ListJobs:
     """Folder of the jobs. Default: with soundini's other files."""
 
     def run(self) -> int:
-        jobs = _jobs(self.folder)
-        print("\n".join(_table(jobs)) if jobs else "there are no jobs")
+        jobs = _find_jobs(self.folder)
+        print(_format_table(jobs) if jobs else "there are no jobs")
         return 0
 
 
@@ -46,21 +45,20 @@ class Clean:
     """Do not ask."""
 
     def run(self) -> int:
-        jobs = _jobs(self.folder)
-        known = {status.folder.name for status in jobs}
+        jobs = _find_jobs(self.folder)
         for name in self.names:
-            if name not in known:
+            if all(status.folder.name != name for status in jobs):
                 raise ConfigError("there is no job {name!r}; soundini jobs lists them", name=name)
         chosen = [s for s in jobs if not self.names or s.folder.name in self.names]
         for status in chosen:
-            if status.state in _STAYING:
-                print(f"{status.folder.name} {_STAYING[status.state]}; it stays")
-        idle = [status for status in chosen if status.state not in _STAYING]
+            if status.state in _KEPT_STATES:
+                print(f"{status.folder.name} {_KEPT_STATES[status.state]}; it stays")
+        idle = [status for status in chosen if status.state not in _KEPT_STATES]
         if not idle:
             print("there is nothing to delete")
             return 0
-        print("\n".join(_table(idle)))
-        if not self.yes and not agreed(f"delete {len(idle)} job{'s' * (len(idle) > 1)}?"):
+        print(_format_table(idle))
+        if not self.yes and not confirm(f"delete {format_count(len(idle), 'job')}?"):
             print("nothing was deleted")
             return 0
         from soundini.editing.jobs.job import delete_job
@@ -89,28 +87,24 @@ class Jobs:
         return self.action.run()
 
 
-def _jobs(folder: Path | None) -> list[JobStatus]:
+def _find_jobs(folder: Path | None) -> list[JobStatus]:
     from soundini.editing.jobs.job import jobs_folder
     from soundini.editing.jobs.listing import list_jobs
 
-    return list_jobs(folder if folder is not None else jobs_folder())
+    return list_jobs(folder or jobs_folder())
 
 
-def _table(jobs: Sequence[JobStatus]) -> list[str]:
+def _format_table(jobs: Sequence[JobStatus]) -> str:
     rows = [("name", "state", "done", "age", "size", "output")]
     for job in jobs:
         output = "?" if job.record is None else str(job.record.request.output)
-        done = f"{job.progress:.0%}"
-        size = f"{job.size / 2**20:.1f} MiB"
-        rows.append((job.folder.name, job.state, done, _age(job.age), size, output))
-    widths = [max(len(row[i]) for row in rows) for i in range(len(rows[0]) - 1)]
-    return [
-        "  ".join([*(t.ljust(w) for t, w in zip(row, widths, strict=False)), row[-1]])
-        for row in rows
-    ]
+        done, size = f"{job.progress:.0%}", f"{job.size / 2**20:.1f} MiB"
+        rows.append((job.folder.name, job.state, done, _format_age(job.age), size, output))
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return "\n".join("  ".join(map(str.ljust, row, widths, strict=True)).rstrip() for row in rows)
 
 
-def _age(seconds: float) -> str:
-    if seconds < _HOUR:
-        return f"{seconds / _MINUTE:.0f} min"
-    return f"{seconds / _HOUR:.0f} h" if seconds < 2 * _DAY else f"{seconds / _DAY:.0f} days"
+def _format_age(seconds: float) -> str:
+    if (hours := seconds / 3600) < 1:
+        return f"{seconds / 60:.0f} min"
+    return f"{hours:.0f} h" if hours < 48 else f"{hours / 24:.0f} days"

@@ -6,20 +6,20 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
-from rich.console import Console
 from tyro.conf import arg
 
 from soundini.base.generators import finish
-from soundini.cli.files import check_picture, spread, strip, write_png
+from soundini.cli.files import check_picture, spread_indices, strip, write_png
+from soundini.cli.messages import print_warning
 from soundini.cli.options import (
     ClipOptions,
     Force,
     MaskFlags,
     MaskOptions,
     Output,
-    assignments,
-    print_warning,
+    flag_assignments,
 )
+from soundini.cli.ways import print_mattes
 from soundini.config.presets import load_preset, override
 from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.editing.request.mattes import with_mattes
@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from soundini.scene.footage import FootageReader
     from soundini.scene.masks.spool import MaskSpool
 
-    _Made = tuple[VideoInfo, FootageReader, MaskSpool]
-
 
 @dataclass(frozen=True)
 class _MaskCommand:
@@ -40,15 +38,16 @@ class _MaskCommand:
     mask_flags: MaskFlags = field(default_factory=MaskFlags)
 
     def request(self, output: Path | None, example: str) -> EditRequest:
-        asked = self.mask.request(MaskRequest())
+        """Return an edit with the mask of the options. ``example`` is the name of an output, for the error message."""
+        asked = self.mask.apply_to(MaskRequest())
         if self.clip.video is None or output is None or asked == MaskRequest():
             raise ConfigError(
                 "name a VIDEO, an output (-o {example}) and what to edit: "
                 "--object, --region, --mask, --box, --ellipse, --polygon or --whole-frame",
                 example=example,
             )
-        edge = ["region.feather=0"] if asked.region else []  # as materials and sampling take parts
-        recipe = override(load_preset("fast"), [*edge, *assignments(self.mask_flags)])
+        edge = ["region.feather=0"] if asked.region else []  # edits do not feather parts either
+        recipe = override(load_preset("fast"), [*edge, *flag_assignments(self.mask_flags)])
         start, end = self.clip.start, self.clip.end
         return EditRequest(
             video=self.clip.video, output=output, mask=asked, recipe=recipe, start=start, end=end
@@ -56,10 +55,11 @@ class _MaskCommand:
 
 
 @contextmanager
-def _masks(request: EditRequest, notes: list[Message]) -> Iterator[_Made]:
-    """Make the masks, and print the notes at the end. A photograph has one mask."""
-    from soundini.cli.job import print_mattes
-    from soundini.cli.progress import shown_preparation
+def _making_masks(
+    request: EditRequest, notes: list[Message]
+) -> Iterator[tuple[VideoInfo, FootageReader, MaskSpool]]:
+    """Make the mask of each frame, on disk. At the end, print ``notes``, to which the caller may add."""
+    from soundini.cli.progress import preparation_status
     from soundini.editing.inputs import making_masks
     from soundini.events import MaskMade
     from soundini.media.photograph import open_pictures
@@ -69,7 +69,7 @@ def _masks(request: EditRequest, notes: list[Message]) -> Iterator[_Made]:
     if request.mask.region:
         print_mattes(request)
     with closing(MaskSpool()) as spool:
-        with shown_preparation(Console()) as show, open_pictures(request.video) as video:
+        with preparation_status() as show, open_pictures(request.video) as video:
             clip, masks = finish(making_masks(request, video, notes), show)
             for mask in masks:
                 spool.add(mask)
@@ -98,11 +98,13 @@ class MaskPreview(_MaskCommand):
 
         request = self.request(self.output, "overlay.png")
         output = check_picture(request.output, request.inputs, force=self.force)
-        with _masks(request, []) as (info, reader, masks):
-            rows = sorted(set(spread(len(masks), self.frames)))
-            drawn = [overlay(next(reader.pictures(None, range(n, n + 1))), masks[n]) for n in rows]
+        with _making_masks(request, []) as (info, reader, masks):
+            indices = spread_indices(len(masks), self.frames)
+            drawn = [
+                overlay(next(reader.pictures(None, range(n, n + 1))), masks[n]) for n in indices
+            ]
             write_png(output, strip([[*map(info.as_shown, drawn)]]))
-        numbers = ", ".join(str(reader.read(None).frames[row]) for row in rows)
+        numbers = ", ".join(str(reader.read(None).frames[index]) for index in indices)
         print(f"{output}: the mask over frame {numbers} of {request.video}")
         return 0
 
@@ -133,7 +135,7 @@ class MaskExport(_MaskCommand):
                 part = part_frames(video, request.start, request.end)
                 keep_pictures(request.output, video, part, are_masks=True)
         notes: list[Message] = []
-        with _masks(request, notes) as (info, reader, spool):
+        with _making_masks(request, notes) as (info, reader, spool):
             masks, footage = iter(spool), reader.read(None)
             notes += write_masks(request.output, info, masks, footage.frames[0], footage.times)
         print(f"{request.output}: the masks of frames {footage.frames[0]} to {footage.frames[-1]}")

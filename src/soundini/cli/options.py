@@ -1,102 +1,96 @@
-"""Options that several commands share, and messages that name options as they are typed."""
+"""Declare the options that several commands share, and turn those of an edit into its request.
+
+An edit may have several sounds, whose options ``--and`` separates. With ``--recipe``, options override a stored request.
+"""
 
 import dataclasses
 import json
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
-import tyro
-from tyro.conf import FlagCreatePairsOff, Positional, UseAppendAction, arg
+from tyro.conf import Fixed, FlagCreatePairsOff, Positional, Suppress, UseAppendAction, arg
 
 from soundini.base.memory import no_collection
 from soundini.base.settings_files import read_text
-from soundini.cli.flags import running
+from soundini.cli.fetching import offer_clip, offer_method, offer_models
+from soundini.cli.flags import SETTING_OF
+from soundini.cli.messages import LABEL_WIDTH, print_warning
+from soundini.cli.messages import shown as shown
+from soundini.cli.ways import print_way
 from soundini.config.help import describe, values_of
 from soundini.config.migration.records import dropped_notes
 from soundini.config.presets import override, parse_assignments, setting
 from soundini.config.recipe import Recipe, is_tuning
 from soundini.config.section import Section, setting_names, walk_settings
-from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
-from soundini.config.short_names import OF_MASK as MASK_FLAGS
+from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
 from soundini.editing.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
 from soundini.editing.request.plugins import require_plugins
 from soundini.editing.request.record import Record, dropped_from, read_request
 from soundini.editing.request.starting import SUBJECTS, for_other_way, starting_fields, with_options
 from soundini.editing.request.unread import refuse_unread
-from soundini.errors import ConfigError, Message, Option, message_of, shell_command
+from soundini.errors import ConfigError, message_of
 from soundini.models.store import SMALL_PACK
 
 if TYPE_CHECKING:
     from soundini.editing.request.default import Start
 
-_CHOICE = "|"
-_NONE = "none"
-_UNCORRECTED = {"keep": (), "add": ()}
-OF_ALL = ("compute.", "output.", "joint.", "mattes")
-"""Prefixes of settings that all sounds of an edit share."""
-FLAG_OF = {key: flag for flag, key in (MASK_FLAGS | EDIT_FLAGS).items()}
+SHARED_SETTINGS = ("compute.", "output.", "joint.", "mattes")
+"""Prefixes of the settings that all sounds of an edit share."""
 
 
-class _OfEffects(Section):
+class _EffectSettings(Section):
     """Settings that effects declare themselves, and that have a flag."""
 
     size: float = 1.0
     """Factor on the size of the effect, from 0.25 to 3."""
 
 
-_SETTINGS = dict(walk_settings(Recipe)) | dict(walk_settings(_OfEffects, "effect.settings."))
+_SETTINGS = dict(walk_settings(Recipe)) | dict(walk_settings(_EffectSettings, "effect.settings."))
 
 
-def setting_help(*, with_settings: bool) -> dict[str, str]:
-    """Return the help of each flag that is short for a setting, if wanted with the name of that."""
-    return {
-        flag: describe(_SETTINGS[key]) + f" (--set {key})" * with_settings
-        for key, flag in FLAG_OF.items()
-    }
+def describe_flag(flag: str, *, names_setting: bool = True) -> str:
+    """Return the help of a flag that is short for a setting."""
+    key = SETTING_OF[flag]
+    return describe(_SETTINGS[key]) + (f" (--set {key})" if names_setting else "")
 
 
-def _flags(name: str, flags: dict[str, str]) -> type:
-    """Make a dataclass of optional flags, with the help of the settings, which also parse and check the values."""
-    texts = setting_help(with_settings=True)
+def _make_flags_class(name: str, settings: dict[str, str]) -> type:
+    """Make a dataclass with an optional flag for each of some settings. The values stay texts, for the settings to parse."""
     fields: list[tuple[str, Any, Any]] = []
-    for flag, key in flags.items():
+    for flag, key in settings.items():
         kind: Any = _SETTINGS[key].annotation
         if kind is bool:
-            option = arg(help=texts[flag], help_behavior_hint="")
-            fields.append((flag, FlagCreatePairsOff[Annotated[bool, option]], False))
+            switch = arg(help=describe_flag(flag), help_behavior_hint="")
+            fields.append((flag, FlagCreatePairsOff[Annotated[bool, switch]], False))
         else:
-            names = values_of(_SETTINGS[key])
-            metavar = names if _CHOICE in names else kind.__name__.upper()
-            option = arg(help=texts[flag], help_behavior_hint="", metavar=metavar)
-            fields.append((flag, Annotated[str | None, option], None))
+            choices = values_of(_SETTINGS[key])
+            metavar = choices if "|" in choices else kind.__name__.upper()
+            text = arg(help=describe_flag(flag), help_behavior_hint="", metavar=metavar)
+            fields.append((flag, Annotated[str | None, text], None))
     return dataclasses.make_dataclass(name, fields, frozen=True)
 
 
 if TYPE_CHECKING:
 
-    @dataclass(frozen=True)
-    class MaskFlags:
-        """The flags of ``MASK_FLAGS``."""
+    class MaskFlags: ...
 
-    @dataclass(frozen=True)
-    class EditFlags:
-        """The flags of ``EDIT_FLAGS``."""
+    class EditFlags: ...
+
 else:
-    MaskFlags = _flags("MaskFlags", MASK_FLAGS)
-    EditFlags = _flags("EditFlags", EDIT_FLAGS)
+    MaskFlags = _make_flags_class("MaskFlags", OF_MASK)
+    EditFlags = _make_flags_class("EditFlags", OF_EDIT)
 
 
-def assignments(*groups: MaskFlags | EditFlags) -> list[str]:
-    """Return the given flags as assignments of ``--set``."""
-    keys = MASK_FLAGS | EDIT_FLAGS
-    given = [(f.name, getattr(g, f.name)) for g in groups for f in dataclasses.fields(g)]
-    texts = [f"{keys[n]}={json.dumps(v)}" for n, v in given if v is not None and v is not False]
-    return [with_curve(text) for text in texts]
+def flag_assignments(flags: MaskFlags | EditFlags) -> list[str]:
+    """Return the flags that were given as assignments of ``--set``."""
+    given = {flag: value for flag, value in vars(flags).items() if value not in (None, False)}
+    return [with_curve(f"{SETTING_OF[flag]}={json.dumps(x)}") for flag, x in given.items()]
 
 
 def check_device(name: str) -> None:
@@ -114,8 +108,7 @@ def option(metavar: str, *aliases: str) -> Any:
 
 Device = Annotated[str, arg(metavar="auto|cpu|cuda|cuda:1|mps")]
 """``--device`` of commands that take no recipe."""
-OwnPrior = Annotated[str | None, option("OWNER/MODEL|FOLDER")]
-OwnListener = Annotated[str | None, option("OWNER/MODEL|FOLDER")]
+OwnModel = Annotated[str | None, option("OWNER/MODEL|FOLDER")]
 Force = FlagCreatePairsOff[bool]
 """``--force`` of commands that write files."""
 Table = Annotated[Path | None, option("FILE.csv")]
@@ -161,15 +154,17 @@ class MaskOptions:
     add: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|PARTS|PATH")]] = ()
     """Something to add to the region. It takes the same values as --keep."""
 
-    def request(self, stored: MaskRequest) -> MaskRequest:
-        """Return a stored request with the options. A region replaces its region, and corrections join its own."""
+    def apply_to(self, stored: MaskRequest) -> MaskRequest:
+        """Change a stored mask by the options. A region replaces its region; --keep and --add join its own, unless "none"."""
+        no_corrections = {"keep": (), "add": ()}
         given = {name: value for name, value in vars(self).items() if name != "mask"}
-        for name in _UNCORRECTED:
-            before = () if _NONE in given[name] else getattr(stored, name)
-            given[name] = [text for text in (*before, *given[name]) if text != _NONE]
+        for name in no_corrections:
+            earlier = () if "none" in given[name] else getattr(stored, name)
+            given[name] = [text for text in (*earlier, *given[name]) if text != "none"]
         asked = MaskRequest(paths=self.mask, **given)
-        names_region = asked.model_copy(update=_UNCORRECTED) != MaskRequest()
-        return (asked if names_region else stored).model_copy(update=_UNCORRECTED).corrected(asked)
+        names_region = asked.model_copy(update=no_corrections) != MaskRequest()
+        region = asked if names_region else stored
+        return region.model_copy(update=no_corrections).corrected(asked)
 
 
 @dataclass(frozen=True)
@@ -189,24 +184,15 @@ class RecipeOptions:
     """paper-small runs the paper's method, and so do paper-256, paper-512, paper-512-uncond or a pack's folder; the three large
     packs have only run with random weights. embedded draws effects. materials paints ready materials, and paper-cpu samples new
     ones. debug is tiny and random. By default, the other options choose."""
-    prior: OwnPrior = None
+    prior: OwnModel = None
     """Run the paper's method with another diffusion model: Stable Diffusion 1 or 2, such as stabilityai/sd-turbo, or a pixel
     model of diffusers. Stable Diffusion has never run with real weights."""
-    listener: OwnListener = None
+    listener: OwnModel = None
     """Classify the sound with a CLAP model, such as laion/clap-htsat-unfused. It has only run with random weights."""
     table: Table = None
     """Your own rows for the table that maps each class of sound to an effect or a material."""
     recipe: Annotated[Path | None, option("FILE")] = None
     """The .recipe.json of an edit to run again. Other options override it."""
-
-    def assignments(self) -> list[str]:
-        """Return the settings of ``--set``, with the contents of the files that they and ``--table`` name."""
-        table = [f"sound.table={json.dumps(table_text(self.table))}"] if self.table else []
-        return [*table, *map(with_curve, self.set)]
-
-
-Also = tyro.conf.Suppress[tyro.conf.Fixed[tuple[Any, ...]]]
-"""Commands for further sounds, see :func:`in_one`."""
 
 
 @dataclass(frozen=True)
@@ -218,129 +204,141 @@ class EditOptions:
     recipe: RecipeOptions = field(default_factory=RecipeOptions)
     edit_flags: EditFlags = field(default_factory=EditFlags)
     mask_flags: MaskFlags = field(default_factory=MaskFlags)
-    also: Also = ()
+    also: Suppress[Fixed[tuple[Any, ...]]] = ()  # the options after each --and, see join_sounds
+
+    @cached_property
+    def record(self) -> Record | None:
+        """The record of the earlier edit that ``--recipe`` names; None also for a file with settings alone."""
+        return self.recipe.recipe and Record.read(self.recipe.recipe)
+
+    @cached_property
+    def _stored(self) -> dict[str, Any]:
+        """The fields of the request in ``--recipe``."""
+        return read_request(self.recipe.recipe) if self.recipe.recipe else {}
+
+    @cached_property
+    def _assignments(self) -> list[str]:
+        """All settings that are given for this sound, with the contents of the files that they name."""
+        assignments = [*flag_assignments(self.edit_flags), *flag_assignments(self.mask_flags)]
+        if self.recipe.table:
+            assignments.append(f"sound.table={json.dumps(read_table_file(self.recipe.table))}")
+        return [*assignments, *map(with_curve, self.recipe.set)]
+
+    @property
+    def _prior(self) -> str | None:
+        return self.recipe.prior or (None if self.recipe.models else self._stored.get("prior"))
+
+    @cached_property
+    def _start(self) -> Start:
+        """The models and the preset to which the options apply, on a machine that has all models."""
+        with no_collection():
+            from soundini.editing.request.default import Asked, start_of
+
+        sounds = self, *self.also
+        asked = [Asked(bool(x.recipe.sound), parse_assignments(x._assignments)) for x in sounds]
+        models, preset = self.recipe.models, self.recipe.preset
+        return start_of(asked, models, preset, has_own_parts=bool(self._prior), stored=self._stored)
+
+    def request(self, output: Path | None, layer: Path | None = None) -> EditRequest:
+        """Merge the options with the recipe file. No video or sound is decoded."""
+        options, stored = self.recipe, self._stored
+        for note in dropped_notes(dropped_from(options.recipe) if options.recipe else ()):
+            print_warning(note)
+        if "video" in stored and self.clip.start is not None:
+            stored = stored | _pin_marks(EditRequest.model_validate(stored), self.clip)
+        mask = self.mask.apply_to(MaskRequest.model_validate(stored.get("mask", {})))
+        start = self._start.here()
+        offer_models(self._prior, options.listener or stored.get("listener"))
+        fields = starting_fields(start.models, start.preset, self._prior, options.listener, stored)
+        fields["recipe"] = with_options(fields["recipe"], parse_assignments(self._assignments))
+        if self.also:
+            fields |= self._merge_added_sounds(fields["recipe"], fields.get("also", ()))
+        if output or layer:
+            fields |= {"output": output or layer, "layer": layer}
+        elif options.recipe:
+            for name in filter(None, (fields.get("output"), fields.get("layer"))):
+                _refuse_recorded_output(Path(name), options.recipe)
+        given = vars(self.clip) | {"sound": options.sound, "driven_by": options.driven_by}
+        fields |= {name: value for name, value in given.items() if value is not None}
+        _refuse_incomplete(fields)
+        request = EditRequest.model_validate(fields | {"mask": mask})
+        if options.recipe:
+            assignments = [text for sound in (self, *self.also) for text in sound._assignments]
+            request = for_other_way(request, parse_assignments(assignments))
+        if self.record is None:
+            return request
+        if request.recipe.effect.name == self.record.request.recipe.effect.name:
+            require_plugins(self.record.plugins)
+        return self.record.unpack_masks(request)
+
+    def _merge_added_sounds(self, recipe: Recipe, stored: Sequence[Any]) -> dict[str, Any]:
+        """Return the fields ``also`` and ``recipe``, which takes over the settings that all sounds share.
+
+        The options after the first ``--and`` change the recipe file's second sound, and so on.
+        """
+        assignments = (text for added in self.also for text in added._assignments)
+        recipe = override(recipe, [x for x in assignments if x.startswith(SHARED_SETTINGS)])
+        sounds = [AddedSound.model_validate(sound) for sound in stored]
+        for number, added in enumerate(self.also):
+            options = added.recipe
+            if any(
+                (options.recipe, options.preset, options.models, options.prior, options.listener)
+            ):
+                raise ConfigError(
+                    "name the recipe, the preset and the models before the first --and"
+                )
+            if number == len(sounds):
+                sounds.append(AddedSound(recipe=recipe_of_next_sound(recipe)))
+            changes = {
+                "sound": options.sound,
+                "driven_by": options.driven_by,
+                "recipe": with_options(
+                    sounds[number].recipe, parse_assignments(added._assignments)
+                ),
+                "mask": added.mask.apply_to(sounds[number].mask),
+            }
+            given = {name: value for name, value in changes.items() if value is not None}
+            sounds[number] = sound = sounds[number].model_copy(update=given)
+            if not (sound.sound or sound.recipe.effect.name or sound.recipe.guidance.words):
+                raise ConfigError("name a sound after --and, such as: --and --sound rain.wav")
+        return {"recipe": recipe, "also": sounds}
 
     def decide(self, request: EditRequest) -> EditRequest:
-        """Choose the way of each sound, and offer to download what it needs.
+        """Choose whether each sound is drawn, painted or sampled, and offer to download what that needs.
 
-        A recipe keeps its recorded ways, unless an option changes what they depend on.
+        A recorded edit keeps these *ways*, unless an option changes what they depend on.
         """
         with no_collection():
-            from soundini.cli.fetching import offer_clip, offer_method
             from soundini.editing.overview import Overview
             from soundini.editing.request.default import require_method
             from soundini.editing.way import choose_ways
 
-        record = None if self.recipe.recipe is None else Record.read(self.recipe.recipe)
-        is_recorded = record is not None and record.ways == request.ways
-        if not (
-            record and is_recorded and _what_is_asked(request) == _what_is_asked(record.request)
-        ):
+        if not (self.record and _keeps_recorded_ways(request, self.record)):
             Overview.check(request)
-            start = self._start().here(offer_method)
+            start = self._start.here(offer_method)
             if start.is_default and request.models != start.models:  # it was downloaded just now
                 request = self.request(request.output, request.layer)
             offer = None if start.fallback else offer_clip
             request = choose_ways(request, any_models=start.any_models, offer=offer)
         refuse_unread(request)
         if request.models == SMALL_PACK:
-            require_method(None if request.prior else offer_method)  # that came with the prior
+            require_method(None if request.prior else offer_method)  # offered with the prior
         return request
 
-    def announce(self, request: EditRequest, width: int = 12) -> EditRequest:
-        """Decide, and print the ways. The line also says if a plain edit lacks the paper's method."""
-        from soundini.cli.ways import print_way
-
+    def announce(self, request: EditRequest, width: int = LABEL_WIDTH) -> EditRequest:
+        """Decide the ways, and print them."""
         request = self.decide(request)
-        print_way(request, width=width, fallback=shown(self._start().here().fallback or ""))
+        print_way(request, width=width, fallback=self._start.here().fallback)
         return request
 
-    def _start(self) -> Start:
-        with no_collection():
-            from soundini.editing.request.default import Asked, start_of
 
-        options = self.recipe
-        stored = read_request(options.recipe) if options.recipe is not None else None
-        sounds = [
-            Asked(bool(x.recipe.sound), parse_assignments(_own(x))) for x in (self, *self.also)
-        ]
-        has_prior = bool(self._prior(stored or {}))
-        return start_of(
-            sounds, options.models, options.preset, has_own_parts=has_prior, stored=stored
-        )
-
-    def _prior(self, stored: Mapping[str, Any]) -> str | None:
-        return self.recipe.prior or (None if self.recipe.models else stored.get("prior"))
-
-    def request(self, output: Path | None, layer: Path | None = None) -> EditRequest:
-        """Merge the command line's settings with those of the recipe file."""
-        from soundini.cli.fetching import offer_models
-
-        options = self.recipe
-        stored = read_request(options.recipe) if options.recipe is not None else {}
-        for note in dropped_notes(dropped_from(options.recipe) if options.recipe else ()):
-            print_warning(note)
-        if "video" in stored and self.clip.start is not None:
-            stored |= _with_timed_marks(EditRequest.model_validate(stored), self.clip)
-        mask = self.mask.request(MaskRequest.model_validate(stored.get("mask", {})))
-        prior, start = self._prior(stored), self._start().here()
-        offer_models(prior, options.listener or stored.get("listener"))
-        settings = starting_fields(start.models, start.preset, prior, options.listener, stored)
-        settings["recipe"] = with_options(settings["recipe"], parse_assignments(_own(self)))
-        if self.also:
-            settings["also"] = _effects(self.also, settings)
-        asked = {
-            "video": self.clip.video,
-            "start": self.clip.start,
-            "end": self.clip.end,
-            "mask": mask,
-            "sound": options.sound,
-            "driven_by": options.driven_by,
-            "output": output or layer,
-            "layer": layer,
-        }
-        if output or layer:
-            settings.pop("layer", None)
-        elif options.recipe is not None and "output" in settings:
-            for name in {settings["output"], settings.get("layer") or settings["output"]}:
-                _refuse_output(Path(name), options.recipe)
-        settings |= {name: value for name, value in asked.items() if value is not None}
-        remedies = {
-            "video": "name the VIDEO to edit",
-            "sound": "name a sound: --sound fire.wav (or --sound self for the video's own), or an effect: --effect fire",
-            "output": "name the output: -o out.mp4",
-        }
-        if settings["recipe"].effect.name or settings["recipe"].guidance.words:
-            del remedies["sound"]
-        for name, remedy in remedies.items():
-            if not settings.get(name):
-                raise ConfigError(remedy)
-        request = EditRequest.model_validate(settings)
-        if options.recipe is None:
-            return request
-        given = [text for command in (self, *self.also) for text in _own(command)]
-        request = for_other_way(request, parse_assignments(given))
-        if (record := Record.read(options.recipe)) is None:
-            return request
-        if request.recipe.effect.name == record.request.recipe.effect.name:
-            require_plugins(record.plugins)
-        return record.unpack_masks(request)
-
-
-def _own(command: EditOptions) -> list[str]:
-    """Return all settings that are given for one sound."""
-    return [*assignments(command.edit_flags, command.mask_flags), *command.recipe.assignments()]
-
-
-def _with_timed_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:
-    """Tie the marks of a recipe to its own first frame, for another part of the same video."""
+def _pin_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:
+    """Tie the points and boxes of a recorded edit to its first frame, if the options name another part of the same video."""
     from soundini.editing.request.part import part_bounds
     from soundini.media.photograph import open_pictures
 
-    if (
-        clip.start == stored.start
-        or (clip.video or stored.video).resolve() != stored.video.resolve()
-    ):
+    is_same_video = (clip.video or stored.video).resolve() == stored.video.resolve()
+    if clip.start == stored.start or not is_same_video:
         return {}
     with open_pictures(stored.video) as video:
         first, _ = part_bounds(video, stored.start, None)
@@ -348,78 +346,31 @@ def _with_timed_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:
     return {"mask": stored.mask.marked_at(first), "also": also}
 
 
-def _what_is_asked(request: EditRequest) -> list[object]:
-    """Return all of a request on which the ways of its sounds depend."""
+def _keeps_recorded_ways(request: EditRequest, record: Record) -> bool:
     names = [n for n in setting_names(Recipe) if n in (*SUBJECTS, "seed", "method") or is_tuning(n)]
-    return [
-        (one.models, one.sound, one.mask.object, *(setting(one.recipe, name) for name in names))
-        for one in request.each
-    ]
+
+    def deciding_values(edit: EditRequest) -> list[object]:
+        return [
+            (x.models, x.sound, x.mask.object, *(setting(x.recipe, name) for name in names))
+            for x in edit.each
+        ]
+
+    is_unchanged = deciding_values(request) == deciding_values(record.request)
+    return is_unchanged and record.ways == request.ways
 
 
-def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSound]:
-    """Return the further sounds of an edit, each with its place.
-
-    The first ``--and`` changes the recipe file's second sound, and so on: what an option does not name stays as it is there.
-    Settings of the computer and the output hold for all sounds, so they go to those of the first.
-    """
-    texts = [_own(command) for command in commands]
-    shared = [text for own in texts for text in own if text.startswith(OF_ALL)]
-    settings["recipe"] = override(settings["recipe"], shared)
-    effects = [AddedSound.model_validate(stored) for stored in settings.get("also", ())]
-    for number, (command, own) in enumerate(zip(commands, texts, strict=True)):
-        options = command.recipe
-        if any((options.recipe, options.preset, options.models, options.prior, options.listener)):
-            raise ConfigError("name the recipe, the preset and the models before the first --and")
-        if number == len(effects):
-            effects.append(AddedSound(recipe=recipe_of_next_sound(settings["recipe"])))
-        effect = effects[number]
-        recipe = with_options(effect.recipe, parse_assignments(own))
-        named = {"sound": options.sound, "driven_by": options.driven_by}
-        given = {name: value for name, value in named.items() if value is not None}
-        mask = command.mask.request(effect.mask)
-        effects[number] = effect = effect.model_copy(
-            update={**given, "mask": mask, "recipe": recipe}
+def _refuse_incomplete(fields: dict[str, Any]) -> None:
+    if not fields.get("video"):
+        raise ConfigError("name the VIDEO to edit")
+    if not (fields.get("sound") or fields["recipe"].effect.name or fields["recipe"].guidance.words):
+        raise ConfigError(
+            "name a sound: --sound fire.wav (or --sound self for the video's own), or an effect: --effect fire"
         )
-        if not (effect.sound or recipe.effect.name or recipe.guidance.words):
-            raise ConfigError("name a sound after --and, such as: --and --sound rain.wav")
-    return effects
+    if not fields.get("output"):
+        raise ConfigError("name the output: -o out.mp4")
 
 
-def table_text(path: Path) -> str:
-    from soundini.sound.track.hearing import check_table
-
-    try:
-        text = read_text(path)
-    except (OSError, ValueError) as error:
-        why = error.strerror if isinstance(error, OSError) else message_of(error)
-        raise ConfigError("cannot read the table {file}: {why}", file=path, why=why) from None
-    check_table(text)
-    return text
-
-
-def in_one(commands: Sequence[Any]) -> Any:
-    """Combine the commands that ``--and`` separates. Options of the whole video may be given with any of them."""
-    if not hasattr(commands[0], "also"):
-        raise ConfigError("--and is for soundini edit and soundini preview, between two sounds")
-    return dataclasses.replace(_merged(commands), also=tuple(commands[1:]))
-
-
-def _merged(commands: Sequence[Any]) -> Any:
-    """Merge the options of the whole video into the first command, so that the last one counts."""
-    given = {}
-    for option in dataclasses.fields(commands[0]):
-        values = [getattr(command, option.name) for command in commands]
-        if option.name in ("mask", "recipe", "edit_flags", "mask_flags"):
-            continue
-        if dataclasses.is_dataclass(values[0]):
-            given[option.name] = _merged(values)
-        else:
-            given[option.name] = next((v for v in values[::-1] if v != option.default), values[0])
-    return dataclasses.replace(commands[0], **given)
-
-
-def _refuse_output(output: Path, recipe: Path) -> None:
+def _refuse_recorded_output(output: Path, recipe: Path) -> None:
     """Refuse the output that a recipe names, unless it is next to the recipe and does not exist."""
     if output.resolve().parent != recipe.resolve().parent:
         raise ConfigError(
@@ -435,28 +386,33 @@ def _refuse_output(output: Path, recipe: Path) -> None:
         )
 
 
-def shown(message: Message | str) -> str:
-    """Format a message in English, with options such as ``--heard-as rain`` or ``--set sampling.steps=8``."""
-    return message.text(_typed) if isinstance(message, Message) else message
+def read_table_file(path: Path) -> str:
+    """Return the checked text of a ``--table``."""
+    from soundini.sound.track.hearing import check_table
+
+    try:
+        text = read_text(path)
+    except (OSError, ValueError) as error:
+        why = error.strerror if isinstance(error, OSError) else message_of(error)
+        raise ConfigError("cannot read the table {file}: {why}", file=path, why=why) from None
+    check_table(text)
+    return text
 
 
-def print_warning(message: Message | str, width: int = 12) -> None:
-    print(f"{'warning':{width}}{shown(message)}", flush=True)
+def join_sounds(commands: Sequence[Any]) -> Any:
+    """Combine the commands that ``--and`` separates. Options of the whole video may be given with any of them."""
+    if not isinstance(commands[0], EditOptions):
+        raise ConfigError("--and is for soundini edit and soundini preview, between two sounds")
+    clip = _with_last_values([command.clip for command in commands])
+    return dataclasses.replace(_with_last_values(commands), clip=clip, also=tuple(commands[1:]))
 
 
-def _typed(option: Option) -> str:
-    """Spell an option for the running command. If that lacks it, name one that has it: ``soundini edit --heard-as rain``."""
-    command = running()
-    name, value = FLAG_OF.get(option.name, option.name), option.value
-    flag = "--and" if name == "also" else f"--{name.replace('_', '-')}"
-    can_be_set = option.name in FLAG_OF and "--set" in command.flags
-    if "." in name or (can_be_set and command.owner(flag)):
-        if not value:
-            return option.name
-        name, flag, value = "set", "--set", str(option)
-    elif value:
-        value = shell_command(value)
-    owner = command.owner(flag)
-    if (command.name, owner) == ("batch", "edit"):  # the options of an edit are the keys of a row
-        return f"{name}: {value}" if value else name
-    return " ".join(filter(None, (owner and f"soundini {owner}", flag, value)))
+def _with_last_values(groups: Sequence[Any]) -> Any:
+    """Return the first of some dataclasses, with each plain option from the last one that has it."""
+    given = {
+        option.name: getattr(group, option.name)
+        for group in groups
+        for option in dataclasses.fields(group)
+        if option.default not in (dataclasses.MISSING, getattr(group, option.name))
+    }
+    return dataclasses.replace(groups[0], **given)

@@ -1,4 +1,4 @@
-"""Options that are given twice. Only the last one would count, so they are refused or named."""
+"""Find options that are given twice. tyro would silently take the last one, so they are refused, or get a warning."""
 
 import re
 from collections import defaultdict
@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import fields
 from itertools import pairwise, takewhile
 
-from soundini.cli.flags import running
-from soundini.cli.options import FLAG_OF, OF_ALL, MaskOptions, RecipeOptions
+from soundini.cli.flags import FLAG_OF, SETTING_OF, running_command
+from soundini.cli.options import SHARED_SETTINGS, MaskOptions, RecipeOptions
 from soundini.errors import ConfigError, Message
 
-_ONCE = {
+_REMEDIES = {
     "--sound": "join two sounds by --and, such as: --sound fire.wav --and --sound rain.wav",
     "--effect": "join two effects by --and, such as: --effect fire --and --effect rain",
     "--region": "join two parts by a comma, such as: --region sky,ground",
@@ -23,50 +23,51 @@ _ONCE = {
 }
 """Options that people may give twice to get both, and the way to do that."""
 _REPEATABLE = {"object", "mask", "part", "keep", "add"}
-_SHORT = {"s": "sound", "m": "mask", "o": "output"}
-_OF_ONE_SOUND = {field.name for field in (*fields(MaskOptions), *fields(RecipeOptions))}
-_SETTING_OF = {flag: setting for setting, flag in FLAG_OF.items()}
+_LONG_NAMES = {"s": "sound", "m": "mask", "o": "output"}
+_PER_SOUND = {field.name for field in (*fields(MaskOptions), *fields(RecipeOptions))}
 _OPTION = re.compile(r"--?([a-z][\w-]*)(?:=(.*))?", re.DOTALL)
 
 
 def refuse_repeated(arguments: Sequence[str]) -> None:
-    for option, _ in _repeated(arguments):
-        if option in _ONCE:
-            is_lacking = any(map(running().owner, re.findall(r"--[a-z-]+", _ONCE[option])))
-            remedy = "give it once" if is_lacking else _ONCE[option]
+    for option, _ in _find_repeated(arguments):
+        if remedy := _REMEDIES.get(option):
+            if any(map(running_command().other_command_with, re.findall(r"--[a-z-]+", remedy))):
+                remedy = "give it once"
             raise ConfigError("{option} is given twice; {remedy}", option=option, remedy=remedy)
 
 
-def overridden(arguments: Sequence[str]) -> Iterator[Message]:
+def override_warnings(arguments: Sequence[str]) -> Iterator[Message]:
     """Name each option that loses a value to another one."""
-    for option, values in _repeated(arguments):
+    for option, (used, *lost) in _find_repeated(arguments):
         yield Message(
             "{option} is given twice; {used} is used, and not {lost}",
-            {"option": option, "used": values[0], "lost": ", ".join(values[1:])},
+            {"option": option, "used": used, "lost": ", ".join(lost)},
         )
 
 
-def _repeated(arguments: Sequence[str]) -> Iterator[tuple[str, list[str]]]:
-    """Yield each option that has several values for one sound or for the video, the one that counts first."""
-    given: dict[tuple[int, str], list[tuple[int, bool, int, str]]] = defaultdict(list)
+def _find_repeated(arguments: Sequence[str]) -> Iterator[tuple[str, list[str]]]:
+    """Yield each option that has several values for one sound or for the whole video, with the value that counts first."""
+    # A later sound has priority, then --set over a flag, then the later word.
+    values_by_priority: dict[tuple[int, str], dict[tuple[int, bool, int], str]] = defaultdict(dict)
     sound = 0
     words = [*takewhile("--".__ne__, arguments), ""]
-    for index, (word, following) in enumerate(pairwise(words)):
-        found = _OPTION.fullmatch(word)
-        sound += word == "--and"
-        if found is None or word == "--and":
-            continue
-        name = _SHORT.get(found[1], found[1]).replace("-", "_")
-        value = found[2] or ("" if _OPTION.fullmatch(following) else following)
-        setting = _SETTING_OF.get(name, "")
-        if is_set := name == "set":
-            setting, _, value = value.partition("=")
-            name = FLAG_OF.get(setting, "")
-        if value and name not in _REPEATABLE:
-            is_own = not setting.startswith(OF_ALL) if setting else name in _OF_ONE_SOUND
-            option = f"--{name.replace('_', '-')}" if name else setting
-            given[sound * is_own, option].append((sound, is_set, index, value))
-    for (_, option), ranked in given.items():
-        values = list(dict.fromkeys(value for *_, value in sorted(ranked, reverse=True)))
-        if len(values) > 1:
-            yield option, values
+    for index, (word, next_word) in enumerate(pairwise(words)):
+        if word == "--and":
+            sound += 1
+        elif match := _OPTION.fullmatch(word):
+            name = _LONG_NAMES.get(match[1], match[1]).replace("-", "_")
+            value = match[2] or ("" if _OPTION.fullmatch(next_word) else next_word)
+            setting = SETTING_OF.get(name, "")
+            if is_set := name == "set":
+                setting, _, value = value.partition("=")
+                name = FLAG_OF.get(setting, "")
+            if value and name not in _REPEATABLE:
+                is_shared = (
+                    setting.startswith(SHARED_SETTINGS) if setting else name not in _PER_SOUND
+                )
+                option = f"--{name.replace('_', '-')}" if name else setting
+                values_by_priority[0 if is_shared else sound, option][sound, is_set, index] = value
+    for (_, option), values in values_by_priority.items():
+        distinct = list(dict.fromkeys(values[key] for key in sorted(values, reverse=True)))
+        if len(distinct) > 1:
+            yield option, distinct

@@ -1,4 +1,4 @@
-"""``soundini settings``: every setting of a recipe, from the place where it is declared."""
+"""``soundini settings``: list every setting of a recipe, with the help that its declaration gives."""
 
 from dataclasses import dataclass
 from typing import Annotated

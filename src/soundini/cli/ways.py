@@ -1,19 +1,33 @@
-"""Print the first line of an edit: its ways and its models."""
+"""Print how an edit will be made: its ways, its mattes and its rough time. Single edits and batches share these lines.
 
+A *way* is one of the three modes of editing: the paper's method, a material or a drawn effect.
+"""
+
+from collections.abc import Sequence
+
+from soundini.cli.messages import LABEL_WIDTH, format_span, print_line, shown
 from soundini.config.recipe import Recipe
 from soundini.editing.request.edit import OWN_METHODS, EditRequest, way_of
+from soundini.editing.request.mattes import has_large_parser, needs_fine
+from soundini.errors import Message, Option
 from soundini.models.ready import READY_PACK
 
+QUICKER_CHOICES = Message(
+    "to edit only a part, use {start} and {end}; for an effect that is drawn at once, {preset}",
+    {"start": Option("start"), "end": Option("end"), "preset": Option("preset", "fast")},
+)
 
-def print_way(*requests: EditRequest, width: int = 12, fallback: str = "") -> None:
+
+def print_way(
+    *requests: EditRequest, width: int = LABEL_WIDTH, fallback: Message | None = None
+) -> None:
     """Print the way of each sound and the models: one line for each request that differs in them.
 
     Args:
-        fallback: why plain edits are drawn, for the end of the first line.
+        fallback: why the machine cannot run the paper's method, for the end of the first line.
     """
     for number, line in enumerate(dict.fromkeys(map(_describe_ways, requests))):
-        why = f"; {fallback}" if fallback and not number else ""
-        print(f"{'way':{width}}{line}{why}", flush=True)
+        print_line("way", f"{line}; {shown(fallback)}" if fallback and not number else line, width)
 
 
 def _describe_ways(request: EditRequest) -> str:
@@ -23,15 +37,34 @@ def _describe_ways(request: EditRequest) -> str:
 
 
 def _describe_way(recipe: Recipe, models: str) -> str:
-    way = way_of(recipe, models)
-    if way == "effect":
-        return "an effect, drawn"
-    if way == "material" and models == READY_PACK:
-        return "a ready material, painted"
-    if way == "material":
-        if not recipe.guidance.words:
+    match way_of(recipe, models):
+        case "effect":
+            return "an effect, drawn"
+        case "material" if models == READY_PACK:
+            return "a ready material, painted"
+        case "material" if recipe.guidance.words:
+            return "a material, sampled"
+        case "material":
             return "a material, sampled (a fire, an explosion or a storm is drawn)"
-        return "a material, sampled"
-    if recipe.method not in OWN_METHODS:
-        return f"the baseline {recipe.method}"
-    return "the paper's method"
+    return "the paper's method" if recipe.method in OWN_METHODS else f"the baseline {recipe.method}"
+
+
+def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
+    """Print which mattes are used, and how to get fine ones if the edit would take them."""
+    line = request.recipe.mattes
+    if needs_fine(request, covers_ground=covers_ground) and not has_large_parser():
+        line += "; for truer floors and figures, run: soundini weights fetch recommended"
+    print_line("mattes", line)
+
+
+def is_slow(request: EditRequest) -> bool:
+    """Return whether an edit samples frames with real networks."""
+    return "paper" in request.ways and request.models != "debug"
+
+
+def print_wait(guesses: Sequence[float]) -> None:
+    """Print how long some slow edits will take together, from the seconds of each. A guess of 0 means unknown."""
+    wait = "it may be long with these models or methods, and the first steps will tell"
+    if seconds := sum(guesses):
+        wait = f"{'roughly' if all(guesses) else 'more than'} {format_span(seconds)} without a GPU"
+    print_line("wait", f"{wait}; {shown(QUICKER_CHOICES)}")

@@ -1,22 +1,22 @@
-"""``soundini web``."""
+"""``soundini web``: check the options and the models, and then serve the web app until Ctrl-C."""
 
+from contextlib import closing
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 from tyro.conf import FlagCreatePairsOff, UseAppendAction, arg
 
-from soundini.cli.options import Device, OwnPrior, check_device, option
+from soundini.base.memory import share_one_heap
+from soundini.cli.fetching import offer_models
+from soundini.cli.options import Device, OwnModel, check_device, option
 from soundini.config.presets import PIPELINE, override, preset_of
 from soundini.editing.request.edit import preset_for
 from soundini.editing.request.starting import starting_fields
 from soundini.errors import ConfigError
 from soundini.models.config import EMBEDDED
 from soundini.models.store import SMALL_PACK
-
-if TYPE_CHECKING:
-    from soundini.web.jobs import Keep
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Web:
     """Open no browser."""
     models: Annotated[str | None, option("PACK")] = None
     """The model pack of all edits without a description. With embedded, only a form that asks for the paper's method gets it."""
-    prior: OwnPrior = None
+    prior: OwnModel = None
     """The diffusion model of the paper's method, as for soundini edit. Stable Diffusion has never run with real weights."""
     keep_days: Annotated[float | None, option("DAYS")] = None
     """Days after which an upload that nobody used, and no job needs, is deleted; by default it is kept for ever."""
@@ -56,20 +56,20 @@ class Web:
                 'the web app needs {names}, not installed here; in your clone of soundini, run: pip install ".[web]"',
                 names=" and ".join(missing),
             )
-        from soundini.base.memory import share_one_heap
-        from soundini.cli.fetching import offer_models
         from soundini.web.app import address_of, listen, make_app, open_browser, serve
         from soundini.web.guard import read_credentials, refuse_open_door
+        from soundini.web.jobs import Keep
         from soundini.web.limits import OWN_MACHINE, Limits
         from soundini.web.service import EditService
 
         credentials = read_credentials(self.auth)
         refuse_open_door(self.host, credentials)
-        keep = self._keep()
+        self._check_days()
         offer_models(self.prior)
         prior = starting_fields(prior=self.prior)["prior"]
         limits = OWN_MACHINE if credentials is None else Limits()
         models = self.models or EMBEDDED
+        # The limit on visitors must admit the server's own presets.
         presets = preset_for(models, preset_of(models)), preset_for(SMALL_PACK, PIPELINE, prior)
         size = max(limits.region_size, *(preset.region.size for preset in presets))
         limits = override(limits.replace(region_size=size), self.set)
@@ -79,27 +79,22 @@ class Web:
 
             load_encoders(models)  # missing models are reported before the server listens
         share_one_heap()
-        listener = listen(self.host, self.port)
-        with listener:
+        with listen(self.host, self.port) as socket:
+            keep = Keep(self.keep_days, self.keep_jobs_days)
             service = EditService(self.folder, limits, self.models, keep, self.device, prior)
-            address = address_of(listener)
+            address = address_of(socket)
 
-            def ready() -> None:
+            def announce() -> None:
                 print(f"the page is at {address} (Ctrl-C stops it)", flush=True)
                 if not self.no_browser:
                     open_browser(address)
 
-            try:
-                app = make_app(service, credentials, [self.host])
-                serve(app, listener, ready)
-            finally:
-                service.close()
+            with closing(service):
+                serve(make_app(service, credentials, [self.host]), socket, announce)
         print("stopped; unfinished edits can be resumed on the page when it is opened again")
         return 0
 
-    def _keep(self) -> Keep:
-        from soundini.web.jobs import Keep
-
+    def _check_days(self) -> None:
         for name, days in (
             ("--keep-days", self.keep_days),
             ("--keep-jobs-days", self.keep_jobs_days),
@@ -110,4 +105,3 @@ class Web:
                     name=name,
                     days=days,
                 )
-        return Keep(self.keep_days, self.keep_jobs_days)

@@ -7,14 +7,16 @@ from typing import Annotated
 import tyro
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
+from soundini.base.files import home_folder
 from soundini.cli.failures import Failures
+from soundini.cli.fetching import fetch, print_import
 from soundini.cli.options import Force
+from soundini.editing.request.own_files import keep_other_files
 from soundini.errors import ConfigError
+from soundini.models.store import downloads_folder, inventory, models_folder
 
 DAMAGED = 1
 """Exit code of ``weights verify`` if a file is damaged."""
-
-_Names = Positional[Annotated[tuple[str, ...], arg(metavar="NAME...")]]
 
 
 @dataclass(frozen=True)
@@ -37,7 +39,7 @@ class Verify:
 class Fetch:
     """Download and import checkpoints, after showing their purpose, licence and size."""
 
-    names: _Names
+    names: Positional[Annotated[tuple[str, ...], arg(metavar="NAME...")]]
     """``recommended`` for all that improves everyday edits and runs in this installation; names from ``weights list``; a pack:
     paper-small, paper-cpu, paper-256, paper-512, paper-512-uncond; or OWNER/MODEL on huggingface.co, for --prior or
     --listener."""
@@ -50,8 +52,6 @@ class Fetch:
     soundini_audio. Default: the first available."""
 
     def run(self) -> int:
-        from soundini.cli.fetching import fetch
-
         if not self.names:
             raise ConfigError(
                 "name the weights to fetch, or a pack: soundini weights fetch recommended"
@@ -74,23 +74,23 @@ class Import:
             raise ConfigError("name the files to import, or their folder")
         failures = Failures()
         for path in self.paths:
-            _import(path, failures)
+            _import_path(path, failures)
         return failures.exit_code
 
 
-def _import(path: Path, failures: Failures) -> None:
-    from soundini.cli.fetching import report_import
+def _import_path(path: Path, failures: Failures) -> None:
+    """Copy a file that needs no conversion, which works without torch, or else convert it."""
     from soundini.models.checkpoints.copying import copy_published
 
     with failures.reported(path):
         if copied := copy_published(path):
-            report_import(copied)
+            print_import(copied)
             return
-        from soundini.models.checkpoints.importing import checkpoints_in, import_checkpoint  # torch
+        from soundini.models.checkpoints.importing import checkpoints_in, import_checkpoint
 
         for file in checkpoints_in(path) if path.is_dir() else [path]:
             with failures.reported(file):
-                report_import(import_checkpoint(file))
+                print_import(import_checkpoint(file))
 
 
 @dataclass(frozen=True)
@@ -98,9 +98,6 @@ class Where:
     """Print the folders of the weights. $SOUNDINI_HOME changes them."""
 
     def run(self) -> int:
-        from soundini.base.files import home_folder
-        from soundini.models.store import downloads_folder, models_folder
-
         print(f"home       {home_folder()}")
         print(f"downloads  {downloads_folder()}")
         print(f"models     {models_folder()}")
@@ -121,7 +118,6 @@ class MakeRandom:
     """Replace a file that soundini did not write."""
 
     def run(self) -> int:
-        from soundini.editing.request.own_files import keep_other_files
         from soundini.models.checkpoints.importing import make_random
 
         if not self.force:
@@ -151,8 +147,6 @@ class Weights:
 
 
 def _print_inventory(*, check: bool) -> int:
-    from soundini.models.store import inventory
-
     damaged = False
     for status in inventory(check=check):
         entry = status.entry

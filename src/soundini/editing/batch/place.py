@@ -1,4 +1,7 @@
-"""The folder that a batch reads and writes: on this machine, or at any address that fsspec reaches, such as a bucket."""
+"""The *place* of a batch: the root folder that holds all its inputs and outputs, on this machine or at an address of fsspec.
+
+No path in a batch file may lead out of the root. Only the command line can name the root, so a file cannot grant itself access.
+"""
 
 import glob
 import hashlib
@@ -12,12 +15,13 @@ from pathlib import Path, PurePath, PurePosixPath, PureWindowsPath
 from typing import Any
 
 from soundini.base.files import PartialFile, delete_own, home_folder, write_whole, writing
+from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.paths import find_named, resolve_named, sidecar_path, spelled_on_disk
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError, message_of
 from soundini.media.picture_folders import is_own_picture
 
-_MARKS = ".marks"
-"""Folder in a mirror. It records the version of every file that was fetched."""
+_VERSIONS = ".marks"
+"""Folder in a mirror that records the remote version of every file that was fetched."""
 
 
 class Place:
@@ -28,24 +32,25 @@ class Place:
         root: the folder that holds every file that is read or written; None for ``folder``.
 
     Attributes:
-        called: the folder's name in messages.
+        url: the address of a :class:`RemotePlace`, and otherwise empty.
     """
+
+    url = ""
 
     def __init__(self, folder: Path, root: Path | None = None) -> None:
         self.folder = folder.resolve()
         self._root_as_given = Path(os.path.normpath((folder if root is None else root).absolute()))
         self.root = self._root_as_given.resolve()
-        self.called = str(self.folder)
 
     def input(self, text: str) -> Path:
         """Resolve a path to read. It may be a link to something in the root."""
-        path = self._seen(self._named(text))
+        path = self._absolute(self._find_moved(text))
         try:
             inside = path.resolve().is_relative_to(self.root)
         except OSError, RuntimeError:  # a circle of links
             inside = False
         if not inside:
-            raise self._outside(text)
+            raise self._outside_error(text)
         return path
 
     def inputs(self, text: str) -> list[Path]:
@@ -59,8 +64,9 @@ class Place:
         """
         paths = self.matches(text)
         if not paths:
+            called = self.url or str(self.folder)
             raise ConfigError(
-                "nothing matches {text}; paths begin at {called}", text=text, called=self.called
+                "nothing matches {text}; paths begin at {called}", text=text, called=called
             )
         return paths
 
@@ -69,7 +75,7 @@ class Place:
         path = self.input(text)
         if not glob.has_magic(text) or os.path.exists(path):  # noqa: PTH110 -- of any name
             return [path]
-        pattern = in_any_case(PurePath(resolve_named(Path(), text)).as_posix())
+        pattern = _ignore_case(PurePath(resolve_named(Path(), text)).as_posix())
         forms = {unicodedata.normalize(form, pattern) for form in ("NFC", "NFD")}
         names = {n for p in forms for n in glob.glob(p, root_dir=self.folder, recursive=True)}  # noqa: PTH207 -- absolute ones too
         paths = [self.input(name) for name in sorted(names)]
@@ -78,25 +84,31 @@ class Place:
     def output_folder(self, text: str) -> Path:
         """Resolve the folder of the outputs. No part of its path below the root may be a link."""
         _check_encoding(text)
-        folder = self._seen(text)
+        folder = self._absolute(text)
         if not folder.is_relative_to(self.root):
-            raise self._outside(text)
+            raise self._outside_error(text)
         refuse_links(folder, self.root)
         return folder
 
     def fetch(self, *paths: Path, missing_ok: bool = False) -> None:
         """Update files and folders before they are read. On this machine's disks there is nothing to do."""
 
+    def fetch_inputs(self, request: EditRequest) -> None:
+        """Update the inputs of an edit, and those of its models that are folders."""
+        models = map(Path, (request.models, request.prior, request.listener))
+        self.fetch(*dict.fromkeys(request.inputs), *filter(Path.is_absolute, models))
+
     def upload(self, *paths: Path) -> None:
         """Send finished files to the root. On this machine's disks there is nothing to do."""
 
-    def _named(self, text: str) -> str:
-        """Return the path of a file. An absolute one may have been moved together with the batch file."""
+    def _find_moved(self, text: str) -> str:
+        """Look for a file with an absolute path near the batch file too, because both may have been moved."""
         _check_encoding(text)
         is_absolute = bool(PureWindowsPath(text).anchor) and "\0" not in text
         return find_named(self.folder, text) if is_absolute else text
 
-    def _seen(self, text: str) -> Path:
+    def _absolute(self, text: str) -> Path:
+        """Return a path as it is spelled on disk. Links in it are not followed."""
         if "\0" in text:
             raise ConfigError("{text!r} is not a path", text=text)
         plain = spelled_on_disk(Path(text))
@@ -105,12 +117,12 @@ class Place:
             return self.root / path.relative_to(self._root_as_given)
         return path
 
-    def seen(self, folder: Path) -> str:
+    def name_folder(self, folder: Path) -> str:
         """Name a folder relative to the root."""
         inside = folder.is_relative_to(self.root)
         return folder.relative_to(self.root).as_posix() if inside else folder.name
 
-    def _outside(self, text: str) -> ConfigError:
+    def _outside_error(self, text: str) -> ConfigError:
         return ConfigError(
             "{text} leads out of {root}; move it there, or name a larger folder with {option}",
             text=text,
@@ -119,21 +131,19 @@ class Place:
         )
 
 
-def in_any_case(pattern: str) -> str:
+def _ignore_case(pattern: str) -> str:
     """Make a pattern ignore case, because cameras write .MP4. Parts of the path without wildcards stay as they are."""
     parts = [
-        re.sub(r"\[.*?\]|[^\W\d_]", lambda match: _both(match[0]), part)
-        if glob.has_magic(part)
-        else part
+        re.sub(r"\[.*?\]|[^\W\d_]", _either_case, part) if glob.has_magic(part) else part
         for part in pattern.split("/")
     ]
     return "/".join(parts)
 
 
-def _both(letter: str) -> str:
-    cases = {letter, letter.lower(), letter.upper()}
-    one = len(letter) == 1 and max(map(len, cases)) == 1
-    return f"[{''.join(sorted(cases))}]" if one else letter
+def _either_case(match: re.Match[str]) -> str:
+    """Turn ``a`` into ``[Aa]``. Brackets stay, and so do letters such as ß, whose capital is longer."""
+    cases = {match[0], match[0].lower(), match[0].upper()}
+    return f"[{''.join(sorted(cases))}]" if max(map(len, cases)) == 1 else match[0]
 
 
 def refuse_links(path: Path, root: Path) -> None:
@@ -167,12 +177,8 @@ def output_path(folder: Path, name: str) -> Path:
     return path
 
 
-def is_url(text: str) -> bool:
-    return "://" in text
-
-
 class RemotePlace(Place):
-    """A folder at an address. Files that are read are kept in a mirror in soundini's home.
+    """A folder at an address, such as a bucket. Its ``root`` is a *mirror*: a local copy of what is read, in soundini's home.
 
     Files are fetched when they are read, and again after they changed. Outputs are uploaded under a temporary name, and renamed
     when they are complete. Remote names that would lead out of the mirror are ignored.
@@ -189,24 +195,23 @@ class RemotePlace(Place):
                 'addresses need fsspec; in your clone of soundini, run: pip install ".[cluster]"'
             ) from None
         self.url = url.rstrip("/")
-        with self._reaching(self.url):
+        with self._reporting_errors(self.url):
             self._files, root = fsspec.url_to_fs(self.url)
         self._remote_root = root.rstrip("/")
         mirror = home_folder() / "mirrors" / hashlib.sha256(self.url.encode()).hexdigest()[:16]
         with writing(mirror):
-            (mirror / _MARKS).mkdir(parents=True, exist_ok=True)
+            (mirror / _VERSIONS).mkdir(parents=True, exist_ok=True)
         super().__init__(mirror)
-        self.called = self.url
 
     def matches(self, text: str) -> list[Path]:
         """Return the local paths of the remote files that a pattern matches. It fetches none of them."""
         path = self.input(text)
         if not glob.has_magic(text):
             return [path]
-        with self._reaching(text):
+        with self._reporting_errors(text):
             if self._files.exists(self._remote(path)):
                 return [path]
-            pattern = f"{glob.escape(self._remote_root)}/{in_any_case(self._name(path))}"
+            pattern = f"{glob.escape(self._remote_root)}/{_ignore_case(self._relative(path))}"
             paths = [path for name in self._files.glob(pattern) if (path := self._local(name))]
             neighbours = {
                 self._local(name)
@@ -215,21 +220,19 @@ class RemotePlace(Place):
             }
         return sorted(path for path in paths if sidecar_path(path) not in neighbours)
 
-    def _named(self, text: str) -> str:
+    def _find_moved(self, text: str) -> str:
         """Return the path as it is: the mirror may hold another file of that name."""
         return text
 
     def fetch(self, *paths: Path, missing_ok: bool = False) -> None:
         """Fetch what changed, and delete from the mirror what no longer exists at the address."""
         for path in paths:
-            with self._reaching(self._name(path)):
+            with self._reporting_errors(self._relative(path)):
                 self._files.invalidate_cache()  # fsspec remembers what folders held
                 if self._files.isdir(self._remote(path)):
                     names = self._files.find(self._remote(path))
                     files = {file for name in names if (file := self._local(name))}
-                    for left in set(_whole_files(path)) - files:
-                        if self._marked(left) is not None or is_own_picture(left):
-                            delete_own(left, re.escape(left.name))
+                    self._delete_stale(path, files)
                 elif self._files.exists(self._remote(path)):
                     files = {path}
                 elif missing_ok:
@@ -237,17 +240,25 @@ class RemotePlace(Place):
                     delete_own(path, re.escape(path.name))
                 else:
                     raise MediaError(
-                        "{url}/{file}: there is no such file", url=self.url, file=self._name(path)
+                        "{url}/{file}: there is no such file",
+                        url=self.url,
+                        file=self._relative(path),
                     )
                 for file in sorted(files):
                     self._fetch_file(file)
+
+    def _delete_stale(self, folder: Path, current: set[Path]) -> None:
+        for path in set(folder.rglob("*")) - current:
+            is_complete = path.is_file() and not path.name.startswith(".")  # not being fetched
+            if is_complete and (self._fetched_version(path) or is_own_picture(path)):
+                delete_own(path, re.escape(path.name))
 
     def upload(self, *paths: Path) -> None:
         """Upload files. Each appears whole or not at all."""
         for path in paths:
             target = PurePosixPath(self._remote(path))
             partial = str(target.with_name(f".{target.name}.{secrets.token_hex(4)}.part"))
-            with self._reaching(self._name(path)):
+            with self._reporting_errors(self._relative(path)):
                 # A bucket has no folders, and may refuse to make any. The upload fails if one is really missing.
                 with suppress(Exception):
                     self._files.makedirs(str(target.parent), exist_ok=True)
@@ -259,7 +270,7 @@ class RemotePlace(Place):
                         self._files.rm_file(partial)
                     raise
                 self._files.invalidate_cache()
-                self._mark(path, self._version(path))
+                write_whole(self._version_file(path), self._remote_version(path))
 
     def _rename(self, old: str, new: str) -> None:
         """Rename a remote file, and replace the one that has the new name.
@@ -280,39 +291,36 @@ class RemotePlace(Place):
         self._files.mv(old, new)
 
     def _fetch_file(self, path: Path) -> None:
-        version = self._version(path)
-        if path.is_file() and self._marked(path) == version:
+        version = self._remote_version(path)
+        if path.is_file() and self._fetched_version(path) == version:
             return
         path.parent.mkdir(parents=True, exist_ok=True)
         with PartialFile(path) as file:
             self._files.get_file(self._remote(path), str(file.partial))
             file.commit()
-        self._mark(path, version)
+        write_whole(self._version_file(path), version)
 
-    def _version(self, path: Path) -> str:
+    def _remote_version(self, path: Path) -> str:
         """Return a text that changes when the remote file changes."""
         info = self._files.info(self._remote(path))
         stamps = ("size", "ETag", "etag", "mtime", "LastModified", "updated", "created")
         return repr([str(info.get(name)) for name in stamps])
 
-    def _marked(self, path: Path) -> str | None:
+    def _fetched_version(self, path: Path) -> str | None:
         try:
-            return self._mark_of(path).read_text("utf-8")
+            return self._version_file(path).read_text("utf-8")
         except OSError:
             return None
 
-    def _mark(self, path: Path, version: str) -> None:
-        write_whole(self._mark_of(path), version)
+    def _version_file(self, path: Path) -> Path:
+        name = hashlib.sha256(self._relative(path).encode()).hexdigest()
+        return self.root / _VERSIONS / name
 
-    def _mark_of(self, path: Path) -> Path:
-        name = hashlib.sha256(self._name(path).encode()).hexdigest()
-        return self.root / _MARKS / name
-
-    def _name(self, path: Path) -> str:
+    def _relative(self, path: Path) -> str:
         return path.relative_to(self.root).as_posix()
 
     def _remote(self, path: Path) -> str:
-        name = self._name(path)
+        name = self._relative(path)
         return self._remote_root if name == "." else f"{self._remote_root}/{name}"
 
     def _local(self, name: Any) -> Path | None:
@@ -323,10 +331,10 @@ class RemotePlace(Place):
             return None
         path = Path(os.path.normpath(self.root.joinpath(*parts)))
         inside = path.is_relative_to(self.root) and path != self.root
-        return path if inside and ".." not in parts and parts[0] != _MARKS else None
+        return path if inside and ".." not in parts and parts[0] != _VERSIONS else None
 
     @contextmanager
-    def _reaching(self, what: str) -> Iterator[None]:
+    def _reporting_errors(self, what: str) -> Iterator[None]:
         try:
             yield
         except SoundiniError:
@@ -338,8 +346,3 @@ class RemotePlace(Place):
                 url=self.url,
                 why=message_of(error),
             ) from None
-
-
-def _whole_files(folder: Path) -> Iterator[Path]:
-    """Yield the files below a folder, except those that another process is fetching."""
-    return (p for p in folder.rglob("*") if p.is_file() and not p.name.startswith("."))

@@ -1,78 +1,102 @@
-"""One edit of a batch, and its result."""
+"""A row of a batch, which is one edit: what it asks for, what the check finds out about it, and its events."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from soundini.editing.request.edit import EditRequest
 from soundini.errors import Message
+from soundini.events import EditEvent
+
+
+@dataclass(frozen=True)
+class Begun:
+    """A row begins, or is resumed."""
+
+
+@dataclass(frozen=True)
+class Lost:
+    """A worker of a cluster died while it had the row."""
+
+    why: str
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """The result of a row.
+    """The last event of a row.
 
     Args:
         state: ``skipped`` rows were done before.
         seconds: wall time of the edit, with the time before it was resumed.
-        warp_ratio: warp error of the edited region over that of the source, if the record of a skipped row holds it.
-        error: why it failed; otherwise empty.
-        warnings: one line for each difference from the request.
     """
 
     state: Literal["done", "skipped", "failed"]
     seconds: float | None = None
-    warp_ratio: float | None = None
     error: str = ""
+    warnings: tuple[Message, ...] = ()
+
+
+RowEvent = Begun | Lost | EditEvent | Outcome
+
+
+class Forecast(NamedTuple):
+    """What the check finds out about a row that is still to be edited.
+
+    Args:
+        mattes: ``quick`` or ``fine``.
+        seconds: a guess of the time of the paper's method, or 0.
+        plan: a line for each passage of the sound that the paper's method will paint.
+    """
+
+    frames: int = 0
+    mattes: str = ""
+    seconds: float = 0.0
+    plan: tuple[str, ...] = ()
     warnings: tuple[Message, ...] = ()
 
 
 @dataclass(frozen=True)
 class Row:
-    """One edit of a batch.
+    """One edit of a batch. Reading the file sets the fields up to ``strength_error``, and the check sets the others.
 
     Args:
         name: its name in messages.
-        where: its place in the batch file.
-        request: the edit, with absolute paths; None if there is a ``problem`` with the row itself.
-        recipe_file: the file that its settings were read from, or None.
-        problem: why it cannot be edited, in one line, or None.
-        number: number of the edit, from 1.
-        frames: number of frames to edit; 0 before the check.
-        mattes: ``quick`` or ``fine``, as the check found them.
-        finished: the earlier result if it need not be edited again.
-        any_models: whether the models are left to soundini. The check then chooses them.
-        dropped: the settings of the row or its recipe file that no longer exist.
-        instant: the edit by the preset ``fast``, if ``request`` has the paper's method only by default. The check chooses one.
-        fallback: why the check chose that one, if the machine lacks the method.
-        refusal: what is wrong with its strength, which ``request`` replaces. It is the problem, unless an earlier result is kept.
-        again: whether an earlier result that would be kept with a warning is made again.
-        seconds: the check's guess of the time of the paper's method, or 0.
-        plan: a line for each passage that the paper's method will paint.
-        doubts: the warnings that the check has found.
+        where: its position in the batch file, such as ``jobs.csv, line 3``.
+        request: the edit, with absolute paths; None if the row could not be read.
+        recipe_file: the file that its settings were read from.
+        problem: why it cannot be edited.
+        number: counted from 1.
+        any_models: whether the row leaves the choice of the models to the check.
+        dropped: the settings of the row or of its recipe file that no longer exist.
+        drawn_request: the edit by the preset ``fast``, if ``request`` has the paper's method only by default. The check keeps
+            one of the two.
+        strength_error: why its strength is invalid. It becomes the ``problem``, unless an earlier result is kept.
+        fallback: why the check kept ``drawn_request``, if the machine lacks the paper's method.
+        finished: the earlier result, if the row need not be edited again.
     """
 
-    name: str
-    where: str
+    name: str = ""
+    where: str = ""
     request: EditRequest | None = None
     recipe_file: Path | None = None
     problem: Message | None = None
     number: int = 0
-    frames: int = 0
-    mattes: str = ""
-    finished: Outcome | None = None
     any_models: bool = False
     dropped: tuple[str, ...] = ()
-    instant: EditRequest | None = None
+    drawn_request: EditRequest | None = None
+    strength_error: Message | None = None
     fallback: Message | None = None
-    refusal: Message | None = None
-    again: bool = False
-    seconds: float = 0.0
-    plan: tuple[str, ...] = ()
-    doubts: tuple[Message, ...] = ()
+    finished: Outcome | None = None
+    forecast: Forecast = field(default_factory=Forecast)
 
     @property
     def edit(self) -> EditRequest:
         """The request of a row without a problem."""
         assert self.request is not None
         return self.request
+
+    @property
+    def edit_with_mattes(self) -> EditRequest:
+        """The request with the mattes that the check chose, in place of ``auto``."""
+        recipes = [recipe.replace(mattes=self.forecast.mattes) for recipe in self.edit.recipes]
+        return self.edit.with_recipes(recipes)

@@ -1,6 +1,5 @@
-"""Edits that can be resumed: a job is a folder with the finished part of an edit.
+"""Edits that can be resumed: a *job* is a folder with the finished part of an edit.
 
-Sampling knows nothing about folders: this package implements the sampler's ``WindowStore`` on disk. Masks and flow are not part
-of a job, because recomputing them gives the same result. Decoding starts only at frames that depend on no earlier ones, so a
-frame is the same wherever a job resumed.
+It holds a record, a log, the finished windows (groups of frames that are sampled together), and the decisions that those windows
+depend on. Masks and optical flow are not stored, because recomputing them gives the same result.
 """

@@ -1,25 +1,20 @@
-"""A job: a folder with the finished part of an edit, used by one process at a time."""
+"""Create, resume and delete a job: the folder with the finished part of an edit. One process at a time holds its lock.
 
-import contextlib
+The command line, batches and the web app all run their edits as jobs.
+"""
+
 import re
 import secrets
 from collections.abc import Generator
-from contextlib import closing
-from dataclasses import replace
+from contextlib import closing, suppress
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
 from filelock import FileLock
 
 from soundini import __version__
-from soundini.base.files import (
-    delete_own,
-    files_in,
-    home_folder,
-    rename_over,
-    take_lock,
-    writing,
-)
+from soundini.base.files import delete_own, files_in, home_folder, rename_over, take_lock, writing
 from soundini.config.migration.edits import played_silence
 from soundini.config.migration.records import ORIGINALS, dropped_notes, is_outdated
 from soundini.editing.edit import FileEdit
@@ -29,7 +24,13 @@ from soundini.editing.jobs.heard import read_decided, with_stored_hearing
 from soundini.editing.jobs.log import LOG, LOSSES, JobLog
 from soundini.editing.jobs.moved import Moves
 from soundini.editing.jobs.plans import with_stored_plan
-from soundini.editing.jobs.record import RECORD, JobRecord, differences, facts_of, read_record
+from soundini.editing.jobs.record import (
+    RECORD,
+    JobRecord,
+    changed_names,
+    read_record,
+    record_fields,
+)
 from soundini.editing.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.editing.models import weight_hashes
 from soundini.editing.request.edit import EditRequest
@@ -42,12 +43,15 @@ from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
 from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
 
-JOB_PATIENCE = 0.5
-"""Seconds to wait for a lock. Processes that check whether a job is running hold it briefly."""
+LOCK_WAIT_SECONDS = 0.5
+"""Processes that only check whether a job is running hold its lock briefly."""
 SECONDS_BETWEEN_STATES = 5.0
 _LOCK = "lock"
 _WINDOW_FILES = r"(\d{5,}|[a-z]+(-\d+){1,2})\.safetensors"
-_FILES = "|".join((*map(re.escape, (STATE, RECORD, LOG, LOSSES)), Path(RECORD).stem + ORIGINALS))
+"""Pattern for the names in the folder of windows. soundini deletes only files that it has named."""
+_JOB_FILES = "|".join(
+    (*map(re.escape, (STATE, RECORD, LOG, LOSSES)), Path(RECORD).stem + ORIGINALS)
+)
 _RESTARTED = Message(
     "another release began this job, and its work did not fit this one, so it was started again; its log is kept"
 )
@@ -64,23 +68,22 @@ def jobs_folder() -> Path:
 
 def find_job(name: str) -> Path:
     """Find the folder of a job by its path or its name."""
-    known = jobs_folder() / name
-    for folder in (known, Path(name)):
+    for folder in (jobs_folder() / name, Path(name)):
         if (folder / RECORD).is_file():
             return folder
     raise ConfigError("there is no job {name!r}; soundini jobs lists them", name=name)
 
 
+@dataclass(eq=False)
 class Job:
     """A job that this process locks until :meth:`close`, or until the process ends.
 
     Create one with :meth:`create`, :meth:`open` or :meth:`beginning`, and use it as a context manager.
     """
 
-    def __init__(self, folder: Path, record: JobRecord, lock: FileLock) -> None:
-        self.folder = folder
-        self.record = record
-        self._lock = lock
+    folder: Path
+    record: JobRecord
+    _lock: FileLock
 
     @classmethod
     def create(cls, edit: FileEdit, folder: Path | None = None) -> Job:
@@ -93,25 +96,19 @@ class Job:
             ConfigError: the folder is not empty.
             MediaError: the folder cannot be created, or the disk is full.
         """
-        folder = _new_folder(edit.request.output.stem) if folder is None else _own_folder(folder)
-        lock = _locked(folder)
+        folder = _new_folder(edit.request.output.stem) if folder is None else _claim_folder(folder)
+        lock = _take_lock(folder)
         with on_failure(lock.release):
-            _refuse_job(folder)  # another process may have created a job since the first check
-        try:
-            record = JobRecord(
-                token=secrets.token_hex(4),
-                created=_now(),
-                **facts_of(edit),
-            )
+            _refuse_existing_job(
+                folder
+            )  # another process may have created a job since the first check
+        with on_failure(lambda: delete_own(folder, _LOCK)), on_failure(lock.release):
+            record = JobRecord(token=secrets.token_hex(4), created=_now(), **record_fields(edit))
             record.write(folder)
-        except BaseException:
-            lock.release()
-            delete_own(folder, _LOCK)
-            raise
         return cls(folder, record, lock)
 
     @classmethod
-    def open(cls, folder: Path, patience: float = JOB_PATIENCE) -> Job:
+    def open(cls, folder: Path, patience: float = LOCK_WAIT_SECONDS) -> Job:
         """Open an existing job, and store its record in today's format.
 
         Args:
@@ -120,8 +117,8 @@ class Job:
         Raises:
             ConfigError: there is no job, it is damaged, or another process uses it.
         """
-        read_record(folder)
-        lock = _locked(folder, patience)
+        read_record(folder)  # so that no lock is left in a folder without a job
+        lock = _take_lock(folder, patience)
         with on_failure(lock.release):
             job = cls(folder.absolute(), read_record(folder), lock)
             if job.record.state == "done":
@@ -134,7 +131,7 @@ class Job:
 
     @classmethod
     def beginning(
-        cls, request: EditRequest, folder: Path, pack: Pack, patience: float = JOB_PATIENCE
+        cls, request: EditRequest, folder: Path, pack: Pack, patience: float = LOCK_WAIT_SECONDS
     ) -> Generator[MaskMade, None, tuple[Job, FileEdit]]:
         """Open the job of an edit in a folder, or create it.
 
@@ -157,7 +154,7 @@ class Job:
             job = cls.open(folder, patience)
             with on_failure(job.close):
                 record = job.record
-                if record.is_of(request, pack):
+                if record.fits(request, pack):
                     return job, (yield from job.preparing(pack=pack))
                 if record.state != "done" and record.versions.get("soundini") != __version__:
                     job._restart_as(request)
@@ -190,24 +187,28 @@ class Job:
         self.record.write(self.folder)
 
     def _forget_work(self, *, keeps_sites: bool = False) -> None:
-        """Delete what was sampled. This comes before a record that says so, or a kill would leave windows that do not fit it."""
+        """Delete what was sampled. Call it before the record changes, or a kill could leave windows that do not fit the record.
+
+        Args:
+            keeps_sites: whether drawn effects keep their positions.
+        """
         if keeps_sites:
             keep_only_sites(make_windows_folder(self.folder))
         _drop_work(self.folder, f"(?!{SITES}){_WINDOW_FILES}" if keeps_sites else _WINDOW_FILES)
-        delete_own(self.folder / LOSSES, _FILES)
+        delete_own(self.folder / LOSSES, _JOB_FILES)
 
     def _restart_as(self, request: EditRequest) -> None:
         self._forget_work()
-        unbegun = {"weights": {}, "versions": {}, "plugins": {}, "is_restarted": True}
-        self.update(request=request, ways=request.ways, inputs=hash_inputs(request), **unbegun)
+        reset = {"weights": {}, "versions": {}, "plugins": {}, "is_restarted": True}
+        self.update(request=request, ways=request.ways, inputs=hash_inputs(request), **reset)
 
     def preparing(
         self, output: Path | None = None, pack: Pack | None = None, moved_to: Path | None = None
     ) -> Generator[MaskMade, None, FileEdit]:
         """Prepare the rest of the edit. Stop iterating to cancel.
 
-        If the job was started with other weights of soundini, the finished part is kept, and the current weights do the rest. The
-        notes of the edit report this, and packages whose version differs.
+        If an update has changed soundini's own weights, the finished part is kept, and the new weights do the rest. The notes of
+        the edit report this, and name the packages whose version has changed.
 
         Args:
             output: a new path for the video, or None to keep the job's.
@@ -217,46 +218,44 @@ class Job:
         record = self.record
         require_plugins(record.plugins)
         moves = Moves.search(record.request, record.inputs, self.folder, moved_to)
-        request = moves.of_request(record.request)
-        inputs = moves.of_hashes(record.inputs)
+        request, inputs = moves.update_request(record.request), moves.update_hashes(record.inputs)
         if output is not None:
-            place = output.absolute()
-            layer = request.layer if request.has_film else place
-            request = request.model_copy(update={"output": place, "layer": layer})
-        self._refuse(differences(inputs, hash_inputs(request)))
+            layer = request.layer if request.has_film else output.absolute()
+            request = request.model_copy(update={"output": output.absolute(), "layer": layer})
+        self._refuse_changes(changed_names(inputs, hash_inputs(request)))
         numbers = range(len(request.each))
         decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
-        begun = keeping_silence(request) if played_silence(record.versions) else request
-        edit = yield from preparing_edit(begun, pack, decided=decided)
+        as_begun = keeping_silence(request) if played_silence(record.versions) else request
+        edit = yield from preparing_edit(as_begun, pack, decided=decided)
         notes = [*moves.notes, *edit.notes, *dropped_notes(record.dropped)]
         with on_failure(edit.close):
             if record.versions:
                 weights = weight_hashes(edit.pack, *edit.request.recipes)
                 notes += self._check_weights(edit.pack, weights, has_heard=all(decided))
-                notes += _updates(record.versions, edit.versions)
+                notes += _report_updates(record.versions, edit.versions)
                 if weights != record.weights or request != record.request:
                     self.update(request=request, weights=weights, inputs=inputs)
             else:
-                self.update(**facts_of(edit))
+                self.update(**record_fields(edit))
         return replace(edit, notes=(*notes, *[_RESTARTED] * record.is_restarted))
 
     def _check_weights(
         self, pack: Pack, weights: dict[str, str], *, has_heard: bool
     ) -> list[Message]:
         """Refuse weights that the user has changed, and say so if soundini's own have."""
-        changed = differences(self.record.weights, weights)
-        self._refuse([name for name in changed if not pack.is_shipped(name)])
-        # What was heard is stored, or heard again by the same ear, and so are its phrases.
-        if not {*changed} - {*(OWN_ENCODERS if has_heard else [OWN_SOUND_ENCODER])}:
+        changed = changed_names(self.record.weights, weights)
+        self._refuse_changes([name for name in changed if not pack.is_shipped(name)])
+        # The encoders no longer matter once their results are stored.
+        if {*changed} <= {*(OWN_ENCODERS if has_heard else [OWN_SOUND_ENCODER])}:
             return []
-        delete_own(self.folder / STATE, _FILES)  # each window needs a single set of weights
+        delete_own(self.folder / STATE, _JOB_FILES)  # each window needs a single set of weights
         return [
             Message(
                 "soundini has other models than when the job began; the finished part is kept, and they do the rest"
             )
         ]
 
-    def _refuse(self, changed: list[str]) -> None:
+    def _refuse_changes(self, changed: list[str]) -> None:
         if len(changed) == 1:
             raise ConfigError(
                 "{changed} changed since the job {job} began; restore it, or start a new edit",
@@ -286,59 +285,54 @@ class Job:
         Yields:
             The events of :func:`soundini.editing.files.run_edit`, without those of steps and windows that were finished before.
         """
-        with JobLog(self.folder) as log:
-            try:
-                if self.record.state != "open":
-                    self.update(state="open", error="", ended="")
-                log.report("begun")
-                files = WindowFiles(
-                    self.folder,
-                    self.record.token,
-                    seconds_between_states,
-                    lambda sentence: log.report("damaged", what=sentence),
-                )
-                edit = self.as_stored(edit)
-                with closing(run_edit(edit, files, self.record.token)) as events:
-                    for event in events:
-                        if isinstance(event, StepDone):
-                            log.add(event)
-                        elif isinstance(event, FileDone):
-                            log.report("done", seconds=round(event.seconds, 2))
-                            self.update(state="done", ended=_now())
-                            _drop_work(self.folder)
-                        yield event
-            except BaseException as error:
-                stopped = isinstance(error, GeneratorExit | KeyboardInterrupt)
-                if not (stopped and self.record.state == "done"):
-                    self._note_end(log, None if stopped else error)
-                raise
+        log, token = JobLog(self.folder), self.record.token
+
+        def report_damage(sentence: str) -> None:
+            log.report("damaged", what=sentence)
+
+        try:
+            if self.record.state != "open":
+                self.update(state="open", error="", ended="")
+            log.report("begun")
+            files = WindowFiles(self.folder, token, seconds_between_states, report_damage)
+            with closing(run_edit(self.as_stored(edit), files, token)) as events:
+                for event in events:
+                    if isinstance(event, StepDone):
+                        log.add_losses(event)
+                    elif isinstance(event, FileDone):
+                        log.report("done", seconds=round(event.seconds, 2))
+                        self.update(state="done", ended=_now())
+                        _drop_work(self.folder)
+                    yield event
+        except BaseException as error:
+            with suppress(Exception):  # such as a full disk, which may be why the edit ended
+                self._record_end(log, error)
+            raise
 
     def as_stored(self, edit: FileEdit) -> FileEdit:
-        """Return an edit with the hearing, the cue sheets and the plans with which the job began. A new job stores them."""
+        """Return an edit with the sound classes, cue sheets and plans with which the job began. A new job stores them."""
         folder = make_windows_folder(self.folder)
         passes = []
         for number, planned in enumerate(edit.passes):
-            one = with_stored_hearing(planned, folder, number)
-            cues = stored_cues(one.cues, folder, number)
-            first, *others = (
-                with_stored_plan(stem.cued(cues), folder, f"{number}-{n}" if n else str(number))
-                for n, stem in enumerate(one.stems)
-            )
-            passes.append(replace(first, others=tuple(others)))
+            sound_pass = with_stored_hearing(planned, folder, number)
+            cues = stored_cues(sound_pass.cues, folder, number)
+            stems = []
+            for n, stem in enumerate(sound_pass.stems):
+                name = f"plan-{number}-{n}" if n else f"plan-{number}"
+                stems.append(with_stored_plan(stem.cued(cues), folder / f"{name}.safetensors"))
+            passes.append(replace(stems[0], others=tuple(stems[1:])))
         return replace(edit, passes=tuple(passes))
 
-    def _note_end(self, log: JobLog, error: BaseException | None) -> None:
-        """Record how an attempt ended, if possible."""
-        with contextlib.suppress(Exception):  # such as a full disk, which may be why it ended
-            if error is None:
-                log.report("stopped")
-                return
+    def _record_end(self, log: JobLog, error: BaseException) -> None:
+        if not isinstance(error, GeneratorExit | KeyboardInterrupt):
             sentence = " ".join(str(error).split()) or type(error).__name__
             self.update(state="failed", error=sentence, ended=_now())
             log.report("failed", error=sentence)
+        elif self.record.state != "done":
+            log.report("stopped")
 
 
-def _updates(before: dict[str, str], installed: dict[str, str]) -> list[Message]:
+def _report_updates(before: dict[str, str], installed: dict[str, str]) -> list[Message]:
     """Say which packages have another version than when a job began."""
     changes = ", ".join(
         f"{package} {version} -> {installed.get(package)}"
@@ -351,7 +345,7 @@ def _updates(before: dict[str, str], installed: dict[str, str]) -> list[Message]
 
 def _is_unreadable(folder: Path) -> bool:
     """Return whether a folder holds work whose record is damaged or missing."""
-    if not folder.is_dir() or not any(map(is_foreign, files_in(folder))):
+    if not folder.is_dir() or not any(map(blocks_new_job, files_in(folder))):
         return False
     try:
         read_record(folder)
@@ -362,7 +356,7 @@ def _is_unreadable(folder: Path) -> bool:
 
 def _set_aside(folder: Path, patience: float) -> Message:
     """Rename the folder of a job that nobody uses, and say so."""
-    _locked(folder, patience).release()
+    _take_lock(folder, patience).release()
     aside = folder.with_name(f"{folder.name}-unreadable-{secrets.token_hex(2)}")
     with writing(aside):
         rename_over(folder, aside)
@@ -374,14 +368,14 @@ def _set_aside(folder: Path, patience: float) -> Message:
 
 def delete_job(folder: Path) -> None:
     """Delete a job's files and unfinished output, and its folder if it is then empty."""
-    lock = _locked(folder)
+    lock = _take_lock(folder)
     try:
-        with contextlib.suppress(ConfigError):  # a damaged record does not name the output
+        with suppress(ConfigError):  # a damaged record does not name the output
             record = read_record(folder)
             for output in record.request.written:
                 drop_unfinished(output, record.token)
         _drop_work(folder)
-        delete_own(folder, _FILES)
+        delete_own(folder, _JOB_FILES)
     finally:
         lock.release()
     delete_own(folder, _LOCK)
@@ -391,20 +385,19 @@ def _drop_work(folder: Path, window_files: str = _WINDOW_FILES) -> None:
     """Delete the finished windows and the state, not the record."""
     delete_own(folder / WINDOWS, window_files)
     for path in (folder / STATE, *folder.glob(".*.part*")):
-        delete_own(path, _FILES)
+        delete_own(path, _JOB_FILES)
 
 
 def is_running(folder: Path) -> bool:
     try:
-        _locked(folder).release()
+        with suppress(MediaError):  # the job of another user
+            _take_lock(folder).release()
     except ConfigError:
         return True
-    except MediaError:  # the job of another user
-        return False
     return False
 
 
-def _locked(folder: Path, patience: float = JOB_PATIENCE) -> FileLock:
+def _take_lock(folder: Path, patience: float = LOCK_WAIT_SECONDS) -> FileLock:
     held = Message(
         "another process is working on the job {job}; wait for it, or stop it first",
         {"job": folder.name},
@@ -423,10 +416,11 @@ def _new_folder(stem: str) -> Path:
                 return folder
 
 
-def _own_folder(folder: Path) -> Path:
-    _refuse_job(folder)
+def _claim_folder(folder: Path) -> Path:
+    """Check and create a folder that the user has named for a job."""
+    _refuse_existing_job(folder)
     with writing(folder / RECORD):
-        if folder.is_symlink() or (folder.exists() and any(map(is_foreign, files_in(folder)))):
+        if folder.is_symlink() or (folder.exists() and any(map(blocks_new_job, files_in(folder)))):
             raise ConfigError(
                 "{folder} is not an empty folder; choose another for the job", folder=folder
             )
@@ -434,7 +428,7 @@ def _own_folder(folder: Path) -> Path:
     return folder.absolute()
 
 
-def _refuse_job(folder: Path) -> None:
+def _refuse_existing_job(folder: Path) -> None:
     if (folder / RECORD).exists():
         raise ConfigError(
             "{folder} already has a job; resume it with soundini resume {same}, or choose another "
@@ -444,7 +438,7 @@ def _refuse_job(folder: Path) -> None:
         )
 
 
-def is_foreign(path: Path) -> bool:
+def blocks_new_job(path: Path) -> bool:
     """Return whether a file prevents a new job in its folder.
 
     The lock and partial records do not, because a killed process can leave them.

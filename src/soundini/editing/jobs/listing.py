@@ -1,34 +1,35 @@
 """List the jobs of a folder, with their state, progress and size."""
 
 import re
+import time
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import Literal
 
 from soundini.base.files import files_in
-from soundini.editing.jobs.job import is_foreign, is_running
+from soundini.editing.jobs.job import blocks_new_job, is_running
 from soundini.editing.jobs.log import LOG, last_step
 from soundini.editing.jobs.record import RECORD, JobRecord, read_record
 from soundini.errors import ConfigError, NewerFormatError
 from soundini.media.containers import read_at
 
-_MARKS = {
+_SIGNATURES = {
     RECORD: rb'"token": "[0-9a-f]{8}",\s*"created": |"created": "[^"]*",\s*"request": \{\s*"video": ',
     LOG: rb'\A\{"time": "[\d:.T-]{23}\+00:00", "event": ',
 }
-"""How files of a job begin, even if they are damaged further on."""
+"""Patterns for the first bytes of a job's files, which identify them even if they are damaged further on."""
 
 
 @dataclass(frozen=True)
 class JobStatus:
-    """A job in a list.
+    """What ``soundini jobs`` shows of a job.
 
     Args:
         state: ``interrupted`` if it was stopped or killed, ``damaged`` if its record cannot be read, ``newer`` if a later
             release wrote it.
         record: the job's record, or None if it cannot be read.
-        steps: finished network evaluations.
+        progress: the share of its sampling steps that is done. A job without steps has 0 until it ends.
         age: seconds since it was created.
         size: bytes on disk.
     """
@@ -36,7 +37,7 @@ class JobStatus:
     folder: Path
     state: Literal["running", "interrupted", "done", "failed", "damaged", "newer"]
     record: JobRecord | None
-    steps: int
+    progress: float
     age: float
     size: int
 
@@ -46,32 +47,14 @@ class JobStatus:
         try:
             record = read_record(folder)
         except ConfigError as error:
-            age = datetime.now(UTC).timestamp() - folder.stat().st_mtime
-            return cls(
-                folder,
-                "newer" if isinstance(error, NewerFormatError) else "damaged",
-                None,
-                0,
-                age,
-                size,
-            )
-        age = (datetime.now(UTC) - datetime.fromisoformat(record.created)).total_seconds()
+            state = "newer" if isinstance(error, NewerFormatError) else "damaged"
+            return cls(folder, state, None, 0.0, time.time() - folder.stat().st_mtime, size)
+        age = time.time() - datetime.fromisoformat(record.created).timestamp()
         if record.state == "done":
-            state = "done"
-        elif is_running(folder):
-            state = "running"
-        else:
-            state = "failed" if record.state == "failed" else "interrupted"
-        return cls(folder, state, record, last_step(folder), age, size)
-
-    @property
-    def progress(self) -> float:
-        """Share of the finished steps. Without steps, 0 until the end."""
-        if self.record is None:
-            return 0.0
-        if self.state == "done" or self.record.steps == 0:
-            return float(self.state == "done")
-        return min(1.0, self.steps / self.record.steps)
+            return cls(folder, "done", record, 1.0, age, size)
+        state = "failed" if record.state == "failed" else "interrupted"
+        progress = min(1.0, last_step(folder) / record.steps) if record.steps else 0.0
+        return cls(folder, "running" if is_running(folder) else state, record, progress, age, size)
 
 
 def list_jobs(folder: Path) -> list[JobStatus]:
@@ -90,8 +73,8 @@ def _is_job(folder: Path) -> bool:
     """
     if folder.is_symlink() or not folder.is_dir():
         return False
-    for name, mark in _MARKS.items():
-        if (folder / name).is_file() and re.search(mark, read_at(folder / name, 0, 256)):
+    for name, signature in _SIGNATURES.items():
+        if (folder / name).is_file() and re.search(signature, read_at(folder / name, 0, 256)):
             return True
     files = files_in(folder)
-    return bool(files) and not any(map(is_foreign, files))
+    return bool(files) and not any(map(blocks_new_job, files))

@@ -1,4 +1,4 @@
-"""Find the files of a job again, after their folder was renamed or moved."""
+"""Find the inputs of a resumed job again, after their folder was renamed or moved."""
 
 import os
 from collections.abc import Iterator, Mapping
@@ -15,31 +15,33 @@ from soundini.errors import ConfigError, MediaError, Message, Option
 
 @dataclass(frozen=True)
 class Moves:
-    """The new path of each input that is no longer at its place."""
+    """The new path of each input that was moved, by its old path."""
 
     found: Mapping[Path, Path]
 
     @classmethod
     def search(
-        cls, request: EditRequest, hashes: Mapping[str, str], job: Path, named: Path | None
+        cls, request: EditRequest, hashes: Mapping[str, str], job: Path, moved_to: Path | None
     ) -> Moves:
         """Search for the missing inputs of a job. A file with the recorded content is preferred to one with the same name.
 
         Args:
             hashes: SHA-256 of every input file when the job began, by its path.
             job: the job's folder.
-            named: the folder that has the inputs now, if the user names one.
+            moved_to: the folder that has the inputs now, if the user names one.
 
         Raises:
             MediaError: an input is not found.
         """
-        if named is not None and not named.is_dir():
-            raise MediaError("{folder}: no such folder; name the one with the inputs", folder=named)
-        here = (named or Path.cwd()).absolute()
+        if moved_to is not None and not moved_to.is_dir():
+            raise MediaError(
+                "{folder}: no such folder; name the one with the inputs", folder=moved_to
+            )
+        here = (moved_to or Path.cwd()).absolute()
         found = {}
         for old in dict.fromkeys(path for path in request.inputs if not path.exists()):
-            places = _places(old, here, job, any_name=named is not None)
-            same = (new for new in places if _has_content(new, old, hashes))
+            candidates = _candidates(old, here, job, any_name=moved_to is not None)
+            same = (new for new in candidates if _has_content(new, old, hashes))
             found[old] = next(same, Path(find_named(here, str(old))))
             if not found[old].exists():
                 raise MediaError(
@@ -55,24 +57,26 @@ class Moves:
         folders = dict.fromkeys(new.parent for new in self.found.values())
         return [Message("the moved inputs are in {folder}", {"folder": f}) for f in folders]
 
-    def of_hashes(self, hashes: Mapping[str, str]) -> dict[str, str]:
+    def update_hashes(self, hashes: Mapping[str, str]) -> dict[str, str]:
         """Return the hashes of input files by their new paths."""
-        return {str(_below(Path(name), self.found)): digest for name, digest in hashes.items()}
+        return {
+            str(_follow_moves(Path(name), self.found)): digest for name, digest in hashes.items()
+        }
 
-    def of_request(self, request: EditRequest) -> EditRequest:
+    def update_request(self, request: EditRequest) -> EditRequest:
         """Return a request with the new paths. Outputs and models move along if their folder is gone.
 
         Outputs stay if they would replace a file that soundini did not write.
         """
         if not self.found:
             return request
-        folders = dict(_differing_parts(old, new) for old, new in self.found.items())
+        folders = dict(_moved_folder(old, new) for old, new in self.found.items())
 
         def moved(name: str) -> str:
             path = Path(name)
             if path in self.found or path.parent.is_dir():
                 return str(self.found.get(path, path))
-            return str(_below(Path(os.path.normpath(path)), folders))
+            return str(_follow_moves(Path(os.path.normpath(path)), folders))
 
         changed = request.with_paths(moved)
         try:
@@ -83,21 +87,25 @@ class Moves:
         return changed
 
 
-def _places(old: Path, here: Path, job: Path, *, any_name: bool) -> Iterator[Path]:
-    """Yield where an input may be now: near a folder or the job, or in a renamed folder."""
+def _candidates(old: Path, here: Path, job: Path, *, any_name: bool) -> Iterator[Path]:
+    """Yield where an input may be now: near ``here`` or the job, or in a renamed folder.
+
+    Args:
+        any_name: whether the file itself may have been renamed.
+    """
     for folder in (here, job.parent):
         yield Path(find_named(folder, str(old)))
-    kept = next((parent for parent in old.parents if parent.exists()), old.parent)
-    below_renamed = old.relative_to(kept).parts[1:]
+    ancestor = next((parent for parent in old.parents if parent.exists()), old.parent)
+    below_renamed = old.relative_to(ancestor).parts[1:]
     if below_renamed:
-        yield from (folder.joinpath(*below_renamed) for folder in _content(kept))
-    for path in _content(here):
+        yield from (folder.joinpath(*below_renamed) for folder in _list_folder(ancestor))
+    for path in _list_folder(here):
         yield path / old.name
         if any_name and path.suffix == old.suffix:
             yield path
 
 
-def _content(folder: Path) -> list[Path]:
+def _list_folder(folder: Path) -> list[Path]:
     with suppress(OSError):
         return files_in(folder)
     return []
@@ -115,7 +123,7 @@ def _has_content(new: Path, old: Path, hashes: Mapping[str, str]) -> bool:
     return False
 
 
-def _differing_parts(old: Path, new: Path) -> tuple[Path, Path]:
+def _moved_folder(old: Path, new: Path) -> tuple[Path, Path]:
     """Return the folder that was moved with a file, before and after."""
     old, new = Path(os.path.normpath(old.parent)), new.parent
     while old.name and old.name == new.name and not old.parent.exists():
@@ -123,7 +131,7 @@ def _differing_parts(old: Path, new: Path) -> tuple[Path, Path]:
     return old, new
 
 
-def _below(path: Path, moves: Mapping[Path, Path]) -> Path:
-    """Return the new place of a path that is one of the moved ones, or lies in one."""
+def _follow_moves(path: Path, moves: Mapping[Path, Path]) -> Path:
+    """Return the new path of a file that was moved itself or with a folder, and any other path as it is."""
     moved = (new / path.relative_to(old) for old, new in moves.items() if path.is_relative_to(old))
     return next(moved, path)

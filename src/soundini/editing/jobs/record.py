@@ -1,4 +1,4 @@
-"""The record of a job: its edit, and all that the result depends on."""
+"""Read and write ``job.json``, the record of a job. A resumed job is compared with it."""
 
 from datetime import datetime
 from pathlib import Path
@@ -8,12 +8,7 @@ from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from soundini.base.settings_files import read_json
 from soundini.config.migration.edits import as_meant_then
-from soundini.config.migration.records import (
-    FORMAT,
-    migrate,
-    refuse_newer,
-    write_record,
-)
+from soundini.config.migration.records import FORMAT, migrate, refuse_newer, write_record
 from soundini.editing.edit import FileEdit
 from soundini.editing.models import weight_hashes
 from soundini.editing.request.edit import EditRequest, Way
@@ -25,17 +20,17 @@ RECORD = "job.json"
 
 
 class JobRecord(BaseModel):
-    """``job.json``: the edit of a job, and everything its result depends on.
+    """The edit of a job, and everything that its result depends on.
 
     Args:
         format: see :data:`soundini.config.migration.records.FORMAT`.
         token: identifier of the job, which stays when its folder is renamed.
         created: UTC time, ISO 8601.
         request: the edit, with absolute paths.
-        ways: the way of each sound.
+        ways: for each sound, whether it is drawn, painted as a material, or sampled.
         inputs: SHA-256 of every input file.
         weights: SHA-256 of every weight file.
-        versions: versions of all packages that influence the output. There are none while it waits to start again.
+        versions: versions of all packages that influence the output. Empty while the job waits to start again.
         plugins: the effects from other packages, by their names.
         steps: total number of network evaluations.
         state: ``open``, ``failed`` if the last attempt ended with an error, or ``done``.
@@ -66,7 +61,7 @@ class JobRecord(BaseModel):
 
     @field_validator("created")
     @classmethod
-    def _is_a_moment(cls, value: str) -> str:
+    def _has_time_zone(cls, value: str) -> str:
         if datetime.fromisoformat(value).tzinfo is None:
             raise ValueError("the time zone is missing")
         return value
@@ -82,14 +77,14 @@ class JobRecord(BaseModel):
     def write(self, folder: Path) -> None:
         write_record(folder / RECORD, self.model_dump_json(indent=1) + "\n")
 
-    def is_of(self, request: EditRequest, pack: Pack) -> bool:
+    def fits(self, request: EditRequest, pack: Pack) -> bool:
         """Return whether this job can be resumed for a request, also after an update of soundini."""
-        pack = pack.with_sound_encoder(self.request.recipe.joint.sound_encoder)
-        changed = differences(self.weights, weight_hashes(pack, *request.recipes))
         if len(request.also) != len(self.request.also):
             return False
+        pack = pack.with_sound_encoder(self.request.recipe.joint.sound_encoder)
+        changed = changed_names(self.weights, weight_hashes(pack, *request.recipes))
         pairs = zip(request.recipes, self.request.recipes, strict=True)
-        meant = [as_meant_then(ours, begun, self.versions) for ours, begun in pairs]
+        meant = [as_meant_then(asked, recorded, self.versions) for asked, recorded in pairs]
         return (
             request.with_recipes(meant).is_same(self.request)
             and all(pack.is_shipped(name) for name in changed)
@@ -120,7 +115,7 @@ def read_record(folder: Path) -> JobRecord:
         ) from None
 
 
-def facts_of(edit: FileEdit) -> dict[str, Any]:
+def record_fields(edit: FileEdit) -> dict[str, Any]:
     """Return the fields of a record that come from its prepared edit."""
     return {
         "request": edit.request.absolute(),
@@ -130,11 +125,11 @@ def facts_of(edit: FileEdit) -> dict[str, Any]:
         "versions": edit.versions,
         "plugins": edit.plugins,
         "frames": len(edit.frames),
-        "windows": sum(one.windows for one in edit.stems),
+        "windows": sum(stem.windows for stem in edit.stems),
         "steps": edit.steps,
     }
 
 
-def differences(before: dict[str, str], now: dict[str, str]) -> list[str]:
+def changed_names(before: dict[str, str], now: dict[str, str]) -> list[str]:
     """List the names whose hashes differ or are missing, sorted."""
     return sorted(name for name in before | now if before.get(name) != now.get(name))

@@ -12,8 +12,8 @@ from typing import Any
 from soundini.errors import ConfigError, message_of
 
 AUTO = "auto"
-_CONNECT_TIMEOUT = 10.0  # seconds
-QUIET = {
+_CONNECT_TIMEOUT_SECONDS = 10.0
+RAY_ENVIRONMENT = {
     "RAY_USAGE_STATS_ENABLED": "0",  # Ray sends no statistics
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",  # no warning, because soundini hides the GPUs itself
     "RAY_ENABLE_UV_RUN_RUNTIME_ENV": "0",  # under uv run, Ray would upload the current folder
@@ -30,7 +30,7 @@ def connected(address: str) -> Iterator[None]:
         address: ``ray://HOST:10001``, ``HOST:6379`` or ``auto``. ``auto`` is the cluster that this machine belongs to
             (``$RAY_ADDRESS``, or one started by ``ray start``), or else a new one on this machine alone.
     """
-    for name, value in QUIET.items():
+    for name, value in RAY_ENVIRONMENT.items():
         os.environ.setdefault(name, value)
     try:
         import ray
@@ -73,7 +73,7 @@ def _check_reachable(address: str) -> None:
     if not colon or not port.isdecimal():
         return  # Ray reports what is wrong with the address
     try:
-        socket.create_connection((host.strip("[]"), int(port)), _CONNECT_TIMEOUT).close()
+        socket.create_connection((host.strip("[]"), int(port)), _CONNECT_TIMEOUT_SECONDS).close()
     except (OSError, OverflowError) as error:
         raise ConfigError(
             "no Ray cluster answers at {address} ({why}); look whether it runs, and how this machine "
@@ -97,7 +97,7 @@ class WorkerNeeds:
     gpus: float = 0.0
     memory: int = 3 * 10**9
 
-    def fitting(self, nodes: Sequence[Mapping[str, Any]]) -> int:
+    def count_workers(self, nodes: Sequence[Mapping[str, Any]]) -> int:
         """Return the number of workers that fit on idle nodes."""
         needs = {"CPU": self.cpus, "GPU": self.gpus, "memory": self.memory}
         return sum(

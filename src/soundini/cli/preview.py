@@ -1,0 +1,91 @@
+"""Edit a few frames for ``soundini preview``, as the whole edit would. Of a long video, only excerpts around them are read."""
+
+from collections.abc import Sequence
+from contextlib import closing
+
+import numpy as np
+
+from soundini.cli.files import spread_indices
+from soundini.cli.job import prepare
+from soundini.cli.messages import print_warning
+from soundini.cli.sounds import print_sounds
+from soundini.editing.edit import FileEdit
+from soundini.editing.overview import Overview
+from soundini.editing.request.edit import EditRequest
+from soundini.errors import MaskError
+from soundini.events import EditDone, FrameDone
+from soundini.sound.track.onsets import least_strength
+
+_FLASH_SECONDS = 0.2
+"""Time after an onset in which its flash hides the rest of the effect."""
+_PEAK_SECONDS = 0.5
+"""Time after an onset within which its sound is loudest."""
+_COVER_SECONDS = 1.0
+"""Time in which a material rises over its object."""
+_WEIGHT_WITHOUT_ONSET = 2**-4
+"""Weight of frames that are far from the onsets that the user gave."""
+
+type Previews = list[tuple[np.ndarray, np.ndarray, int]]
+"""For each frame its source, its edit and its number in the video."""
+
+
+def edit_few_frames(request: EditRequest, count: int, *, exact: bool) -> Previews:
+    """Edit some frames where the sound is loudest. With ``exact``, the whole video is read."""
+    excerpts = [None] if exact else Overview.of(request).around_loudest(count)
+    try:
+        return _edit_excerpts(request, excerpts, count if len(excerpts) == 1 else 1)
+    except MaskError:  # the mask may be empty around the loudest moments
+        return _edit_excerpts(request, [None], count)
+
+
+def _edit_excerpts(request: EditRequest, excerpts: Sequence[range | None], count: int) -> Previews:
+    """Edit ``count`` frames of each excerpt, where None is the whole video. Print the warnings that hold for all."""
+    previews: Previews = []
+    warnings: list[set[str]] = []
+    pack = None
+    for excerpt in excerpts:
+        with closing(prepare(request, pack, excerpt)) as edit:
+            pack, request = edit.pack, edit.request
+            if not previews:
+                print_sounds(edit)
+            if not previews and excerpt is not None and _chooses_places(edit):
+                print_warning(
+                    "only a few seconds were read, so the edit may put the effect at another place; "
+                    "--exact reads the whole video"
+                )
+            short_edit = edit.cut(_choose_frames(edit, count), neighbours=False)
+            sources, edited = [frame.rgb for frame in short_edit.sources()], []
+            for event in short_edit.run(sources):
+                if isinstance(event, FrameDone):
+                    edited.append(event.rgb)
+                elif isinstance(event, EditDone):
+                    warnings.append(set(event.warnings))
+        upright = edit.info.as_shown
+        previews += zip(map(upright, sources), map(upright, edited), short_edit.frames, strict=True)
+    for warning in set.intersection(*warnings):
+        print_warning(warning)
+    return previews
+
+
+def _chooses_places(edit: FileEdit) -> bool:
+    """Return whether the position of an effect depends on the whole shot."""
+    pairs = zip(edit.passes, edit.request.each, strict=True)
+    return any(sound_pass.cues.layouts and not x.mask.has_region for sound_pass, x in pairs)
+
+
+def _choose_frames(edit: FileEdit, count: int) -> list[int]:
+    """Choose frames with a mask: several spread evenly, or the one in which the sound's loudest moment is best seen."""
+    first_pass = edit.passes[0]
+    cues = first_pass.cues
+    masked = [i for i, box in enumerate(first_pass.region.bounds) if box is not None]
+    if count > 1:
+        return [masked[i] for i in spread_indices(len(masked), count)]
+    # Where the user has deleted an onset, the sound is loud and nothing is seen.
+    level = edit.track.strength * (least_strength(first_pass.driver) + _WEIGHT_WITHOUT_ONSET)
+    loudest = max(masked, key=lambda i: float(level[i]))
+    follows_onsets = any(effect.strikes for effect in cues.effects.values())
+    if follows_onsets and cues.ages[loudest] < _PEAK_SECONDS:
+        loudest = next(i for i in masked if cues.onsets[i] == cues.onsets[loudest])
+    visible_time = edit.times[loudest] + (_COVER_SECONDS if first_pass.painting else _FLASH_SECONDS)
+    later = [i for i in masked if i >= loudest and edit.times[i] <= visible_time]
+    return [max(later, key=lambda i: (float(edit.track.strength[i]) > 0, i))]

@@ -21,7 +21,7 @@ from soundini.events import FrameDone, StepDone
 
 pytestmark = pytest.mark.long
 
-VIDEOS = {"video": "clips/*.mp4", "end": 2}
+VIDEOS = {"video": "clips/*.mp4", "end": 1}
 VIDEO = {"video": "clips/beach.mp4"}
 
 
@@ -73,7 +73,7 @@ def stop_after(batch, models, count):
 
 
 def test_rows_are_the_edits_that_they_name(batch, do, folder, manifest, tmp_path):
-    made = batch(**VIDEOS, sound=["self", "rain.wav"], set=["sampling.steps=3", "region.size=32"])
+    made = batch(**VIDEOS, sound=["self", "rain.wav"], set=["sampling.steps=1", "region.size=32"])
     events = do(made)
     assert states(events) == ["done"] * 4
     assert [row.request.output.read_bytes() for row in made.rows] == [
@@ -140,7 +140,9 @@ def test_masks_in_a_folder_are_inputs(batch, do, folder):
     (folder / "stills").mkdir()
     for number in range(7):
         make.write_image(folder / "stills" / f"{number}.png", make.disc_mask())
-    made = batch(video="clips/street.mp4", mask="stills")
+    made = batch(
+        video="clips/street.mp4", mask="stills", set=["sampling.steps=1", "region.size=32"]
+    )
     assert states(do(made)) == ["done"]
     assert states(do(made)) == ["skipped"]
     make.write_image(folder / "stills" / "6.png", make.disc_mask(radius=16))
@@ -178,7 +180,7 @@ def test_a_row_that_fails_does_not_stop_the_others(
 
     with monkeypatch.context() as patch:
         patch.setattr(Job, "run", fail)
-        again = batch(**VIDEOS, set=["seed=2", "region.size=32", "sampling.steps=3"])
+        again = batch(**VIDEOS, set=["seed=2", "region.size=32", "sampling.steps=1"])
         assert states(do(again)) == ["failed"] * 2
     assert manifest()[-1]["error"] == "RuntimeError: a defect of two lines"
     assert states(do(again)) == ["done"] * 2

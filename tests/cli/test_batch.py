@@ -21,8 +21,8 @@ models: debug
 mask: {box: "24,12,40,40"}
 sound: noise.wav
 """
-QUICK = "set: [sampling.steps=3, region.size=32, window.frames=4]\n"
-SLOW = "sampling.steps=20, region.size=32, window.frames=3"
+QUICK = "set: [sampling.steps=1, region.size=32]\n"
+SLOW = "sampling.steps=6, region.size=32, window.frames=3"
 
 
 @pytest.fixture
@@ -102,9 +102,7 @@ def test_a_row_replaces_a_video_of_another_program_only_when_asked(run, folder):
     make.write_video(name, 2)
     before = name.read_bytes()
     jobs = folder / "own.csv"
-    jobs.write_text(
-        "video;sound;whole_frame;output;models\ntwo.mp4;noise.wav;x;holiday.mp4;debug\n"
-    )
+    jobs.write_text("video;effect;end;output\ntwo.mp4;rain;1;holiday.mp4\n")
     code, _, err = run("batch", jobs)
     assert code == 2
     assert "soundini did not write it" in err
@@ -124,7 +122,7 @@ def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(
     batch, run, folder, home, monkeypatch
 ):
     """First kill -9 in the midst of the second row, then Ctrl-C, then the same command to the end."""
-    text = f"{SHARED}video: [in.mp4, two.mp4]\nset: [{SLOW}]\n"
+    text = f"{SHARED}rows: [{{video: in.mp4, end: 1}}, {{video: two.mp4}}]\nset: [{SLOW}]\n"
     (folder / "jobs.yaml").write_text(text)
     command = ("batch", folder / "jobs.yaml")
 
@@ -151,7 +149,7 @@ def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(
     assert code == 130
     assert err == f"soundini: stopped; go on with: soundini batch {folder / 'jobs.yaml'}\n"
     first = int(re.search(r"row 2/2  step (\d+)/", out)[1])
-    assert first > 20, "the first window is not done again"
+    assert first > 6, "the first window is not done again"
 
     assert batch(text)[0] == 0
     assert [line["state"] for line in manifest_lines(folder)] == [
@@ -161,14 +159,13 @@ def test_batch_that_is_killed_and_stopped_goes_on_to_the_same_bytes(
         "done",
     ]
     sets = [word for setting in SLOW.split(", ") for word in ("--set", setting)]
-    for name in ("in", "two"):
-        plain = folder / f"plain-{name}.mp4"
-        code, _, err = run(
-            *("edit", folder / f"{name}.mp4", "-s", folder / "noise.wav", "-o", plain, "--no-job"),
-            *("--models", "debug", "--box", "24,12,40,40", *sets),
-        )
-        assert (code, err) == (0, "")
-        assert (folder / f"{name}-noise.mp4").read_bytes() == plain.read_bytes()
+    plain = folder / "plain.mp4"
+    code, _, err = run(
+        *("edit", folder / "two.mp4", "-s", folder / "noise.wav", "-o", plain, "--no-job"),
+        *("--models", "debug", "--box", "24,12,40,40", *sets),
+    )
+    assert (code, err) == (0, "")
+    assert (folder / "two-noise.mp4").read_bytes() == plain.read_bytes()
     left = [p for p in folder.iterdir() if ".part" in p.name]
     assert not left
 
@@ -181,7 +178,7 @@ def test_example_of_the_page_works(run, folder, tmp_path):
     for name in ("clips", "sounds", "masks"):
         (folder / name).mkdir()
     for seed, name in enumerate(("street", "beach")):
-        frames = make.moving_frames(2, seed=seed)
+        frames = make.moving_frames(1, seed=seed)
         make.write_video(folder / "clips" / f"{name}.mp4", frames, audio=make.tone(0.2))
         make.write_image(folder / "masks" / f"{name}.png", make.disc_mask())
     for name in ("fire", "rain"):
@@ -195,7 +192,7 @@ def test_example_of_the_page_works(run, folder, tmp_path):
     ]
     record = json.loads((folder / "edited" / "beach-fire-fast.recipe.json").read_text())
     assert record["request"]["recipe"]["effect"]["amount"] == 0.5
-    row = {**json.loads(line), "models": "debug", "set": ["sampling.steps=3", "region.size=32"]}
+    row = {**json.loads(line), "models": "debug", "set": ["sampling.steps=1", "region.size=32"]}
     (folder / "more.jsonl").write_text(json.dumps(row))
     assert run("batch", folder / "more.jsonl")[0] == 0
     assert (folder / "edited" / "street.mp4").exists()

@@ -17,13 +17,14 @@ def sha(path):
 
 
 @pytest.fixture
-def carried(edit, out, tmp_path, monkeypatch):
+def carried(run, video, sound, out, tmp_path, monkeypatch):
     """An edit by painted keyframes, done where the masks lie; then its recipe alone in another folder."""
     painted = tmp_path / "painted"
     painted.mkdir()
     first = make.write_image(painted / "first.png", make.disc_mask())
     other = make.write_image(painted / "other.png", make.disc_mask(radius=9))
-    assert edit(mask=("--mask", f"0={first}", "--mask", f"3={other}"))[0] == 0
+    masks = "--mask", f"0={first}", "--mask", f"2={other}", "--end", 3
+    assert run("edit", video, "-s", sound, "--effect", "rain", *masks, "-o", out)[0] == 0
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()
     recipe = elsewhere / "fire.recipe.json"

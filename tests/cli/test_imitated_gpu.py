@@ -14,6 +14,7 @@ import paper_factory
 from soundini.media.synthetic import START, demo_clip
 from soundini.media.video import Video
 from soundini.models.store import OBJECTS, converted_file
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -141,7 +142,11 @@ def test_the_pipeline_and_an_encoder_with_weights_run_there(run_there, installed
 
 @pytest.mark.parametrize(
     ("models", "way", "heard"),
-    [("paper-cpu", "object", ""), ("paper-small", "box", "fire"), ("paper-small", "box", "sea")],
+    [
+        ("paper-cpu", "object", ""),
+        ("paper-small", "box", "fire"),
+        extra("paper-small", "box", "sea"),
+    ],
 )
 def test_a_whole_edit_is_that_of_the_cpu(
     run, run_there, video, sound, tmp_path, home, models, way, heard

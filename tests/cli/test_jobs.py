@@ -54,13 +54,8 @@ def test_job_without_memory_goes_on_to_the_same_bytes(edit, run, interrupted, ou
     out.unlink()
     assert run("resume", interrupted)[0] == 0
     assert out.read_bytes() == plain.read_bytes()
-
-
-def test_sidecar_of_a_resumed_edit_is_that_of_the_edit(run, interrupted, out):
-    assert run("resume", interrupted)[0] == 0
     record = json.loads(out.with_suffix(".recipe.json").read_text())
-    assert record["request"]["output"] == "out.mp4"
-    assert record["request"]["video"] == "../in.mp4"
+    assert (record["request"]["output"], record["request"]["video"]) == ("out.mp4", "../in.mp4")
     assert record["seams"]["ratio"] > 0
     code, told, _ = run("edit", "--recipe", out.with_suffix(".recipe.json"), "-o", out)
     assert code == 0
@@ -91,26 +86,26 @@ def test_resume_of_a_damaged_job(run, interrupted, home):
     assert list((home / "jobs").iterdir()) == []
 
 
-def test_job_in_a_folder_of_ones_own(edit, run, tmp_path, home):
+def test_job_in_a_folder_of_ones_own(draw, run, tmp_path, home):
     folder = tmp_path / "mine"
-    assert edit("--job", folder)[0] == 0
+    assert draw("--job", folder)[0] == 0
     assert (folder / "job.json").exists()
     assert not (home / "jobs").exists()
-    assert_refused(edit("--job", folder), "already has a job")
+    assert_refused(draw("--job", folder), "already has a job")
     assert re.search(r"mine +done", run("jobs", "list", "--in", tmp_path)[1])
 
 
-def test_edit_goes_on_where_no_job_can_be_kept(edit, home, out):
+def test_edit_goes_on_where_no_job_can_be_kept(draw, home, out):
     (home / "jobs").write_text("in the way")
-    code, told, err = edit()
+    code, told, err = draw()
     assert (code, err) == (0, "")
     assert "warning     " in told
     assert "cannot be resumed" in told
     assert out.exists()
 
 
-def test_clean_asks_and_deletes_what_does_not_run(edit, run, interrupted, out, home, monkeypatch):
-    assert edit(output=out.with_name("b.mp4"))[0] == 0
+def test_clean_asks_and_deletes_what_does_not_run(draw, run, interrupted, out, home, monkeypatch):
+    assert draw(output=out.with_name("b.mp4"))[0] == 0
     assert_refused(run("jobs", "clean"), "--yes")
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
     for answer, left in (("n", 2), ("y", 1)):

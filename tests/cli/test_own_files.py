@@ -18,40 +18,41 @@ pytestmark = pytest.mark.long
 
 LEFT = "4,8,30,40"
 RIGHT = "60,8,30,40"
+BRIEF = ("--effect", "rain", "--end", 1)
 
 
-def test_a_video_of_another_program_is_only_replaced_when_asked(edit, out):
+def test_a_video_of_another_program_is_only_replaced_when_asked(draw, out):
     make.write_video(out, 2)
     before = out.read_bytes()
-    code, _, err = edit()
+    code, _, err = draw()
     assert code == 2
     assert "soundini did not write it; choose another name, or replace it with --force" in err
     assert out.read_bytes() == before
-    assert edit("--force")[0] == 0
-    assert edit()[0] == 0  # now it is an output of soundini
+    assert draw("--force")[0] == 0
+    assert draw()[0] == 0  # now it is an output of soundini
 
 
 @pytest.mark.parametrize(
     ("name", "command"),
     [
-        ("strip.png", "preview {video} --sound {sound} --whole-frame --models debug -o {file}"),
+        ("strip.png", "preview {video} --effect rain --end 1 -o {file}"),
         ("mask.png", "mask preview {video} --box 4,8,30,40 -o {file}"),
         ("heard.png", "hear {sound} --plot {file}"),
         (
             "used.csv",
-            "edit {video} --sound {sound} --whole-frame --models debug --end 1 -o {out} --curve {file}",
+            "edit {video} --effect rain --end 1 -o {out} --curve {file}",
         ),
         (
             "used.json",
-            "edit {video} --sound {sound} --whole-frame --models debug --end 1 -o {out} --curve {file}",
+            "edit {video} --effect rain --end 1 -o {out} --curve {file}",
         ),
         (
             "work.png",
-            "edit {video} --sound {sound} --whole-frame --models debug --end 1 -o {out} --preview-file {file}",
+            "edit {video} --effect rain --end 1 -o {out} --preview-file {file}",
         ),
         (
             "out.recipe.json",
-            "edit {video} --sound {sound} --whole-frame --models debug --end 1 -o {out}",
+            "edit {video} --effect rain --end 1 -o {out}",
         ),
     ],
 )
@@ -72,36 +73,36 @@ def test_no_output_replaces_a_file_of_another_program(run, video, sound, out, na
     assert run(*words)[0] == 0  # now it is an output of soundini
 
 
-def test_a_video_that_was_renamed_with_its_recipe_is_an_output_of_soundini(edit, out):
-    assert edit()[0] == 0
+def test_a_video_that_was_renamed_with_its_recipe_is_an_output_of_soundini(draw, out):
+    assert draw()[0] == 0
     renamed = out.with_name("final.mp4")
     out.rename(renamed)
     out.with_suffix(".recipe.json").rename(renamed.with_suffix(".recipe.json"))
-    assert edit(output=renamed)[0] == 0
+    assert draw(output=renamed)[0] == 0
 
 
-def test_an_edit_and_a_layer_of_one_name_keep_their_recipes(edit, run, video, sound, out):
-    assert edit(mask=("--box", LEFT))[0] == 0
+def test_an_edit_and_a_layer_of_one_name_keep_their_recipes(draw, run, video, sound, out):
+    assert draw("--end", 1)[0] == 0
     before = out.with_suffix(".recipe.json").read_bytes()
     layer = out.with_suffix(".mov")
     for _ in range(2):
-        command = ("edit", video, "--sound", sound, "--box", RIGHT, "--layer", layer, *QUICK)
+        command = ("edit", video, "--sound", sound, "--box", RIGHT, "--layer", layer, *BRIEF)
         assert run(*command)[0] == 0
     assert out.with_suffix(".recipe.json").read_bytes() == before
     assert Record.read(layer.with_name("out.mov.recipe.json")).request.mask.box == RIGHT
 
 
-def test_a_layer_does_not_take_the_recipe_of_a_video_with_its_name(edit, run, video, sound, out):
-    assert edit()[0] == 0
+def test_a_layer_does_not_take_the_recipe_of_a_video_with_its_name(draw, run, video, sound, out):
+    assert draw()[0] == 0
     recipe = out.with_suffix(".recipe.json")
     before = recipe.read_bytes()
-    command = ("edit", video, "--sound", sound, "--layer", out.with_suffix(""), *QUICK)
+    command = ("edit", video, "--sound", sound, "--layer", out.with_suffix(""), *BRIEF)
     assert_refused(run(*command), f"{recipe} is the recipe of {out}; choose another name")
     assert recipe.read_bytes() == before
 
 
-def test_files_that_moved_beside_the_recipe_are_found(edit, run, video, sound, out, tmp_path):
-    assert edit()[0] == 0
+def test_files_that_moved_beside_the_recipe_are_found(draw, run, video, sound, out, tmp_path):
+    assert draw()[0] == 0
     folder = tmp_path / "stick"
     folder.mkdir()
     for path in (video, sound, out.with_suffix(".recipe.json")):
@@ -117,7 +118,7 @@ def test_naming_a_sound_again_changes_that_sound_alone(run, video, tmp_path):
     both = tmp_path / "both.mp4"
     first = ("--sound", sounds[0], "--box", LEFT)
     second = ("--and", "--sound", sounds[1], "--box", RIGHT, "--gain", "0.5")
-    assert run("edit", video, *first, "-o", both, *QUICK, *second)[0] == 0
+    assert run("edit", video, *first, "-o", both, *QUICK, *second, "--end", 2)[0] == 0
     moved = tmp_path / "moved.wav"
     sounds[1].rename(moved)
     again = tmp_path / "again.mp4"
@@ -167,7 +168,7 @@ def test_the_videos_own_sound_drives_the_effect_wherever_the_other_one_starts(le
     from soundini.editing.files import prepare_edit
 
     def strengths(*settings):
-        with closing(prepare_edit(lecture(*settings, driven_by="self"))) as edit:
+        with closing(prepare_edit(lecture(*settings, driven_by="self", end="55"))) as edit:
             return edit.track.strength
 
     still = strengths()

@@ -184,7 +184,7 @@ def test_hear_gives_effects_classes_and_a_phrase(run, patter, moss):
 def fire_then_patter(tmp_path):
     samples = np.concatenate([crackle(4.0).samples, shower(4.0).samples], 1)
     write_wav(tmp_path / "both.wav", Sound(samples, RATE))
-    video = make.write_video(tmp_path / "slow.mp4", [make.texture(64, 96)] * 40, fps=5)
+    video = make.write_video(tmp_path / "slow.mp4", [make.texture(64, 96)] * 16, fps=2)
     return video, "-s", tmp_path / "both.wav"
 
 
@@ -200,7 +200,7 @@ def test_each_passage_gets_what_fits_it(run, fire_then_patter, moss, out, with_c
         drawn, sampled = edit.passes
         heard = written_sound(edit)[1]
     assert (drawn.method, sampled.method) == ("drawn", "sampled")
-    assert sampled.cues.strength[:15].max() == 0 < sampled.cues.strength[25:].min()
+    assert sampled.cues.strength[:6].max() == 0 < sampled.cues.strength[10:].min()
     once = drawn.track.sound.samples * full_level(drawn.track.aligned.sound).peak
     assert np.allclose(heard.samples, once, atol=1e-6)
 
@@ -210,7 +210,7 @@ def test_without_clip_what_can_be_drawn_is_drawn(run, fire_then_patter, moss, ou
     assert code == 0
     assert re.search(r"to 8\.0 s, the sound is heard as Rain.*--effect draws something", printed)
     change = np.abs(frames_of(out) - frames_of(fire_then_patter[0])).mean((1, 2, 3))
-    assert change[10] > 3 * change[35]
+    assert change[4] > 3 * change[14]
 
 
 def test_a_light_installation_says_what_it_heard(run, video, patter, moss, out, monkeypatch):

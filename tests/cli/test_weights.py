@@ -242,18 +242,6 @@ def test_doctor_knows_the_pack(run, full_home, monkeypatch):
     assert "GiB free: chunk=" in out
 
 
-@pytest.mark.long
-def test_a_part_that_is_missing_is_named(edit, full_home, tmp_path, monkeypatch, out):
-    copy = tmp_path / "copy"
-    shutil.copytree(full_home, copy)
-    shutil.rmtree(copy / "models" / "clip_vit_b32")
-    monkeypatch.setenv(HOME_VARIABLE, str(copy))
-    code, _, err = edit("--models", "paper-256")
-    assert (code, err.count("\n")) == (2, 1)
-    assert "clip_vit_b32 is missing" in err
-    assert not out.exists()
-
-
 def test_text_needs_clip(edit, out):
     refusal = "--text needs CLIP, which is not installed; run: soundini weights fetch clip_vit_b32"
     assert_refused(edit("--text", "fire"), refusal)

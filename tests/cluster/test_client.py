@@ -66,7 +66,13 @@ def port(cluster):
 def test_a_cut_connection_is_told_and_the_batch_goes_on_later(port, tmp_path):
     make.write_video(tmp_path / "short.mp4", 2)
     make.write_video(tmp_path / "long.mp4", 3)
-    rows = {"video": ["long.mp4", "short.mp4"], "effect": "rain", "output": "out"}
+    make.write_sound(tmp_path / "rain.wav", make.tone(0.3))
+    rows = {
+        "video": ["long.mp4", "short.mp4"],
+        "sound": "rain.wav",
+        "heard_as": "rain",
+        "output": "out",
+    }
     (tmp_path / "jobs.yaml").write_text(yaml.safe_dump(rows))
 
     def start(line):
@@ -89,7 +95,8 @@ def test_a_cut_connection_is_told_and_the_batch_goes_on_later(port, tmp_path):
             with suppress(psutil.NoSuchProcess):
                 children += batch.children()
             time.sleep(0.05)
-        errors = batch.stderr.read()
+        printed, errors = batch.communicate()
+    assert printed.count("the paper's method needs CLIP") == 1, "as the worker found"
     assert batch.returncode == 2
     assert errors.startswith("soundini: error: the connection to the cluster was lost"), errors
     assert errors.count("\n") == 1, errors

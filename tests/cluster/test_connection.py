@@ -81,4 +81,4 @@ def test_invalid_amounts_are_refused(command, capsys, option, value):
 def test_workers_reserve_more_for_the_pipeline(tmp_path, preset, options, memory):
     (tmp_path / "a.mp4").touch()
     (file := tmp_path / "jobs.yaml").write_text(f"{{video: a.mp4, sound: self, preset: {preset}}}")
-    assert parse(["batch", str(file), *options])._needs(read_batch(file)).memory == memory
+    assert parse(["batch", str(file), *options])._worker_needs(read_batch(file)).memory == memory

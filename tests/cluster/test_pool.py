@@ -8,10 +8,9 @@ import pytest
 
 pytest.importorskip("ray", reason="Ray has no build for this Python; use Python 3.14")
 
-from soundini.editing.batch.events import Begun, Lost
-
 from soundini.editing.batch.cluster.connection import WorkerNeeds
 from soundini.editing.batch.cluster.pool import MAX_LOSSES, Pool
+from soundini.editing.batch.row import Begun, Lost
 from soundini.errors import ConfigError
 
 # Ray leaves files of its own open.
@@ -49,8 +48,8 @@ class Squarer:
         return number**2
 
 
-def run(folder, tasks, count=2):
-    with Pool(Squarer, (folder,), count, SMALL) as pool:
+def run(folder, tasks):
+    with closing(Pool(Squarer, (folder,), 1, SMALL)) as pool:
         return list(pool.run(tasks))
 
 
@@ -61,7 +60,7 @@ def results(events):
 def test_every_task_is_done_once_and_workers_speak_meanwhile(driver, tmp_path):
     tasks = [(number, 0) for number in (1, 2, 7, 4, 5)]
     heard, done, begun = [], {}, []
-    with Pool(Squarer, (tmp_path,), 2, SMALL) as pool, closing(pool.run(tasks)) as events:
+    with closing(Pool(Squarer, (tmp_path,), 2, SMALL)) as pool, closing(pool.run(tasks)) as events:
         for task, event, ended in events:
             if isinstance(event, Begun):
                 begun.append(task)
@@ -78,20 +77,15 @@ def test_every_task_is_done_once_and_workers_speak_meanwhile(driver, tmp_path):
     assert {(tmp_path / str(number)).read_text() for number, _ in tasks} == {"x"}
 
 
-def test_task_of_a_killed_worker_is_done_by_another(driver, tmp_path):
-    events = run(tmp_path, [(1, 0), (2, 1), (3, 0)])
-    assert results(events) == {0: 1, 1: 4, 2: 9}
-    ((task, lost, _),) = [event for event in events if isinstance(event[1], Lost)]
-    assert task == 1
+def test_the_task_of_a_killed_worker_is_done_again_unless_it_keeps_killing(driver, tmp_path):
+    events = run(tmp_path, [(1, 99), (2, 1), (3, 0)])
+    given_up, *others = (results(events)[task] for task in range(3))
+    assert others == [4, 9]
+    assert f"lost {MAX_LOSSES} workers" in given_up.why
+    assert [(tmp_path / name).read_text() for name in "123"] == ["x" * MAX_LOSSES, "xx", "x"]
+    (lost,) = [event for task, event, _ in events if task == 1 and isinstance(event, Lost)]
     assert lost.why
     assert "\n" not in lost.why
-
-
-def test_task_that_kills_its_workers_is_given_up(driver, tmp_path):
-    ended = results(run(tmp_path, [(1, 99), (2, 0)]))
-    assert ended[1] == 4
-    assert f"lost {MAX_LOSSES} workers" in ended[0].why
-    assert (tmp_path / "1").read_text() == "x" * MAX_LOSSES
 
 
 def test_workers_that_cannot_start_are_told_in_a_line(driver):
@@ -124,7 +118,7 @@ class Picky(Squarer):
 
 
 def test_workers_that_cannot_start_do_not_stop_the_others(driver, tmp_path):
-    with Pool(Picky, (tmp_path,), 2, SMALL) as pool:
+    with closing(Pool(Picky, (tmp_path,), 2, SMALL)) as pool:
         events = list(pool.run([(1, 0), (2, 0), (3, 0)]))
     assert results(events) == {0: 1, 1: 4, 2: 9}
 
@@ -136,7 +130,7 @@ def test_workers_are_counted_by_what_is_scarcest():
         {"Alive": True, "Resources": {"CPU": 8.0, "memory": 64.0 * gib}},
         {"Alive": False, "Resources": {"CPU": 99.0, "GPU": 99.0, "memory": 999.0 * gib}},
     ]
-    assert WorkerNeeds(cpus=1, memory=4 * gib).fitting(nodes) == 16
-    assert WorkerNeeds(cpus=2, memory=40 * gib).fitting(nodes) == 2
-    assert WorkerNeeds(cpus=1, gpus=0.5, memory=4 * gib).fitting(nodes) == 4
-    assert WorkerNeeds(cpus=9, memory=gib).fitting(nodes) == 0
+    assert WorkerNeeds(cpus=1, memory=4 * gib).count_workers(nodes) == 16
+    assert WorkerNeeds(cpus=2, memory=40 * gib).count_workers(nodes) == 2
+    assert WorkerNeeds(cpus=1, gpus=0.5, memory=4 * gib).count_workers(nodes) == 4
+    assert WorkerNeeds(cpus=9, memory=gib).count_workers(nodes) == 0

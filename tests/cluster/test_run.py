@@ -4,9 +4,11 @@ import pickle
 import subprocess
 import sys
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import replace
+from pathlib import Path
 
+import psutil
 import pytest
 import torch
 import yaml
@@ -18,12 +20,12 @@ ray = import_ray()
 
 from soundini import __version__
 from soundini.editing.batch.cluster.connection import WorkerNeeds
-from soundini.editing.batch.cluster.pool import _cause
+from soundini.editing.batch.cluster.pool import _describe_loss
 from soundini.editing.batch.cluster.run import JOBS, ClusterBatch, Worker
 from soundini.editing.batch.file import read_batch
 from soundini.editing.batch.place import Place, RemotePlace
-from soundini.editing.batch.row import Outcome
-from soundini.editing.batch.run import Begun, LocalBatch, Lost
+from soundini.editing.batch.row import Begun, Forecast, Lost, Outcome
+from soundini.editing.batch.run import LocalBatch
 from soundini.errors import ConfigError
 from soundini.events import FrameDone, MasksReady, StepDone
 
@@ -34,7 +36,7 @@ pytestmark = pytest.mark.filterwarnings(
 NEEDS = WorkerNeeds(cpus=1, memory=10**9)
 SLOW = {
     "models": "debug",
-    "set": ["sampling.steps=20", "region.size=32", "window.frames=4"],
+    "set": ["sampling.steps=8", "region.size=32", "window.frames=4"],
 }
 
 
@@ -54,20 +56,11 @@ def batch(folder, place=None, **keys):
     return read_batch(path, place or Place(folder))
 
 
-def do(made, react=None, count=None):
-    """Check and do a batch on the cluster; ``react`` sees every event, of workers that are all there."""
-    events = []
-    with ClusterBatch(made, NEEDS, count) as doer:
-        if react is not None:
-            ray.get([worker.ready for worker in doer._pool._workers])
-        rows = sorted(doer.check(), key=lambda row: row.number)
-        assert not any(row.problem for row in rows)
-        with closing(doer.run(rows)) as stream:
-            for event in stream:
-                events.append(event)
-                if react is not None:
-                    react(events)
-    return events
+def do(doer):
+    """Check a batch, and return the events of its run."""
+    rows = sorted(doer.check(), key=lambda row: row.number)
+    assert not any(row.problem for row in rows)
+    return doer.run(rows)
 
 
 def states(events):
@@ -96,59 +89,28 @@ def contents(folder):
     return {path.name: path.read_bytes() for path in sorted(folder.glob("*.mp4"))}
 
 
-def test_a_node_killed_in_mid_run_changes_no_byte(driver, folder):
-    for seed in range(2):  # a fast machine would finish a short clip before the node has died
-        make.write_video(folder / f"clip{seed}.mp4", make.moving_frames(19, seed=seed))
-    make.write_sound(folder / "tone.wav", make.tone(1.0))
-    made = batch(folder, output="out", **SLOW)
-    expected = alone(made, folder / "out")
-    finished_windows = f"out/{JOBS}/**/windows/0*.safetensors"
-    killed = []
-
-    def kill(events):
-        """Kill a node once both have begun a row and one window is finished."""
-        if killed or len({row.number for row, event in events if isinstance(event, Begun)}) < 2:
-            return
-        while not any(folder.glob(finished_windows)):
-            time.sleep(0.01)
-        killed.append(next(iter(driver.worker_nodes)))
-        driver.remove_node(killed[0], allow_graceful=False)
-
-    events = do(made, react=kill)
-    assert killed
-    assert [row.number for row, event in events if isinstance(event, Lost)] in ([1], [2])
-    assert states(events) == ["done"] * 3
-    assert contents(folder / "out") == expected
-    assert not (folder / "out" / JOBS).exists(), "what is done leaves no job"
-    lines = [json.loads(line) for line in made.manifest.read_text().splitlines()]
-    assert sorted((line["row"], line["state"]) for line in lines[3:]) == [
-        (i, "done") for i in (1, 2, 3)
-    ]
-    assert {line["recipe"] for line in lines[3:]} == {f"clip{i}-tone.recipe.json" for i in range(3)}
-    assert states(do(made)) == ["skipped"] * 3
-
-
 def test_files_at_an_address_are_fetched_and_sent(driver, folder):
     there = folder / "bucket"
     there.mkdir()
     for path in [folder / "clip0.mp4", folder / "clip1.mp4", folder / "tone.wav"]:
         path.rename(there / path.name)
     made = batch(folder, RemotePlace(there.as_uri()), output="out", effect="rain")
-    assert states(do(made)) == ["done"] * 2
+    with closing(ClusterBatch(made, NEEDS, 1)) as doer:
+        assert states(do(doer)) == ["done"] * 2
+        next(there.glob("out/*.mp4")).unlink()
+        assert sorted(states(do(doer))) == ["done", "skipped"]
     names = [path.name for path in there.glob("out/*") if not path.name.startswith(".")]
     assert sorted(names) == sorted(
         [f"{row.request.output.stem}{end}" for row in made.rows for end in (".mp4", ".recipe.json")]
         + ["jobs.manifest.jsonl"]
     )
     assert not list(there.rglob("*.part")), "nothing half sent is left"
-    next(there.glob("out/*.mp4")).unlink()
-    assert sorted(states(do(made, count=1))) == ["done", "skipped"]
 
 
 def test_every_bad_row_is_found_by_the_workers(driver, folder):
     (folder / "clip1.mp4").write_bytes(b"no video")
     made = batch(folder, rows=[{}, {"mask": {"box": "900,900,4,4"}, "name": "far"}], effect="rain")
-    with ClusterBatch(made, NEEDS, 1) as doer:
+    with closing(ClusterBatch(made, NEEDS, 1)) as doer:
         problems = {row.number: row.problem for row in doer.check()}
     assert [number for number in sorted(problems) if not problems[number]] == [1, 3]
     assert "clip1.mp4" in str(problems[2])
@@ -182,14 +144,15 @@ def test_what_is_sent_names_no_kind_of_system(folder):
     ],
 )
 def test_a_worker_that_was_killed_for_memory_names_the_remedy(error):
-    assert "raise the worker memory" in _cause(error)
+    assert "raise the worker memory" in _describe_loss(error)
 
 
 def test_another_version_is_no_worker(tmp_path):
     with pytest.raises(ConfigError, match="install the same"):
-        Worker(tmp_path, "", None, 1, "0.0.0").ready()
+        Worker(tmp_path, "", tmp_path, NEEDS, "0.0.0").ready()
 
 
+@pytest.mark.exhaustive  # test_client.py runs the command through ray://
 def test_command_edits_with_real_weights_on_a_cluster(cluster, folder):
     for name in ("clip1.mp4", "clip2.mp4"):
         (folder / name).unlink()
@@ -204,11 +167,17 @@ def test_command_edits_with_real_weights_on_a_cluster(cluster, folder):
     assert contents(folder / "out") == expected
 
 
-@pytest.mark.parametrize(("uses_gpu", "visible"), [(False, ""), (True, "0")])
-def test_a_worker_without_a_gpu_sees_none(tmp_path, monkeypatch, uses_gpu, visible):
-    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "0")  # as Ray leaves it
-    Worker(tmp_path, "", None, 1, __version__, uses_gpu).ready()
+@pytest.mark.parametrize(("gpus", "visible"), [(0, ""), (0.5, "0")])
+def test_a_worker_keeps_to_its_cores_and_gpus(tmp_path, monkeypatch, gpus, visible):
+    monkeypatch.setattr(os, "environ", {"CUDA_VISIBLE_DEVICES": "0", "OMP_NUM_THREADS": "64"})
+    monkeypatch.setattr("cv2.setNumThreads", (threads := []).append)
+    Worker(tmp_path, "", tmp_path, WorkerNeeds(3, gpus), __version__).ready()
     assert os.environ["CUDA_VISIBLE_DEVICES"] == visible
+    assert (os.environ["OMP_NUM_THREADS"], os.environ["MKL_NUM_THREADS"], threads) == (
+        "3",
+        "3",
+        [3],
+    )
 
 
 @pytest.mark.parametrize(
@@ -220,16 +189,16 @@ def test_a_worker_without_a_gpu_sees_none(tmp_path, monkeypatch, uses_gpu, visib
     ids=["drawn", "sampled"],
 )
 def test_a_worker_reports_its_plan_and_then_frames_or_steps(folder, monkeypatch, keys, kind):
-    worker = Worker(folder, "", None, torch.get_num_threads(), __version__)
-    note, reports = worker._note, []
+    worker = Worker(folder, "", folder / JOBS, NEEDS, __version__)
+    note, reports = worker._keep_for_report, []
 
     def note_and_ask(event):
         note(event)
         if isinstance(event, FrameDone):  # later than the plan and the first step
             reports.append(worker.progress())
 
-    monkeypatch.setattr(worker, "_note", note_and_ask)
-    assert worker.do(("edit", batch(folder, **keys).rows[0])).state == "done"
+    monkeypatch.setattr(worker, "_keep_for_report", note_and_ask)
+    assert worker.do((batch(folder, **keys).rows[0], None)).state == "done"
     plan, *rest = filter(None, reports)
     assert isinstance(plan, MasksReady)
     assert {type(report) for report in rest} == {kind}
@@ -238,7 +207,44 @@ def test_a_worker_reports_its_plan_and_then_frames_or_steps(folder, monkeypatch,
 
 
 def test_a_worker_says_that_it_lacks_the_mattes_that_the_check_chose(folder):
-    worker = Worker(folder, "", None, torch.get_num_threads(), __version__)
-    outcome = worker.do(("edit", replace(batch(folder, effect="rain").rows[0], mattes="fine")))
+    row = replace(batch(folder, effect="rain").rows[0], forecast=Forecast(mattes="fine"))
+    outcome = Worker(folder, "", folder / JOBS, NEEDS, __version__).do((row, None))
     assert outcome.state == "done"
     assert any("weights fetch recommended" in str(warning) for warning in outcome.warnings)
+
+
+def kill_after_a_window(cluster):
+    """Kill the second node as soon as its worker has finished a window. The lock that it holds shows its job."""
+    (node,) = cluster.worker_nodes
+    raylet = psutil.Process(node.all_processes["raylet"][0].process.pid)
+    while True:
+        for worker in raylet.children(recursive=True):
+            with suppress(psutil.NoSuchProcess):
+                files = (Path(file.path) for file in worker.open_files())
+                if any(x.name == "lock" and any(x.parent.glob("windows/0*")) for x in files):
+                    worker.kill()  # it would outlive its node for a moment
+                    cluster.remove_node(node, allow_graceful=False)
+                    return
+        time.sleep(0.05)
+
+
+def test_a_node_killed_in_mid_run_changes_no_byte(driver, folder):
+    """It comes last, so that no node has to be replaced."""
+    made = batch(folder, video="clip[01].mp4", output="out", **SLOW)
+    expected = alone(made, folder / "out")
+    events = []
+    with closing(ClusterBatch(made, NEEDS)) as doer:
+        ray.get([worker.call for worker in doer._pool._workers])  # so that each gets a row
+        for row, event in do(doer):
+            events.append((row, event))
+            if driver.worker_nodes and sum(isinstance(x, Begun) for _, x in events) == 2:
+                kill_after_a_window(driver)
+        assert states(do(doer)) == ["skipped"] * 2
+    assert sum(isinstance(event, Lost) for _, event in events) == 1
+    assert states(events) == ["done"] * 2
+    assert contents(folder / "out") == expected
+    assert not (folder / "out" / JOBS).exists(), "what is done leaves no job"
+    lines = [json.loads(line) for line in made.manifest.read_text().splitlines()]
+    assert sorted((line["row"], line["state"], line["recipe"]) for line in lines[2:4]) == [
+        (i + 1, "done", f"clip{i}-tone.recipe.json") for i in range(2)
+    ]

@@ -3,6 +3,7 @@ import pytest
 from fsspec.asyn import AsyncFileSystem
 from fsspec.implementations.memory import MemoryFileSystem
 
+from soundini.editing.batch.file import read_batch
 from soundini.editing.batch.place import RemotePlace
 from soundini.errors import ConfigError, MediaError
 
@@ -71,6 +72,13 @@ def test_files_are_fetched_when_they_changed_only(place, files, monkeypatch):
     files.pipe_file("/tree/clips/a.mp4", b"another")
     place.fetch(path)
     assert path.read_bytes() == b"another"
+
+
+def test_a_recipe_file_is_fetched_before_it_is_read(place, files, tmp_path):
+    files.pipe_file("/tree/mine.json", b'{"seed": 11}')
+    (tmp_path / "jobs.yaml").write_text("{video: clips/a.mp4, effect: rain, recipe: mine.json}")
+    (row,) = read_batch(tmp_path / "jobs.yaml", place).rows
+    assert (row.problem, row.edit.recipe.seed) == (None, 11)
 
 
 def test_folders_are_as_they_are_there(place, files):

@@ -98,10 +98,8 @@ class Job:
         """
         folder = _new_folder(edit.request.output.stem) if folder is None else _claim_folder(folder)
         lock = _take_lock(folder)
-        with on_failure(lock.release):
-            _refuse_existing_job(
-                folder
-            )  # another process may have created a job since the first check
+        with on_failure(lock.release):  # another process may have been quicker
+            _refuse_existing_job(folder)
         with on_failure(lambda: delete_own(folder, _LOCK)), on_failure(lock.release):
             record = JobRecord(token=secrets.token_hex(4), created=_now(), **record_fields(edit))
             record.write(folder)
@@ -124,6 +122,7 @@ class Job:
             if job.record.state == "done":
                 _drop_work(job.folder)  # left over if the process was killed as it finished
             if is_outdated(job.folder / RECORD):
+                # The migration restarts a job whose work does not fit this release.
                 if job.record.is_restarted and not job.record.versions:
                     job._forget_work(keeps_sites={*job.record.ways} == {"effect"})
                 job.update()
@@ -198,6 +197,7 @@ class Job:
         delete_own(self.folder / LOSSES, _JOB_FILES)
 
     def _restart_as(self, request: EditRequest) -> None:
+        """Give the job another edit. :meth:`preparing` then fills in the rest of the record."""
         self._forget_work()
         reset = {"weights": {}, "versions": {}, "plugins": {}, "is_restarted": True}
         self.update(request=request, ways=request.ways, inputs=hash_inputs(request), **reset)
@@ -237,12 +237,18 @@ class Job:
                     self.update(request=request, weights=weights, inputs=inputs)
             else:
                 self.update(**record_fields(edit))
-        return replace(edit, notes=(*notes, *[_RESTARTED] * record.is_restarted))
+        if record.is_restarted:
+            notes.append(_RESTARTED)
+        return replace(edit, notes=tuple(notes))
 
     def _check_weights(
         self, pack: Pack, weights: dict[str, str], *, has_heard: bool
     ) -> list[Message]:
-        """Refuse weights that the user has changed, and say so if soundini's own have."""
+        """Refuse weights that the user has changed, and return a note if an update has changed soundini's own.
+
+        Args:
+            has_heard: whether the job has stored the classification of all its sounds.
+        """
         changed = changed_names(self.record.weights, weights)
         self._refuse_changes([name for name in changed if not pack.is_shipped(name)])
         # The encoders no longer matter once their results are stored.

@@ -56,6 +56,7 @@ class Edit(EditOptions):
         if self.dry_run:
             dry_run.print_plan(self.announce(request, dry_run.LABEL_WIDTH), exact=self.exact)
             return 0
+        record = self.read_record()  # the edit may replace it
         done = job.do_edit(
             request,
             self.preview_file,
@@ -65,8 +66,8 @@ class Edit(EditOptions):
             force=self.force,
             announce=self.announce,
         )
-        if self.record is not None:
-            _compare_with_record(self.record, request, done.path)
+        if record is not None:
+            _compare_with_record(record, request, done.path)
         return 0
 
 

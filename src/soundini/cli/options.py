@@ -8,7 +8,6 @@ import json
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -206,17 +205,16 @@ class EditOptions:
     mask_flags: MaskFlags = field(default_factory=MaskFlags)
     also: Suppress[Fixed[tuple[Any, ...]]] = ()  # the options after each --and, see join_sounds
 
-    @cached_property
-    def record(self) -> Record | None:
-        """The record of the earlier edit that ``--recipe`` names; None also for a file with settings alone."""
+    def read_record(self) -> Record | None:
+        """Read the record of the earlier edit that ``--recipe`` names. A file with settings alone gives None."""
         return self.recipe.recipe and Record.read(self.recipe.recipe)
 
-    @cached_property
+    @property
     def _stored(self) -> dict[str, Any]:
         """The fields of the request in ``--recipe``."""
         return read_request(self.recipe.recipe) if self.recipe.recipe else {}
 
-    @cached_property
+    @property
     def _assignments(self) -> list[str]:
         """All settings that are given for this sound, with the contents of the files that they name."""
         assignments = [*flag_assignments(self.edit_flags), *flag_assignments(self.mask_flags)]
@@ -228,7 +226,7 @@ class EditOptions:
     def _prior(self) -> str | None:
         return self.recipe.prior or (None if self.recipe.models else self._stored.get("prior"))
 
-    @cached_property
+    @property
     def _start(self) -> Start:
         """The models and the preset to which the options apply, on a machine that has all models."""
         with no_collection():
@@ -265,11 +263,11 @@ class EditOptions:
         if options.recipe:
             assignments = [text for sound in (self, *self.also) for text in sound._assignments]
             request = for_other_way(request, parse_assignments(assignments))
-        if self.record is None:
+        if (record := self.read_record()) is None:
             return request
-        if request.recipe.effect.name == self.record.request.recipe.effect.name:
-            require_plugins(self.record.plugins)
-        return self.record.unpack_masks(request)
+        if request.recipe.effect.name == record.request.recipe.effect.name:
+            require_plugins(record.plugins)
+        return record.unpack_masks(request)
 
     def _merge_added_sounds(self, recipe: Recipe, stored: Sequence[Any]) -> dict[str, Any]:
         """Return the fields ``also`` and ``recipe``, which takes over the settings that all sounds share.
@@ -313,7 +311,8 @@ class EditOptions:
             from soundini.editing.request.default import require_method
             from soundini.editing.way import choose_ways
 
-        if not (self.record and _keeps_recorded_ways(request, self.record)):
+        record = self.read_record()
+        if not (record and _keeps_recorded_ways(request, record)):
             Overview.check(request)
             start = self._start.here(offer_method)
             if start.is_default and request.models != start.models:  # it was downloaded just now

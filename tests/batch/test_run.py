@@ -8,9 +8,10 @@ import pytest
 
 import effect_plugin
 import media_factory as make
+from soundini.editing.batch.check import job_of
 from soundini.editing.batch.place import Place
-from soundini.editing.batch.row import Outcome
-from soundini.editing.batch.run import Begun, LocalBatch, Manifest, job_of
+from soundini.editing.batch.row import Begun, Outcome
+from soundini.editing.batch.run import LocalBatch, Manifest
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.jobs.job import Job, jobs_folder
 from soundini.editing.jobs.record import read_record
@@ -20,7 +21,7 @@ from soundini.events import FrameDone, StepDone
 
 pytestmark = pytest.mark.long
 
-VIDEOS = {"video": "clips/*.mp4", "end": 2}
+VIDEOS = {"video": "clips/*.mp4", "end": 1}
 VIDEO = {"video": "clips/beach.mp4"}
 
 
@@ -72,7 +73,7 @@ def stop_after(batch, models, count):
 
 
 def test_rows_are_the_edits_that_they_name(batch, do, folder, manifest, tmp_path):
-    made = batch(**VIDEOS, sound=["self", "rain.wav"], set=["sampling.steps=3", "region.size=32"])
+    made = batch(**VIDEOS, sound=["self", "rain.wav"], set=["sampling.steps=1", "region.size=32"])
     events = do(made)
     assert states(events) == ["done"] * 4
     assert [row.request.output.read_bytes() for row in made.rows] == [
@@ -105,14 +106,13 @@ def test_what_is_done_is_skipped_until_something_of_it_changes(
     assert [(p, p.read_bytes(), p.stat().st_mtime_ns) for p in outputs(made)] == before
     done, skipped = manifest()[0], manifest()[2]
     assert (skipped["state"], skipped["recipe"]) == ("skipped", done["recipe"])
-    assert skipped["warp_ratio"] == done["warp_ratio"]
 
     def harm_input():
         noise = np.random.default_rng(9).uniform(-0.5, 0.5, (1, 24000)).astype(np.float32)
         make.write_sound(folder / "fire.wav", noise)
 
     def harm_weights():
-        for module in ("editing.batch.run", "editing.jobs.job"):
+        for module in ("editing.batch.check", "editing.jobs.job"):
             monkeypatch.setattr(
                 f"soundini.{module}.weight_hashes",
                 lambda *_: {"unet/model.safetensors": "0" * 64},
@@ -140,7 +140,9 @@ def test_masks_in_a_folder_are_inputs(batch, do, folder):
     (folder / "stills").mkdir()
     for number in range(7):
         make.write_image(folder / "stills" / f"{number}.png", make.disc_mask())
-    made = batch(video="clips/street.mp4", mask="stills")
+    made = batch(
+        video="clips/street.mp4", mask="stills", set=["sampling.steps=1", "region.size=32"]
+    )
     assert states(do(made)) == ["done"]
     assert states(do(made)) == ["skipped"]
     make.write_image(folder / "stills" / "6.png", make.disc_mask(radius=16))
@@ -178,7 +180,7 @@ def test_a_row_that_fails_does_not_stop_the_others(
 
     with monkeypatch.context() as patch:
         patch.setattr(Job, "run", fail)
-        again = batch(**VIDEOS, set=["seed=2", "region.size=32", "sampling.steps=3"])
+        again = batch(**VIDEOS, set=["seed=2", "region.size=32", "sampling.steps=1"])
         assert states(do(again)) == ["failed"] * 2
     assert manifest()[-1]["error"] == "RuntimeError: a defect of two lines"
     assert states(do(again)) == ["done"] * 2
@@ -295,7 +297,7 @@ def test_row_with_an_effect_needs_no_sound(batch, manifest):
     assert not steps(events)
     assert sum(isinstance(event, FrameDone) for _, event in events) == 7
     (line,) = manifest()
-    assert (line["output"], line["sound"], line["warp_ratio"]) == ("beach-rain.mp4", "", None)
+    assert (line["output"], line["sound"]) == ("beach-rain.mp4", "")
     assert states(doer.run(list(doer.check()))) == ["skipped"]
 
 

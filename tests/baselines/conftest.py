@@ -1,5 +1,7 @@
 import pytest
 
+from quick_sampling import source_is_hashed_once, texts_are_embedded_once  # noqa: F401
+
 
 @pytest.fixture(scope="module", autouse=True)
 def few_points():

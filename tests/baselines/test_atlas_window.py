@@ -101,5 +101,5 @@ def test_a_single_frame_is_its_own_picture(editor, clip, hiss, mask):
 def test_methods_say_what_they_cost(settings, runs, sampled):
     recipe = override(Recipe(), settings)
     assert method_of(recipe).costs(np.ones(10), recipe).sum() == runs
-    assert method_of(recipe).pictures(14) == sampled
-    assert method_of(recipe).pictures(0) == 0
+    assert method_of(recipe).images(14) == sampled
+    assert method_of(recipe).images(0) == 0

@@ -6,18 +6,17 @@ import torch
 import media_factory as make
 from soundini.method.flow import FlowPairs
 from soundini.sampling.methods.layered_atlases import (
-    AtlasPicture,
     AtlasPositions,
     ClipPoints,
     Crop,
     LayeredAtlases,
     consistency,
     crop_region,
-    draw_picture,
+    draw_still,
     fit_layers,
     fit_terms,
-    lay_edit,
     lay_out,
+    map_edit_back,
     rigidity,
     sparsity,
 )
@@ -135,9 +134,9 @@ def test_an_empty_foreground_is_black():
 
 def test_mappings_start_as_the_identity_and_alpha_as_a_half(points):
     layers, grid = LayeredAtlases(0), points.grid(2)
-    for mapping in (layers.foreground_mapping, layers.background_mapping):
-        assert torch.equal(mapping(grid), grid[:, :2])
-    assert (layers.alpha(grid) == 0.5).all()
+    alpha, *positions = layers(grid)
+    assert all(torch.equal(each, grid[:, :2]) for each in positions)
+    assert (alpha == 0.5).all()
 
 
 def test_a_translating_clip_is_reconstructed(scene, points, fitted):
@@ -206,29 +205,30 @@ def drifting(points):
     return AtlasPositions(at, at, alpha, points.step)
 
 
-def drawn_whole(points, picture):
-    crop = Crop((0.0, 0.0), points.step, (HEIGHT, WIDTH))
-    return AtlasPicture(crop, picture, torch.ones(1, 1, HEIGHT, WIDTH))
+@pytest.fixture
+def whole(points):
+    return Crop((0.0, 0.0), points.step, (HEIGHT, WIDTH))
 
 
-def test_an_edit_moves_with_the_scene_in_both_layers(scene, points, drifting):
+def test_an_edit_moves_with_the_scene_in_both_layers(scene, whole, drifting):
     """A strong edit hides the frame: only the picture is visible, moved with the scene."""
     frames, middle = scene[0], FRAMES // 2
     noise = torch.rand(1, 3, HEIGHT, WIDTH, generator=torch.Generator().manual_seed(0))
-    drawn = drawn_whole(points, noise - 0.5)
-    edited = drawn.picture + torch.where(noise > 0.5, 1.0, -1.0)
-    shown = frames + lay_edit(drawn, edited, frames, drifting)
+    still = noise - 0.5
+    edited = still + torch.where(noise > 0.5, 1.0, -1.0)
+    shown = frames + map_edit_back(still, edited, whole, frames, drifting)
     assert torch.allclose(shown[middle], edited[0], atol=1e-4)
     assert torch.allclose(shown[middle + 1][:, 1:, 2:], edited[0, :, :-1, :-2], atol=1e-4)
 
 
-def test_no_edit_changes_nothing_and_a_weak_one_keeps_the_frames_detail(scene, points, drifting):
+def test_no_edit_changes_nothing_and_a_weak_one_keeps_the_frames_detail(scene, whole, drifting):
     frames = scene[0]
-    drawn = drawn_whole(points, torch.zeros(1, 3, HEIGHT, WIDTH))
-    assert not lay_edit(drawn, drawn.picture, frames, drifting).any()
+    still = torch.zeros(1, 3, HEIGHT, WIDTH)
+    assert not map_edit_back(still, still, whole, frames, drifting).any()
     middle = FRAMES // 2
     weak, strong = (
-        frames + lay_edit(drawn, drawn.picture + change, frames, drifting) for change in (0.01, 0.5)
+        frames + map_edit_back(still, still + change, whole, frames, drifting)
+        for change in (0.01, 0.5)
     )
     assert torch.allclose(weak[middle], 0.01 + 0.96 * frames[middle], atol=1e-4)
     assert torch.allclose(strong[middle], torch.full((3, HEIGHT, WIDTH), 0.5), atol=1e-4)
@@ -239,19 +239,18 @@ def test_the_crop_and_its_mask_contain_everything_in_the_mask(scene, points, dri
     crop = crop_region(drifting, mask, (HEIGHT, WIDTH), 0.05)
     _, inside = crop.numbers(drifting.foreground[mask[:, 0] > 0])
     assert inside.all()
-    drawn = draw_picture(LayeredAtlases(0), drifting, mask, crop)
-    assert drawn.picture.shape == (1, 3, HEIGHT, WIDTH)
-    still = AtlasPicture(crop, torch.zeros(1, 3, HEIGHT, WIDTH), drawn.mask)
-    edited = drawn.mask.expand(-1, 3, -1, -1)
-    back = lay_edit(still, edited, torch.zeros_like(scene[0]), drifting)
+    still, union = draw_still(LayeredAtlases(0), drifting, mask, crop)
+    assert still.shape == (1, 3, HEIGHT, WIDTH)
+    edited = union.expand(-1, 3, -1, -1)
+    back = map_edit_back(0 * still, edited, crop, torch.zeros_like(scene[0]), drifting)
     assert (back[:, :1][mask > 0] > 0.99).all()
-    assert float(drawn.mask.mean()) < 0.9
+    assert float(union.mean()) < 0.9
 
 
 def test_the_picture_shows_the_visible_layer(points, drifting):
     layers = LayeredAtlases(0)
     crop = Crop((0.0, 0.0), points.step, (HEIGHT, WIDTH))
-    shown = draw_picture(layers, drifting, torch.ones(FRAMES, 1, HEIGHT, WIDTH), crop).picture
+    shown, _ = draw_still(layers, drifting, torch.ones(FRAMES, 1, HEIGHT, WIDTH), crop)
     where = crop.positions()
     left, right = (
         net(where).T.view(3, HEIGHT, WIDTH) for net in (layers.foreground, layers.background)

@@ -21,6 +21,7 @@ from soundini.models.packs.debug import debug_pack
 from soundini.sampling.methods.baselines import METHODS
 from soundini.sampling.methods.dispatch import applied, method_of
 from soundini.sampling.pipeline.config import PipelineConfig
+from thinning import extra
 
 SAMPLED = ["soundini", *METHODS]
 RATE = 16000
@@ -88,7 +89,7 @@ def test_as_many_steps_are_told_as_were_promised(method):
     assert promised % STEPS[method] == 0 < promised
 
 
-@pytest.mark.parametrize("method", SAMPLED)
+@pytest.mark.parametrize("method", [extra("soundini"), *METHODS])
 def test_every_method_samples_only_some_frames_where_it_is_told_to(method):
     settings = ["window.stride=2", "sound.envelope=off"]
     frames, _, _ = clip()

@@ -25,8 +25,7 @@ def sample(pipeline):
     pipe, start, (stage,) = pipeline.pipe, pipeline.start, pipeline.stages
     frames = start.source, start.matte
     loss = pipe.prepare_loss(*frames, start.timeline.targets, stage.config)
-    timesteps = [step.t for step in stage.steps]
-    return lambda **options: [*denoise(pipe.pack.denoiser, loss, *frames, timesteps, **options)]
+    return lambda **options: [*denoise(pipe.pack.denoiser, loss, *frames, stage.steps, **options)]
 
 
 def test_without_aids_it_samples_what_the_pipeline_does_with_the_papers_settings(pipeline, sample):

@@ -1,20 +1,24 @@
+from functools import partial
+
 import pytest
 import torch
 
 from soundini.base.seeds import stable_seed
-from soundini.method.noise import FrameNoise, gaussian
+from soundini.method.noise import frame_noise, gaussian
+
+LIKE = torch.empty(1, 3, 8, 8)
 
 
 def test_noise_depends_only_on_seed_and_frame():
-    a = FrameNoise(7, (4, 5, 6), (3, 8, 8))(0)
-    b = FrameNoise(7, (6, 7), (3, 8, 8))(0)
+    a = frame_noise(7, 0, (4, 5, 6), LIKE)
+    b = frame_noise(7, 0, (6, 7), LIKE)
     assert torch.equal(a[2], b[0])
     assert not torch.equal(a[0], a[1])
-    assert not torch.equal(a, FrameNoise(8, (4, 5, 6), (3, 8, 8))(0))
+    assert not torch.equal(a, frame_noise(8, 0, (4, 5, 6), LIKE))
 
 
 def test_a_shared_start_is_one_image_and_later_noise_is_not():
-    noise = FrameNoise(7, (0, 9), (3, 8, 8), shares_start=True)
+    noise = partial(frame_noise, 7, frames=(0, 9), like=LIKE, shares_start=True)
     assert torch.equal(*noise(0))
     assert not torch.equal(*noise(1))
     assert not torch.equal(noise(0)[0], noise(1)[0])
@@ -23,7 +27,7 @@ def test_a_shared_start_is_one_image_and_later_noise_is_not():
 def test_the_global_random_state_is_unchanged():
     before = torch.get_rng_state()
     gaussian(1, 2, 3, (4, 4))
-    FrameNoise(1, (0, 1), (4, 4))(0)
+    frame_noise(1, 0, (0, 1), LIKE)
     assert torch.equal(before, torch.get_rng_state())
 
 

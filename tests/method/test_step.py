@@ -1,32 +1,31 @@
+from itertools import pairwise
 from typing import get_args
 
 import pytest
 import torch
 
 from soundini.method.prior import Prediction
-from soundini.method.schedule import CLEAN, NoiseSchedule, Transition, plan_transitions, respace
+from soundini.method.schedule import CLEAN, NoiseSchedule, respace
 from soundini.method.step import StepName, take_step
 
 METHODS = get_args(StepName)
 SCHEDULE = NoiseSchedule.from_diffusers({"num_train_timesteps": 1000, "beta_schedule": "linear"})
 X, NOISE, TARGET = torch.randn(3, 1, 3, 8, 8, generator=torch.Generator().manual_seed(1))
-MIDDLE = [Transition(600, 500)]
+MIDDLE = [600, 500]
 
 
 def run(method, plan, shift=None, noise=lambda: NOISE):
     """Sample with a denoiser that always predicts the target."""
     x = X
-    for step in plan:
-        abar = SCHEDULE.abar(step.t)
+    for t, t_next in pairwise(plan):
         prediction = Prediction(TARGET, score_shift=shift)
-        x = take_step(method, x, prediction, abar, SCHEDULE.abar(step.t_next), noise)
+        x = take_step(method, x, prediction, SCHEDULE.abar(t), SCHEDULE.abar(t_next), noise)
     return x
 
 
 @pytest.mark.parametrize("method", METHODS)
 def test_sampling_reaches_what_an_oracle_predicts(method):
-    plan = plan_transitions(respace(1000, 10))
-    assert (len(plan), plan[-1].t_next) == (10, CLEAN)
+    plan = [*respace(1000, 10)[::-1], CLEAN]
     assert torch.allclose(run(method, plan), TARGET, atol=1e-5)
 
 
@@ -49,7 +48,7 @@ def test_a_consistency_step_noises_its_estimate_anew():
 
 
 def test_ddim_without_eta_draws_no_noise():
-    plan = plan_transitions(respace(1000, 5))
+    plan = [*respace(1000, 5)[::-1], CLEAN]
     run("ddim", plan, noise=lambda: pytest.fail("deterministic DDIM drew noise"))
 
 

@@ -12,6 +12,7 @@ from soundini.editing.files import prepare_edit
 from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.editing.way import choose_ways
 from soundini.sound.hearing.tagger import Tagger
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -55,7 +56,11 @@ def test_the_target_has_nothing_of_a_second_guess(planned):
 
 @pytest.mark.parametrize(
     ("models", "said", "look"),
-    [("materials", "river", "water"), ("materials", "snow", "snow"), ("embedded", "frog", "Frog")],
+    [
+        ("materials", "river", "water"),
+        extra("materials", "snow", "snow"),
+        ("embedded", "frog", "Frog"),
+    ],
 )
 def test_a_material_is_what_the_sound_is_said_to_be(planned, models, said, look):
     one, warnings = planned(models, sound__heard_as=said)

@@ -21,7 +21,7 @@ def test_every_level_of_a_stored_mask_comes_back_exactly_and_no_floats_are_kept(
         masks.append(weakref.ref(mask))
     assert masks[0]() is None
     assert np.array_equal([frame.mask for frame in held], [*spool])
-    assert np.array_equal(held[-1].mask, held[1:][0].mask)
+    assert np.array_equal(held[-1].mask, held[1].mask)
 
 
 def test_a_frame_is_freed_as_soon_as_its_edit_is_taken():

@@ -5,7 +5,7 @@ from soundini.method.flow import FlowPairs
 from soundini.models.flow.along import carry_noise
 from soundini.models.flow.dis import DISFlow
 from soundini.models.flow.smoothing import region_motion
-from soundini.sampling.windows.inbetween import morph_layers
+from soundini.sampling.windows.inbetween import frames_between
 
 SIDE = 64
 
@@ -19,10 +19,10 @@ def pan(count, step):
 
 def between(pictures, rows, count, step=0, cover=None, sudden=()):
     cover = torch.ones_like(pictures[:, :1]) if cover is None else cover
-    keys, frames = torch.cat([pictures, cover, cover], 1), torch.empty(count, 3, SIDE, SIDE)
+    keys, frames = torch.cat([pictures, cover], 1), torch.empty(count, 3, SIDE, SIDE)
     frames[rows] = pictures
-    for i, layer in morph_layers(keys, rows, sudden, pan(count, step), DISFlow()):
-        frames[i] = layer[0, :3]
+    for i, image in frames_between(keys, rows, sudden, pan(count, step), DISFlow()):
+        frames[i] = image
     return frames
 
 

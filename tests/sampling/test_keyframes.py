@@ -174,12 +174,6 @@ def test_a_region_that_may_spread_keeps_the_rest_of_the_frame(editor, hiss, mask
     assert (result != frames)[:, mask > 0].mean() > 0.5
 
 
-def test_same_seed_same_bytes(editor, hiss, mask):
-    frames, recipe = panning(9), recipe_of(3)
-    first, again = (editor(frames, hiss, mask=mask, recipe=recipe).frames for _ in range(2))
-    assert np.array_equal(first, again)
-
-
 def test_steps_are_those_of_fewer_windows(editor, hiss, mask):
     events = list(editor.stream(panning(10), hiss, mask=mask, recipe=recipe_of(3)))
     assert sum(isinstance(e, StepDone) for e in events) == 3

@@ -82,6 +82,7 @@ from soundini.scene.parts import PARTS
 from soundini.sound.hearing.ear import Ear
 from soundini.sound.hearing.table import read_table
 from soundini.sound.track.hearing import listen
+from thinning import extra
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
 
@@ -105,8 +106,14 @@ def sound(tmp_path):
     return make.write_sound(tmp_path / "noise.wav", noise, 16_000)
 
 
+@pytest.fixture(scope="module")
+def blurring(pack):
+    """One pack for all tests, because it keeps the embeddings of its looks."""
+    return replace(pack, denoiser=Blur())
+
+
 @pytest.fixture
-def prepare(pack, sound, tmp_path):
+def prepare(blurring, sound, tmp_path):
     def prepare(
         frames,
         heard_as="sea",
@@ -133,7 +140,7 @@ def prepare(pack, sound, tmp_path):
             models="paper-small",
             recipe=RECIPE.replace(sound__heard_as=heard_as, **settings),
         )
-        return closing(files.prepare_edit(request, models or replace(pack, denoiser=Blur())))
+        return closing(files.prepare_edit(request, models or blurring))
 
     return prepare
 
@@ -168,11 +175,11 @@ def change_of(prepared):
 @pytest.mark.parametrize(
     ("heard_as", "encoder", "rounding"),
     [
-        ("", "soundini_audio", 0),
+        extra("", "soundini_audio", 0),
         ("", "auto", 1e-4),
         ("birdsong", "auto", 0),
-        ("seaside", "auto", 1e-4),
-        ("splash", "auto", 1e-4),
+        extra("seaside", "auto", 1e-4),
+        extra("splash", "auto", 1e-4),
     ],
 )
 def test_one_window_gives_the_samples_of_the_pipeline(
@@ -233,7 +240,7 @@ def test_a_seam_is_as_steady_as_the_other_steps_only_because_it_is_replayed(
         ("sea", [STILL] * 7, True),
         ("sea", [STILL] * 4 + [make.texture(64, 64, 1) // 3] * 4, False),
         ("0s:sea,0.5s:fire", [STILL] * 7, False),
-        ("birdsong", [STILL] * 4, False),
+        extra("birdsong", [STILL] * 4, False),
     ],
 )
 def test_only_a_border_across_which_a_picture_goes_on_is_a_seam(
@@ -264,7 +271,7 @@ def test_windows_share_a_frame_within_a_shot_and_sample_eight_a_second(prepare):
     assert not any(each.fades_in for each in plan)
 
 
-@pytest.mark.parametrize("heard_as", ["sea", "fire", "0s:river,0.3s:sea"])
+@pytest.mark.parametrize("heard_as", [extra("sea"), "fire", "0s:river,0.3s:sea"])
 def test_it_resumes_in_each_stage_and_at_a_seam_with_the_same_frames(prepare, tmp_path, heard_as):
     frames = [np.roll(STILL, i, 1) for i in range(9)]
     with prepare(frames, heard_as, rate=16) as edit:
@@ -312,7 +319,7 @@ def test_a_storm_dims_the_land_and_flashes_at_its_clap(on_lawn):
 
 
 @pytest.mark.parametrize(
-    ("before", "after"), [("violin", "sea"), ("sea", "violin"), ("fire", "sea")]
+    ("before", "after"), [("violin", "sea"), extra("sea", "violin"), extra("fire", "sea")]
 )
 def test_after_a_cut_the_new_picture_arrives_at_once_and_is_no_ghost(on_lawn, before, after):
     both, old, new = (
@@ -341,7 +348,7 @@ def test_a_pet_that_fills_the_frame_stays_in_front_of_its_backdrop(on_lawn, prep
     assert np.abs(change[16:60, 32:98] / FUR).mean() < 0.15  # it takes only some light
 
 
-@pytest.mark.parametrize("said", ["violin", "sea"])
+@pytest.mark.parametrize("said", [extra("violin"), "sea"])
 def test_a_cup_beside_a_figure_stays_in_front_of_a_surface(on_lawn, prepare, said):
     frame = with_thing(view(), np.s_[40:50, 36:40], CUP)
     change = np.abs(change_of(prepare([frame], said, {}))[0])
@@ -369,7 +376,7 @@ def test_the_fire_of_an_explosion_is_out_before_its_smoke_thins(on_lawn, prepare
     assert (red - blue)[10:].max() < 30
 
 
-@pytest.mark.parametrize("said", ["violin", "crowing"])
+@pytest.mark.parametrize("said", ["violin", extra("crowing")])
 def test_a_picture_that_returns_is_the_same(prepare, said):
     frames = change_of(
         prepare([STILL] * 20, f"0s:{said},0.75s:fire,1.5s:{said}", sampling__drift__speed=0)
@@ -378,7 +385,7 @@ def test_a_picture_that_returns_is_the_same(prepare, said):
     assert np.corrcoef(first.ravel(), again.ravel())[0, 1] > 0.95
 
 
-@pytest.mark.parametrize("fire", [{"sound__heard_as": "fire"}, {"effect__name": "fire"}])
+@pytest.mark.parametrize("fire", [{"sound__heard_as": "fire"}, extra({"effect__name": "fire"})])
 def test_a_fire_stands_in_a_meadow_whichever_was_named_first(on_lawn, prepare, fire):
     name = fire.get("effect__name", "")
     first = change_of(
@@ -389,7 +396,7 @@ def test_a_fire_stands_in_a_meadow_whichever_was_named_first(on_lawn, prepare, f
     assert ((red > 215) & (red - blue > 100))[34:, 44:].sum() > 60  # before the lawn
 
 
-@pytest.mark.parametrize("rain", [{"sound__heard_as": "rain"}, {"effect__name": "rain"}])
+@pytest.mark.parametrize("rain", [{"sound__heard_as": "rain"}, extra({"effect__name": "rain"})])
 def test_the_grey_light_of_rain_leaves_flames_bright(on_lawn, prepare, monkeypatch, rain):
     paint_instead_of_sampling(monkeypatch)
     alone, both = (
@@ -402,7 +409,7 @@ def test_the_grey_light_of_rain_leaves_flames_bright(on_lawn, prepare, monkeypat
 
 
 @pytest.mark.parametrize(
-    ("said", "spread"), [("fire", True), ("fire", False), ("explosion", False)]
+    ("said", "spread"), [("fire", True), extra("fire", False), ("explosion", False)]
 )
 def test_each_piece_of_a_region_burns(on_lawn, tmp_path, said, spread):
     mask, small = np.zeros(view().shape[:2], np.uint8), np.s_[54:64, 108:116]
@@ -413,7 +420,13 @@ def test_each_piece_of_a_region_burns(on_lawn, tmp_path, said, spread):
 
 
 @pytest.mark.parametrize(
-    "said", ["0s:sea,1s:none", "0s:fire,1s:none", "0s:violin,1s:none", "0s:sea,1s:none,2.5s:fire"]
+    "said",
+    [
+        "0s:sea,1s:none",
+        extra("0s:fire,1s:none"),
+        extra("0s:violin,1s:none"),
+        "0s:sea,1s:none,2.5s:fire",
+    ],
 )
 def test_a_picture_leaves_within_half_a_second_of_a_passage_that_changes_nothing(
     on_lawn, prepare, said
@@ -528,7 +541,9 @@ def test_a_texture_moves_with_its_figure_and_keeps_its_shading(on_lawn, prepare,
     assert not change[:, :, 64:].any()
 
 
-@pytest.mark.parametrize(("said", "rises"), [("0s:sea,0.1s:fire", 1), ("0s:fire,0.1s:sea", -1)])
+@pytest.mark.parametrize(
+    ("said", "rises"), [("0s:sea,0.1s:fire", 1), extra("0s:fire,0.1s:sea", -1)]
+)
 def test_flames_climb_a_figure_and_die_down_from_its_head(on_lawn, prepare, said, rises):
     frames = [with_person(view(), 20, 64, np.s_[12:68])] * 14
     change = change_of(prepare(frames, said, {"region": "person"}, 16, window__frames=7))
@@ -541,7 +556,7 @@ def test_flames_climb_a_figure_and_die_down_from_its_head(on_lawn, prepare, said
     ("said", "frames", "acts"),
     [
         ("0s:fire,0.5s:explosion", 8, True),
-        ("0s:sea,0.5s:birdsong", 8, True),
+        extra("0s:sea,0.5s:birdsong", 8, True),
         ("0s:fire,0.5s:sea", 8, True),
         ("0s:river,0.5s:sea", 2, True),  # every pair lies across a seam
         ("sea", 2, False),
@@ -569,7 +584,7 @@ def test_directional_guidance_turns_the_frames_towards_the_change_of_sound(prepa
     assert distance(3000) < distance(0) - 0.02
 
 
-@pytest.mark.parametrize(("said", "acts"), [("sea", True), ("fire", True), ("drip", False)])
+@pytest.mark.parametrize(("said", "acts"), [("sea", True), extra("fire", True), ("drip", False)])
 def test_directional_guidance_acts_where_one_sound_swells(prepare, sound, said, acts):
     noise = np.random.default_rng(0).normal(0, 0.1, 16_000) * np.repeat([0.2, 1], 8000)
     make.write_sound(sound, np.float32(noise[None]), 16_000)
@@ -594,7 +609,7 @@ def test_a_fire_and_its_explosion_share_a_window(prepare):
     assert ({*sampler.entry_kinds}, len(sampler.plan)) == ({"fire", "explosion"}, 1)
 
 
-@pytest.mark.parametrize("said", ["underwater", "sonar", "0s:sea,0.3s:underwater"])
+@pytest.mark.parametrize("said", [extra("underwater"), extra("sonar"), "0s:sea,0.3s:underwater"])
 def test_under_water_a_figure_keeps_its_colour_and_the_drawing_is_named(on_lawn, prepare, said):
     with prepare([view()] * 9, said, {}) as edit:
         assert any("bubbles" in str(each) for each in edit.warnings)
@@ -652,11 +667,11 @@ def test_changes_of_sound_are_composited_alike_from_stored_windows(
     ("said", "mask"),
     [
         ("fire", {}),
-        ("thunderstorm", {}),
+        extra("thunderstorm", {}),
         ("0s:violin,0.3s:sea", {"region": "ground"}),
         ("0s:coin,0.3s:fire", {"region": "person"}),
         ("steam", {"whole_frame": True}),
-        ("fire", {"whole_frame": True}),
+        extra("fire", {"whole_frame": True}),
         ("chirp", {"whole_frame": True}),
     ],
 )
@@ -718,10 +733,21 @@ SHOTS = {
     "room": (with_person(room(), 20, 16, np.s_[12:62]), np.s_[16:40, 24:32]),
 }
 """Each framing, and where its subject is."""
+STAGED = {
+    *(("wide", "cricket"), ("portrait", "violin"), ("portrait", "fire")),
+    *(("tabletop", "sea"), ("tabletop", "cricket"), ("room", "sea"), ("room", "cricket")),
+}
+"""Framings and sounds that together have every staging which no other test shows."""
 
 
-@pytest.mark.parametrize("said", ["sea", "fire", "violin", "cricket"])
-@pytest.mark.parametrize("kind", SHOTS)
+@pytest.mark.parametrize(
+    ("kind", "said"),
+    [
+        (kind, said) if (kind, said) in STAGED else extra(kind, said)
+        for kind in SHOTS
+        for said in ("sea", "fire", "violin", "cricket")
+    ],
+)
 def test_the_subject_stays_and_the_picture_is_where_the_plan_says(
     on_lawn, prepare, monkeypatch, kind, said
 ):
@@ -812,7 +838,9 @@ def parsed(monkeypatch):
     return frames
 
 
-@pytest.mark.parametrize("mask", [{}, {"region": "ground"}, {"region": "person"}, BOX], ids=str)
+@pytest.mark.parametrize(
+    "mask", [{}, extra({"region": "ground"}), extra({"region": "person"}), extra(BOX)], ids=str
+)
 @pytest.mark.parametrize(
     ("said", "settings"),
     [("sea", {"sound__during": "2s-3s"}), ("0s:none,2s:sea", {"sound__envelope": "loudness"})],
@@ -841,7 +869,7 @@ def test_a_frame_is_handed_on_before_the_rest_of_its_window_is_composited(
     assert counts[0] <= 5 < 10 <= counts[-1]
 
 
-@pytest.mark.parametrize("dtype", ["float32", "bfloat16"])
+@pytest.mark.parametrize("dtype", [extra("float32"), "bfloat16"])
 def test_clip_guides_in_the_arithmetic_of_the_prior(prepare, monkeypatch, dtype):
     used, embed = [], RoundedTower.embed_images
     monkeypatch.setattr(RoundedTower, "embed_images", lambda *x: used.append(1) or embed(*x))
@@ -852,7 +880,11 @@ def test_clip_guides_in_the_arithmetic_of_the_prior(prepare, monkeypatch, dtype)
 
 @pytest.mark.parametrize(
     ("option", "waits"),
-    [(("--region", "person"), True), (("--keep", "person"), True), (("--region", "ground"), False)],
+    [
+        (("--region", "person"), True),
+        extra(("--keep", "person"), True),
+        (("--region", "ground"), False),
+    ],
 )
 def test_the_wait_is_said_before_masks_that_the_plan_needs(
     on_lawn, sound, tmp_path, monkeypatch, capsys, option, waits
@@ -905,7 +937,7 @@ def test_a_shot_that_is_not_edited_does_not_compete_for_the_picture(on_lawn, pre
     assert (first, last) == ("background", "")
 
 
-@pytest.mark.parametrize("said", ["owl", "sea", "chirp"])
+@pytest.mark.parametrize("said", ["owl", extra("sea"), extra("chirp")])
 def test_a_longer_talk_does_not_choose_the_place_of_a_picture(on_lawn, prepare, said):
     places = []
     for heard_as in (said, f"0s:{said},0.3s:none"):
@@ -929,7 +961,17 @@ WHOLE = {"whole_frame": True}
 
 @pytest.mark.parametrize(
     "said",
-    ["sea", "stream", "rain", "chirp", "guitar", "thunderstorm", "cricket", "fire", "explosion"],
+    [
+        "sea",
+        extra("stream"),
+        extra("rain"),
+        "chirp",
+        extra("guitar"),
+        "thunderstorm",
+        extra("cricket"),
+        "fire",
+        "explosion",
+    ],
 )
 def test_a_whole_frame_becomes_a_world_around_its_subject(on_lawn, prepare, said):
     """The subject keeps its detail, and the rest loses it. A tint would keep that of the scenery too."""
@@ -952,7 +994,7 @@ def test_a_shot_without_a_subject_becomes_the_world_alone(on_lawn, prepare):
     assert (np.abs(change).max(2) > 20).mean() > 0.8
 
 
-@pytest.mark.parametrize("kept", ["building", "hut.png"])
+@pytest.mark.parametrize("kept", ["building", extra("hut.png")])
 def test_what_is_kept_stays_in_a_world(on_lawn, prepare, tmp_path, monkeypatch, kept):
     monkeypatch.chdir(tmp_path)
     frame, hut = with_thing(view(), np.s_[30:60, 90:110], 150), np.s_[34:46, 94:106]
@@ -1059,7 +1101,7 @@ def test_flames_rise_on_both_sides_of_a_close_up_and_not_through_its_shirt(on_la
     assert min(red[:, 4:36].mean(), red[:, 92:124].mean()) > 80 > 2 * red[:, 62:66].mean()
 
 
-@pytest.mark.parametrize("said", ["violin", "snoring"])
+@pytest.mark.parametrize("said", [extra("violin"), "snoring"])
 def test_a_still_or_soft_picture_is_the_backdrop_of_a_close_up(on_lawn, prepare, said):
     frame = with_person(cloth(72, 128, (190, 190, 190), 0), 40, 48, np.s_[8:])
     with prepare([frame], said, {}) as edit:
@@ -1068,7 +1110,7 @@ def test_a_still_or_soft_picture_is_the_backdrop_of_a_close_up(on_lawn, prepare,
     assert change[:, :32].mean() > 3 * change[:, 52:76].mean()
 
 
-@pytest.mark.parametrize("said", ["crowing", "steam"])
+@pytest.mark.parametrize("said", ["crowing", extra("steam")])
 def test_without_a_sky_no_house_shows_through_a_soft_picture(on_lawn, prepare, monkeypatch, said):
     let_nothing_fly(monkeypatch)
     edited, frame = [], view().copy()
@@ -1233,7 +1275,7 @@ def test_parquet_that_is_still_does_not_move(moved_by):
     assert steps_of(moved_by("creak", KNOCK)[:, 56:])[13:].max() < 0.1
 
 
-@pytest.mark.parametrize("said", ["birdsong", "wind", "cricket"])
+@pytest.mark.parametrize("said", ["birdsong", extra("wind"), extra("cricket")])
 def test_what_flies_shows_the_source_but_stays_in_a_region(on_lawn, prepare, monkeypatch, said):
     def edit(mask):
         return change_of(prepare([cv2.resize(view(), None, fx=3, fy=3)] * 3, said, mask))
@@ -1246,7 +1288,7 @@ def test_what_flies_shows_the_source_but_stays_in_a_region(on_lawn, prepare, mon
     assert not boxed[:, :100].any()
 
 
-@pytest.mark.parametrize("said", ["sea", "fire", "eruption"])
+@pytest.mark.parametrize("said", ["sea", extra("fire"), extra("eruption")])
 def test_a_job_that_began_without_a_push_ends_without_one(
     on_lawn, prepare, sound, tmp_path, monkeypatch, said
 ):
@@ -1289,8 +1331,8 @@ def test_billboards_shrink_with_distance_and_stand_upright():
     ("said", "text", "effect"),
     [
         ("fireworks", "", "fireworks"),
-        ("blizzard", "", "snow_wind"),
-        ("siren", "", "siren"),
+        extra("blizzard", "", "snow_wind"),
+        extra("siren", "", "siren"),
         ("", "golden confetti", "applause"),
     ],
 )
@@ -1421,7 +1463,7 @@ def test_the_preset_brings_its_models_through_every_entrance(sound, tmp_path, ca
     assert "dark" in json.loads((tmp_path / "own.recipe.json").read_text())["sampled"]["frame"]
 
 
-@pytest.mark.parametrize("first", ["Fire", "Ocean", "Coin (dropping)"])
+@pytest.mark.parametrize("first", ["Fire", extra("Ocean"), "Coin (dropping)"])
 def test_a_job_ends_as_it_began_although_the_ear_and_the_choices_have_changed(
     on_lawn, prepare, tmp_path, monkeypatch, first
 ):
@@ -1495,10 +1537,10 @@ SHAKING = "impact", "quake"
 @pytest.mark.parametrize(
     ("said", "mask"),
     [
-        *((said, {}) for said in ("sea", "rain", "chirp", "thunderstorm", "cricket", "fire")),
-        *((said, {}) for said in ("explosion", "underwater", "wind")),
-        *((said, WHOLE) for said in ("sea", "thunderstorm", "fire")),
-        *((said, FIGURE) for said in ("fire", "sea")),
+        *(("sea", {}), ("fire", {}), ("thunderstorm", WHOLE), ("fire", FIGURE)),
+        *(extra(said, {}) for said in ("rain", "chirp", "thunderstorm", "cricket")),
+        *(extra(said, {}) for said in ("explosion", "underwater", "wind")),
+        *(extra("sea", WHOLE), extra("fire", WHOLE), extra("sea", FIGURE)),
     ],
     ids=str,
 )
@@ -1511,7 +1553,9 @@ def test_less_is_less(on_lawn, said, mask):
     assert quarter <= full / 2
 
 
-@pytest.mark.parametrize(("said", "mask"), [("sea", {}), ("sea", WHOLE), ("cricket", {})], ids=str)
+@pytest.mark.parametrize(
+    ("said", "mask"), [("sea", {}), extra("sea", WHOLE), extra("cricket", {})], ids=str
+)
 def test_an_edit_arrives_and_leaves_in_half_a_second(on_lawn, prepare, said, mask):
     change = change_of(prepare([view()] * 40, said, mask, 16, sound__during="0.25s-2.25s"))
     shares = np.abs(change).mean((1, 2, 3))
@@ -1520,8 +1564,15 @@ def test_an_edit_arrives_and_leaves_in_half_a_second(on_lawn, prepare, said, mas
     assert shares[:4].max() == shares[36:].max() == 0
 
 
-@pytest.mark.parametrize("followed", ["off", "loudness"])
-@pytest.mark.parametrize(("said", "frames"), [("sea", 16), ("0s:sea,2.5s:cricket", 28)])
+@pytest.mark.parametrize(
+    ("said", "frames", "followed"),
+    [
+        ("sea", 16, "off"),
+        extra("sea", 16, "loudness"),
+        extra("0s:sea,2.5s:cricket", 28, "off"),
+        ("0s:sea,2.5s:cricket", 28, "loudness"),
+    ],
+)
 def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare, said, frames, followed):
     ramp = f"{followed}*0s:0,1.5s:1"
     change = change_of(prepare([view()] * frames, said, {}, sound__envelope=ramp))
@@ -1529,7 +1580,7 @@ def test_a_ramp_takes_as_long_as_it_says(on_lawn, prepare, said, frames, followe
     np.testing.assert_allclose(shares[:12] / shares[15], np.arange(12) / 12, atol=0.2)
 
 
-@pytest.mark.parametrize("followed", ["loudness", "onset", "beat"])
+@pytest.mark.parametrize("followed", ["loudness", extra("onset"), "beat"])
 def test_a_ramp_on_any_driver_is_timed_by_the_seconds_of_the_sound(prepare, sound, followed):
     noise = np.random.default_rng(0).normal(0, 0.1, (1, 64_000)).astype(np.float32)
     make.write_sound(sound, noise * np.exp(-(np.arange(64_000, dtype="f") % 6400) / 1600), 16_000)
@@ -1557,7 +1608,7 @@ def test_a_storm_gathers_before_its_first_bolt(on_lawn, prepare, sound):
     assert change[: bolt - 8].max() == 0 < change[bolt - 5] < change[bolt - 1]
 
 
-@pytest.mark.parametrize("mask", [{}, WHOLE], ids=["sky", "world"])
+@pytest.mark.parametrize("mask", [{}, extra(WHOLE)], ids=["sky", "world"])
 def test_thunder_in_a_night_brings_no_day(on_lawn, prepare, mask):
     def light(said):
         with prepare([view()] * 24, said, mask, sound__times="1") as edit:
@@ -1571,7 +1622,7 @@ def test_thunder_in_a_night_brings_no_day(on_lawn, prepare, mask):
     ("said", "mask", "place"),
     [
         ("sea", {}, np.s_[56:, 80:]),
-        ("cricket", {}, np.s_[:10, 80:]),
+        extra("cricket", {}, np.s_[:10, 80:]),
         ("sea", WHOLE, np.s_[:, 80:]),
     ],
     ids=["sea", "sky", "world"],
@@ -1633,9 +1684,18 @@ def test_the_layer_of_a_drawn_sea_is_opaque_too(on_lawn, sound):
 @pytest.mark.parametrize(
     ("models", "settings"),
     [
-        *(("embedded", {"effect__name": x}) for x in all_effects() if x not in SHAKING),
-        *(("embedded", {"effect__name": x, "effect__settings": {"shake": 0}}) for x in SHAKING),
-        *(("materials", {"guidance__text": name}) for name in ("lava", "gold")),
+        *(("embedded", {"effect__name": x}) for x in ("fire", "rain")),
+        *(
+            extra("embedded", {"effect__name": x})
+            for x in all_effects()
+            if x not in ("fire", "rain", *SHAKING)
+        ),
+        *(
+            extra("embedded", {"effect__name": x, "effect__settings": {"shake": 0}})
+            for x in SHAKING
+        ),
+        ("materials", {"guidance__text": "lava"}),
+        extra("materials", {"guidance__text": "gold"}),
     ],
     ids=str,
 )

@@ -23,11 +23,15 @@ from soundini.editing.jobs.job import Job
 from soundini.editing.masks import requested
 from soundini.editing.request.edit import EditRequest
 from soundini.events import FrameDone, StepDone
+from soundini.main import main
+from soundini.method import total_loss
 from soundini.models import stored
+from soundini.models.joint.paper import ClipTowers
 from soundini.sampling.windows.store import FinishedWindow
 from soundini.sampling.windows.stored_sample import StoredSample
 from soundini.sound.hearing.ear import Ear
 from soundini.sound.hearing.table import read_table
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -42,6 +46,7 @@ RECIPE = load_preset("pipeline").replace(
     mattes="quick",
 )
 BOX = {"box": "8,24,48,32"}
+HASHED = stored._PACKAGE
 
 
 @pytest.fixture(autouse=True)
@@ -80,7 +85,9 @@ def disc(tmp_path):
     return str(make.write_image(tmp_path / "disc.png", make.disc_mask((64, 64))))
 
 
-@pytest.mark.parametrize("heard_as", ["sea", "fire", "birdsong", "0s:birdsong,0.4s:sea"])
+@pytest.mark.parametrize(
+    "heard_as", [extra("sea"), "fire", extra("birdsong"), "0s:birdsong,0.4s:sea"]
+)
 def test_a_protected_mask_is_only_composited_and_gives_the_frames_of_a_fresh_edit(
     edit, disc, heard_as
 ):
@@ -121,7 +128,8 @@ def test_a_protected_thing_stays_whole_in_water_and_nothing_else_changes(
 
 
 @pytest.mark.parametrize(
-    "heard_as", ["sea", "birdsong", "fire", "explosion", "thunderstorm", "smoke"]
+    "heard_as",
+    ["sea", extra("birdsong"), "fire", extra("explosion"), extra("thunderstorm"), "smoke"],
 )
 def test_a_lower_amount_and_the_output_take_no_sample(edit, heard_as):
     first, _ = edit(heard_as)
@@ -130,40 +138,26 @@ def test_a_lower_amount_and_the_output_take_no_sample(edit, heard_as):
     assert not np.array_equal(weaker, first)
 
 
-@pytest.mark.parametrize(
-    "change",
-    [
+def test_what_reaches_the_loop_is_sampled_anew(edit, pack):
+    trained = deepcopy(pack.denoiser)
+    with torch.no_grad():
+        trained.unet.conv_out.bias += 0.1
+    _, steps = edit()
+    for change in (
         {"seed": 1},
         {"heard_as": "river"},
         {"mask": {"box": "8,8,48,32"}},
         {"guidance__lambda_flow": 0},
         {"sampling__start": 0.5},
-    ],
-)
-def test_what_reaches_the_loop_is_sampled_anew(edit, change):
-    _, steps = edit()
-    assert edit(**change)[1] == steps
+        {"models": replace(pack, denoiser=trained)},
+    ):
+        assert edit(**change)[1] == steps, change
 
 
-def test_a_prior_that_was_trained_since_is_sampled_anew(edit, pack):
-    _, steps = edit()
-    trained = deepcopy(pack.denoiser)
-    with torch.no_grad():
-        trained.unet.conv_out.bias += 0.1
-    assert edit(models=replace(pack, denoiser=trained))[1] == steps
-
-
-@pytest.mark.parametrize(
-    "change",
-    [
-        {"compute__device": "cpu"},
-        {"compute__chunk": 1, "compute__checkpoint": True, "compute__offload": True},
-    ],
-    ids=["device", "memory"],
-)
-def test_the_name_of_the_device_and_the_use_of_memory_take_no_sample(edit, change):
+def test_the_name_of_the_device_and_the_use_of_memory_take_no_sample(edit):
     first, _ = edit()
-    again, steps = edit(**change)
+    lean = {"compute__chunk": 1, "compute__checkpoint": True, "compute__offload": True}
+    again, steps = edit(compute__device="cpu", **lean)
     assert steps == 0
     assert np.array_equal(again, first)
 
@@ -175,6 +169,11 @@ def test_a_sample_under_a_callers_autocast_serves_no_other_edit(pack):
     assert StoredSample(pack, "inputs").load_window() is None
 
 
+def test_the_source_that_is_hashed_holds_the_losses():
+    assert Path(total_loss.__file__).is_relative_to(HASHED)
+
+
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("edit")
 def test_a_changed_loss_is_sampled_anew(tmp_path):
     copy = shutil.copytree(Path(soundini.__file__).parent, tmp_path / "soundini")
@@ -235,6 +234,20 @@ def test_the_samples_of_a_video_are_forgotten_with_it(edit, tmp_path):
 
 
 @pytest.mark.usefixtures("edit")
+def test_a_repair_by_the_command_needs_no_clip(tmp_path, disc, monkeypatch, capsys):
+    words = "edit in.mp4 --sound noise.wav --preset pipeline --heard-as sea --box 8,24,48,32 --mattes quick"
+    words += " --set sampling.steps=2 --set region.size=40 -o"
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(ClipTowers, "embed_text", ClipTowers.embed_text.__wrapped__)
+    assert main([*words.split(), "first.mp4"]) == 0
+    assert "it is sampled by" in capsys.readouterr().out
+    monkeypatch.setitem(sys.modules, "open_clip", None)
+    assert main([*words.split(), "repair.mp4", "--keep", disc]) == 0
+    assert "it is sampled by" not in capsys.readouterr().out
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("edit")
 def test_a_repair_by_the_command_does_not_import_clip(tmp_path, disc):
     code = "import sys; from soundini.main import main; main(sys.argv[1:]); print('open_clip' in sys.modules)"
     words = "edit in.mp4 --sound noise.wav --preset pipeline --heard-as sea --box 8,24,48,32 --mattes quick"
@@ -250,7 +263,7 @@ def test_a_repair_by_the_command_does_not_import_clip(tmp_path, disc):
     assert "it is sampled by" not in repair
 
 
-@pytest.mark.parametrize("heard_as", ["birdsong", "", "0s:sea,0.3s:train"])
+@pytest.mark.parametrize("heard_as", [extra("birdsong"), "", "0s:sea,0.3s:train"])
 def test_the_film_takes_the_swatch_of_a_tried_frame(edit, heard_as, monkeypatch):
     if not heard_as:  # the encoder then gives each frame a target of its own
         birds = np.float32(np.equal([*read_table()], "Chirp, tweet"))

@@ -1,16 +1,16 @@
-"""The places at which a caller can help the loop."""
+"""The hooks of the denoising loop. An *aid* is a heuristic that a subclass adds to the paper's method at one of them."""
 
 import torch
 from torch import Tensor
 
 from soundini.base.seeds import stable_seed
 from soundini.method.context import GuidanceContext, Loss
-from soundini.method.noise import FrameNoise
+from soundini.method.noise import frame_noise
 from soundini.method.space import Space
 
 
 class Aids:
-    """The paper's choice at each place where the loop asks for one. A subclass overrides those that it improves.
+    """The hooks of the loop, each of which does what the paper does. A subclass overrides some of them.
 
     ``i`` counts the steps from 0, and ``t`` is the timestep. ``x`` and ``x_hat`` are latents if the prior samples those.
     """
@@ -19,11 +19,9 @@ class Aids:
         self.space, self.seed = space, seed
 
     def noise(self, stream: int) -> Tensor:
-        """Draw the same noise for the same number. All frames share stream 0, from which sampling starts."""
+        """Draw the noise with a given number. All frames share stream 0, from which sampling starts."""
         like = self.space.source
-        frames = tuple(range(len(like)))
-        noise = FrameNoise(self.seed, frames, like.shape[1:], shares_start=True, device=like.device)
-        return noise(stream)
+        return frame_noise(self.seed, stream, range(len(like)), like, shares_start=True)
 
     def start(self, eps: Tensor, t: int) -> Tensor:
         """Return the noisy frames from which sampling starts."""

@@ -1,4 +1,4 @@
-"""The interface of the image encoder f_v."""
+"""The interface of the paper's image encoder f_v, such as CLIP. The sound losses compare its embeddings with the sound's."""
 
 from __future__ import annotations  # so that inspect.signature works without importing torch
 

@@ -16,8 +16,7 @@ from soundini.method.warp import inside, occlusion, resize_flow
 
 EstimateFlow = Callable[[Tensor, Tensor], Tensor]
 
-_BATCH_SIZE = 4
-"""Pairs of frames."""
+_PAIRS_PER_BATCH = 4
 
 
 @runtime_checkable
@@ -38,9 +37,7 @@ class FlowEstimator(Protocol):
         ...
 
     def __call__(self, frames_a: Tensor, frames_b: Tensor) -> Tensor:
-        """Estimate the flow in pixels.
-
-        Pixel p of ``frames_a[k]`` is at ``p + flow[k, :, p]`` in ``frames_b[k]``.
+        """Estimate the flow: pixel p of ``frames_a[k]`` is at ``p + flow[k, :, p]`` in ``frames_b[k]``.
 
         Shape:
             ``frames_a``, ``frames_b``: ``[B, 3, H, W]`` in [-1, 1]; returns ``[B, 2, H, W]`` with their device and dtype.
@@ -76,6 +73,7 @@ class FlowPairs:
 
     @classmethod
     def unoccluded(cls, forward: Tensor, backward: Tensor) -> FlowPairs:
+        """Make pairs in which only the pixels that leave the frame are hidden."""
         return cls(forward, backward, inside(forward), inside(backward))
 
     @classmethod
@@ -87,20 +85,6 @@ class FlowPairs:
     def __len__(self) -> int:
         return self.flow_fwd.shape[0]
 
-    def window(self, start: int, stop: int) -> FlowPairs:
-        """Return the pairs among frames ``start`` to ``stop - 1``."""
-        pairs = slice(start, max(stop - 1, start))
-        return FlowPairs(*(field[pairs] for field in self._fields()))
-
-    def followed_by(self, later: FlowPairs) -> FlowPairs:
-        fields = zip(self._fields(), later._fields(), strict=True)
-        return FlowPairs(*(torch.cat(both) for both in fields))
-
-    def to(
-        self, device: torch.device | str | None = None, dtype: torch.dtype | None = None
-    ) -> FlowPairs:
-        return FlowPairs(*(field.to(device=device, dtype=dtype) for field in self._fields()))
-
     def resized(self, size: tuple[int, int]) -> FlowPairs:
         return FlowPairs(
             resize_flow(self.flow_fwd, size),
@@ -110,27 +94,24 @@ class FlowPairs:
         )
 
     def cut(self, is_cut: Tensor) -> FlowPairs:
-        """Hide the frames of some pairs from each other, given a boolean for each pair."""
+        """Mark the pairs that span a cut as fully occluded, given a boolean for each pair."""
         kept = (~is_cut).to(self.visible_fwd).view(-1, 1, 1, 1)
         return FlowPairs(
             self.flow_fwd, self.flow_bwd, kept * self.visible_fwd, kept * self.visible_bwd
         )
 
     def shots(self) -> Tensor:
-        """Count for each frame the cuts before it, across which nothing is visible, ``[T]``."""
+        """Return the number of each frame's shot, ``[T]``. A fully occluded pair counts as a cut."""
         return torch.nn.functional.pad((self.visible_fwd.amax((1, 2, 3)) == 0).cumsum(0), (1, 0))
 
     def directions(self) -> tuple[tuple[Tensor, Tensor, slice, slice], ...]:
-        """Return (flow, visibility, source, target) for both directions."""
+        """Return for each direction its flow, its visibility, and the slices of the frames that it leads from and to."""
         earlier = slice(None, -1)
         later = slice(1, None)
         return (
             (self.flow_fwd, self.visible_fwd, earlier, later),
             (self.flow_bwd, self.visible_bwd, later, earlier),
         )
-
-    def _fields(self) -> tuple[Tensor, Tensor, Tensor, Tensor]:
-        return self.flow_fwd, self.flow_bwd, self.visible_fwd, self.visible_bwd
 
 
 def estimate_pairs(frames: Tensor, estimator: EstimateFlow) -> FlowPairs:
@@ -141,23 +122,14 @@ def estimate_pairs(frames: Tensor, estimator: EstimateFlow) -> FlowPairs:
     Shape:
         ``frames``: ``[T, 3, H, W]``, T >= 1. A single frame has no pairs.
     """
-    earlier = frames[:-1]
-    later = frames[1:]
-    if isinstance(estimator, EstimatesNeighbours) and len(earlier):
-        flow_fwd, flow_bwd = estimator.between_neighbours(frames, _BATCH_SIZE)
+    if len(frames) < 2:
+        return FlowPairs.still(frames.new_zeros(0, 1, *frames.shape[2:]))
+    if isinstance(estimator, EstimatesNeighbours):
+        forward, backward = estimator.between_neighbours(frames, _PAIRS_PER_BATCH)
     else:
-        flow_fwd = _estimate(earlier, later, estimator)
-        flow_bwd = _estimate(later, earlier, estimator)
+        earlier, later = frames[:-1].split(_PAIRS_PER_BATCH), frames[1:].split(_PAIRS_PER_BATCH)
+        forward = torch.cat(list(map(estimator, earlier, later, strict=True)))
+        backward = torch.cat(list(map(estimator, later, earlier, strict=True)))
     return FlowPairs(
-        flow_fwd,
-        flow_bwd,
-        1 - occlusion(flow_fwd, flow_bwd),
-        1 - occlusion(flow_bwd, flow_fwd),
+        forward, backward, 1 - occlusion(forward, backward), 1 - occlusion(backward, forward)
     )
-
-
-def _estimate(source: Tensor, target: Tensor, estimator: EstimateFlow) -> Tensor:
-    if source.shape[0] == 0:
-        return source.new_zeros(0, 2, *source.shape[-2:])
-    batches = zip(source.split(_BATCH_SIZE), target.split(_BATCH_SIZE), strict=True)
-    return torch.cat([estimator(a, b) for a, b in batches])

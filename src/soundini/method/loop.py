@@ -7,6 +7,7 @@ import math
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
+from itertools import pairwise
 
 import torch
 from torch import Tensor
@@ -14,7 +15,7 @@ from torch import Tensor
 from soundini.method.aids import Aids
 from soundini.method.context import GuidanceContext, Loss
 from soundini.method.prior import Prior
-from soundini.method.schedule import plan_transitions
+from soundini.method.schedule import CLEAN
 from soundini.method.space import Space
 from soundini.method.step import SamplingState, SamplingStep, StepName, take_step
 
@@ -51,12 +52,13 @@ def denoise(
     Shape:
         ``source``: ``[N, 3, H, W]`` in [-1, 1]; ``mask``: ``[N, 1, H, W]``.
     """
-    steps, abar = plan_transitions(sorted(timesteps)), prior.schedule.abar
+    timesteps, abar = sorted(timesteps, reverse=True), prior.schedule.abar
+    steps = list(pairwise([*timesteps, CLEAN]))
     space = Space(prior, source, mask)
     aids = make_aids(space, seed)
     eps = aids.noise(0)
     # x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε
-    state = state or SamplingState(0, aids.start(eps, steps[0].t))
+    state = state or SamplingState(0, aids.start(eps, timesteps[0]))
     x = state.x
     for i, (t, t_next) in enumerate(steps[state.index :], state.index):
         x = x.detach().contiguous().requires_grad_()

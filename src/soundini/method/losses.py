@@ -1,4 +1,7 @@
-"""The four losses of the paper: L_SG, L_DSG, L_flow and L_back, and a fifth from its authors' code."""
+"""The four losses of the paper: L_SG, L_DSG, L_flow and L_back, and a fifth from its authors' code.
+
+x0 is a predicted clean frame, m its mask, and s its sound. f_v and f_s encode images and sounds, and d_cos is 1 − cosine.
+"""
 
 from collections.abc import Callable
 
@@ -134,10 +137,10 @@ def _squared_errors(frames: Tensor, pairs: FlowPairs) -> list[Tensor]:
 
     Points that are occluded in the neighbour count as 0.
     """
-    first = frames[:-1]
-    second = frames[1:]
-    forward = (warp(second, pairs.flow_fwd) - first).square().mean(1, keepdim=True)
-    backward = (warp(first, pairs.flow_bwd) - second).square().mean(1, keepdim=True)
+    earlier = frames[:-1]
+    later = frames[1:]
+    forward = (warp(later, pairs.flow_fwd) - earlier).square().mean(1, keepdim=True)
+    backward = (warp(earlier, pairs.flow_bwd) - later).square().mean(1, keepdim=True)
     return [
         torch.where(pairs.visible_fwd > 0.5, forward, 0.0),
         torch.where(pairs.visible_bwd > 0.5, backward, 0.0),

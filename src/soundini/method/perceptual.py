@@ -1,4 +1,4 @@
-"""The interface of a perceptual distance."""
+"""The interface of a perceptual distance such as LPIPS, by which the background loss compares images."""
 
 from dataclasses import dataclass
 from typing import Protocol, runtime_checkable
@@ -8,7 +8,7 @@ from torch import Tensor
 
 @dataclass(frozen=True)
 class PerceptualTarget:
-    """Features of fixed images, normalised for a perceptual distance, ``[B, C_k, H_k, W_k]`` for each tap."""
+    """Features of fixed images, normalised for a perceptual distance, ``[B, C_k, H_k, W_k]`` for each compared layer."""
 
     taps: tuple[Tensor, ...]
     size: tuple[int, int]
@@ -28,16 +28,6 @@ class PerceptualDistance(Protocol):
     @property
     def name(self) -> str:
         """Short name for recipes and reports."""
-        ...
-
-    def features(self, x: Tensor) -> list[Tensor]:
-        """Compute the features to compare, from fine to coarse.
-
-        They are not normalised.
-
-        Shape:
-            ``x``: ``[B, 3, H, W]`` in [-1, 1]; returns ``[B, C_k, H_k, W_k]`` each.
-        """
         ...
 
     def prepare(self, b: Tensor) -> PerceptualTarget:

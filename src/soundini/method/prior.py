@@ -1,4 +1,4 @@
-"""What sampling asks of a diffusion model."""
+"""The interface of a diffusion model, which is called the *prior*. Subclass it to sample with a model of your own."""
 
 import math
 from abc import ABC, abstractmethod
@@ -22,7 +22,7 @@ Phrases = Mapping[str, float]
 
 
 class RefusedError(ModelError):
-    """A safety checker refused finished frames. Others, from new noise, may pass."""
+    """A safety checker refused finished frames. Frames that are sampled from new noise may pass."""
 
 
 @dataclass(frozen=True)
@@ -40,7 +40,7 @@ class Prediction:
 
 
 class Prior(nn.Module, ABC):
-    """A diffusion model of pictures. Only :meth:`output` has to be written.
+    """A diffusion model of images. Only :meth:`output` has to be written.
 
     A latent model also overrides :meth:`encode` and :meth:`decode`, and one that reads text :meth:`read`. On a file, a
     latent model gets the gentle guidance of Stable Diffusion in each setting that still has the value of the preset.
@@ -60,7 +60,7 @@ class Prior(nn.Module, ABC):
     cfg_scale = 1.0
     """The scale of classifier-free guidance, which the pipeline sets for a prior that reads text."""
     is_checked = False
-    """Whether its pictures may be shown only after :meth:`check`."""
+    """Whether its frames may be shown only after :meth:`check`."""
 
     def __init__(
         self,

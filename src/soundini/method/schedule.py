@@ -1,10 +1,8 @@
-"""Noise schedules, respacing, and the order in which a sampler visits timesteps."""
+"""The noise schedule of a diffusion model, and the choice of a few of its timesteps. ``abar`` stands for ᾱ."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
-from itertools import pairwise
-from typing import NamedTuple
 
 import torch
 from torch import Tensor
@@ -69,12 +67,12 @@ class NoiseSchedule:
         return 1.0 if t == CLEAN else float(self.alphas_cumprod[t])
 
     def span(self, level: float, last_level: float) -> tuple[int, int]:
-        """Return the timesteps at two shares of the schedule, the second below the first."""
+        """Convert a first and a last noise level, each from 0 to 1, to timesteps. The second lies below the first."""
         start = max(1, round(level * self.num_timesteps))
         return start, min(round(last_level * self.num_timesteps), start - 1)
 
     def nearest(self, abar: float, timesteps: list[int]) -> int:
-        """Return the one of some timesteps whose mix of signal and noise is nearest to that of an abar."""
+        """Choose among ``timesteps`` the one whose mix of signal and noise is nearest to ``abar``."""
         distances = self.alphas_cumprod[timesteps].sqrt().acos() - math.acos(math.sqrt(abar))
         return timesteps[int(distances.abs().argmin())]
 
@@ -94,15 +92,3 @@ def respace(num_timesteps: int, steps: int) -> list[int]:
     if steps == 1:
         return [num_timesteps - 1]
     return [round(i * (num_timesteps - 1) / (steps - 1)) for i in range(steps)]
-
-
-class Transition(NamedTuple):
-    """A sampling step from timestep ``t`` to ``t_next``, which is :data:`CLEAN` at the end."""
-
-    t: int
-    t_next: int
-
-
-def plan_transitions(timesteps: Sequence[int]) -> list[Transition]:
-    """Plan the steps over ascending timesteps, the noisiest first."""
-    return [Transition(*pair) for pair in pairwise([*reversed(timesteps), CLEAN])]

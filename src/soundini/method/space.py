@@ -17,7 +17,7 @@ class Space:
     """The source and the masks, as a prior samples them. For a prior of pixels, nothing is converted.
 
     Attributes:
-        mask: a latent's cell is edited if any of its pixels is.
+        mask: at the size of the latents, whose cell is edited if any of its pixels is.
     """
 
     def __init__(self, prior: Prior, source: Tensor, mask: Tensor) -> None:
@@ -36,7 +36,7 @@ class Space:
     def restored(self, x: Tensor, eps: Tensor, t: int) -> Tensor:
         """Return m · x + (1 − m) · the source at the noise level of x. Clean latents become frames.
 
-        An inpainting model of latents sees the source, and restores it by itself until then.
+        An inpainting model of latents sees the source, and restores the background by itself until the last step.
 
         Raises:
             RefusedError: the safety checker refuses the frames.
@@ -51,7 +51,7 @@ class Space:
         return torch.lerp(source, frames, mask) if prior.is_latent else frames
 
     def preview(self, x_hat: Tensor, decoded: Tensor | None) -> Tensor:
-        """Return x̂ as frames that may be shown, given those that the losses have seen, if any."""
+        """Return x̂ as frames that may be shown. ``decoded`` is the result of :meth:`for_losses`, if the step was guided."""
         prior = self.prior
         if prior.is_latent:
             x_hat = prior.sketch(x_hat) if decoded is None else decoded

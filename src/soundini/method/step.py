@@ -18,9 +18,9 @@ StepName = Literal["ddpm", "ddim", "lcm"]
 
 @dataclass(frozen=True, eq=False)
 class SamplingState:
-    """What is sampled after ``index`` steps, from which a loop resumes exactly.
+    """The noisy frames after ``index`` steps, from which a loop resumes exactly.
 
-    It needs no random generator, because noise depends on the number of the step.
+    The state needs no random generator, because noise depends on the number of the step.
     """
 
     index: int
@@ -72,9 +72,11 @@ def take_step(
     if p.score_shift is not None:  # arXiv 2105.05233, eq. 14
         xstart = xstart + (1 - abar) / math.sqrt(abar) * p.score_shift
     eps = (x - math.sqrt(abar) * xstart) / math.sqrt(1 - abar)
-    left = 1 - abar_next
-    fresh = left if name == "lcm" else eta**2 * left / (1 - abar) * max(1 - abar / abar_next, 0)
-    x = math.sqrt(abar_next) * xstart + math.sqrt(max(left - fresh, 0)) * eps
+    # the variance of the noise after the step, and the part of it that is drawn anew
+    variance = fresh = 1 - abar_next
+    if name != "lcm":
+        fresh = eta**2 * variance / (1 - abar) * max(1 - abar / abar_next, 0)
+    x = math.sqrt(abar_next) * xstart + math.sqrt(max(variance - fresh, 0)) * eps
     return x + math.sqrt(fresh) * noise() if fresh else x
 
 

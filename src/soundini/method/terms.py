@@ -1,4 +1,4 @@
-"""Losses of a user's own, with their weights."""
+"""Guidance terms that a user adds to the paper's losses, and what such a term is told about the frames."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -49,12 +49,12 @@ OwnTerm = WeightedTerm | Callable[[WindowInputs], WeightedTerm]
 def make_terms(
     terms: Sequence[OwnTerm], describe: Callable[[], WindowInputs]
 ) -> list[WeightedTerm]:
-    """Call the functions among a user's terms. The window is only described if there is one."""
+    """Call the functions among a user's terms with the result of ``describe``, which is slow and runs only if needed."""
     made = list(terms)
     if any(map(callable, terms)):
         window = describe()
-        made = [own(window) if callable(own) and not hasattr(own, "name") else own for own in terms]
-    weighted = [own for own in made if isinstance(own, WeightedTerm)]
+        made = [x(window) if callable(x) and not hasattr(x, "name") else x for x in terms]
+    weighted = [term for term in made if isinstance(term, WeightedTerm)]
     if len(weighted) < len(made):
         raise ConfigError(
             "a term has no weight; give WeightedTerm(weight, term), or a function that returns one"

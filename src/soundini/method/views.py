@@ -1,4 +1,7 @@
-"""Cut random views of a region, and embed them with the image encoder f_v."""
+"""Embed the edited region with the image encoder f_v, for the sound losses.
+
+The encoder sees *views*: random crops that are scaled and rotated, so that its gradient does not fit one crop alone.
+"""
 
 import math
 from dataclasses import dataclass, replace
@@ -16,9 +19,10 @@ _CELLS = 12
 """Rows and columns of the grid on which the centres of local views are chosen."""
 _OVERHANG = 0.35
 """Share of its half side by which a shared view may reach over the border, where the frame is mirrored."""
-_MOST_SPOTS = 6
-_SPECK = 0.01
-"""Separate spots of a mask that get views of their own, and the share of the largest one's area that they need."""
+_MAX_COMPONENTS = 6
+"""Connected components of a mask that get views of their own."""
+_MIN_COMPONENT_AREA = 0.01
+"""Share of the largest component's area that such a component needs."""
 
 
 @dataclass(frozen=True)
@@ -47,6 +51,10 @@ class AugmentConfig:
     size: int = 0
     noise: float = 0.0
     shared: bool = False
+
+    def side_for(self, encoder: EmbedsImages) -> int:
+        """Return the side of a view in pixels, which is at most the encoder's own."""
+        return min(self.size or encoder.image_size, encoder.image_size)
 
 
 def affine_views(
@@ -83,9 +91,7 @@ def affine_views(
     shift_x, shift_y = (2 * draw[2:] - 1) * reach
     # the first view is not augmented
     scale[0] = 1.0
-    angle[0] = 0.0
-    shift_x[0] = 0.0
-    shift_y[0] = 0.0
+    angle[0] = shift_x[0] = shift_y[0] = 0.0
     centre_x = (left + right) / width - 1
     centre_y = (top + bottom) / height - 1
     span_x = side / width
@@ -158,14 +164,14 @@ def local_views(
     views = F.grid_sample(
         images, grids.view(count, -1, size, 2), padding_mode="reflection", align_corners=False
     )
-    # An image encoder's gradient has a pattern of single pixels, which would be woven into the picture.
+    # An image encoder's gradient has a pattern of single pixels, which would be woven into the frame.
     views = views.unflatten(2, (config.views, size)).permute(2, 0, 1, 3, 4).flatten(0, 1)
     smooth = F.avg_pool2d(F.pad(views, (0, 1, 0, 1), mode="replicate"), 2, 1)
     return (smooth + (views - smooth).detach()).unflatten(0, (config.views, count))
 
 
 def _spread_cells(weights: Tensor, views: int, generator: torch.Generator) -> Tensor:
-    """Draw one cell from each of some equally heavy bands of columns: ``[T, cells]`` -> column and row, ``[T, views, 2]``."""
+    """Draw a cell for each view, from bands of columns with equal weight: ``[T, cells]`` -> column and row, ``[T, views, 2]``."""
     totals = weights.unflatten(1, (_CELLS, _CELLS)).mT.flatten(1).double().cumsum(1)
     shares = (torch.arange(views) + torch.rand(len(weights), views, generator=generator)) / views
     cell = torch.searchsorted(totals, shares * totals[:, -1:]).clamp(max=_CELLS**2 - 1)
@@ -181,62 +187,51 @@ def _centroids(weights: Tensor) -> Tensor:
 class RegionEmbeddings:
     """Embeds the masked region of every frame, once per step for all terms."""
 
-    def __init__(self, joint: EmbedsImages, mask: Tensor, augment: AugmentConfig) -> None:
-        self.joint = joint
-        self.mask = mask
-        self.augment = augment
-        self.region = mask_region(mask)
-        local = mask.float().cpu() if augment.local else mask
-        self._spots = spots_of(local) if augment.local and augment.shared else [local]
+    def __init__(self, encoder: EmbedsImages, mask: Tensor, config: AugmentConfig) -> None:
+        self.encoder, self.mask, self.config = encoder, mask, config
+        self._size = config.side_for(encoder)
+        self._region = mask_region(mask)
+        local = mask.float().cpu() if config.local else mask
+        self._components = _split_components(local) if config.local and config.shared else [local]
 
     def __call__(self, context: GuidanceContext) -> Tensor:
         """Return the embeddings of this step's views, ``[views, T, D]``."""
-        return context.once(self, lambda: self._embed(self._cut(context)))
+        return context.once(self, lambda: self._embed(context.x_in, context.generator))
 
-    def _embed(self, views: Tensor) -> Tensor:
-        return self.joint.embed_images(views.flatten(0, 1)).unflatten(0, views.shape[:2])
-
-    def _cut(self, context: GuidanceContext) -> Tensor:
-        augment = self.augment
-        generator = context.generator
-        size = min(augment.size or self.joint.image_size, self.joint.image_size)
-        frames = context.x_in
-        if augment.local:
-            views = _views_of_spots(frames, self._spots, size, augment, generator)
+    def _embed(self, frames: Tensor, generator: torch.Generator) -> Tensor:
+        config = self.config
+        if config.local:
+            views = self._cut_local_views(frames, generator)
         else:
-            views = affine_views(frames * self.mask, self.region, size, augment, generator)
-        if augment.noise:
+            views = affine_views(frames * self.mask, self._region, self._size, config, generator)
+        if config.noise:
             noise = torch.randn(views.shape, generator=generator)
-            views = views + augment.noise * send(noise, views.device)
-        return views
+            views = views + config.noise * send(noise, views.device)
+        return self.encoder.embed_images(views.flatten(0, 1)).unflatten(0, views.shape[:2])
+
+    def _cut_local_views(self, frames: Tensor, generator: torch.Generator) -> Tensor:
+        """Give each component of the mask views of its own size, and about the same gradient for a pixel."""
+        largest, *others = self._components
+        views = [local_views(frames, largest, self._size, self.config, generator)]
+        fewer = replace(self.config, views=math.ceil(self.config.views / 2))
+        for component in others:
+            crops = local_views(frames, component, self._size, fewer, generator)
+            gradient_share = min(1, float(component.sum() / largest.sum())) ** 0.5
+            views.append(torch.lerp(crops.detach(), crops, gradient_share))
+        return torch.cat(views)
 
 
-def spots_of(mask: Tensor) -> list[Tensor]:
-    """Split masks on the CPU into their separate spots, the largest first. Specks count as part of that one."""
+def _split_components(mask: Tensor) -> list[Tensor]:
+    """Split masks on the CPU into connected components. The first is the largest, together with all tiny ones."""
     covered = (mask.amax((0, 1)) > 0.02).byte().numpy()
     _, labels, stats, _ = cv2.connectedComponentsWithStats(covered)
     areas = stats[1:, cv2.CC_STAT_AREA]
-    others = [i + 1 for i in (-areas).argsort()[1:_MOST_SPOTS] if areas[i] > _SPECK * areas.max()]
-    spots = [mask * torch.from_numpy(labels == label) for label in others]
-    return [mask - sum(spots), *spots]
-
-
-def _views_of_spots(
-    frames: Tensor,
-    spots: list[Tensor],
-    size: int,
-    config: AugmentConfig,
-    generator: torch.Generator,
-) -> Tensor:
-    """Give each spot :func:`local_views` of its own size, and about the same gradient for a pixel."""
-    views = [local_views(frames, spots[0], size, config, generator)]
-    fewer = replace(config, views=-(-config.views // 2))
-    for spot in spots[1:]:
-        own = local_views(frames, spot, size, fewer, generator)
-        views.append(
-            torch.lerp(own.detach(), own, min(1, float(spot.sum() / spots[0].sum())) ** 0.5)
-        )
-    return torch.cat(views)
+    others = [
+        mask * torch.from_numpy(labels == i + 1)
+        for i in (-areas).argsort()[1:_MAX_COMPONENTS]
+        if areas[i] > _MIN_COMPONENT_AREA * areas.max()
+    ]
+    return [mask - sum(others), *others]
 
 
 def mask_region(mask: Tensor) -> tuple[float, float, float, float]:

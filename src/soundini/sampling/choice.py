@@ -1,4 +1,4 @@
-"""Choose the sampler of a pass: of frames, or of the textures of materials."""
+"""The entry point of this package: choose and plan the sampler for one sound, which samples either frames or textures."""
 
 from collections.abc import Callable, Sequence
 
@@ -27,25 +27,22 @@ def plan_sampling(
     driver: AlignedSound,
     terms: tuple[OwnTerm, ...] = (),
 ) -> tuple[Sampler, Painting | None]:
-    """Embed the sound and plan the windows. If only textures are sampled, also plan how they are painted.
+    """Embed the sound and plan the windows. If only textures are sampled, also plan how they are painted into the frames.
 
     Args:
-        write_cues: returns the cue sheet, with the hits of some effects.
-        driver: the sound that sets the strength and the hits.
+        track: the class of sound in each frame.
+        write_cues: returns the loudness and the timing of each frame, with the onsets that trigger some effects.
+        placements: where the edit goes in each shot.
+        driver: the sound that sets the loudness and the onsets.
 
     Raises:
         SoundiniError: the models cannot do what the recipe asks for.
     """
     check_settings(pack, recipe)
-    common = {
-        "pack": pack,
-        "recipe": recipe,
-        "cues": write_cues(()),
-        "frame_size": placements.region.frame_size,
-        "terms": terms,
-    }
     if pack.samples_materials:
-        sampler, painting = plan_textures(track, driver, placements, **common)
+        cues = write_cues(())
+        sampler, painting = plan_textures(pack, recipe, track, cues, placements, driver, terms)
     else:
-        sampler, painting = plan_pipeline(track, placements, driver, write_cues, **common), None
+        sampler = plan_pipeline(pack, recipe, track, write_cues, placements, driver, terms)
+        painting = None
     return sampler.planned(recipe, placements.region.bounds), painting

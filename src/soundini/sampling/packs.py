@@ -1,4 +1,4 @@
-"""Load the models of an edit: a pack by its name, with a user's own prior or encoder."""
+"""Load the *pack* of an edit, which is the set of its networks, and put a program's own prior or encoder into it."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -60,19 +60,19 @@ def with_prior_object(pack: ModelPack, prior: object) -> ModelPack:
     """Put a program's own prior into a pack, or raise a :class:`ModelError` if it is none."""
     if not isinstance(prior, Prior):
         raise ModelError("the prior must be a name, a folder, or of a subclass of soundini.Prior")
-    own = {"name": type(prior).__name__, "denoiser": prior.to(pack.device).eval(), "decoder": None}
-    return replace(pack, **own, has_objects=True)
+    prior = prior.to(pack.device).eval()
+    return replace(pack, name=type(prior).__name__, denoiser=prior, decoder=None, has_objects=True)
 
 
 def encoders_around(encoder: object, device: torch.device) -> Encoders:
-    """Return those of ``paper-small`` with a program's own joint space in place of CLIP, which is then not needed.
+    """Return the encoders of ``paper-small`` with a program's own joint space in place of CLIP, which is then not needed.
 
     Raises:
         ModelError: it lacks what sampling needs.
     """
     joint = _checked_joint(encoder, device)
-    own = {"own_listener": embedded_ear(), "is_described": True}
-    return Encoders(SMALL_PACK, None, joint, DISFlow(), weights={}, **own)
+    listening = {"own_listener": embedded_ear(), "is_described": True}
+    return Encoders(SMALL_PACK, None, joint, DISFlow(), weights={}, **listening)
 
 
 def with_encoder_object(pack: ModelPack, encoder: object) -> ModelPack:

@@ -1,4 +1,4 @@
-"""Try a prior on one picture that CLIP names, or a device on two steps of the pipeline."""
+"""The trial runs of ``soundini doctor``: sample one image and let CLIP name it, or time two steps of the pipeline."""
 
 import time
 from collections.abc import Generator
@@ -33,11 +33,11 @@ OTHERS = (
 
 @dataclass(frozen=True)
 class Trial:
-    """The result of asking for :data:`WANTED`.
+    """The image that was sampled for the phrase :data:`WANTED`.
 
     Args:
         picture: ``uint8 [H, W, 3]``.
-        named: what CLIP takes it for.
+        named: the phrase that CLIP finds nearest to it, of :data:`WANTED` and :data:`OTHERS`.
     """
 
     picture: np.ndarray
@@ -45,11 +45,13 @@ class Trial:
 
 
 def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Trial]:
-    """Sample a whole picture as an edit samples a frame. If the prior reads text, the losses favour none of the phrases."""
+    """Sample a whole image as an edit samples a frame. If the prior reads text, the losses favour none of the phrases."""
     prior, space = pack.denoiser, pack.text_space
     texts = space.embed_text([f"a photo of {text}" for text in (WANTED, *OTHERS)]).to(pack.device)
     target = pack.looks.targets(texts[:1].cpu())
-    if prior.reads_text:  # or CLIP would approve of its own traces
+    if (
+        prior.reads_text
+    ):  # the prompt alone must make the fire, or CLIP would only recognise its own guidance
         steps = round(recipe.sampling.steps / recipe.sampling.start)
         recipe = recipe.replace(sampling__start=1.0, sampling__steps=steps)
         target = torch.nn.functional.normalize(texts.mean(0, keepdim=True))
@@ -77,7 +79,7 @@ def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Tria
 def try_loop(pack: ModelPack) -> tuple[float, list[torch.Tensor]]:
     """Return the seconds of the second of two steps of the pipeline, and its two small frames.
 
-    Of a pack that cannot run it, only the network is timed.
+    For a pack that samples only textures, its network is timed instead.
     """
     if pack.samples_materials:
         return time_network(pack.denoiser)[0], []

@@ -1,12 +1,13 @@
 """Whole sampling runs against diffusers' schedulers."""
 
 from functools import partial
+from itertools import pairwise
 
 import pytest
 import torch
 from diffusers import DDIMScheduler, DDPMScheduler
 
-from soundini.method.schedule import NoiseSchedule, plan_transitions, respace
+from soundini.method.schedule import CLEAN, NoiseSchedule, respace
 from soundini.method.step import take_step
 
 LINEAR = {"num_train_timesteps": 1000, "beta_start": 1e-4, "beta_end": 0.02}
@@ -15,9 +16,9 @@ LINEAR = {"num_train_timesteps": 1000, "beta_start": 1e-4, "beta_end": 0.02}
 def _ours(denoise, schedule, timesteps, x, method, eta=0.0):
     generator = torch.Generator().manual_seed(11)
     noise = partial(torch.randn, x.shape, generator=generator, dtype=torch.float64)
-    for step in plan_transitions(timesteps):
-        abars = schedule.abar(step.t), schedule.abar(step.t_next)
-        x = take_step(method, x, denoise(x, step.t), *abars, noise, eta)
+    for t, t_next in pairwise([*timesteps[::-1], CLEAN]):
+        abars = schedule.abar(t), schedule.abar(t_next)
+        x = take_step(method, x, denoise(x, t), *abars, noise, eta)
         yield x
 
 

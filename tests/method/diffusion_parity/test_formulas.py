@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.method.schedule import plan_transitions, respace
+from soundini.method.schedule import CLEAN, respace
 from soundini.method.step import take_step
 
 
@@ -51,10 +51,10 @@ def test_ddpm_step_is_the_posterior(betas, schedule, denoiser, start, learned, g
         return draws[-1]
 
     x = start
-    for i, step in zip(reversed(range(len(kept))), plan_transitions(kept), strict=True):
+    for i in reversed(range(len(kept))):
         prediction = denoise(x, kept[i])
         mean, low, high = _posterior(betas, kept, i, prediction.pred_xstart.numpy(), x.numpy())
-        abars = schedule.abar(step.t), schedule.abar(step.t_next)
+        abars = schedule.abar(kept[i]), schedule.abar(kept[i - 1] if i else CLEAN)
         x = take_step("ddpm", x, prediction, *abars, draw)
         if i:
             fraction = (prediction.variance_mix.numpy() + 1) / 2 if learned else 0.0
@@ -64,5 +64,4 @@ def test_ddpm_step_is_the_posterior(betas, schedule, denoiser, start, learned, g
             mean = mean + np.sqrt(variance) * draws[-1].numpy()
         if i or not guided:
             assert np.allclose(x.numpy(), mean, rtol=1e-9, atol=1e-12)
-    assert step.t_next == -1
     assert len(draws) == len(kept) - 1

@@ -38,6 +38,5 @@ def test_hidden_pixels_are_not_mixed_in():
 
 @pytest.mark.parametrize("count", [1, 2])
 def test_a_frame_that_takes_nothing_from_others_stays(count):
-    frames, pairs = moving(count=2)
-    kept = pairs if count == 2 else pairs.window(0, 1)
-    assert torch.equal(average_along(frames[:count], kept, torch.eye(count)), frames[:count])
+    frames, pairs = moving(count)
+    assert torch.equal(average_along(frames, pairs, torch.eye(count)), frames)

@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 import paper_factory
+from quick_sampling import source_is_hashed_once  # noqa: F401
 from soundini.models.packs import networks
 from soundini.sampling.packs import load_pack
 

@@ -15,6 +15,7 @@ from soundini.method import total_loss
 from soundini.models.flow.dis import DISFlow
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pipeline.setup import set_up_models
+from thinning import extra
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
@@ -29,7 +30,7 @@ def edit(pack, sound, **settings):
     return SoundEditor(pack)(FRAMES, sound, mask=MASK, frame_rate=2, recipe=recipe)
 
 
-@pytest.mark.parametrize("name", ["paper-256", "paper-512-uncond"])
+@pytest.mark.parametrize("name", ["paper-256", extra("paper-512-uncond")])
 def test_a_pack_edits_by_its_own_preset(packs, hiss, name):
     result = edit(packs[name], hiss)
     assert set(result.losses) == {"sound", "directional", "flow", "background", "range"}

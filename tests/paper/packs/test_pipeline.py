@@ -23,7 +23,7 @@ from soundini.method import losses
 from soundini.method.context import GuidanceContext
 from soundini.method.flow import estimate_pairs
 from soundini.method.losses import RangeGuidance
-from soundini.method.noise import FrameNoise
+from soundini.method.noise import frame_noise
 from soundini.method.schedule import CLEAN
 from soundini.method.step import ddpm_step
 from soundini.method.views import RegionEmbeddings
@@ -35,6 +35,7 @@ from soundini.models.priors.slim import SlimUNet
 from soundini.sampling.pipeline import memory
 from soundini.sampling.pipeline.config import PipelineConfig
 from soundini.sampling.pipeline.footprint import Footprint
+from thinning import extra
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 VIDEO = np.stack([make.texture(32, 40, 0)[:, i : i + 32] for i in range(3)])
@@ -94,7 +95,8 @@ def as_published(pack, config, z, timesteps):
     """Yield the frames and the losses of each step of the paper's algorithm, written without batches, stages or aids."""
     source = torch.from_numpy(VIDEO).permute(0, 3, 1, 2).contiguous() / 255 * 2 - 1
     m, prior = torch.from_numpy(MASK).repeat(3, 1, 1, 1), pack.denoiser
-    schedule, noise = prior.schedule, FrameNoise(0, (0, 1, 2), (3, 32, 32), shares_start=True)
+    schedule = prior.schedule
+    noise = partial(frame_noise, 0, frames=(0, 1, 2), like=source, shares_start=True)
     v = RegionEmbeddings(pack.joint, m, config.views)
     lpips = load_perceptual(config.perceptual, pack.perceptual_folder)
     terms = {
@@ -340,7 +342,7 @@ def test_each_network_that_replaces_one_of_the_papers_is_named(packs):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("preset", [None, "pipeline", "paper"])
+@pytest.mark.parametrize("preset", [None, "pipeline", extra("paper")])
 def test_a_file_gets_the_settings_of_the_pack_and_no_aid(light_pack, tmp_path, preset):
     fields = starting_fields("paper-256", preset)
     assert PipelineConfig.from_recipe(fields["recipe"]).num_inference_steps == 100

@@ -8,6 +8,7 @@ import torch
 from soundini.errors import ModelError
 from soundini.models.perceptual import LPIPS
 from soundini.models.state_files import read_state
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -36,7 +37,7 @@ def reference(package, trunk, lins):
     return network.requires_grad_(False)
 
 
-@pytest.mark.parametrize("size", [(64, 64), (75, 50)])
+@pytest.mark.parametrize("size", [extra((64, 64)), (75, 50)])
 def test_it_equals_the_authors_package(lpips, reference, image, size):
     a = torch.cat([image(*size, seed) for seed in (1, 2, 3)])
     b = torch.cat([image(*size, seed) for seed in (4, 2, 1)])

@@ -10,7 +10,7 @@ from torch import nn
 
 from paper_factory import loop_of, paper_recipe, random_frames
 from soundini import Prior, WeightedTerm
-from soundini.method.noise import FrameNoise
+from soundini.method.noise import frame_noise
 from soundini.method.schedule import NoiseSchedule
 from soundini.method.step import take_step
 from soundini.models.priors.denoiser import UNetDenoiser
@@ -187,7 +187,8 @@ def test_the_seed_decides_the_views(loop):
 
 def test_every_step_restores_the_background_at_its_noise_level(loop):
     made = loop("sampling.steps=3")
-    source, eps = made.start.source, FrameNoise(0, (0, 1, 2), (3, 16, 16), shares_start=True)(0)
+    source = made.start.source
+    eps = frame_noise(0, 0, (0, 1, 2), source, shares_start=True)
     for step in made.run():
         is_kept = step.x == SCHEDULE.q_sample(source, eps, step.t_next)
         assert torch.equal(is_kept, (made.start.matte == 0).expand_as(is_kept))

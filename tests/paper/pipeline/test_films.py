@@ -14,20 +14,19 @@ from soundini.media.video import Video
 from soundini.method.flow import FlowPairs
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pipeline import memory, timeline
+from soundini.sampling.pipeline.aids import smooth_clouds
 from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.pipeline.flames import with_sparks
 from soundini.sampling.pipeline.footprint import Footprint
 from soundini.sampling.pipeline.heat import heat_of
 from soundini.sampling.pipeline.inputs import MaskedVideo, read_audio
 from soundini.sampling.pipeline.motion import add_own_motion, find_cuts
-from soundini.sampling.pipeline.seam import Seam
 from soundini.sampling.pipeline.sound import hear_audio, make_timeline
-from soundini.sampling.pipeline.sparks import with_sparks
-from soundini.sampling.pipeline.stages import plan_stages
-from soundini.sampling.pipeline.temporal import TemporalAids
-from soundini.sampling.pipeline.timeline import TILE
+from soundini.sampling.pipeline.timeline import TILE_SIDE
 from soundini.scene.parts import PARTS
 from soundini.sound.hearing.looks import ShownLooks
 from soundini.sound.hearing.table import MOTIONS, read_table
+from thinning import extra
 
 pytestmark = pytest.mark.long
 
@@ -94,11 +93,9 @@ def start_of(pipe, sound, fps, frames, mask=BOX):
 def test_clouds_lose_their_grain_but_neither_their_bolt_nor_water_its_ripples(pipe, hear):
     hear(["thunderstorm", "water"])
     heard = timeline_of(pipe, hiss(), 2, 2)
-    _, stage = plan_stages(Blur(), pipe.config, (16, 16), (32, 32), heard.tuning)
     x = 0.01 * torch.randn(2, 3, 32, 32, generator=torch.Generator().manual_seed(0))
     x[..., 28] = 1
-    aids = TemporalAids(stage, heard, None, 0, x, Seam())
-    clouds, water = aids.smooth_clouds(x, stage.stop - 1)
+    clouds, water = smooth_clouds(x, heard)
     assert clouds[..., :12].std() < 0.004
     assert clouds[..., 28].min() > 0.98
     assert torch.equal(water, x[1])
@@ -181,7 +178,7 @@ def test_a_cut_is_found_among_a_few_frames(step):
     assert find_cuts(frames).tolist() == [False, False, True, False, False]
 
 
-@pytest.mark.parametrize("fps", [4, 12, 30])
+@pytest.mark.parametrize("fps", [4, extra(12), 30])
 def test_a_bolt_comes_at_the_clap_and_goes_within_a_third_of_a_second(pipe, hear, fps):
     hear("thunderstorm")
     start, _ = start_of(pipe, hiss(0.5), fps, fps)
@@ -199,7 +196,7 @@ def test_flames_rise_and_water_travels_alike_at_any_rate(pipe, hear, kind, sign)
         motion = add_own_motion(FlowPairs.still(start.matte[1:]), start.matte, start.timeline)
         speeds.append(sign * float(motion.flow_fwd[:, 1, 34, 48].sum()))
     assert speeds[0] == pytest.approx(speeds[1], rel=0.1)
-    assert speeds[0] > 0.5 * TILE * MOTIONS["surge"].velocity[1] * start.matte[0].sum() ** 0.5
+    assert speeds[0] > 0.5 * TILE_SIDE * MOTIONS["surge"].velocity[1] * start.matte[0].sum() ** 0.5
 
 
 def test_an_explosion_waits_for_its_bang_and_expands(pipe, hear):
@@ -280,7 +277,7 @@ def test_a_crop_without_a_margin_is_no_whole_frame(pipe):
 
 
 @pytest.mark.parametrize(
-    ("kind", "given", "steps"), [("still", None, 56), ("soft", None, 28), ("still", 14, 14)]
+    ("kind", "given", "steps"), [extra("still", None, 56), ("soft", None, 28), ("still", 14, 14)]
 )
 def test_still_and_soft_pictures_take_more_steps_unless_they_are_given(
     pipe, hear, kind, given, steps

@@ -24,9 +24,9 @@ def amplitudes(schedule):
     prior = Blur()
     prior.schedule = schedule
     return [
-        schedule.abar(x.t) ** 0.5
+        schedule.abar(t) ** 0.5
         for s in plan_stages(prior, SMALL, *SIZES, TUNINGS["water"])
-        for x in s.steps
+        for t in s.steps
     ]
 
 
@@ -46,7 +46,7 @@ def test_any_schedule_keeps_as_much_of_the_picture_as_ours(config):
 
 def test_the_papers_settings_keep_the_published_timesteps():
     (stage,) = plan_stages(Blur(), PipelineConfig(), *SIZES, TUNINGS["water"])
-    assert [step.t for step in stage.steps] == respace(1000, 100)[::-1]
+    assert stage.steps == respace(1000, 100)[::-1]
 
 
 @pytest.mark.parametrize(("step", "skips"), [("ddpm", False), ("ddim", True), ("lcm", True)])
@@ -54,7 +54,7 @@ def test_only_ddpm_is_guided_in_almost_pure_noise(step, skips):
     """The other steps would move their estimate by many times the range of a picture."""
     prior = Blur()
     (stage,) = plan_stages(prior, PipelineConfig(step=step), *SIZES, TUNINGS["water"])
-    abars = np.array([prior.schedule.abar(each.t) for each in stage.steps])
+    abars = np.array([prior.schedule.abar(t) for t in stage.steps])
     is_guided = np.array(stage.gains) > 0
     assert is_guided[abars > 1e-3].all()
     assert (np.sqrt((1 - abars) / abars)[is_guided].max() < 50) == skips

@@ -2,14 +2,9 @@ import pytest
 
 import hub_factory
 import media_factory as make
-import paper_factory
+from quick_sampling import source_is_hashed_once, texts_are_embedded_once  # noqa: F401
 from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, write_wav
-
-
-@pytest.fixture(scope="package")
-def installed(tmp_path_factory):
-    return paper_factory.import_tiny_clip(tmp_path_factory.mktemp("clip"))
 
 
 @pytest.fixture

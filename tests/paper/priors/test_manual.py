@@ -40,9 +40,8 @@ def last_frame(name):
 @pytest.mark.parametrize(
     ("command", "dtype"),
     [
-        (DOCTOR, None),
         *((line, torch.float16) for line in (DOCTOR, *EDITS)),
-        *(extra(line, None) for line in EDITS),
+        *(extra(line, None) for line in (DOCTOR, *EDITS)),
     ],
     ids=str,
 )

@@ -28,6 +28,7 @@ from soundini.method.noise import gaussian
 from soundini.models.packs.priors import load_denoiser
 from soundini.sampling import trial
 from soundini.sound.hearing.table import read_table
+from thinning import extra
 
 SIDE = hub.SIDE
 LATENT = (4, SIDE // 2, SIDE // 2)
@@ -141,7 +142,7 @@ def test_each_loss_changes_the_result_and_falls_under_its_own_guidance(turbo, lo
     assert torch.equal(guided.frames * (1 - BOX), VIDEO * (1 - BOX))
 
 
-@pytest.mark.parametrize("dtype", [torch.float16, torch.bfloat16])
+@pytest.mark.parametrize("dtype", [torch.float16, extra(torch.bfloat16)])
 def test_half_precision_gives_nearly_the_same_frames(load, turbo, dtype):
     half = load("turbo", dtype=dtype)
     assert half.dtype == half.pack.denoiser.unet.dtype == dtype
@@ -165,7 +166,7 @@ def test_the_safety_checker_stays_on_and_previews_are_blurred_until_then(load, t
     assert hidden < shown / 3
 
 
-@pytest.mark.parametrize("refusals", [1, 2, 3])
+@pytest.mark.parametrize("refusals", [extra(1), 2, 3])
 def test_refused_frames_are_sampled_again_twice_at_most(turbo, monkeypatch, refusals):
     checked, steps = [], []
 
@@ -221,7 +222,7 @@ def request_of(place, pack, name, heard_as):
     )
 
 
-@pytest.mark.parametrize(("heard_as", "kind"), [("sea", "surface"), ("fire", "fire")])
+@pytest.mark.parametrize(("heard_as", "kind"), [extra("sea", "surface"), ("fire", "fire")])
 def test_a_file_is_staged_in_windows_and_resumes_to_the_same_bytes(
     place, turbo, monkeypatch, heard_as, kind
 ):

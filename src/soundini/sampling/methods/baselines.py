@@ -1,4 +1,7 @@
-"""The baselines as methods that edit a window."""
+"""Run the three baselines of the paper on a window: Blended Diffusion, Neural Layered Atlases and VQGAN+CLIP.
+
+Each has its algorithm in a file of its own. This one connects it to the start, the targets and the losses of the paper's loop.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -20,7 +23,6 @@ from soundini.method.views import AugmentConfig, affine_views, mask_region
 from soundini.models.arithmetic import pick_dtype
 from soundini.models.config import embedded_folder
 from soundini.models.geometry import binary
-from soundini.models.joint.protocol import JointSpace
 from soundini.models.pack import VQGAN_FOLDER
 from soundini.models.packs.pack import ModelPack
 from soundini.models.store import PACKS, models_folder, ready_weights
@@ -28,14 +30,13 @@ from soundini.models.vqgan import OFFICIAL, WEIGHTS_FILE, load_vqgan
 from soundini.sampling.methods.blended_diffusion import best_of, uncoupled
 from soundini.sampling.methods.layered_atlases import (
     ClipPoints,
-    FitStep,
     crop_region,
-    draw_picture,
+    draw_still,
     fit_layers,
-    lay_edit,
     lay_out,
+    map_edit_back,
 )
-from soundini.sampling.methods.method import Loop, Method
+from soundini.sampling.methods.method import FitStep, Loop, Method
 from soundini.sampling.methods.vqgan_clip import optimise_codes
 from soundini.sampling.pipeline.inputs import describe_window
 from soundini.sampling.pipeline.seam import Seam
@@ -43,55 +44,51 @@ from soundini.sampling.pipeline.start import Start
 from soundini.sampling.pipeline.timeline import Timeline
 
 
-def _best_of_candidates(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep]:
-    joint, z, m = loop.pipe.pack.joint, loop.start.timeline.targets, binary(loop.start.matte)
+def _sample_candidates(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep]:
+    joint, targets = loop.pipe.pack.joint, loop.start.timeline.targets
 
     def sample(number: int) -> Iterator[SamplingStep]:
         return replace(loop, seed=stable_seed(loop.seed, number) if number else loop.seed).run()
 
+    @torch.no_grad()
     def score(frames: Tensor) -> Tensor:
-        return region_similarity(joint, frames, resized(m, (frames.shape[2], frames.shape[3])), z)
+        """Compute the cosine between each frame's region and its sound."""
+        mask = resized(binary(loop.start.matte), (frames.shape[2], frames.shape[3]))
+        plain = joint.image_size, AugmentConfig(views=1), torch.Generator()
+        (views,) = affine_views(frames * mask, mask_region(mask), *plain)
+        return (joint.embed_images(views) * targets).sum(-1)
 
     return best_of(sample, score, recipe.blended.candidates)
 
 
-def edit_through_atlases(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep | FitStep]:
-    """Edit one window as Text2LIVE edits a clip: through a still picture of it.
+def _edit_atlases(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep | FitStep]:
+    """Edit one window as Text2LIVE edits a clip: fit atlases to it, edit one still image of them, and map that back.
 
     Nothing is more coherent, since all frames share one edit. But only the scene can move: a fire is painted on, and the same
-    flames follow the scene. Only the opacity of the change follows the sound over time. Every window has its own atlases, and
-    their edits differ (``window.frames`` makes windows longer). What changes its look, above all water, is not reproduced well.
+    flames follow the scene. Every window has its own atlases, and their edits differ (``window.frames`` makes windows longer).
 
     The fit always runs on the CPU, so that it is the same to the bit. A window of one frame needs none, nor does one that
     the edit does not cover yet.
-
-    Yields:
-        :class:`FitStep` while the layers are fitted, then :class:`SamplingStep` of the one picture; the last one's ``x``
-        holds the edited frames.
     """
     start, device = loop.start, loop.pipe.device
     if len(start.source) == 1 or not start.matte.any():
         yield from loop.run()
         return
     frames, mask = start.frames.float().cpu(), binary(start.matte).float().cpu()
-    pairs = estimate_pairs(start.source, loop.pipe.pack.flow).to("cpu", torch.float32)
-    points, seed = (
-        ClipPoints(frames, mask, pairs),
-        stable_seed(loop.seed, int(start.timeline.frames[0])),
-    )
+    points = ClipPoints(frames, mask, estimate_pairs(start.source, loop.pipe.pack.flow))
+    seed = stable_seed(loop.seed, int(start.timeline.frames[0]))
     layers = yield from fit_layers(points, recipe.atlases.steps, seed)
     layout = lay_out(layers, points)
     crop = crop_region(layout, mask, (points.height, points.width), recipe.region.pad)
-    before = draw_picture(layers, layout, mask, crop)
-    picture = before.picture.to(device)
-    still = Start(picture, picture, before.mask.to(device), _as_one_frame(start.timeline))
+    image, image_mask = draw_still(layers, layout, mask, crop)
+    source = image.to(device)
+    still = Start(source, source, image_mask.to(device), _as_one_frame(start.timeline))
     for step in replace(loop, start=still, motion=None, seam=Seam()).run():
-        if step.index + 1 < step.total:
-            yield step
-            continue
-        edited = resized(step.x.float().cpu().clamp(-1, 1), still.size)
-        change = mask * lay_edit(before, edited, frames, layout)
-        yield replace(step, x=start.frames + change.to(start.frames))
+        if step.index + 1 == step.total:
+            edited = resized(step.x.float().cpu().clamp(-1, 1), still.size)
+            change = mask * map_edit_back(image, edited, crop, frames, layout)
+            step = replace(step, x=start.frames + change.to(start.frames))
+        yield step
 
 
 def _as_one_frame(timeline: Timeline) -> Timeline:
@@ -125,7 +122,7 @@ def vqgan_weights(pack: ModelPack, weights: str = "auto") -> dict[str, Path]:
     return {folder.name: folder / WEIGHTS_FILE}
 
 
-def optimise_window(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep]:
+def _optimise_vqgan(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep]:
     """Edit one window by optimising the codes of a VQGAN against the loop's losses. The diffusion model only sets the device."""
     pipe, start, config = loop.pipe, loop.start, loop.stages[0].config
     m, z = binary(start.matte), start.timeline.targets
@@ -133,11 +130,11 @@ def optimise_window(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingS
     def loss_of(row: int) -> Loss:
         rows = slice(row, row + 1)
         usual = pipe.prepare_loss(start.source[rows], m[rows], z[rows], config)
-        own = make_terms(loop.terms, lambda: describe_window(start.select([row]), pipe.pack))
+        terms = make_terms(loop.terms, lambda: describe_window(start.select([row]), pipe.pack))
 
         def total_loss(context: GuidanceContext) -> tuple[Tensor, dict[str, Tensor]]:
-            (loss, losses), (own_loss, own_losses) = usual(context), weighted_sum(own, context)
-            return loss + own_loss, losses | own_losses
+            (loss, losses), (user_loss, user_losses) = usual(context), weighted_sum(terms, context)
+            return loss + user_loss, losses | user_losses
 
         return total_loss
 
@@ -149,32 +146,21 @@ def optimise_window(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingS
 
 METHODS = {
     "blended-diffusion": Method(
-        _best_of_candidates,
+        _sample_candidates,
         uncoupled,
         costs=lambda costs, recipe: np.tile(costs, recipe.blended.candidates),
     ),
     "layered-atlases": Method(
-        edit_through_atlases,
+        _edit_atlases,
         uncoupled,
-        pictures=lambda frames: min(frames, 1),
+        images=lambda frames: min(frames, 1),
         fit_steps="atlases.steps",
     ),
     "vqgan-clip": Method(
-        optimise_window,
+        _optimise_vqgan,
         uncoupled,
         costs=lambda costs, recipe: np.full(recipe.vqgan.iterations, costs.max()),
         weights=lambda pack, recipe: vqgan_weights(pack, recipe.vqgan.weights),
     ),
 }
 """By the names that ``Recipe.method`` takes."""
-
-
-@torch.no_grad()
-def region_similarity(
-    joint: JointSpace, frames: Tensor, mask: Tensor, sound_embeds: Tensor
-) -> Tensor:
-    """Compute the cosine between each frame's region and sound, ``[T]``."""
-    plain = AugmentConfig(views=1)
-    region = mask_region(mask)
-    views = affine_views(frames * mask, region, joint.image_size, plain, torch.Generator())
-    return (joint.embed_images(views[0]) * sound_embeds).sum(-1)

@@ -38,19 +38,12 @@ def best_of(
         sample: starts the sampler of a candidate, given its number.
         score: rates finished frames, ``[T, 3, H, W]`` -> ``[T]``. The paper uses CLIP for this, we use the joint space.
     """
-    best: Tensor | None = None
-    scores: Tensor | None = None
+    results, scores = [], []
     for number in range(candidates):
         for step in sample(number):
-            if step.index + 1 < step.total:
-                yield step
-                continue
-            current = score(step.x)
-            if best is None or scores is None:
-                best = step.x
-                scores = current
-            else:
-                better = (current > scores).view(-1, 1, 1, 1)
-                best = torch.where(better, step.x, best)
-                scores = torch.maximum(current, scores)
-            yield replace(step, x=best)
+            if step.index + 1 == step.total:
+                results.append(step.x)
+                scores.append(score(step.x))
+                winners = torch.stack(scores).argmax(0)
+                step = replace(step, x=torch.stack(results)[winners, range(len(step.x))])
+            yield step

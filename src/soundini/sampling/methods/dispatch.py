@@ -1,7 +1,7 @@
-"""Choose the method of a recipe, and make the changes that it asks for."""
+"""Choose how a recipe samples: by the paper's method, or by one of the baselines that the paper compares with."""
 
 from soundini.config.presets import differing, load_preset
-from soundini.config.recipe import BASELINES, Recipe
+from soundini.config.recipe import Recipe
 from soundini.config.section import with_values
 from soundini.models.advice import FOR_LATENTS
 from soundini.models.packs.pack import ModelPack
@@ -10,7 +10,10 @@ from soundini.sampling.methods.method import SOUNDINI, Method
 
 
 def applied(recipe: Recipe, pack: ModelPack) -> Recipe:
-    """Return a recipe with the changes that its method makes, and a prior of latents that no recipe can name."""
+    """Return a recipe with the changes that its method makes.
+
+    A program's own prior of latents also gets gentler guidance, in each setting that still has the value of the preset.
+    """
     if pack.denoiser.is_latent and pack.advice is None:
         changed = differing(recipe, load_preset(recipe.preset))
         recipe = with_values(recipe, {n: v for n, v in FOR_LATENTS.items() if n not in changed})
@@ -18,7 +21,4 @@ def applied(recipe: Recipe, pack: ModelPack) -> Recipe:
 
 
 def method_of(recipe: Recipe) -> Method:
-    """Return how a recipe samples: by guided diffusion, unless it names a baseline."""
-    if recipe.method not in BASELINES:
-        return SOUNDINI
-    return METHODS[recipe.method]
+    return METHODS.get(recipe.method, SOUNDINI)

@@ -1,6 +1,7 @@
-"""Neural Layered Atlases (Kasten et al., SIGGRAPH Asia 2021, arXiv 2109.11418).
+"""Neural Layered Atlases (Kasten et al., SIGGRAPH Asia 2021, arXiv 2109.11418), a baseline of the paper.
 
-The atlases are edited as in Text2LIVE (arXiv 2204.02491).
+Small networks map every pixel of a clip onto two *atlases*: still images of its foreground and of its background. One image of
+both is edited, and the change is mapped back into all frames, as in Text2LIVE (arXiv 2204.02491).
 """
 
 import math
@@ -55,7 +56,7 @@ class ClipPoints:
             """Stack values towards the next and the previous frame."""
             outside = torch.zeros_like(forward[:1])
             stacked = torch.stack([torch.cat([forward, outside]), torch.cat([outside, backward])])
-            return stacked.movedim(2, -1).reshape(2, -1, stacked.shape[2])
+            return stacked.movedim(2, -1).reshape(2, -1, stacked.shape[2]).float().cpu()
 
         self._flow = by_direction(pairs.flow_fwd, pairs.flow_bwd)
         self._seen = by_direction(pairs.visible_fwd, pairs.visible_bwd)
@@ -102,7 +103,7 @@ _GRID_SIDES = (12, 24, 48, 96, 192)
 _NODE_FEATURES = 4
 
 
-def perceptron(
+def _perceptron(
     widths: Sequence[int], generator: torch.Generator, *, zero: bool = False
 ) -> nn.Sequential:
     """Build linear layers with ReLU between them, with Kaiming-uniform weights and biases of 0.
@@ -134,30 +135,11 @@ class _Field(nn.Module):
         super().__init__()
         self.register_buffer("factors", math.pi * 2.0 ** torch.arange(octaves), persistent=False)
         widths = (3 * (1 + 2 * octaves), 64, 64, 64, outputs)
-        self.layers = perceptron(widths, generator, zero=True)
+        self.layers = _perceptron(widths, generator, zero=True)
 
     def forward(self, points: Tensor) -> Tensor:
         angles = (points[..., None] * self.factors).flatten(1)
         return self.layers(torch.cat([points, angles.sin(), angles.cos()], dim=1))
-
-
-class AtlasMapping(_Field):
-    """Maps points of the clip to an atlas: ``(u, v) = (x, y) + displacement(x, y, t)``.
-
-    The paper first trains its mappings to be the identity. Here they are the identity from the start and only learn the motion.
-    """
-
-    def forward(self, points: Tensor) -> Tensor:
-        """Map points: ``[N, 3]`` -> ``[N, 2]``."""
-        return points[:, :2] + super().forward(points)
-
-
-class Alpha(_Field):
-    """The opacity of the foreground at each point, in (0, 1)."""
-
-    def forward(self, points: Tensor) -> Tensor:
-        """Compute the opacity of points: ``[N, 3]`` -> ``[N, 1]``."""
-        return super().forward(points).sigmoid()
 
 
 class Atlas(nn.Module):
@@ -173,7 +155,7 @@ class Atlas(nn.Module):
             0.02 * torch.rand(1, _NODE_FEATURES, side, side, generator=generator) - 0.01
             for side in _GRID_SIDES
         )
-        self.paint = perceptron((len(_GRID_SIDES) * _NODE_FEATURES, 64, 64, 3), generator)
+        self.paint = _perceptron((len(_GRID_SIDES) * _NODE_FEATURES, 64, 64, 3), generator)
 
     def forward(self, positions: Tensor) -> Tensor:
         grid_positions = (positions / DOMAIN)[None, :, None]
@@ -185,7 +167,7 @@ class Atlas(nn.Module):
 
 
 class LayeredAtlases(nn.Module):
-    """A clip as a moving foreground over a moving background, each of which is a still picture.
+    """A clip as a moving foreground over a moving background, each of which is a still image.
 
     The background's mapping has fewer frequencies than the foreground's, because it mostly follows the camera. The paper also
     uses a smaller network for it.
@@ -194,11 +176,22 @@ class LayeredAtlases(nn.Module):
     def __init__(self, seed: int) -> None:
         super().__init__()
         generator = torch.Generator().manual_seed(seed)
-        self.foreground_mapping = AtlasMapping(2, 2, generator)
-        self.background_mapping = AtlasMapping(1, 2, generator)
-        self.alpha = Alpha(5, 1, generator)
+        self.foreground_mapping = _Field(2, 2, generator)
+        self.background_mapping = _Field(1, 2, generator)
+        self.alpha = _Field(5, 1, generator)
         self.foreground = Atlas(generator)
         self.background = Atlas(generator)
+
+    def forward(self, points: Tensor) -> tuple[Tensor, Tensor, Tensor]:
+        """Return the foreground's alpha ``[N, 1]`` at some points ``[N, 3]``, and their positions ``[N, 2]`` on both atlases.
+
+        The paper first trains its mappings to be the identity. Here they only learn a displacement, which is 0 at first.
+        """
+        return (
+            self.alpha(points).sigmoid(),
+            points[:, :2] + self.foreground_mapping(points),
+            points[:, :2] + self.background_mapping(points),
+        )
 
 
 _POINTS = 2000
@@ -211,9 +204,10 @@ _WEIGHTS = {
     "alpha": 0.1,
     "sparsity": 0.02,
 }
-_BOOTSTRAP = 0.3
+_MASK_GUIDED_SHARE = 0.3
 """Share of the steps, from the first, in which the mask defines the foreground."""
-_LEARNING_RATE, _WARM_UP_STEPS = 5e-3, 20
+_LEARNING_RATE = 5e-3
+_WARM_UP_STEPS = 20
 _FINAL_RATE = 0.05
 """Final learning rate, as a fraction of the highest one."""
 
@@ -238,7 +232,7 @@ def fit_layers(
         with torch.enable_grad():
             batch = points.draw(_POINTS, generator)
             terms = fit_terms(layers, batch, points.step)
-            weights["mask"] = float(progress < _BOOTSTRAP)
+            weights["mask"] = float(progress < _MASK_GUIDED_SHARE)
             adam.zero_grad()
             torch.stack([weights[name] * term for name, term in terms.items()]).sum().backward()
         adam.step()
@@ -249,9 +243,7 @@ def fit_layers(
 def fit_terms(layers: LayeredAtlases, batch: PointBatch, step: float) -> dict[str, Tensor]:
     """Compute the unweighted loss terms. ``step`` is the distance between neighbouring pixels, in the units of the points."""
     count = len(batch.moved)
-    points = torch.cat([batch.at, batch.moved])
-    alphas = layers.alpha(points)
-    mapped = layers.foreground_mapping(points), layers.background_mapping(points)
+    alphas, *mapped = layers(torch.cat([batch.at, batch.moved]))
     alpha = alphas[: 3 * count]
     foreground = layers.foreground(mapped[0][: 3 * count])
     background = layers.background(mapped[1][: 3 * count])
@@ -316,7 +308,7 @@ _MIN_OPACITY = 0.1
 """Opacity at a masked pixel from which a layer belongs to the region there."""
 
 _OPAQUE_CHANGE = 0.25
-"""Change, in units of [-1, 1], from which an edit hides the original picture completely."""
+"""Change, in units of [-1, 1], from which an edit hides the original completely."""
 
 
 @dataclass(frozen=True)
@@ -342,24 +334,20 @@ class AtlasPositions:
 @torch.no_grad()
 def lay_out(layers: LayeredAtlases, points: ClipPoints) -> AtlasPositions:
     """Map every pixel of every frame to the atlases."""
-    size = (points.height, points.width)
-    grids = [points.grid(frame) for frame in range(points.frames)]
-    return AtlasPositions(
-        torch.stack([layers.foreground_mapping(g).view(*size, 2) for g in grids]),
-        torch.stack([layers.background_mapping(g).view(*size, 2) for g in grids]),
-        torch.stack([layers.alpha(g).view(size) for g in grids]),
-        points.step,
+    frames = [layers(points.grid(frame)) for frame in range(points.frames)]
+    alpha, foreground, background = (
+        torch.stack(each).unflatten(1, (points.height, points.width))
+        for each in zip(*frames, strict=True)
     )
+    return AtlasPositions(foreground, background, alpha[..., 0], points.step)
 
 
 @dataclass(frozen=True)
 class Crop:
-    """A rectangular pixel grid on the plane of the atlases."""
+    """A rectangular pixel grid on the plane of the atlases. ``pixel`` is its spacing, and ``centre`` is ``(u, v)``."""
 
     centre: tuple[float, float]
-    """``(u, v)`` of the centre."""
     pixel: float
-    """Distance between neighbouring pixels, in the units of the atlases."""
     size: tuple[int, int]
 
     def positions(self) -> Tensor:
@@ -375,29 +363,12 @@ class Crop:
         middle = positions.new_tensor([(width - 1) / 2, (height - 1) / 2])
         return (positions - positions.new_tensor(self.centre)) / self.pixel + middle
 
-    def normalised(self, positions: Tensor) -> Tensor:
-        """Convert positions to the units of ``grid_sample``."""
-        height, width = self.size
-        last = positions.new_tensor([max(width - 1, 1), max(height - 1, 1)])
-        return 2 * self.pixels(positions) / last - 1
-
     def numbers(self, positions: Tensor) -> tuple[Tensor, Tensor]:
         """Return the pixel numbers of positions on the grid, and a mask of these."""
         height, width = self.size
         column, row = self.pixels(positions).round().long().unbind(-1)
         inside = (column >= 0) & (column < width) & (row >= 0) & (row < height)
         return (row * width + column)[inside], inside
-
-
-@dataclass(frozen=True)
-class AtlasPicture:
-    """The content of the region over the whole window, in one still picture."""
-
-    crop: Crop
-    picture: Tensor
-    """The foreground where it is visible, otherwise the background, ``[1, 3, H, W]``."""
-    mask: Tensor
-    """Maximum of the mask over all frames, ``[1, 1, H, W]``."""
 
 
 def crop_region(layout: AtlasPositions, mask: Tensor, size: tuple[int, int], pad: float) -> Crop:
@@ -410,8 +381,7 @@ def crop_region(layout: AtlasPositions, mask: Tensor, size: tuple[int, int], pad
     masked = mask[:, 0] > 0
     visible = [at[masked & (weight >= _MIN_OPACITY)] for at, weight in layout.layers()]
     positions = torch.cat(visible).clamp(-DOMAIN, DOMAIN)
-    low = positions.amin(0)
-    high = positions.amax(0)
+    low, high = positions.aminmax(dim=0)
     u, v = ((low + high) / 2).tolist()
     width, height = ((high - low) * (1 + 2 * pad)).tolist()
     pixel = max(height / (size[0] - 1), width / (size[1] - 1), layout.pixel / 4)
@@ -419,10 +389,10 @@ def crop_region(layout: AtlasPositions, mask: Tensor, size: tuple[int, int], pad
 
 
 @torch.no_grad()
-def draw_picture(
+def draw_still(
     layers: LayeredAtlases, layout: AtlasPositions, mask: Tensor, crop: Crop
-) -> AtlasPicture:
-    """Render both layers in the crop as one picture.
+) -> tuple[Tensor, Tensor]:
+    """Render both layers in the crop as one image ``[1, 3, h, w]``, and return it with the union of all frames' masks.
 
     The atlases overlap like the layers in the frames, because both mappings start as the identity. The opacity of the foreground
     at a position is its mean alpha in the pixels that map to it.
@@ -431,8 +401,7 @@ def draw_picture(
     window = 2 * radius + 1
     positions = crop.positions()
     size = (1, 3, *crop.size)
-    seen = []
-    coverage = []
+    seen, coverage = [], []
     for at, weight in layout.layers():
         numbers, inside = crop.numbers(at)
         count = torch.bincount(numbers, weight[inside], minlength=len(positions))
@@ -444,28 +413,30 @@ def draw_picture(
     weight = front / (front + back).clamp(min=1e-6)
     foreground = layers.foreground(positions).T.reshape(size)
     background = layers.background(positions).T.reshape(size)
-    picture = weight * foreground + (1 - weight) * background
-    return AtlasPicture(crop, picture, torch.maximum(*coverage)[None])
+    return weight * foreground + (1 - weight) * background, torch.maximum(*coverage)[None]
 
 
-def lay_edit(drawn: AtlasPicture, edited: Tensor, frames: Tensor, layout: AtlasPositions) -> Tensor:
-    """Compute the change of every frame from the edited picture.
+def map_edit_back(
+    still: Tensor, edited: Tensor, crop: Crop, frames: Tensor, layout: AtlasPositions
+) -> Tensor:
+    """Compute the change of every frame from the edited still image.
 
-    The change is ``d(u) + o(u) (P(u) - x)``, where x is the frame, P the original picture, and d the edited minus the original
-    picture. Each map f is sampled bilinearly on both layers, as ``alpha f(u_f) + (1 - alpha) f(u_b)``. o is the opacity of the
+    The change is ``d(u) + o(u) (P(u) - x)``, where x is the frame, P the still image, and d the edited image minus P.
+    Each map f is sampled bilinearly on both layers, as ``alpha f(u_f) + (1 - alpha) f(u_b)``. o is the opacity of the
     edit. Text2LIVE generates it with the edit, here it is estimated from the size of d nearby. Without o, fine detail that P
     lacks would show through a strong edit like a relief.
 
     Shape:
         ``edited``: ``[1, 3, h, w]``; ``frames``: ``[T, 3, H, W]``; returns the shape of ``frames``.
     """
-    change = edited - drawn.picture
+    change = edited - still
     nearby = F.avg_pool2d(change.abs().amax(1, keepdim=True), 5, 1, 2, count_include_pad=False)
-    maps = torch.cat([change, drawn.picture, (nearby / _OPAQUE_CHANGE).clamp(max=1)], dim=1)
+    maps = torch.cat([change, still, (nearby / _OPAQUE_CHANGE).clamp(max=1)], dim=1)
     maps = maps.expand(len(frames), -1, -1, -1)
-    sampled = sum(
-        weight[:, None] * F.grid_sample(maps, drawn.crop.normalised(at), align_corners=True)
+    last = frames.new_tensor(crop.size[::-1]) - 1
+    front, back = (
+        weight[:, None] * F.grid_sample(maps, 2 * crop.pixels(at) / last - 1, align_corners=True)
         for at, weight in layout.layers()
     )
-    assert isinstance(sampled, Tensor)
+    sampled = front + back
     return sampled[:, :3] + sampled[:, 6:] * (sampled[:, 3:6] - frames)

@@ -1,4 +1,7 @@
-"""What a way to edit a window consists of, and the paper's own."""
+"""The interface that the paper's method and its three baselines share, so that a sampler can run any of them on a window.
+
+``dispatch.py`` chooses the method of a recipe.
+"""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -16,15 +19,14 @@ from soundini.models.packs.pack import ModelPack
 from soundini.sampling.pipeline.finite import not_finite
 from soundini.sampling.pipeline.memory import BatchedPrior
 from soundini.sampling.pipeline.pipeline_soundini import SoundiniPipeline, denoise_stages
-from soundini.sampling.pipeline.retries import until_accepted
-from soundini.sampling.pipeline.seam import Seam
+from soundini.sampling.pipeline.seam import Seam, until_accepted
 from soundini.sampling.pipeline.stages import PipelineStage
 from soundini.sampling.pipeline.start import Start
 
 
 @dataclass(frozen=True)
 class Loop:
-    """All that :func:`~soundini.sampling.pipeline.pipeline_soundini.denoise_stages` is given for a window."""
+    """The denoising loop of one window, ready to run: the arguments of :func:`denoise_stages`."""
 
     pipe: SoundiniPipeline
     network: BatchedPrior
@@ -43,7 +45,7 @@ class Loop:
 
 @dataclass(frozen=True)
 class FitStep:
-    """A finished step of fitting a clip's layers, counted from 0, with its unweighted loss terms."""
+    """A finished step of fitting layered atlases, counted from 0, with its unweighted loss terms."""
 
     index: int
     total: int
@@ -55,18 +57,18 @@ class Method:
     """A way to edit a window.
 
     Args:
-        edit: edits it, from a state if the method ``resumes``. The last step's ``x`` holds the edited frames.
+        edit: yields the steps, from a stored state if the method ``resumes``. The last step's ``x`` holds the edited frames.
         settings: changes a recipe to suit the method.
         costs: returns the cost of each of its steps, from those of one run of the loop.
-        pictures: returns the number of pictures that are sampled for so many frames.
-        fit_steps: the setting with the number of steps of a fit before sampling; empty without a fit.
+        images: returns the number of images that are sampled for so many frames.
+        fit_steps: the name of the setting that counts the steps of a fit before sampling; empty without a fit.
         weights: returns weight files in addition to the pack's, by name.
     """
 
     edit: Callable[[Loop, Recipe, SamplingState | None], Iterator[SamplingStep | FitStep]]
     settings: Callable[[Recipe], Recipe] = lambda recipe: recipe
     costs: Callable[[np.ndarray, Recipe], np.ndarray] = lambda costs, recipe: costs
-    pictures: Callable[[int], int] = lambda frames: frames
+    images: Callable[[int], int] = lambda frames: frames
     fit_steps: str = ""
     weights: Callable[[ModelPack, Recipe], dict[str, Path]] = lambda pack, recipe: {}
     resumes: bool = False
@@ -76,7 +78,7 @@ SOUNDINI = Method(lambda loop, recipe, state: loop.run(state), resumes=True)
 
 
 def check_steps[Step: SamplingStep | FitStep](steps: Iterable[Step]) -> Iterator[Step]:
-    """Pass steps on while they are finite."""
+    """Yield the steps, and raise an error at the first whose frames are not finite."""
     for step in steps:
         if isinstance(step, SamplingStep) and not step.x.isfinite().all():
             raise not_finite()

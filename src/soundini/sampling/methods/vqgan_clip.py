@@ -1,7 +1,10 @@
-"""VQGAN+CLIP (Crowson et al. 2022, arXiv 2204.08583), guided by sound."""
+"""VQGAN+CLIP (Crowson et al. 2022, arXiv 2204.08583), a baseline of the paper.
+
+It uses no diffusion: Adam moves the latents of a VQGAN so that the decoded frame lowers the guidance losses.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from functools import partial
 
 import torch
 import torch.nn.functional as F
@@ -16,6 +19,7 @@ _STEP = 0.1
 """Step size of Adam on the latents, which have unit length in the embedded VQGAN."""
 
 
+@torch.no_grad()
 def optimise_codes(
     vqgan: VQGAN,
     source: Tensor,
@@ -29,7 +33,7 @@ def optimise_codes(
 
     The step is z <- z - Adam(dL(decode(q(z))) / dz), where q takes the nearest codes with a straight-through gradient
     (Crowson et al., arXiv 2204.08583, section 3). After each step, latents are restricted to the range of the codes. The
-    decoded picture is pasted into the source inside the mask.
+    decoded image is pasted into the source inside the mask.
 
     Args:
         loss_of: returns the loss of the frame in a row.
@@ -38,76 +42,40 @@ def optimise_codes(
     Yields:
         ``iterations`` steps, each after as many evaluations as there are frames. The last ``x`` has the edited frames.
     """
-    model, edited = _Autocast(vqgan, source.device, dtype), source.clone()
-    z, evaluated = None, 0
+    edited, z, quantize = source.clone(), None, vqgan.quantize
+    (height, width), cell = source.shape[2:], vqgan.config.factor
+    autocast = partial(torch.autocast, source.device.type, dtype, enabled=dtype is not None)
+
+    def start(row: int, previous: Tensor | None) -> Tensor:
+        padded = F.pad(source[row, None], (0, -width % cell, 0, -height % cell), mode="replicate")
+        with autocast():
+            z = vqgan.encode(padded)
+        if previous is not None:
+            z = quantize.confine(
+                z.lerp(previous, F.adaptive_max_pool2d(mask[row, None], z.shape[2:]))
+            )
+        return z.clone().requires_grad_()
+
+    def render(row: int, z: Tensor) -> Tensor:
+        codes = vqgan.straight_through(z)
+        with autocast():
+            decoded = vqgan.decode(codes)[..., :height, :width]
+        return source[row, None].lerp(decoded, mask[row, None])
+
     for row, seed in enumerate(seeds):
-        frame = source[row, None], mask[row, None]
-        for picture, losses, z in _improve(model, *frame, z, loss_of(row), iterations, seed):  # noqa: B007, B020
-            edited[row] = picture[0]
-            evaluated += 1
-            finished, rest = divmod(evaluated, len(source))
+        z, total_loss = start(row, z), loss_of(row)
+        adam = torch.optim.Adam([z], _STEP)
+        for i in range(iterations):
+            views = torch.Generator().manual_seed(stable_seed(seed, i))
+            with torch.enable_grad():
+                frame = render(row, z)
+                loss, losses = total_loss(GuidanceContext(frame, frame, frame, 0, 1, views))
+                (z.grad,) = torch.autograd.grad(loss, z)
+            adam.step()
+            z.copy_(quantize.confine(z))
+            edited[row, None] = render(row, z) if i + 1 == iterations else frame
+            finished, rest = divmod(row * iterations + i + 1, len(source))
             if not rest:
                 left, x = iterations - finished, edited.clone()
-                yield SamplingStep(finished - 1, iterations, left + 1, left, x, x, losses)
-
-
-def _improve(
-    model: _Autocast,
-    source: Tensor,
-    mask: Tensor,
-    before: Tensor | None,
-    total_loss: Loss,
-    iterations: int,
-    seed: int,
-) -> Iterator[tuple[Tensor, dict[str, Tensor], Tensor]]:
-    """Yield the picture, the losses and the latents of every step. The picture is that before the step, except in the last.
-
-    Args:
-        before: latents of the previous frame, from which the region starts, or None.
-    """
-    quantize, z = model.vqgan.quantize, model.encode(source)
-    if before is not None:
-        z = quantize.confine(z.lerp(before, F.adaptive_max_pool2d(mask, z.shape[-2:])))
-    z = z.detach().clone().requires_grad_()
-    adam = torch.optim.Adam([z], _STEP)
-
-    def render() -> Tensor:
-        return source.lerp(model.decode(model.vqgan.straight_through(z), source), mask)
-
-    for iteration in range(iterations):
-        views = torch.Generator().manual_seed(stable_seed(seed, iteration))
-        with torch.enable_grad():
-            picture = render()
-            loss, losses = total_loss(GuidanceContext(picture, picture, picture, 0, 1, views))
-            (z.grad,) = torch.autograd.grad(loss, z)
-        adam.step()
-        with torch.no_grad():
-            z.copy_(quantize.confine(z))
-            picture = render() if iteration + 1 == iterations else picture.detach()
-        yield picture, {name: each.detach().mean() for name, each in losses.items()}, z.detach()
-
-
-@dataclass(frozen=True)
-class _Autocast:
-    """Runs a VQGAN in a chosen dtype, on frames of any size."""
-
-    vqgan: VQGAN
-    device: torch.device
-    dtype: torch.dtype | None
-
-    @torch.no_grad()
-    def encode(self, frames: Tensor) -> Tensor:
-        """Encode frames, padded to whole cells by repeating the border."""
-        factor = self.vqgan.config.factor
-        height, width = frames.shape[-2:]
-        padded = F.pad(frames, (0, -width % factor, 0, -height % factor), mode="replicate")
-        with self._arithmetic():
-            return self.vqgan.encode(padded)
-
-    def decode(self, codes: Tensor, like: Tensor) -> Tensor:
-        """Decode codes to frames of the size of ``like``."""
-        with self._arithmetic():
-            return self.vqgan.decode(codes)[..., : like.shape[-2], : like.shape[-1]]
-
-    def _arithmetic(self) -> torch.autocast:
-        return torch.autocast(self.device.type, self.dtype, enabled=self.dtype is not None)
+                means = {name: each.mean() for name, each in losses.items()}
+                yield SamplingStep(finished - 1, iterations, left + 1, left, x, x, means)

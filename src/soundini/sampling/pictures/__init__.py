@@ -1,1 +1,1 @@
-"""Sample the pictures of a video of any length, by the loop of the pipeline."""
+"""Sample the *picture* of a sound, such as a sea or a fire, into a video of any length. Each way to show one has a renderer."""

@@ -1,4 +1,7 @@
-"""Render windows of a thing that burns. Its flames are sampled in a plume that rises from its matte, and trails its motion."""
+"""Set an object on fire. Its flames are sampled in a plume that rises from its matte and trails behind its motion.
+
+This builds on ``fires.py``, which explains *sites* and *sprites*. Positions and sizes are in frame heights unless noted.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -19,53 +22,58 @@ from soundini.rendering.materials.body import Follower
 from soundini.rendering.placement.sites import SMALLEST_PIECE, Site
 from soundini.sampling.pictures.fires import Crop, FireWindow
 from soundini.sampling.pipeline.heat import heat_of_plumes
-from soundini.sampling.windows.rendering import cue_frame
 from soundini.scene.figures import lowest_row, pieces
 from soundini.sound.track.dynamics import FULL_FROM
 
-LINGERING = 0.6
-"""Seconds in which flames die down where the matte of their thing was last seen."""
-_REACH = 2.7
-"""Sides of a thing's site, in halves of the sides that its moments give. Limbs reach beyond those."""
-_FLAMES = (0.1, 0.5, 0.45)
-"""Height of its flames in frame heights: the least, more by the size of its site, and the most."""
-_TRAIL = 0.8
-"""Distance by which the flames of the fastest thing trail, for each unit that they rise."""
-_RIM = 0.1
-"""Share of the way from the edge of their crop to its middle in which they fade in."""
-_EMBERS = (0.02, 0.28)
-"""Levels of green between which flames appear beside it. Dull red ones would outline it."""
-_SINGED, _FACE = 0.2, 0.9
-"""Share of its light that a thing loses, and the share of the flames that its face is spared."""
-_LARGEST_FACE, _ROOTS = 0.15, 0.22
-"""Share of a thing that its face fills at most, and the depth of flames in its upper edge, in its shorter sides."""
+AFTERBURN_SECONDS = 0.6
+"""Time in which flames die down where the matte of their object was last seen."""
+_SITE_SCALE = 2.7
+"""Sides of an object's site, in halves of the sides that its moments give. Limbs reach beyond those."""
+_MIN_FLAME_HEIGHT = 0.1
+_MAX_FLAME_HEIGHT = 0.45
+_MAX_LEAN = 0.8
+"""Distance by which the flames of the fastest object trail, for each unit that they rise."""
+_CROP_FEATHER = 0.1
+"""Share of the way from the edge of their crop to its middle in which flames fade in."""
+_VISIBLE_GREEN = (0.02, 0.28)
+"""Levels of green between which flames appear beside the object. Dull red ones would outline it."""
+_SINGEING = 0.2
+"""Share of its light that a burning object loses."""
+_FACE_SPARED = 0.9
+"""Share of the flames that is left off a face."""
+_MAX_FACE_AREA = 0.15
+"""As a share of the object."""
+_ROOT_DEPTH = 0.22
+"""How far flames reach down into the upper edge of the object, in its shorter sides."""
 
 
 @dataclass
-class _Burning:
-    """The flames of a thing.
+class _BurningObject:
+    """Sizes and draws the sprite of an object's flames, as an :class:`Element`.
 
     Attributes:
-        seen: the last frame with a matte.
-        lost: for the number of each frame without one, what ``seen`` was then.
+        velocities: of the object, by the number of each frame.
+        last_seen: the last frame with a matte.
+        lost: for the number of each frame without a matte, the last frame before it that had one.
     """
 
     velocities: Mapping[int, tuple[float, float]]
     follower: Follower = field(default_factory=Follower)
-    seen: CuedFrame | None = None
+    last_seen: CuedFrame | None = None
     lost: dict[int, CuedFrame] = field(default_factory=dict)
 
     def lean(self, at: CuedFrame) -> float:
         at = self.lost.get(at.number, at)
-        return _TRAIL * Thing(at.frame.mask, self.velocities.get(at.number, (0, 0))).lean
+        return _MAX_LEAN * Thing(at.frame.mask, self.velocities.get(at.number, (0, 0))).lean
 
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
-        if self.seen and not at.frame.mask.any():
-            self.lost[at.number] = self.seen
-            lost_for = float(at.cue.times[0] - self.seen.cue.times[0])
-            sprites.active[0].opacity = max(0, 1 - (lost_for / LINGERING) ** 2)
+        """Move the sprite towards the object, or fade it out if the matte is lost."""
+        if self.last_seen and not at.frame.mask.any():
+            self.lost[at.number] = self.last_seen
+            lost_for = float(at.cue.times[0] - self.last_seen.cue.times[0])
+            sprites.active[0].opacity = max(0, 1 - (lost_for / AFTERBURN_SECONDS) ** 2)
             return
-        self.seen = replace(at)  # the copy drops its cached scene, which is large
+        self.last_seen = replace(at)  # the copy drops its cached scene, which is large
         site = _site_of(at.frame.mask)
         if not sprites.active:
             sprites.spawn(site, at.age, 1)
@@ -73,19 +81,23 @@ class _Burning:
         flames.site, flames.opacity = flames.site.approach(site), 1
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
-        spot, rise, lean = sprite.spot_at(at), _rise(at, sprite), self.lean(at)
+        """Return the crop that holds the object and its flames."""
+        spot, rise, lean = sprite.spot_at(at), _flame_height(at, sprite), self.lean(at)
         width = spot.width + rise * (0.6 + abs(lean))
         return Spot(spot.row + 0.1 * rise, spot.column + lean * rise / 2, spot.height + rise, width)
 
-    def plume(self, at: CuedFrame, crop: Crop, flare: float) -> np.ndarray:
-        """Return a field in a crop that is 1 on the thing, and falls to 0 at the tips of its flames."""
-        height, width = crop.picture.shape[2:]
+    def plume(self, at: CuedFrame, crop: Crop, size_factor: float) -> np.ndarray:
+        """Return a field in a crop that is 1 on the object, and falls to 0 at the tips of its flames."""
+        height, width = crop.image.shape[2:]
         extent, lean = self.extent(at, crop.sprite), self.lean(at)
-        rise = _rise(at, crop.sprite) * min(flare * (0.3 + 0.35 * (at.level + at.held)), 1.05)
+        rise = _flame_height(at, crop.sprite) * min(
+            size_factor * (0.3 + 0.35 * (at.level + at.held)), 1.05
+        )
         matte = at.stage.inside(self.lost.get(at.number, at).frame.mask)
-        matte = np.maximum(matte, _around_strays(matte, 0.08 * rise))
+        matte = np.maximum(matte, _dilate_outlying(matte, 0.08 * rise))
         fuel = smoothstep(blur(matte / max(matte.max(), 1e-6), 0.1 * rise * len(matte)), 0, 0.65)
         plume = np.zeros((height, width), np.float32)
+        # Smear the matte upwards, and let it fade on the way.
         for share in np.linspace(0, 1, 16, endpoint=False).tolist():
             left = extent.column - extent.width / 2 - lean * rise * share
             top = extent.row - extent.height + rise * (0.08 + share)
@@ -96,97 +108,96 @@ class _Burning:
             plume = np.maximum(plume, risen - share)
         return plume
 
-    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
-        """Leave only the brightest tongues in front of the thing, so that it can be recognised."""
+    def layer(self, at: CuedFrame, sprite: Sprite, image: np.ndarray) -> np.ndarray:
+        """Draw the flames as premultiplied RGBA. Only the brightest lie in front of the object, so that it can be recognised."""
         frame, matte = at.frame, at.scene.matte
         layer = np.zeros((*matte.shape, 4), np.float32)
-        lay_over(layer, _faded_out(picture), self.extent(at, sprite))
+        lay_over(layer, _faded_out(image), self.extent(at, sprite))
         add_sparks(layer, at, self.extent(at, sprite))
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
-        if at.amount < 1 and len(flames := light[light > _EMBERS[0]]):  # the brightest tongues stay
+        if at.amount < 1 and len(
+            flames := light[light > _VISIBLE_GREEN[0]]
+        ):  # the brightest tongues stay
             least = float(np.quantile(flames, 1 - at.amount**2))
-            layer *= smoothstep(light, least - _EMBERS[1] / 2, least)[..., None]
+            layer *= smoothstep(light, least - _VISIBLE_GREEN[1] / 2, least)[..., None]
         if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
-            return layer * (opacity * smoothstep(light, *_EMBERS))[..., None]
-        matte = matte * (1 - _around_strays(matte, 0.02))  # they are too small to show through
+            return layer * (opacity * smoothstep(light, *_VISIBLE_GREEN))[..., None]
+        matte = matte * (1 - _dilate_outlying(matte, 0.02))  # they are too small to show through
         face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
         dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
-        tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE * face)
+        tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE_SPARED * face)
         # Sunlit fur passes for a face too, but is larger than one.
-        is_face = min(1, (_LARGEST_FACE * matte.sum() / ((face * matte).sum() + 1)) ** 2)
+        is_face = min(1, (_MAX_FACE_AREA * matte.sum() / ((face * matte).sum() + 1)) ** 2)
         body = matte * (1 - _roots(at, sprite, light) * (1 - is_face * face))
-        layer *= lerp(smoothstep(light, *_EMBERS), tongues, body)[..., None]
-        layer[..., 3] += _SINGED * at.amount * matte * (1 - face) * (1 - layer[..., 3])
+        layer *= lerp(smoothstep(light, *_VISIBLE_GREEN), tongues, body)[..., None]
+        layer[..., 3] += _SINGEING * at.amount * matte * (1 - face) * (1 - layer[..., 3])
         return layer * opacity
 
 
-def _faded_out(picture: np.ndarray) -> np.ndarray:
+def _faded_out(image: np.ndarray) -> np.ndarray:
     """Fade a premultiplied crop towards its edges, beyond which a limb may reach."""
-    down, across = (smoothstep(1 - abs(np.linspace(-1, 1, n)), 0, _RIM) for n in picture.shape[:2])
-    return picture * np.outer(down, across)[..., None]
+    down, across = (
+        smoothstep(1 - abs(np.linspace(-1, 1, n)), 0, _CROP_FEATHER) for n in image.shape[:2]
+    )
+    return image * np.outer(down, across)[..., None]
 
 
-def _corners(matte: np.ndarray) -> np.ndarray:
-    """Return the upper left and the lower right corner of a thing by its moments, as shares of the height and the width."""
+def _bounding_corners(matte: np.ndarray) -> np.ndarray:
+    """Return the upper left and the lower right corner of an object by its moments, as shares of the height and the width."""
     thing = Thing(matte)
-    return (thing.centre + np.outer((-0.5, 0.5), thing.reach) * _REACH) / matte.shape
+    return (thing.centre + np.outer((-0.5, 0.5), thing.reach) * _SITE_SCALE) / matte.shape
 
 
-def _strays(matte: np.ndarray) -> list[np.ndarray]:
+def _outlying_pieces(matte: np.ndarray) -> list[np.ndarray]:
     """Return the small pieces of a matte that lie too far out to burn with the rest."""
-    box, found = _corners(matte), pieces(matte > 0.5 * matte.max(), SMALLEST_PIECE)[1:]
+    box, found = _bounding_corners(matte), pieces(matte > 0.5 * matte.max(), SMALLEST_PIECE)[1:]
     middle, reach = box.mean(0), 0.4 * np.ptp(box, axis=0)
-    return [
-        x
-        for x in (piece * matte for piece in found)
-        if (abs(_corners(x).mean(0) - middle) > reach).any()
-    ]
+    soft = (piece * matte for piece in found)
+    return [x for x in soft if (abs(_bounding_corners(x).mean(0) - middle) > reach).any()]
 
 
-def _around_strays(matte: np.ndarray, margin: float) -> np.ndarray | float:
+def _dilate_outlying(matte: np.ndarray, margin: float) -> np.ndarray | float:
     """Dilate the outlying pieces of a matte by a margin in frame heights. A narrow plume is sampled as a dull smudge."""
-    if not (strays := _strays(matte)):
+    if not (outlying := _outlying_pieces(matte)):
         return 0.0
     side = round(2 * margin * len(matte)) | 1
-    return cv2.dilate(np.max(strays, 0), np.ones((side, side), np.uint8))
+    return cv2.dilate(np.max(outlying, 0), np.ones((side, side), np.uint8))
 
 
 def _site_of(matte: np.ndarray) -> Site:
-    points = np.vstack([*map(_corners, (matte, *_strays(matte)))])
+    points = np.vstack([*map(_bounding_corners, (matte, *_outlying_pieces(matte)))])
     (top, left), (foot, right) = points.min(0).tolist(), points.max(0).tolist()
     foot = max(foot, lowest_row(matte))  # the legs of a near animal are too thin for its moments
     return Site((left + right) / 2, foot, right - left, foot - top, 1, occluders=())
 
 
 def _roots(at: CuedFrame, sprite: Sprite, light: np.ndarray) -> np.ndarray:
-    """Return where the flames above a thing reach down into it. They would otherwise seem to burn behind it."""
+    """Return where the flames above an object reach down into it. They would otherwise seem to burn behind it."""
     matte, spot = at.scene.coarse(at.scene.matte), sprite.spot_at(at)
-    rows = max(2, round(_ROOTS * min(spot.height, spot.width) * len(matte)))
-    depth = at.scene.enlarged(
-        cv2.blur(matte / max(matte.max(), 1e-6), (3, rows), anchor=(1, rows - 1))
-    )
+    rows = max(2, round(_ROOT_DEPTH * min(spot.height, spot.width) * len(matte)))
+    depth = cv2.blur(matte / max(matte.max(), 1e-6), (3, rows), anchor=(1, rows - 1))
+    depth = at.scene.enlarged(depth)
     return smoothstep(1.2 * light - depth, -0.1, 0.3) * smoothstep(depth, 1, 0.7)
 
 
-def _rise(at: CuedFrame, sprite: Sprite) -> float:
-    spot, (least, more, most) = sprite.spot_at(at), _FLAMES
-    return flame_size(at) * min(least + more * (spot.height * spot.width) ** 0.5, most)
+def _flame_height(at: CuedFrame, sprite: Sprite) -> float:
+    spot = sprite.spot_at(at)
+    height = _MIN_FLAME_HEIGHT + 0.5 * (spot.height * spot.width) ** 0.5
+    return flame_size(at) * min(height, _MAX_FLAME_HEIGHT)
 
 
 class BurningWindow(FireWindow):
     def make_element(self) -> Element:
-        return _Burning(
-            velocities_of(self.sampler.bounds, self.sampler.frame_size, self.sampler.cues)
-        )
+        sampler = self.sampler
+        return _BurningObject(velocities_of(sampler.bounds, sampler.frame_size, sampler.cues))
 
     def find_heat(self, crops: list[Crop]) -> Tensor:
-        burning = self.fire.element
-        assert isinstance(burning, _Burning)
-        plumes, leans, first = [], [], self.batch.window.start
-        for i, (crop, flare) in enumerate(zip(crops, self.timeline.flare, strict=True)):
-            at = cue_frame(self.sampler, self.batch.frames[i], first + i)
-            plumes.append(burning.plume(at, crop, flare))
+        burning, timeline = self.fire.element, self.timeline
+        assert isinstance(burning, _BurningObject)
+        plumes, leans = [], []
+        for i, crop in enumerate(crops):
+            plumes.append(burning.plume(at := self.cue_frame(i), crop, timeline.flame_sizes[i]))
             leans.append(burning.lean(at))
-        burning.lost = {n: at for n, at in burning.lost.items() if n >= self.timeline.frames[0]}
-        fields, seed = torch.from_numpy(np.stack(plumes))[:, None], self.sampler.recipe.seed
-        return heat_of_plumes(fields, leans, self.timeline, seed, moves=self.config.natural_motion)
+        burning.lost = {n: at for n, at in burning.lost.items() if n >= timeline.frames[0]}
+        fields = torch.from_numpy(np.stack(plumes))[:, None]
+        return heat_of_plumes(fields, leans, timeline, self.seed, moves=self.config.natural_motion)

@@ -1,4 +1,8 @@
-"""Render windows of a thing that takes the look of a sound. Their crop follows it, and it keeps its shading and its face."""
+"""Give an object a *coat*: cover it with the picture of a sound, such as coins or water, and keep its shading and its face.
+
+The coat is sampled in a square crop that follows the object. Its *pose* holds that square, its face, a rounded form for the
+shading, and texture coordinates that move with its skin.
+"""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
@@ -17,96 +21,99 @@ from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.compositing.tiles import remove_seam, reveal
 from soundini.rendering.materials.body import Follower, Pose
 from soundini.sampling.pictures.stirring import stir
-from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
+from soundini.sampling.pictures.window import PipelineWindow, SequenceCompositor, to_array
 from soundini.sampling.pipeline.start import Start
-from soundini.sampling.windows.rendering import to_array
 from soundini.scene.stock import exposure_of
 
-_SWATCH = 1.05
-"""Side of a swatch, in sizes of the thing."""
-_SHADING, _ROUNDNESS = 0.4, 0.35
-"""Exponent of the thing's own brightness, and the weight of light from above on its inflated outline."""
-_FACE = 0.85
-"""Share of the pattern that a face is spared. It takes only the colour."""
+_SWATCH_SIDE = 1.05
+"""Side of a tile of the texture, in sizes of the object."""
+_SHADING_EXPONENT = 0.4
+"""On the object's own brightness."""
+_TOP_LIGHT = 0.35
+"""Weight of light from above on the object's rounded form."""
+_FACE_SPARED = 0.85
+"""Share of the pattern that is left off a face. The face takes only the colour."""
 
 
 @dataclass
-class _Coat(TakeLayer):
+class _CoatCompositor(SequenceCompositor):
     follower: Follower = field(default_factory=Follower)
     poses: dict[int, Pose | None] = field(default_factory=dict)
 
-    def follow(self, frame: Frame, row: int) -> Pose | None:
+    def pose_of(self, frame: Frame, row: int) -> Pose | None:
+        """Return the object's pose, or None if it is not seen. The follower must get each frame once, in order."""
         if row not in self.poses:
             self.poses[row] = self.follower(frame.seen, frame.source, frame.mask, is_clear=False)
         return self.poses[row]
 
-    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
-        pose = self.follow(at.frame, row)
+    def begin(self, at: CuedFrame, row: int, image: Tensor) -> Callable[[], Frame]:
+        pose = self.pose_of(at.frame, row)
         self.poses.pop(row - 1, None)
-        return lambda: _cover(at, pose, to_array(picture)) if pose else at.frame
+        return lambda: _apply_coat(at, pose, to_array(image)) if pose else at.frame
 
 
-def _cover(at: CuedFrame, pose: Pose, picture: np.ndarray) -> Frame:
+def _apply_coat(at: CuedFrame, pose: Pose, image: np.ndarray) -> Frame:
     scene = at.scene
     coat, form, face = (
         at.stage.inside(pose.square.paste(x, at.frame.mask.shape))
-        for x in (picture, pose.form, pose.face)
+        for x in (image, pose.form, pose.face)
     )
-    light = grey(scene.picture) + 0.08
-    face, hue = _FACE * face.clip(0, 1), picture.mean((0, 1))
+    face, hue = _FACE_SPARED * face.clip(0, 1), image.mean((0, 1))
     coat = blend(coat, hue + (0.5 - hue.mean()) / 2, face)
-    shade = (light / np.average(light, weights=scene.matte + 1e-9)) ** lerp(_SHADING, 1, face)
-    shade = shade.clip(0, 1.4) * (1 - _ROUNDNESS * form[..., 1])
+    light = grey(scene.picture) + 0.08
+    light = light / np.average(light, weights=scene.matte + 1e-9)
+    shade = (light ** lerp(_SHADING_EXPONENT, 1, face)).clip(0, 1.4) * (
+        1 - _TOP_LIGHT * form[..., 1]
+    )
     shade *= exposure_of(at.stage.inside(at.frame.source), scene.matte)
+    # As the sound gets louder, the pixels are covered in this order.
     order = (0.8 - 0.8 * form[..., 3] + 0.4 * grey(coat)).clip(0, 1)
     alpha = scene.matte * reveal(order, min(at.held / COVERED, 1) * at.shown) * (1 - face / 3)
     return at.with_scene(blend(scene.picture, scale(coat, shade), alpha), scene.matte, alpha)
 
 
 class CoatWindow(PipelineWindow):
-    def make_layer(self) -> TakeLayer:
-        return _Coat()
+    def make_compositor(self) -> SequenceCompositor:
+        return _CoatCompositor()
 
     def make_start(self) -> tuple[Start, FlowPairs]:
-        """Start from a swatch that sticks to the thing, or from a colour that moves with it."""
-        frames, swatch, size = self.batch.frames, self.layer.drafts.swatch, self._size
-        start, mask = Start.plain(self.timeline, size), self._cut([each.mask for each in frames])
+        """Start from a texture that sticks to the object, or else from a colour that moves with it."""
+        frames, swatch, size = self.task.frames, self.compositor.drafts.swatch, self._size
+        start, mask = Start.plain(self.timeline, size), self._crop([each.mask for each in frames])
         if swatch is None:
-            pictures = self._cut([each.source for each in frames]) / 127.5 - 1
+            images = self._crop([each.source for each in frames]) / 127.5 - 1
         else:
             tile = blur(remove_seam(swatch), 0.6)
-            pictures = 2 * self._stack(lambda _, pose: _wrapped(tile, pose, size), 3) - 1
-            start = replace(start, source=pictures, frames=pictures)
-        motion = region_motion(estimate_pairs(pictures, self.sampler.pack.flow), pictures, mask)
-        return start, motion
+            images = 2 * self._map_poses(lambda _, pose: _map_texture(tile, pose, size), 3) - 1
+            start = replace(start, source=images, frames=images)
+        return start, region_motion(estimate_pairs(images, self.pack.flow), images, mask)
 
-    def pictures(self, sampled: Tensor) -> Tensor:
-        start = self.start
-        frames = start.grade(start.frames + self.interpolate(sampled - start.frames[self.rows]))
+    def make_images(self, sampled: Tensor) -> Tensor:
+        frames = self.start.grade(self.interpolate_change(sampled))
+        plane = np.diag([1, 1, _SWATCH_SIDE * frames.shape[3] / 2])
         for i in np.flatnonzero(self.timeline.shares["still"]).tolist():
-            plane = np.diag([1, 1, _SWATCH * frames.shape[3] / 2])
             stir(frames[i], plane, self.timeline.sound[[i]], self.speed)
         return frames
 
     @property
     def _size(self) -> tuple[int, int]:
-        side = max(self.batch.window.size)  # a preview's size need not be square
+        side = max(self.window.size)  # a preview's size need not be square
         return side, side
 
-    def _cut(self, pictures: Sequence[np.ndarray]) -> Tensor:
-        channels = np.atleast_3d(pictures[0]).shape[2]
-        return self._stack(lambda i, pose: pose.square.cut(pictures[i], self._size[0]), channels)
+    def _crop(self, images: Sequence[np.ndarray]) -> Tensor:
+        channels = np.atleast_3d(images[0]).shape[2]
+        return self._map_poses(lambda i, pose: pose.square.cut(images[i], self._size[0]), channels)
 
-    def _stack(self, make: Callable[[int, Pose], np.ndarray], channels: int) -> Tensor:
-        """Make a picture for each frame. It is black where the thing is not seen."""
-        assert isinstance(self.layer, _Coat)
-        crops = np.zeros((len(self.batch.frames), *self._size, channels), np.float32)
-        for i, frame in enumerate(self.batch.frames):
-            if pose := self.layer.follow(frame, self.batch.window.start + i):
+    def _map_poses(self, make: Callable[[int, Pose], np.ndarray], channels: int) -> Tensor:
+        """Make an image for each frame from its index and its pose. It is black where the object is not seen."""
+        assert isinstance(self.compositor, _CoatCompositor)
+        crops = np.zeros((len(self.task.frames), *self._size, channels), np.float32)
+        for i, frame in enumerate(self.task.frames):
+            if pose := self.compositor.pose_of(frame, self.window.start + i):
                 crops[i] = np.atleast_3d(make(i, pose))
         return torch.from_numpy(crops).movedim(3, 1).to(self.timeline.targets)
 
 
-def _wrapped(tile: np.ndarray, pose: Pose, size: tuple[int, int]) -> np.ndarray:
-    places = wrap(shrink(pose.skin, size) * (len(tile) / _SWATCH), len(tile))
-    return read(tile, places[..., 1], places[..., 0], tiled=True)
+def _map_texture(tile: np.ndarray, pose: Pose, size: tuple[int, int]) -> np.ndarray:
+    positions = wrap(shrink(pose.skin, size) * (len(tile) / _SWATCH_SIDE), len(tile))
+    return read(tile, positions[..., 1], positions[..., 0], tiled=True)

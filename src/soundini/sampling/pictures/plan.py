@@ -1,13 +1,18 @@
-"""Decide what each frame of an edit by the pipeline shows, and which compositor shows it."""
+"""Decide what each frame of a sampled edit shows, and by which kind of renderer. The result is a sampler.
+
+A *track* gives each frame a class of sound, whose *look* describes the picture to show, such as a sea. The *driver* is the sound
+that sets the loudness and the onsets. If a soundtrack calls for several pictures, each gets a *stem* and a sampler of its own.
+"""
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any
 
 import numpy as np
 
+from soundini.base.resize import shrink
 from soundini.base.runs import runs
 from soundini.config.recipe import Recipe
+from soundini.method.terms import OwnTerm
 from soundini.models.joint.phrases import PhraseSpace
 from soundini.models.packs.pack import ModelPack
 from soundini.rendering.cues.sheet import Cues
@@ -21,10 +26,10 @@ from soundini.sampling.pipeline.targets import as_targets, choose_looks, embed_m
 from soundini.sampling.pipeline.tunings import tunings_of
 from soundini.sampling.windows.plan import Kind
 from soundini.sampling.windows.sampler import Sampler
-from soundini.sampling.windows.scene_sampler import choose_compositor, flares, is_overlaid
+from soundini.sampling.windows.scene_sampler import fades_by_size
 from soundini.scene.masks.parts import names_in
-from soundini.scene.parts import FOREGROUND
-from soundini.sound.hearing.looks import ShownLooks, blazes, submerges, treatments_of
+from soundini.scene.parts import FOREGROUND, total_share
+from soundini.sound.hearing.looks import ShownLooks, blazes, stands, submerges, treatments_of
 from soundini.sound.hearing.table import Look
 from soundini.sound.hearing.triggers import Trigger
 from soundini.sound.track.align import AlignedSound
@@ -41,25 +46,25 @@ from soundini.sound.track.push import Push
 from soundini.sound.track.stems import Stem
 from soundini.sound.track.timeline import presence
 
-_MIXED = 0.5
-"""Seconds on each side of a change of sound in which the targets are mixed."""
+_MIXED_SECONDS = 0.5
+"""Time on each side of a change of sound in which the embeddings are a mix of both."""
 
 
 def plan_pipeline(
-    track: SoundTrack,
-    placements: Placements,
-    driver: AlignedSound,
-    write_cues: Callable[[Sequence[Trigger]], Cues],
-    *,
     pack: ModelPack,
     recipe: Recipe,
-    cues: Cues,
-    **common: Any,
+    track: SoundTrack,
+    write_cues: Callable[[Sequence[Trigger]], Cues],
+    placements: Placements,
+    driver: AlignedSound,
+    terms: tuple[OwnTerm, ...],
 ) -> PipelineSampler:
-    # For an encoder that reads no words, they have chosen the class of the track.
-    words = recipe.guidance.words if pack.reads_texts else ""
+    """Plan the sampler of a whole soundtrack. See :func:`~soundini.sampling.choice.plan_sampling` for the arguments."""
+    # For an encoder that reads no words, they have already chosen the class of the track.
+    words, cues = recipe.guidance.words if pack.reads_texts else "", write_cues(())
     config = PipelineConfig.for_file(applied(recipe, pack), pack)
-    shown = _as_sampled(choose_looks(track, pack, words), recipe, has_terms=bool(common["terms"]))
+    shown = _without_unused_treatments(choose_looks(track, pack, words), recipe, terms)
+    # A frame shows the class of the frame in ``heard``, which is an earlier one during a pause.
     heard = np.arange(len(cues)) if recipe.region.fill is False else last_heard(cues.strength)
     if effects := striking_effects(shown[heard]):
         cues = write_cues(effects)
@@ -69,24 +74,25 @@ def plan_pipeline(
     dynamics = Dynamics.of(
         shown, heard, driver, cues.edges, cues.strength, cues.ages, speed, BRIEF_ATTACK, push
     ).ease_lasting(driver)
-    if not (has_aids or words or isinstance(pack.joint, PhraseSpace)):
-        z = embed_track(track, pack.joint)
+    if has_aids or words or isinstance(pack.joint, PhraseSpace):
+        rows = _unmixed_rows(dynamics, tunings_of(dynamics, config))
+        embeds = as_targets(pack, embed_moments(track, pack, words)[rows], dynamics.look)
     else:
-        z = embed_moments(track, pack, words)[_unmixed(dynamics, tunings_of(dynamics, config))]
-        z = as_targets(pack, z, dynamics.look)
-    kinds, overlaid = _placed(dynamics, placements, cues)
+        embeds = embed_track(track, pack.joint)
+    kinds, overlaid = _choose_kinds(dynamics, placements, cues)
     return PipelineSampler(
-        config=config,
-        entry_kinds=kinds,
-        overlaid=overlaid,
         pack=pack,
         recipe=recipe,
         cues=cues,
-        embeds=z,
-        dynamics=_yield_to_drawn(dynamics),
+        embeds=embeds,
+        frame_size=placements.region.frame_size,
+        terms=terms,
+        config=config,
+        entry_kinds=kinds,
+        overlaid=overlaid,
+        dynamics=_fade_out_where_drawn(dynamics),
         label="" if words else shown[heard].main_look(cues.strength),
         placements=placements,
-        **common,
     )
 
 
@@ -97,16 +103,15 @@ def plan_stem(
     driver: AlignedSound,
     placements: Placements,
 ) -> PipelineSampler:
-    """Plan one stem of a soundtrack, given the sampler that would show all of it."""
+    """Plan the sampler of one stem, given the sampler that would show the whole soundtrack."""
     assert isinstance(whole, PipelineSampler)
-    shown = _as_sampled(
-        choose_looks(track, whole.pack, ""), whole.recipe, has_terms=bool(whole.terms)
+    shown = _without_unused_treatments(
+        choose_looks(track, whole.pack, ""), whole.recipe, whole.terms
     )
     dynamics = follow_stem(stem, whole, shown, driver)
-    kinds, overlaid = _placed(dynamics, placements, whole.cues)
-    size = np.where(
-        [*map(flares, kinds, dynamics.look, strict=True)], stem.presence, stem.presence > 0
-    )
+    kinds, overlaid = _choose_kinds(dynamics, placements, whole.cues)
+    by_size = [*map(fades_by_size, kinds, dynamics.look, strict=True)]
+    size = np.where(by_size, stem.presence, stem.presence > 0)
     return replace(
         whole,
         stem=stem,
@@ -119,62 +124,75 @@ def plan_stem(
     ).planned(whole.recipe, placements.region.bounds)
 
 
-def _placed(
+def _choose_kinds(
     dynamics: Dynamics, placements: Placements, cues: Cues
 ) -> tuple[list[Kind], np.ndarray]:
-    """Return the kind of entry of each frame, and whether it is overlaid."""
+    """Return the kind of entry of each frame, and whether its region is overlaid."""
     shots = [*map(placements.of_frame, cues.frames.tolist())]
-    overlaid = [each.is_a(is_overlaid) for each in shots]
+    overlaid = [each.is_a(_is_overlaid) for each in shots]
     return [*map(_choose_kind, dynamics.look, shots, overlaid, strict=True)], np.array(overlaid)
 
 
-def _as_sampled(shown: ShownLooks, recipe: Recipe, *, has_terms: bool) -> ShownLooks:
-    """Give the usual stages to the pictures that get no aids, or must not be drawn."""
-    plain = [] if recipe.sampling.aids else ["still", "soft", "drawn", "underwater"]
-    plain += ["drawn"] if recipe.region.fill is False or has_terms else []
+def _is_overlaid(parts: np.ndarray, mask: np.ndarray) -> bool:
+    """Return whether a mask is the whole frame or mostly figures, whose shapes have to stay."""
+    small = shrink(mask, (parts.shape[2], parts.shape[1]))
+    return bool(mask.min() > 0 or (total_share(parts, *FOREGROUND) * small).sum() > small.sum() / 2)
+
+
+def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
+    fill, region, staging = placement.recipe.region.fill, placement.region, placement.staging(look)
+    fire: Kind = "explosion" if look.treatment == "explosion" else "fire"
+    if fill == "auto" and submerges(look) and not placement.is_given:
+        return "depths"
+    if blazes(look) and staging.is_world:
+        return fire
+    if fill != "auto":
+        return "surface" if fill else "frame"
+    if overlaid and placement.is_given:
+        names_figure = any(name in FOREGROUND for name in names_in(region.named))
+        is_object = names_figure or placement.is_a(outlines_thing)
+        if look.treatment == "fire" and (is_object or placement.spills):
+            return "burning"
+        if look.treatment == "explosion" and placement.spills:
+            return "explosion"
+        if is_object and not blazes(look):
+            return "coat"
+    if staging.mode in ("backdrop", "place"):
+        return "surface"
+    keeps_shapes = overlaid and not staging.part  # a background without people is a whole frame too
+    if blazes(look) and (not keeps_shapes or (region.chosen and not region.is_object)):
+        return fire
+    return "frame" if keeps_shapes or stands(look) else "surface"
+
+
+def _without_unused_treatments(
+    shown: ShownLooks, recipe: Recipe, terms: Sequence[OwnTerm]
+) -> ShownLooks:
+    """Give the plain treatment ``other`` to the looks whose own needs aids that are off, or a drawing that is not allowed."""
+    unused = [] if recipe.sampling.aids else ["still", "soft", "drawn", "underwater"]
+    unused += ["drawn"] if recipe.region.fill is False or terms else []
     looks = {
-        n: replace(x, treatment="other", colour=()) if x.treatment in plain else x
-        for n, x in shown.looks.items()
+        name: replace(look, treatment="other", colour=()) if look.treatment in unused else look
+        for name, look in shown.looks.items()
     }
     return replace(shown, looks=looks)
 
 
-def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
-    """Choose like :func:`choose_compositor`, but also follow a thing, and let water surround a scene."""
-    is_open = placement.recipe.region.fill == "auto"
-    if is_open and submerges(look) and not placement.is_given:
-        return "depths"
-    if blazes(look) and placement.staging(look).is_world:
-        return "explosion" if look.treatment == "explosion" else "fire"
-    if is_open and overlaid and placement.is_given:
-        names_figure = any(name in FOREGROUND for name in names_in(placement.region.named))
-        is_thing = names_figure or placement.is_a(outlines_thing)
-        if look.treatment == "fire" and (is_thing or placement.spills):
-            return "burning"
-        if look.treatment == "explosion" and placement.spills:
-            return "explosion"
-        if is_thing and not blazes(look):
-            return "coat"
-    if is_open and placement.staging(look).mode in ("backdrop", "place"):
-        return "surface"
-    return choose_compositor(look, placement, overlaid)
-
-
-def _yield_to_drawn(dynamics: Dynamics) -> Dynamics:
-    """Fade the levels out before a passage that is drawn, and in after it. Nothing is sampled there."""
+def _fade_out_where_drawn(dynamics: Dynamics) -> Dynamics:
+    """Fade the levels out before a passage that is drawn by an effect, and in after it. Nothing is sampled there."""
     edges = [-np.inf, *dynamics.times[1:], np.inf]
     spans = ((edges[a], edges[b]) for a, b in runs(treatments_of(dynamics.look) != "drawn"))
     shown = presence(spans, dynamics.times)
     return replace(dynamics, level=shown * dynamics.level, held=shown * dynamics.held)
 
 
-def _unmixed(dynamics: Dynamics, tunings: np.ndarray) -> np.ndarray:
-    """Return for each frame one whose embedding holds nothing of another tuning, nor of another swatch."""
+def _unmixed_rows(dynamics: Dynamics, tunings: np.ndarray) -> np.ndarray:
+    """Return for each frame the nearest one whose embedding holds nothing of a sound with another tuning or texture."""
     times, rows = dynamics.times, dynamics.heard.copy()
     shown = zip(tunings, dynamics.look, strict=True)
     for run in runs_of(look.phrases[0] if name == "still" else name for name, look in shown):
         begin, end = times[rows[[run[0], run[-1]]]]
-        margin = min(_MIXED, (end - begin) / 2)
+        margin = min(_MIXED_SECONDS, (end - begin) / 2)
         inner = begin + margin * (run[0] > 0), end - margin * (run[-1] < len(rows) - 1)
         first, last = np.interp(inner, times, range(len(times))).round()
         rows[run] = rows[run].clip(first, last)

@@ -1,4 +1,4 @@
-"""What each frame is to show, in words, for a prior that reads text."""
+"""Write the prompt of each frame for a prior that reads text, such as Stable Diffusion."""
 
 from dataclasses import replace
 
@@ -15,21 +15,21 @@ from soundini.sound.hearing.table import Look
 _SUBJECTS = {"person": "a person", "animal": "an animal", "vehicle": "a vehicle"}
 
 
-def with_prompts(timeline: Timeline, words: str, place: Placement, kind: Kind) -> Timeline:
-    """Give each frame the user's words, or else say where its picture is shown."""
+def with_prompts(timeline: Timeline, words: str, placement: Placement, kind: Kind) -> Timeline:
+    """Give each frame the user's words, or else complete the phrase of its sound by what the region holds."""
     if words:
         return replace(timeline, prompts=np.full(len(timeline.prompts), words))
-    wording = _wording(timeline.sound.look[0], place, kind)
-    prompts = [text and wording.format(text) for text in timeline.prompts.tolist()]
+    template = _choose_template(timeline.sound.look[0], placement, kind)
+    prompts = [text and template.format(text) for text in timeline.prompts.tolist()]
     return replace(timeline, prompts=np.array(prompts))
 
 
-def _wording(look: Look, place: Placement, kind: Kind) -> str:
+def _choose_template(look: Look, placement: Placement, kind: Kind) -> str:
     """Return a template that keeps a prior from painting over a subject, or a landscape into the sky."""
     if is_sky(look):
         return "{}, sky only"
     # All other kinds are sampled without the figures, and must not get copies of them.
-    if kind != "frame" or (sample := next(place.samples(), None)) is None:
+    if kind != "frame" or (sample := next(placement.samples(), None)) is None:
         return "{}"
     parts, mask = sample
     weights = shrink(mask, (parts.shape[2], parts.shape[1]))

@@ -1,4 +1,8 @@
-"""Render windows that are sampled in a fixed crop around their region."""
+"""Render windows that are sampled in a fixed crop around the edited region.
+
+:class:`RegionWindow` pastes its result straight into the frames. :class:`SurfaceWindow` samples water or a sky without what
+stands in front, and a compositor lays that into the scene. The *staging* says how: on the ground, or as a place (``places.py``).
+"""
 
 import math
 from collections.abc import Callable, Iterable
@@ -21,46 +25,49 @@ from soundini.rendering.compositing.plates import free_column, show_surface
 from soundini.rendering.compositing.stream import Frame, figures_of
 from soundini.rendering.compositing.surface import CALM, Tiling, begin_surface
 from soundini.rendering.compositing.tiles import Projection
-from soundini.rendering.placement.placement import Placement
 from soundini.rendering.placement.plane import FLOOR
 from soundini.rendering.placement.staging import Staging
-from soundini.sampling.pictures.places import Setting, flows_of_planes, plane_in_crop
-from soundini.sampling.pictures.window import PipelineWindow, TakeLayer
+from soundini.sampling.pictures.places import Surroundings, flows_of_planes, plane_in_crop
+from soundini.sampling.pictures.window import PipelineWindow, SequenceCompositor, to_array
 from soundini.sampling.pipeline.paste import paste_change
 from soundini.sampling.pipeline.start import Start, prepare_start
 from soundini.sampling.pipeline.timeline import per_frame
-from soundini.sampling.windows.rendering import cue_frame, to_array
 from soundini.sound.hearing.looks import Flowing, is_sky
 from soundini.sound.hearing.table import Look
 from soundini.sound.track.dynamics import FULL_FROM, LASTING
 
 _MARGIN = 0.03
 """About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
-_WAVES, _RIPPLES = (0.45, 1.1), (0.8, 1.15)
-"""Factors on their contrast in quiet and in loud water. The compositor's reflections and haze take some of it."""
-_DISTANT, _CRISP = 0.35, 1.18
-"""Further factors on large waves at the far edge of water, where they would look like hills, and on all ripples."""
-_SATURATION, _HUE_RETURN = 0.8, 0.6
-"""Share of its colour that water keeps, and the share by which it returns to the colour of its start."""
-_FOAM_RETURN, _PATCH = 0.75, 0.03
-"""That share for each patch of foaming water, and the size of a patch as a share of the crop's longer side."""
-_TROUGH, _FILL = 0.12, 0.55
-"""Depth below its surroundings from which a trough in foaming water is lightened, and by what share."""
-_UNDIMMED = 0.8
-"""Level at which a sky is as bright as it was sampled."""
-_GROUND_FIRST = 1.6
-"""Exponent of the share of a world that has risen. Half of one ends below its horizon, and shows no strip of sky."""
-_FLASH = 0.6
-"""By how much of its level a storm is lighter at a clap."""
+_WAVE_CONTRAST = (0.45, 1.1)
+"""Factors in quiet and in loud water. The compositor's reflections and haze take some contrast away."""
+_RIPPLE_CONTRAST = (0.8, 1.15)
+_FAR_WAVE_CONTRAST = 0.35
+"""Further factor at the far edge of water, where large waves would look like hills."""
+_RIPPLE_SHARPENING = 1.18
+_WATER_SATURATION = 0.8
+_HUE_CORRECTION = 0.6
+"""Share by which water returns to the hue of its start."""
+_FOAM_HUE_CORRECTION = 0.75
+_FOAM_PATCH_SIZE = 0.03
+"""As a share of the crop's longer side. In foaming water, the hue of each such patch is corrected."""
+_TROUGH_DEPTH = 0.12
+"""How much darker than its surroundings a trough in foaming water may be before it is lightened."""
+_TROUGH_LIGHTENING = 0.55
+_NEUTRAL_SKY_LEVEL = 0.8
+"""Level of the sound at which a sky is as bright as it was sampled."""
+_WORLD_RISE_EXPONENT = 1.6
+"""On the share of a world that has risen. Half of one then ends below its horizon, and shows no strip of sky."""
+_FLASH_LEVEL = 0.6
+"""By how much of its level a storm is lighter during a bolt."""
 
 
 @dataclass
-class _Region(TakeLayer):
+class _RegionCompositor(SequenceCompositor):
     box: Box
 
-    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
+    def begin(self, at: CuedFrame, row: int, image: Tensor) -> Callable[[], Frame]:
         """Paste a premultiplied layer, whose last channel is the share of the source that shows through it."""
-        frame, (colours, gain) = at.frame, picture[0].split(3)
+        frame, (colours, gain) = at.frame, image[0].split(3)
         size = gain.shape[1], gain.shape[2]
         source = to_model([frame.source], self.box, size, device=gain.device)[0]
         edited = colours + gain * source
@@ -73,208 +80,186 @@ class _Region(TakeLayer):
 
 
 class RegionWindow(PipelineWindow):
-    """Edits smoke, a figure or a whole frame, and composites it as the pipeline does."""
+    """Edits smoke, a figure or a whole frame, and composites it as ``SoundiniPipeline`` does."""
 
     @property
     def box(self) -> Box:
-        assert self.batch.window.box is not None
-        return self.batch.window.box
+        assert self.window.box is not None
+        return self.window.box
 
-    def make_layer(self) -> TakeLayer:
-        return _Region(self.box)
+    def make_compositor(self) -> SequenceCompositor:
+        return _RegionCompositor(self.box)
 
     def make_start(self) -> tuple[Start, FlowPairs]:
-        pack, frames = self.sampler.pack, self.batch.frames
-        source = to_model(
-            [*map(self.scene_of, frames)], self.box, self.batch.window.size, device=pack.device
-        )
-        mask = self._cropped(frame.mask for frame in frames)
-        motion = region_motion(estimate_pairs(source, pack.flow), source, binary(mask))
+        pixels = map(self.source_of, self.task.frames)
+        source = to_model(pixels, self.box, self.window.size, device=self.pack.device)
+        mask = self._crop_masks(frame.mask for frame in self.task.frames)
+        motion = region_motion(estimate_pairs(source, self.pack.flow), source, binary(mask))
         return self.start_from(source, mask), motion
 
-    def scene_of(self, frame: Frame) -> np.ndarray:
+    def source_of(self, frame: Frame) -> np.ndarray:
         return frame.source
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
         sampler, edges = self.sampler, self.box.inner_edges(self.sampler.frame_size)
-        is_overlay = bool(sampler.is_overlay(self.batch.entry))
-        aids = self.timeline, sampler.pack, self.config, sampler.recipe.seed
-        return prepare_start(source, mask, *aids, edges=edges, is_overlay=is_overlay)
+        # A box that merely happens to hold a figure does not keep the shapes of its source.
+        follows_scene = sampler.is_outlined or not sampler.placements.has_edge
+        is_overlay = bool(follows_scene and sampler.overlaid[self.window.start])
+        given = source, mask, self.timeline, self.pack, self.config, self.seed
+        return prepare_start(*given, edges=edges, is_overlay=is_overlay)
 
-    def pictures(self, sampled: Tensor) -> Tensor:
-        """Interpolate only what sampling has changed, so that no other moment of the scene shows as a ghost."""
+    def make_images(self, sampled: Tensor) -> Tensor:
         start, figures = self.start, None
         if start.is_overlay and not self.sampler.placements.has_edge:
-            figures = self._cropped(map(figures_of, self.batch.frames))
-        frames = start.frames + self.interpolate(sampled - start.frames[self.rows])
-        edited, gain = start.composite(frames.clamp(-1, 1), figures)
+            figures = self._crop_masks(map(figures_of, self.task.frames))
+        edited, gain = start.composite(self.interpolate_change(sampled).clamp(-1, 1), figures)
         return torch.cat([edited - gain * start.source, gain], 1)
 
-    def _cropped(self, masks: Iterable[np.ndarray]) -> Tensor:
-        return mask_to_model(
-            masks, self.box, self.batch.window.size, device=self.sampler.pack.device
-        )
+    def _crop_masks(self, masks: Iterable[np.ndarray]) -> Tensor:
+        return mask_to_model(masks, self.box, self.window.size, device=self.pack.device)
 
 
 @dataclass
-class _Surface(TakeLayer):
+class _SurfaceCompositor(SequenceCompositor):
     box: Box
     look: Look
     staging: Staging
     is_storm: bool
     foams: bool
-    setting: Setting | None
+    surroundings: Surroundings | None
 
-    def begin(self, at: CuedFrame, row: int, picture: Tensor) -> Callable[[], Frame]:
-        # A storm is dark between claps, and a bolt lights it.
+    def begin(self, at: CuedFrame, row: int, image: Tensor) -> Callable[[], Frame]:
+        # A storm is dark, except while a bolt lights it.
         flash = self.is_storm * at.peak * math.exp(-at.age / BOLT_DECAY)
-        level = at.held - _FLASH * flash if self.is_storm else at.level
-        shown, cover = Projection.of(to_array(picture), self.box), cover_of(at, self.look)
+        level = at.held - _FLASH_LEVEL * flash if self.is_storm else at.level
+        projection, cover = Projection.of(to_array(image), self.box), cover_of(at, self.look)
         if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
-            cover, level = min(at.held / COVERED, 1), _UNDIMMED
-        if self.staging.is_world:  # half of one would be a haze of the old scene
+            cover, level = min(at.held / COVERED, 1), _NEUTRAL_SKY_LEVEL
+        if self.staging.is_world:  # half of a world would be a haze of the old scene
             cover = min(at.held / FULL_FROM, 1)
-        tiling = Tiling(shown, self.look, Flowing(), cover, level, foams=self.foams, flash=flash)
-        if self.setting:
-            return partial(self._show_place, self.setting.place(at, self.drafts), tiling)
+        tiling = Tiling(
+            projection, self.look, Flowing(), cover, level, foams=self.foams, flash=flash
+        )
+        if self.surroundings:
+            return partial(self._show_place, self.surroundings.place(at, self.drafts), tiling)
         is_water = self.look.treatment == "water"
         has_things = self.look.treatment == "still" and not is_sky(self.look)
         if has_things or (is_water and self.staging.mode == "rising"):
             return begin_surface(at, replace(tiling, share=at.shown))
         render = begin_surface(at, tiling)
-        lessen = partial(risen, foams=self.foams) if is_water else faded
-        return lambda: lessen(render(), at.shown)
+        show_partly = partial(risen, foams=self.foams) if is_water else faded
+        return lambda: show_partly(render(), at.shown)
 
     def _show_place(self, place: Place, tiling: Tiling) -> Frame:
-        """Let a world rise through the old scene, or descend with its sky. Behind a portrait, that scene loses its focus."""
+        """Let a world rise through the old scene, or descend with its sky. Behind a portrait, the old scene fades out."""
         shown = place.at.shown
         if not self.staging.is_world:
             return show_surface(place, replace(tiling, cover=tiling.cover * shown))
         descends = self.staging.part != "ground"
-        shown **= 1 if descends else _GROUND_FIRST
-        return behind_front(
-            show_surface(place, tiling), shown, 0, descends=descends, foams=self.foams
-        )
+        shown **= 1 if descends else _WORLD_RISE_EXPONENT
+        frame = show_surface(place, tiling)
+        return behind_front(frame, shown, 0, descends=descends, foams=self.foams)
 
 
 class SurfaceWindow(RegionWindow):
-    """Edits water or a sky. The compositor of surfaces gives it the scene's light, and lets figures wade."""
-
-    @property
-    def _look(self) -> Look:
-        return self.sampler.dynamics.look[self.batch.window.start]
-
-    @property
-    def _placement(self) -> Placement:
-        return self.sampler.placements.of_frame(int(self.timeline.frames[0]))
-
-    @property
-    def _staging(self) -> Staging:
-        return self._placement.staging(self._look)
+    """Edits water or a sky. The compositor gives it the scene's light, and lets figures wade."""
 
     @property
     def shown_box(self) -> Box:
-        """Where its pictures are shown."""
-        return self._staging.box(self.sampler.frame_size) or self.box
+        """The part of the frame in which the sampled images are shown."""
+        return self.staging.box(self.sampler.frame_size) or self.box
+
+    def make_compositor(self) -> SequenceCompositor:
+        is_storm, foams = (bool(self.timeline.shares[x][0]) for x in ("thunderstorm", "water"))
+        is_place = self.staging.mode == "place"
+        around = Surroundings(self.sampler, self.window.start) if is_place else None
+        return _SurfaceCompositor(self.shown_box, self.look, self.staging, is_storm, foams, around)
 
     def make_start(self) -> tuple[Start, FlowPairs]:
-        """Take the motion of a road from the placement, since dense flow sees a smooth one stand still."""
-        if self._staging.mode == "place":
-            size, frames = self.batch.window.size, self.timeline.frames.tolist()
-            empty = torch.zeros(len(frames), 3, *size, device=self.sampler.pack.device)
-            planes = [plane_in_crop(self._placement, self._staging, n, size) for n in frames]
+        placement, size, numbers = self.placement, self.window.size, self.timeline.frames.tolist()
+        if self.staging.mode == "place":
+            empty = torch.zeros(len(numbers), 3, *size, device=self.pack.device)
+            planes = [plane_in_crop(placement, self.staging, number, size) for number in numbers]
             motion = flows_of_planes(planes, size, empty.device)
             return self.start_from(empty, 1 + empty[:, :1]), motion
         start, motion = super().make_start()
-        placement = self._placement
-        if placement.choose_facing(self._look) is not FLOOR or self._staging.part:
+        if placement.choose_facing(self.look) is not FLOOR or self.staging.part:
             return start, motion
-        flows, drives = torch.stack([motion.flow_fwd, motion.flow_bwd]), False
-        for i, frame in enumerate(self.timeline.frames[:-1].tolist()):
-            road = placement.find_road_flows(frame, self.box, self.batch.window.size)
-            if road is not None:
-                flows[:, i], drives = torch.from_numpy(road).float(), True
-        return start, FlowPairs.unoccluded(*flows) if drives else motion
+        # Dense flow sees a smooth road stand still, so its motion is taken from the placement.
+        flows, has_road = torch.stack([motion.flow_fwd, motion.flow_bwd]), False
+        for i, number in enumerate(numbers[:-1]):
+            if (road := placement.find_road_flows(number, self.box, size)) is not None:
+                flows[:, i], has_road = torch.from_numpy(road).float(), True
+        return start, FlowPairs.unoccluded(*flows) if has_road else motion
 
-    def scene_of(self, frame: Frame) -> np.ndarray:
-        """Leave out earlier passes, so that a repair of those does not change this one's samples."""
+    def source_of(self, frame: Frame) -> np.ndarray:
+        """Leave out the edits of other sounds, so that a change of those does not change this one's samples."""
         return frame.seen.picture
-
-    def make_layer(self) -> TakeLayer:
-        shares = self.timeline.shares
-        return _Surface(
-            self.shown_box,
-            self._look,
-            self._staging,
-            bool(shares["thunderstorm"][0]),
-            bool(shares["water"][0]),
-            Setting.of(self.sampler, self.batch.window.start),
-        )
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
         """Start all of the surface, however quiet the sound, and without what stands on it."""
-        sampler = self.sampler
-        mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
-        cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
-        bare = source.lerp(extrapolate(source, mask), cover)
-        if self._staging.mode != "surface" or self._staging.part:
-            # It is shown elsewhere or hides the scene, so the shapes of its crop mean nothing.
-            bare, cover = torch.zeros_like(source), torch.ones_like(cover)
+        sampler, staging, box = self.sampler, self.staging, self.shown_box
+        if staging.mode == "surface" and not staging.part:
+            mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
+            cover = binary(mask).maximum((soften(mask, _MARGIN) > 0.1).to(mask))
+            source = source.lerp(extrapolate(source, mask), cover)
+        else:  # it is shown elsewhere or hides the scene, so the shapes of its crop mean nothing
+            source, cover = torch.zeros_like(source), torch.ones_like(mask)
         loud = replace(self.timeline, levels=np.ones(len(mask)))
         # Without the scene, any prior needs a colour to start from.
         config = self.config.replace(round_boxes=False, colour_start=sampler.recipe.sampling.aids)
-        aids = loud, sampler.pack, config, sampler.recipe.seed
-        window, box = self.batch.window, self.shown_box
-        camera = sampler.cues.camera[window.start : window.stop] * sampler.frame_size[0]
-        if self._staging.mode == "place":  # the compositor moves its horizon
-            placement = self._placement
-            travels = placement.vantage(self._staging).travels[
-                self.timeline.frames - placement.frames.start
-            ]
+        camera = sampler.cues.camera[self.window.start : self.window.stop] * sampler.frame_size[0]
+        if staging.mode == "place":  # the compositor moves its horizon
+            rows = self.timeline.frames - self.placement.frames.start
+            travels = self.placement.vantage(staging).travels[rows]
             camera = np.outer(travels, (sampler.frame_size[0], 0))
-        moved, bolts = torch.from_numpy(camera / (box.width, box.height)), self._aim_bolts()
-        return prepare_start(bare, cover, *aids, is_overlay=False, bolts=bolts, moved=moved)
+        pan = torch.from_numpy(camera / (box.width, box.height))
+        given = source, cover, loud, self.pack, config, self.seed
+        return prepare_start(*given, is_overlay=False, bolts=self._aim_bolts(), pan=pan)
 
-    def pictures(self, sampled: Tensor) -> Tensor:
-        start = self.start
-        frames = start.grade(self.interpolate(extrapolate(sampled, binary(start.matte[self.rows]))))
-        if not self.timeline.shares["water"][0]:
-            return frames
+    def make_images(self, sampled: Tensor) -> Tensor:
+        sampled = extrapolate(sampled, binary(self.start.matte[self.keyframes]))
+        frames = self.start.grade(self.interpolate(sampled))
+        return self._grade_water(frames) if self.timeline.shares["water"][0] else frames
+
+    def _grade_water(self, frames: Tensor) -> Tensor:
+        """Scale the contrast of waves and of ripples with the loudness."""
         foam = per_frame(self.timeline.sound.force.clip(0), frames)
         if is_corrected := self.timeline.is_corrected:
-            frames = self._with_steady_hue(frames, foam)
+            frames = self._correct_hue(frames, foam)
         light = frames.mean(1, keepdim=True)
-        deep, waves = soften(light, 0.08), soften(light, 0.01)
+        broad, waves = soften(light, 0.08), soften(light, 0.01)
         if is_corrected:  # beside white foam, guidance leaves black troughs that look like rocks
-            frames = frames + _FILL * foam.sqrt() * (deep - light - _TROUGH).clamp_min(0)
-        rough = ramp(per_frame(self.timeline.levels, frames), *CALM)
-        near = torch.linspace(_DISTANT, 1, light.shape[2]).to(light)[:, None]
-        for band, gain, (calm, loud) in (
-            (waves - deep, near, _WAVES),
-            (light - waves, _CRISP, _RIPPLES),
+            troughs = (broad - light - _TROUGH_DEPTH).clamp_min(0)
+            frames = frames + _TROUGH_LIGHTENING * foam.sqrt() * troughs
+        roughness = ramp(per_frame(self.timeline.levels, frames), *CALM)
+        nearness = torch.linspace(_FAR_WAVE_CONTRAST, 1, light.shape[2]).to(light)[:, None]
+        for band, gain, (quiet, loud) in (
+            (waves - broad, nearness, _WAVE_CONTRAST),
+            (light - waves, _RIPPLE_SHARPENING, _RIPPLE_CONTRAST),
         ):
-            frames = frames + (gain * (calm + rough * (loud - calm)) - 1) * band
+            frames = frames + (gain * (quiet + roughness * (loud - quiet)) - 1) * band
         return frames
 
-    def _with_steady_hue(self, frames: Tensor, foam: Tensor) -> Tensor:
+    def _correct_hue(self, frames: Tensor, foam: Tensor) -> Tensor:
         """Keep water from wandering between blue and green, and foam from turning brown in patches."""
         weights = self.start.matte + 1e-3
         change = weights * (frames - self.start.frames)
         drift = change.mean((2, 3), keepdim=True) / weights.mean((2, 3), keepdim=True)
-        drift = _HUE_RETURN * drift
+        drift = _HUE_CORRECTION * drift
         if foam.any():
-            patches = soften(change, _PATCH) / soften(weights, _PATCH)
-            drift = torch.lerp(drift, _FOAM_RETURN * patches, foam.sqrt())
+            patches = soften(change, _FOAM_PATCH_SIZE) / soften(weights, _FOAM_PATCH_SIZE)
+            drift = torch.lerp(drift, _FOAM_HUE_CORRECTION * patches, foam.sqrt())
         frames = frames - (drift - drift.mean(1, keepdim=True))
-        return frames.mean(1, keepdim=True).lerp(frames, _SATURATION)
+        return frames.mean(1, keepdim=True).lerp(frames, _WATER_SATURATION)
 
     def _aim_bolts(self) -> dict[int, float]:
-        """Return where the drawn storm would strike, unless the user's region is the place."""
+        """Return where each bolt strikes, as a share of the crop's width. In a region of the user's, that is left to chance."""
         bolts, box = {}, self.box
         for i in np.flatnonzero(self.timeline.flashes).tolist():
-            at = cue_frame(self.sampler, self.batch.frames[i], self.batch.window.start + i)
-            if self._staging.mode == "place":
-                bolts[i] = free_column(at, self._staging)
+            at = self.cue_frame(i)
+            if self.staging.mode == "place":
+                bolts[i] = free_column(at, self.staging)
             elif not at.placement.is_given:
                 site, *_ = at.find_sites(thunderstorm)
                 bolts[i] = (site.x * self.sampler.frame_size[1] - box.x) / box.width

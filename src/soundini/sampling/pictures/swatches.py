@@ -1,10 +1,10 @@
-"""Start the frames of a still surface from a swatch, which is sampled flat and laid on the plane of the scene.
+"""Render still surfaces, such as flowers, stones or stars, from a *swatch*: a flat texture that is sampled once.
 
-The small prior knows no perspective, and guidance over a whole lawn is too thin to form each flower.
+The swatch is tiled in perspective over a plane of the scene, and sampling then only adds detail to each keyframe. The small prior
+knows no perspective, and guidance over a whole lawn is too weak to form each flower.
 """
 
-from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property, partial
 
 import numpy as np
@@ -16,156 +16,124 @@ from soundini.method.filters import blurred
 from soundini.method.flow import FlowPairs
 from soundini.models.geometry import soften
 from soundini.rendering.compositing.billboards import Billboards
-from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.compositing.tiles import Tile, lay_tiles, remove_seam
 from soundini.rendering.placement.plane import CEILING, FLOOR, UPRIGHT, VEIL
 from soundini.sampling.pictures.places import flows_of_planes, plane_in_crop
 from soundini.sampling.pictures.regions import SurfaceWindow
 from soundini.sampling.pictures.stirring import stir
-from soundini.sampling.pictures.window import Drafts, PipelineInputs, render_alone
-from soundini.sampling.pipeline.config import PipelineConfig
-from soundini.sampling.pipeline.seam import Seam
+from soundini.sampling.pictures.window import DraftRenderer, Drafts, to_tensor
 from soundini.sampling.pipeline.start import Start
-from soundini.sampling.pipeline.timeline import Timeline
-from soundini.sampling.windows.rendering import to_array
-from soundini.sampling.windows.sampler import Renderer, WindowFrames
-from soundini.sampling.windows.scene_sampler import SceneSampler
-from soundini.sampling.windows.store import FinishedWindow
 from soundini.sound.hearing.looks import Flowing, is_sky
 
-_SWATCH = {FLOOR: 1.3, CEILING: 0.7, UPRIGHT: 0.7, VEIL: 1.0}
-"""Side of the nearest swatch, as a multiple of the size of its region."""
-_FINER = {FLOOR: 0.82, CEILING: 0.55}
-"""Factors on these sides. Large things show their flaws, and large stars look like stains."""
-_SHARPER, _FLATTER = 0.45, 0.12
-"""Gain on the finest detail, and the share of its contrast that a picture loses. Strong guidance makes it harsh."""
-_STAR, _BRIGHTEST, _DARKER = 1.3, 0.9988, 0.25
-"""Size of a star in pixels, the quantile of them that is white, and the share of its light that their sky loses."""
-_COLOURFUL, _MUTED = (0.05, 0.08), 0.45
-"""Deviations from the main hue between which other colours are meant, and the share that stays of those that are not."""
+_SWATCH_SIDES = {FLOOR: 1.3 * 0.82, CEILING: 0.7 * 0.55, UPRIGHT: 0.7, VEIL: 1.0}
+"""Side of the nearest swatch, in sizes of its region. Larger flowers show their flaws, and larger stars look like stains."""
+_SHARPENING = 0.45
+_CONTRAST_LOSS = 0.12
+"""Strong guidance makes an image harsh."""
+_STAR_PIXELS = 1.3
+_WHITE_STAR_QUANTILE = 0.9988
+_SKY_DARKENING = 0.25
+_COLOURFUL_DEVIATIONS = (0.05, 0.08)
+"""Between these deviations from its main hue, a swatch begins to count as colourful on purpose."""
+_SPECK_SATURATION = 0.45
+"""Share of their colour that specks of other hues keep in any other swatch."""
 
 
-@dataclass(frozen=True)
-class SwatchRenderer(Renderer):
-    """Samples one square picture from the colour of its sound. The first window of its take inherits it."""
+class SwatchRenderer(DraftRenderer):
+    """Samples one square swatch, starting from the colour of its sound."""
 
-    sampler: SceneSampler
-    batch: WindowFrames
-    timeline: Timeline
-    config: PipelineConfig
-
-    def prepare(self) -> PipelineInputs:
-        # Without the number of its frame, it gets the same noise in every take, and in a preview.
+    def make_start(self) -> Start:
+        # Without the number of its frame, it gets the same noise in every sequence, and in a preview.
         timeline = replace(self.timeline.select([0]), frames=np.zeros(1, int))
-        start = Start.plain(timeline, self.batch.window.size).mottled(self.sampler.recipe.seed)
-        return PipelineInputs.of(self.batch.entry, start, FlowPairs.still(start.matte[1:]), Seam())
+        return Start.plain(timeline, self.window.size).with_blotches(self.seed)
 
-    @property
-    def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]]:
-        def composite(picture: Tensor) -> tuple[int, np.ndarray]:
-            kind = (
-                "coat" if self.sampler.entry_kinds[self.batch.window.start] == "coat" else "still"
-            )
-            alone = render_alone(self.sampler, self.batch, 0, kind, self._with(to_array(picture)))
-            return alone.glimpse(alone.start.frames)
-
-        return composite
-
-    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Drafts]:
-        picture = to_array(torch.from_numpy(finished.result))
-        return list(self.batch.frames), self._with(_mute_specks(picture))
-
-    def _with(self, swatch: np.ndarray) -> Drafts:
-        earlier = self.batch.inherited
-        return replace(earlier, swatch=swatch) if isinstance(earlier, Drafts) else Drafts(swatch)
+    def make_drafts(self, image: np.ndarray) -> Drafts:
+        earlier = self.task.inherited
+        return Drafts(_mute_specks(image), earlier.scenery if isinstance(earlier, Drafts) else None)
 
 
 class StillWindow(SurfaceWindow):
-    """Edits flowers, stones and the like. Their start and their flow both come from the plane, so they stay where they are."""
+    """Edits a still surface. Its start and its flow both come from the plane, so that it stays where it is."""
 
     def make_start(self) -> tuple[Start, FlowPairs]:
-        size, device = self.batch.window.size, self.sampler.pack.device
-        planes, swatch = self._planes, self.layer.drafts.swatch
-        assert swatch is not None
+        size, device, planes = self.window.size, self.pack.device, self._planes
         if self._billboards:
-            lay = self._billboards.render
+            render = self._billboards.render
         else:
-            lay = partial(_lay_flat, Tile.of(remove_seam(swatch).clip(0, 1).transpose(2, 0, 1)))
+            tile = Tile.of(remove_seam(self._swatch).clip(0, 1).transpose(2, 0, 1))
+            render = partial(_tile_plane, tile)
         frames = torch.empty(len(planes), 3, *size, device=device)
         for frame, plane in zip(frames, planes, strict=True):
-            frame.copy_(torch.from_numpy(2 * lay(plane, size) - 1).movedim(2, 0))
+            frame.copy_(to_tensor(render(plane, size)))
         start = Start(frames, frames, torch.ones_like(frames[:, :1]), self.timeline)
         return start, flows_of_planes(planes, size, device)
 
-    def pictures(self, sampled: Tensor) -> Tensor:
-        start = self.start
-        frames = self.interpolate(sampled - start.frames[self.rows]).add_(start.frames)
-        plants = self._billboards if self._look.motion.is_upright else None
+    def make_images(self, sampled: Tensor) -> Tensor:
+        frames = self.interpolate_change(sampled)
+        plants = self._billboards if self.look.motion.is_upright else None
         for i, frame in enumerate(frames):  # in place, because they are large
-            frame.lerp_(frame.mean((1, 2), keepdim=True), _FLATTER)
+            frame.lerp_(frame.mean((1, 2), keepdim=True), _CONTRAST_LOSS)
             light = frame.mean(0, keepdim=True)
-            frame.lerp_(light, self.timeline.tuning.greyer)
-            frame += _SHARPER * (light - blurred(light[None], 1)[0])
-            if is_sky(self._look):
-                frame.copy_(_thinned(frame))
+            frame.lerp_(light, self.timeline.tuning.desaturation)
+            frame += _SHARPENING * (light - blurred(light[None], 1)[0])
+            if is_sky(self.look):
+                frame.copy_(_keep_brightest_stars(frame))
             stir(frame, self._planes[i], self.timeline.sound[[i]], self.speed, plants)
         return frames
 
+    @property
+    def _swatch(self) -> np.ndarray:
+        assert self.compositor.drafts.swatch is not None
+        return self.compositor.drafts.swatch
+
     @cached_property
     def _billboards(self) -> Billboards | None:
-        """The pieces of the swatch, unless it lies flat."""
-        facing, swatch = self._placement.choose_facing(self._look), self.layer.drafts.swatch
-        if not (facing is CEILING or (facing is FLOOR and self._look.motion.is_upright)):
-            return None
-        assert swatch is not None
-        return Billboards(swatch)
+        """Pieces of the swatch that face the camera, for plants and stars. It is None if the swatch lies flat."""
+        facing = self.placement.choose_facing(self.look)
+        stands_up = facing is CEILING or (facing is FLOOR and self.look.motion.is_upright)
+        return Billboards(self._swatch) if stands_up else None
 
     @cached_property
     def _planes(self) -> list[np.ndarray]:
-        """The plane of each frame. What is rooted or rigid does not travel over it."""
-        sound, motion = self.timeline.sound, self._look.motion
-        travels = sound.push is not None and not motion.is_upright
-        travel = np.outer(travels * self.speed * sound.clock, motion.velocity)
+        """The homography of each frame, shifted by the surface's own drift. Rooted plants do not drift."""
+        sound, motion = self.timeline.sound, self.look.motion
+        drifts = sound.push is not None and not motion.is_upright
+        shifts = np.outer(drifts * self.speed * sound.clock, motion.velocity)
         return [
-            np.array([(1, 0, -right), (0, 1, -down), (0, 0, 1)]) @ self._find_plane(frame)
-            for frame, (right, down) in zip(self.timeline.frames.tolist(), travel, strict=True)
+            np.array([(1, 0, -right), (0, 1, -down), (0, 0, 1)]) @ self._find_plane(number)
+            for number, (right, down) in zip(self.timeline.frames.tolist(), shifts, strict=True)
         ]
 
-    def _find_plane(self, frame: int) -> np.ndarray:
-        """Return the homography from pixels of the crop to swatches."""
-        if self._staging.mode == "place":
-            return plane_in_crop(self._placement, self._staging, frame, self.batch.window.size)
-        placement, facing, box = (
-            self._placement,
-            self._placement.choose_facing(self._look),
-            self.shown_box,
-        )
-        (height, width), (rows, columns) = self.sampler.frame_size, self.batch.window.size
+    def _find_plane(self, number: int) -> np.ndarray:
+        """Return the homography from the pixels of a frame's crop to the plane, in sides of the swatch."""
+        if self.staging.mode == "place":
+            return plane_in_crop(self.placement, self.staging, number, self.window.size)
+        facing, box = self.placement.choose_facing(self.look), self.shown_box
+        (height, width), (rows, columns) = self.sampler.frame_size, self.window.size
         crop = np.array([(box.width / columns, 0, box.x), (0, box.height / rows, box.y), (0, 0, 1)])
-        plane = placement.find_plane(self._look, frame) / (width, height, 1)
-        side = _SWATCH[facing] * _FINER.get(facing, 1)
-        return np.diag([1, 1, side / facing.tile]) @ plane @ crop
+        plane = self.placement.find_plane(self.look, number) / (width, height, 1)
+        return np.diag([1, 1, _SWATCH_SIDES[facing] / facing.tile]) @ plane @ crop
 
 
-def _thinned(sky: Tensor) -> Tensor:
-    """Keep the brightest points of a starry sky on its even colour. Guidance packs it with blotches, like a printed cloth."""
+def _keep_brightest_stars(sky: Tensor) -> Tensor:
+    """Leave a few bright points on an even colour. Guidance packs a starry sky with blotches, like a printed cloth."""
     light = sky.mean(0, keepdim=True)
-    points = (light - blurred(light[None], _STAR)[0]).clamp_min(0)
-    points = points / points.flatten()[::3].quantile(_BRIGHTEST).clamp_min(0.05)
+    points = (light - blurred(light[None], _STAR_PIXELS)[0]).clamp_min(0)
+    points = points / points.flatten()[::3].quantile(_WHITE_STAR_QUANTILE).clamp_min(0.05)
     even = soften(sky[None], 0.035)[0].lerp(sky, 0.12)
-    return (even.lerp(-torch.ones_like(even), _DARKER) + 1.5 * points**3.5).clamp(max=1)
+    return (even.lerp(-torch.ones_like(even), _SKY_DARKENING) + 1.5 * points**3.5).clamp(max=1)
 
 
-def _mute_specks(picture: np.ndarray) -> np.ndarray:
-    """Pull a picture of mostly one hue towards that hue. Guidance leaves a rainbow on wood and stone."""
-    light = picture.mean(2, keepdims=True)
-    plain = light * picture.mean((0, 1)) / (light.mean() + 1e-6)
-    variety = float(smoothstep((picture - plain).std(), *_COLOURFUL))
-    return lerp(plain, picture, lerp(_MUTED, 1, variety)).clip(0, 1)
+def _mute_specks(image: np.ndarray) -> np.ndarray:
+    """Pull an image of mostly one hue towards that hue. Guidance leaves a rainbow on wood and stone."""
+    light = image.mean(2, keepdims=True)
+    one_hue = light * image.mean((0, 1)) / (light.mean() + 1e-6)
+    is_colourful = float(smoothstep((image - one_hue).std(), *_COLOURFUL_DEVIATIONS))
+    return lerp(one_hue, image, lerp(_SPECK_SATURATION, 1, is_colourful)).clip(0, 1)
 
 
-def _lay_flat(tile: Tile, plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    picture, whole = np.empty((*size, 3), np.float32), np.ones(size, np.float32)
-    for box, colours, _ in lay_tiles(tile, plane * (size[1], size[0], 1), Flowing(), whole):
-        picture[box] = colours
-    return picture
+def _tile_plane(tile: Tile, plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    image, everywhere = np.empty((*size, 3), np.float32), np.ones(size, np.float32)
+    for box, colours, _ in lay_tiles(tile, plane * (size[1], size[0], 1), Flowing(), everywhere):
+        image[box] = colours
+    return image

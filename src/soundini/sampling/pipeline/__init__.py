@@ -1,1 +1,1 @@
-"""The published method by itself, on arrays or tensors."""
+"""``SoundiniPipeline``, which runs the paper's loop on frames in memory, and the heuristics that we add to that loop."""

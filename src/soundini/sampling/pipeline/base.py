@@ -1,4 +1,4 @@
-"""Load a pipeline's networks and move them, as diffusers' ``DiffusionPipeline`` does."""
+"""The plumbing of ``SoundiniPipeline``: load and move its networks as diffusers does, and report the progress of a call."""
 
 import warnings
 from collections.abc import Callable, Iterable, Iterator
@@ -24,7 +24,7 @@ from soundini.sampling.pipeline.finite import not_finite
 from soundini.sampling.pipeline.inputs import MaskedVideo
 from soundini.sampling.pipeline.memory import BatchedPrior, fit_network
 from soundini.sampling.pipeline.setup import check_prior
-from soundini.sampling.pipeline.stages import GROWTH, PipelineStage, plan_stages
+from soundini.sampling.pipeline.stages import FINE_SCALE, PipelineStage, plan_stages
 from soundini.sampling.pipeline.tunings import Tuning
 
 
@@ -61,9 +61,8 @@ class BasePipeline:
             raise _samples_no_frames(str(name))
         device, autocast = _checked_device(device), _autocast_type(dtype)
         if is_prior(name):
-            pack = with_own_prior(
-                load_encoders(SMALL_PACK, device=device), str(name), device, autocast
-            )
+            encoders = load_encoders(SMALL_PACK, device=device)
+            pack = with_own_prior(encoders, str(name), device, autocast)
         else:
             pack = add_prior(load_encoders(name, device=device), name, device, autocast)
         for note in pack.substitutes():
@@ -122,7 +121,7 @@ class BasePipeline:
     ) -> tuple[list[PipelineStage], BatchedPrior]:
         """Choose the stages and the batches, or refuse frames that do not fit into memory."""
         check_prior(self.pack, config.cfg_scale, config.class_label)
-        fine = clip.size_for(round(tuning.enlarged * GROWTH * config.size))
+        fine = clip.size_for(round(tuning.size_factor * FINE_SCALE * config.size))
         stages = plan_stages(self.pack.denoiser, config, clip.size, fine, tuning)
         return stages, fit_network(self.pack, config, stages, len(clip.frames))
 
@@ -132,7 +131,7 @@ class BasePipeline:
         total: int,
         callback: Callable[..., dict[str, Tensor] | None] | None,
     ) -> tuple[Tensor, dict[str, list[float]]]:
-        """Show the progress and call back, and return the last frames with the curves of the losses."""
+        """Run the steps with a progress bar and a callback. Return the last frames, and each loss at each step."""
         x, losses, curves = torch.empty(0), {}, {}
         for step in tqdm(_while_finite(steps), total=total, **self._progress_bar_config):
             x, losses = step.x, step.diagnostics or losses

@@ -1,4 +1,7 @@
-"""The settings of :class:`~soundini.SoundiniPipeline`."""
+"""The settings of :class:`~soundini.SoundiniPipeline`, and how they follow from a pack of models or from the recipe of an edit.
+
+The switches from ``colour_start`` on are *aids*: heuristics that we add to the paper's method.
+"""
 
 from typing import Literal
 
@@ -14,16 +17,11 @@ from soundini.models.advice import FOR_LATENTS
 from soundini.models.config import read_config
 from soundini.models.joint.phrases import PhraseSpace
 from soundini.models.packs.pack import ModelPack
-from soundini.models.store import (
-    OWN_ENCODERS,
-    SMALL_PACK,
-    SOUND_HEAD,
-    UNETS,
-)
+from soundini.models.store import OWN_ENCODERS, SMALL_PACK, SOUND_HEAD, UNETS
 
 _PAPER = load_preset(PAPER)
-_WIDE = (16 / 9) ** 0.5
-"""Longer side of a wide frame, in sides of the square by which a recipe gives its area."""
+_WIDE_SIDE = (16 / 9) ** 0.5
+"""Longer side of a 16:9 frame with the area of a unit square. A recipe gives a size as the side of such a square."""
 
 
 class PipelineConfig(Section):
@@ -123,7 +121,7 @@ class PipelineConfig(Section):
             return config.as_published()
         if not pack.denoiser.is_latent:
             return config
-        # The compositor cuts the flames out of any fire that it stages.
+        # The compositor needs keyed flames for any fire that it places in the scene.
         return config.for_latents().replace(key_flames=recipe.region.fill is not False)
 
     @classmethod
@@ -148,7 +146,7 @@ class PipelineConfig(Section):
             min_change=guidance.min_change,
             perceptual=guidance.perceptual,
             views=AugmentConfig(**guidance.augment.model_dump(), shared=True),
-            size=round(_WIDE * (sampling.coarse or recipe.region.size)),
+            size=round(_WIDE_SIDE * (sampling.coarse or recipe.region.size)),
             segment_seconds=recipe.sound.window or None,
             colour_start=True,
             follow_loudness=recipe.sound.envelope != "off",
@@ -177,7 +175,7 @@ class PipelineConfig(Section):
         )
 
     def for_latents(self) -> PipelineConfig:
-        """Turn off those of them that only make up for our small prior."""
+        """Turn off the aids that only make up for our small prior."""
         return self.replace(colour_start=False, correct_colours=False, key_flames=False)
 
     @property
@@ -186,6 +184,3 @@ class PipelineConfig(Section):
         return any(
             (self.warped_noise, self.share_gradient, self.flow_on_xstart, self.natural_motion)
         )
-
-    def with_given(self, **values: float | None) -> PipelineConfig:
-        return self.replace(**{name: value for name, value in values.items() if value is not None})

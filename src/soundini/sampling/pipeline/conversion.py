@@ -1,4 +1,7 @@
-"""Convert frames, masks and sounds from the forms in which other libraries hold them. It needs no torch."""
+"""Convert frames, masks and sounds from the arrays, tensors and PIL images in which callers hold them.
+
+``SoundiniPipeline`` and ``SoundEditor`` use this. It imports torch only to return a tensor.
+"""
 
 import math
 import os
@@ -26,17 +29,17 @@ type MaskLike = FramesLike | Image.Image
 type SoundLike = Sound | Array | str | os.PathLike[str] | tuple[Array, int] | tuple[int, Array]
 OutputType = Literal["np", "pt", "pil"]
 
-_OVERSHOOT = 0.1
-_RINGING = 0.45
-"""Shares of their range by which floats may leave it after a resize: in whole areas, and beside sharp edges."""
-_BLOCK = 8
-"""Side in pixels of such an area."""
-_FAINT = 0.15
-_MAX_CHANNELS = 32
+_MAX_OVERSHOOT = 0.1
+"""Share of their range by which resized floats may exceed it, on average over a block."""
+_BLOCK_PIXELS = 8
+_MAX_RINGING = 0.45
+"""The same share for single pixels, beside sharp edges."""
+_FAINT_OPACITY = 0.15
+_MAX_SOUND_CHANNELS = 32
 
 
 class GivenFrames:
-    """Frames as a caller holds them.
+    """A caller's frames, converted to bytes. It remembers their form, so that an edit can be returned alike.
 
     Attributes:
         rgb: ``uint8 [N, H, W, 3]``.
@@ -45,9 +48,7 @@ class GivenFrames:
     def __init__(self, frames: FramesLike) -> None:
         self._given: Any = frames
         self._are_images = _are_images(frames)
-        values = _to_numpy(
-            [_rgb_of(image) for image in self._given] if self._are_images else frames, "video"
-        )
+        values = _to_numpy([*map(_rgb_of, self._given)] if self._are_images else frames, "video")
         self._shape = values.shape
         if values.ndim == 5 and len(values) == 1:  # a batch of one video, as diffusers returns it
             values = values[0]
@@ -94,16 +95,16 @@ def _rgb_of(image: Image.Image) -> np.ndarray:
 
 
 def _value_range(values: np.ndarray) -> tuple[int, int]:
-    """Return the values of black and white in frames ``[N, H, W, 3]``."""
+    """Guess the values of black and white in frames ``[N, H, W, 3]``."""
     low, high = float(values.min()), float(values.max())
 
     def fits(black: int, white: int) -> bool:
-        near, far = (share * (white - black) for share in (_OVERSHOOT, _RINGING))
+        near, far = (share * (white - black) for share in (_MAX_OVERSHOOT, _MAX_RINGING))
         if not black - far <= low <= high <= white + far:
             return False
         if black - near <= low and high <= white + near:
             return True
-        size = max(1, values.shape[2] // _BLOCK), max(1, values.shape[1] // _BLOCK)
+        size = max(1, values.shape[2] // _BLOCK_PIXELS), max(1, values.shape[1] // _BLOCK_PIXELS)
         blocks = (
             cv2.resize(x.astype(np.float32), size, interpolation=cv2.INTER_AREA) for x in values
         )
@@ -112,9 +113,9 @@ def _value_range(values: np.ndarray) -> tuple[int, int]:
     if values.dtype.kind == "f":
         if fits(0, 1):
             return 0, 1
-        if low < -_OVERSHOOT and fits(-1, 1):
+        if low < -_MAX_OVERSHOOT and fits(-1, 1):
             return -1, 1
-    if high / 255 > _OVERSHOOT and fits(0, 255):
+    if high / 255 > _MAX_OVERSHOOT and fits(0, 255):
         return 0, 255
     raise MediaError(
         "the video is {dtype} from {low:.3g} to {high:.3g}, so black and white are unclear; give uint8, or floats from 0 to 1",
@@ -139,8 +140,8 @@ def as_mask(mask: MaskLike, shape: tuple[int, ...]) -> np.ndarray:
     if _are_images(images):
         mask = _weights([of_image(image) for image in images])
     values = _channels_last(_to_numpy(mask, "mask"), shape)
-    weights = _weights([_picture_of(one) for one in values])
-    if 0 < (most := max(float(each.max()) for each in weights)) < _FAINT:
+    weights = _weights([*map(_classify_values, values)])
+    if 0 < (most := max(float(each.max()) for each in weights)) < _FAINT_OPACITY:
         message = f"the mask's opacity is at most {most:.0%}, so the edit will be faint; give 1 or 255 where to edit"
         warnings.warn(message, stacklevel=2)
     return weights[0] if len(weights) == 1 else np.stack(weights)
@@ -168,7 +169,8 @@ def _channels_last(values: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
     )
 
 
-def _picture_of(values: np.ndarray) -> Picture:
+def _classify_values(values: np.ndarray) -> Picture:
+    """Tell whether one mask ``[H, W, channels]`` holds colours, floats, grey levels or labels."""
     is_float = values.dtype.kind in "fb"
     if not np.isfinite(values).all():
         raise MaskError("the mask holds NaN or infinite values; correct them")
@@ -181,13 +183,13 @@ def _picture_of(values: np.ndarray) -> Picture:
     return Picture(values[..., 0], "grey" if values.dtype == np.uint8 else "integer")
 
 
-def _weights(pictures: list[Picture]) -> list[np.ndarray]:
+def _weights(masks: list[Picture]) -> list[np.ndarray]:
     meaning = Meaning("array")
-    for picture in pictures:
-        meaning.see(picture)
+    for mask in masks:
+        meaning.see(mask)
     # No compression has touched the levels of an array.
     meaning.is_exact = not meaning.has_grey_labels
-    return [meaning.mask(picture) for picture in pictures]
+    return [meaning.mask(mask) for mask in masks]
 
 
 def as_sound(sound: SoundLike, sample_rate: SupportsFloat | None) -> Sound:
@@ -202,7 +204,7 @@ def as_sound(sound: SoundLike, sample_rate: SupportsFloat | None) -> Sound:
     if sample_rate is None:
         raise MediaError("a sound given as an array needs its sample_rate in Hz")
     values = np.atleast_2d(_to_numpy(given, "sound"))
-    if values.ndim != 2 or not 0 < min(values.shape) <= _MAX_CHANNELS:
+    if values.ndim != 2 or not 0 < min(values.shape) <= _MAX_SOUND_CHANNELS:
         raise MediaError(
             "the sound is {shape}; give [samples], [channels, samples] or [samples, channels]",
             shape=list(values.shape),
@@ -234,7 +236,7 @@ def _to_numpy(values: Any, name: str) -> np.ndarray:
         is_half = values.is_floating_point() and values.itemsize < 4
         values = (values.float() if is_half else values).numpy(force=True)
     elif isinstance(values, list | tuple) and values and _is_tensor(values[0]):
-        values = [_to_numpy(one, name) for one in values]
+        values = [_to_numpy(part, name) for part in values]
     try:
         array = np.asarray(values)
     except ValueError:
@@ -257,4 +259,4 @@ def _is_tensor(value: object) -> bool:
 def _are_images(values: object) -> bool:
     if not (isinstance(values, list | tuple) and values):
         return False
-    return all(isinstance(one, Image.Image) for one in values)
+    return all(isinstance(each, Image.Image) for each in values)

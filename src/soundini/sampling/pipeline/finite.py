@@ -1,6 +1,5 @@
-"""Refuse results of broken arithmetic, such as float16 on some GPUs. As pixels, they would be white or black."""
+"""Detect NaN and infinity, which float16 gives on some GPUs. As pixels they would be white or black, so they are refused."""
 
-import numpy as np
 import torch
 from torch import Tensor
 
@@ -8,7 +7,7 @@ from soundini.errors import NotFiniteError, Option
 
 
 class FiniteGradients:
-    """The gradients of one loss in a loop. In float16 one may overflow, and its frame is then not guided in that step."""
+    """Differentiates one loss at each step of a loop. A frame whose gradient overflows is not guided in that step."""
 
     def __init__(self) -> None:
         self._were_finite: list[Tensor] = []
@@ -22,14 +21,9 @@ class FiniteGradients:
         return torch.where(is_finite, gradient, 0)
 
     def check(self) -> None:
-        """Refuse a result for which every gradient has overflowed. Only this waits for the device."""
+        """Raise an error if the gradient has overflowed in every step. Only this method waits for the device."""
         if self._were_finite and not torch.stack(self._were_finite).any():
             raise not_finite()
-
-
-def check_finite(values: np.ndarray) -> None:
-    if not np.isfinite(values).all():
-        raise not_finite()
 
 
 def not_finite() -> NotFiniteError:

@@ -1,4 +1,4 @@
-"""Check and convert the arguments of :class:`~soundini.SoundiniPipeline`."""
+"""Check the arguments of :class:`~soundini.SoundiniPipeline`, crop its video for sampling, and paste the result back."""
 
 import math
 import warnings
@@ -34,14 +34,13 @@ from soundini.sampling.pipeline.timeline import Timeline
 from soundini.scene.mattes import matte_source
 from soundini.scene.parts import IS_FIGURE
 
-_MIN_AREA = 16
-"""Pixels that a mask has to cover, at the size of sampling, to show anything."""
-_FAINTEST = 0.02
-"""Level below which an edit cannot be seen."""
+_MIN_MASK_PIXELS = 16
+"""At the size of sampling. A smaller mask shows nothing."""
+_MIN_VISIBLE_LEVEL = 0.02
 
 
 class MaskedVideo:
-    """A video and its masks, with the crop that is sampled and its size."""
+    """A video and its masks. ``size`` is the height and width at which the crop around them is first sampled."""
 
     def __init__(
         self,
@@ -70,7 +69,7 @@ class MaskedVideo:
             self._box = Box(left, top, right - left, bottom - top)
         self.size = self.size_for(config.size)
         scale = math.prod(self.size) / (self._box.width * self._box.height)
-        if min(scale, 1) * np.count_nonzero(masks, (1, 2)).max() < _MIN_AREA:
+        if min(scale, 1) * np.count_nonzero(masks, (1, 2)).max() < _MIN_MASK_PIXELS:
             warnings.warn("the mask is too small to show an edit; enlarge it", stacklevel=5)
 
     def size_for(self, side: int) -> tuple[int, int]:
@@ -92,21 +91,14 @@ class MaskedVideo:
         Raises:
             MediaError: the sound is too quiet to edit any frame.
         """
-        if timeline.levels[self._masks.any((1, 2))].max() < _FAINTEST:
+        if timeline.levels[self._masks.any((1, 2))].max() < _MIN_VISIBLE_LEVEL:
             raise MediaError(
                 "the audio is almost silent during the masked frames, so nothing would change; cut off its quiet opening"
             )
-        source, mask = self.tensors(pack.device, size)
+        source = to_model(map(np.copy, self.frames), self._box, size, device=pack.device)
+        mask = mask_to_model(map(np.copy, self._masks), self._box, size, device=pack.device)
         edges = self._box.inner_edges(self.frames.shape[1:3])
         return prepare_start(source, mask, timeline, pack, config, seed, edges=edges)
-
-    def tensors(
-        self, device: torch.device, size: tuple[int, int] | None = None
-    ) -> tuple[Tensor, Tensor]:
-        """Return the frames, ``[N, 3, h, w]`` in [-1, 1], and the masks, ``[N, 1, h, w]``."""
-        size = size or self.size
-        frames = to_model(map(np.copy, self.frames), self._box, size, device=device)
-        return frames, mask_to_model(map(np.copy, self._masks), self._box, size, device=device)
 
     def paste(self, sampled: Tensor, start: Start) -> Any:
         """Add what sampling has changed to the frames as they were given, weighted by their masks."""
@@ -114,13 +106,13 @@ class MaskedVideo:
         if sampled.shape[-2:] != self.size:
             sampled = start.sharpen(sampled)
         if start.is_overlay:
-            parsed = np.stack(
-                [matte_source().parts(frame)[IS_FIGURE].sum(0) for frame in self.frames]
-            )
-            figures = torch.from_numpy(parsed)[:, None]
+            parsed = [matte_source().parts(frame)[IS_FIGURE].sum(0) for frame in self.frames]
+            figures = torch.from_numpy(np.stack(parsed))[:, None]
         edited, detail = start.composite(sampled, figures)
-        each = zip(self.frames, edited, start.source, self._masks, detail, strict=True)
-        frames = [paste_change(rgb, new, old, m, self._box, g) for rgb, new, old, m, g in each]
+        frames = [
+            paste_change(frame, edited[i], start.source[i], self._masks[i], self._box, detail[i])
+            for i, frame in enumerate(self.frames)
+        ]
         if all(map(looks_same, self.frames, frames, strict=True)):
             warnings.warn(
                 "the edit has changed no frame; check the audio, the mask and strength",

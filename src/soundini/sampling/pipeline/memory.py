@@ -1,4 +1,4 @@
-"""Run the pipeline's U-Net within the memory that is free."""
+"""Run the prior on the frames of a window in batches, and choose the batch size that fits into the free memory."""
 
 import math
 from contextlib import AbstractContextManager, nullcontext
@@ -20,18 +20,20 @@ from soundini.sampling.pipeline.footprint import Footprint, footprint
 from soundini.sampling.pipeline.stages import PipelineStage, gradient_share
 from soundini.sampling.pipeline.timeline import Timeline
 
-_CPU_BATCH, _SLIM_BATCH = 50_000, 140_000
-"""Pixels in a batch on a CPU, usually and for the slim prior. Larger batches are slower there."""
+# On a CPU, larger batches are slower.
+_CPU_BATCH_PIXELS = 50_000
+_SLIM_CPU_BATCH_PIXELS = 140_000
 
 
 @dataclass(frozen=True)
 class BatchedPrior:
-    """A prior, with the ways in which it saves memory.
+    """A prior that takes its frames in batches, to save memory.
 
     Args:
         kept: number of frames whose activations are kept for the gradient. The others run again in the backward pass.
-        recomputes: whether it also needs gradient checkpointing within the network.
-        condition: what the network is told of each frame, and ``seen`` what it is shown. See :meth:`conditioned`.
+        recomputes: whether gradient checkpointing within the network is needed too.
+        condition: the embedded prompt or sound of each frame, if the prior takes one.
+        seen: the source and the mask of each frame, if the prior takes those.
     """
 
     prior: Prior
@@ -71,7 +73,8 @@ class BatchedPrior:
                 return self.prior.output(frames, t, condition, seen)
 
         def in_batches(frames: Tensor, rows: list[int]) -> list[Tensor]:
-            pixels = _SLIM_BATCH if isinstance(self.prior, SlimDenoiser) else _CPU_BATCH
+            is_slim = isinstance(self.prior, SlimDenoiser)
+            pixels = _SLIM_CPU_BATCH_PIXELS if is_slim else _CPU_BATCH_PIXELS
             size = min(self.kept, pixels // x[0, 0].numel()) if x.is_cpu else self.kept
             batches = map(list, batched(rows, max(1, size), strict=False))
             return [run(frames[batch], batch) for batch in batches]
@@ -95,6 +98,7 @@ class BatchedPrior:
 
 
 def most_frames(taken: Footprint, free: float) -> int:
+    """Return the most frames that fit into so many free bytes, with every saving of memory."""
     return math.floor((free - taken.network_recomputed - taken.decoding) / taken.losses)
 
 
@@ -107,8 +111,8 @@ def fit_network(
     taken = footprint(pack, config, size, recompute=False).with_gradient_at(share)
     free = FREE_FRACTION * free_bytes(pack.device)
     left = free - frames * taken.losses - taken.decoding
-    if left >= (each := max(taken.network, taken.working, 1)):
-        return BatchedPrior(pack.denoiser, min(frames, int(left // each)))
+    if left >= (per_frame := max(taken.network, taken.working, 1)):
+        return BatchedPrior(pack.denoiser, min(frames, int(left // per_frame)))
     taken = footprint(pack, config, size).with_gradient_at(share)
     if left >= taken.network_recomputed:
         return BatchedPrior(pack.denoiser, 0, recomputes=True)

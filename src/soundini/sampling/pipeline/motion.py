@@ -1,4 +1,7 @@
-"""The flow that an edit follows: the scene's, and a motion of its own."""
+"""Find the optical flow along which the aids share noise and gradients between frames.
+
+It is the flow of the scene, plus the own motion of what is sampled: water travels, flames rise, and an explosion expands.
+"""
 
 import numpy as np
 import torch
@@ -9,16 +12,15 @@ from soundini.models.flow.smoothing import region_motion
 from soundini.models.geometry import binary
 from soundini.models.packs.pack import ModelPack
 from soundini.sampling.pipeline.config import PipelineConfig
-from soundini.sampling.pipeline.heat import RISE
+from soundini.sampling.pipeline.heat import RISE_SPEED
 from soundini.sampling.pipeline.inputs import MaskedVideo
 from soundini.sampling.pipeline.start import Start
 from soundini.sampling.pipeline.surf import PERSPECTIVE
-from soundini.sampling.pipeline.timeline import TILE, Timeline, per_frame
+from soundini.sampling.pipeline.timeline import TILE_SIDE, Timeline, per_channel, per_frame
 from soundini.scene.camera import CameraPath
 from soundini.sound.hearing.table import MOTIONS
 
-_SWIRL = 0.5
-"""Radians a second by which a whirl turns."""
+_SWIRL_RADIANS_PER_SECOND = 0.5
 
 
 def find_motion(
@@ -27,9 +29,8 @@ def find_motion(
     """Return the flow that the edit follows, or None if no aid needs it. At a cut, all pixels count as occluded."""
     if not config.follows_flow or len(start.source) < 2:
         return None
-    pairs = region_motion(
-        estimate_pairs(start.source, pack.flow), start.source, binary(start.matte)
-    )
+    pairs = estimate_pairs(start.source, pack.flow)
+    pairs = region_motion(pairs, start.source, binary(start.matte))
     if config.natural_motion and pack.has_looks:
         pairs = add_own_motion(pairs, start.matte, start.timeline)
     return pairs.cut(find_cuts(clip.frames))
@@ -44,8 +45,8 @@ def find_cuts(frames: np.ndarray) -> Tensor:
 
 
 def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowPairs:
-    """Let a surface travel over the scene. What burns follows its matte instead, so it expands with an explosion."""
-    travel = TILE * torch.from_numpy(timeline.sound.travel).diff(dim=0).float()
+    """Add the drift of a surface to the scene's flow. A fire follows its matte instead, so an explosion expands with that."""
+    travel = TILE_SIDE * torch.from_numpy(timeline.sound.travel).diff(dim=0).float()
     seconds = per_frame(timeline.sound.durations[:-1] * timeline.pace[1:], matte)
     rows, columns = (torch.arange(length).to(matte) for length in matte.shape[-2:])
     grid = torch.stack(torch.meshgrid(columns, rows, indexing="xy"))
@@ -58,22 +59,19 @@ def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowP
         for name in ("water", "fire", "explosion", "still")
     )
     nearness = (1 + PERSPECTIVE * water * (offset / spread)[1:, 1:] / 3**0.5).clamp_min(0.2)
-    drift = (
-        (1 - fire - explosion - still)
-        * nearness
-        * area[1:].sqrt()
-        * travel.to(matte)[..., None, None]
-    )
+    drifts = 1 - fire - explosion - still
+    drift = drifts * nearness * area[1:].sqrt() * travel.to(matte)[..., None, None]
     if timeline.sound.push:
         swirls = np.array([look.motion == MOTIONS["swirl"] for look in timeline.sound.look[1:]])
-        around = (offset / spread).flip(1) * spread * matte.new_tensor([-1, 1]).view(1, 2, 1, 1)
-        drift += _SWIRL * per_frame(swirls, matte) * (1 - still) * seconds * around[1:]
+        around = (offset / spread).flip(1) * spread * per_channel((-1, 1), matte)
+        angle = _SWIRL_RADIANS_PER_SECOND * per_frame(swirls, matte) * (1 - still) * seconds
+        drift += angle * around[1:]
     # Flames speed up as they rise, and their foot stays on the ground.
     height = (12**0.5 * spread - 0.8 * offset)[1:, 1:].clamp_min(0)
-    drift[:, 1:] -= (fire + 0.2 * explosion) * RISE * seconds * height
+    drift[:, 1:] -= (fire + 0.2 * explosion) * RISE_SPEED * seconds * height
     # A fire from one side of the frame to the other stays on its ground while the camera pans.
-    stands = (matte[1:, :, :, [0, -1]].amax((2, 3), keepdim=True) < 0.5).to(matte)
-    follows = (explosion + fire * stands) * (area[1:].minimum(area[:-1]) > 1)
+    is_narrow = (matte[1:, :, :, [0, -1]].amax((2, 3), keepdim=True) < 0.5).to(matte)
+    follows = (explosion + fire * is_narrow) * (area[1:].minimum(area[:-1]) > 1)
     growth = torch.lerp(torch.ones_like(fire), (area[1:] / area[:-1]).sqrt(), explosion)
     forward = torch.lerp(scene.flow_fwd, growth * offset[:-1] - offset[1:], follows) + drift
     backward = torch.lerp(scene.flow_bwd, offset[1:] / growth - offset[:-1], follows) - drift

@@ -1,6 +1,7 @@
-"""The pipeline: it prepares frames, masks and a sound, and runs the method's loop on them with our aids.
+"""``SoundiniPipeline`` edits a few frames in memory: it prepares frames, masks and a sound, and runs the paper's loop on them.
 
-There are N frames x_i with masks m_i and sound segments s_i, and f_s is the encoder of sounds.
+There are N frames x_i with masks m_i and sound segments s_i, and f_s is the encoder of sounds. Edits of files call
+:func:`denoise_stages` for each window of frames.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -27,8 +28,7 @@ from soundini.sampling.pipeline.finite import FiniteGradients
 from soundini.sampling.pipeline.inputs import MaskedVideo, describe_window, draw_seed, read_audio
 from soundini.sampling.pipeline.memory import BatchedPrior
 from soundini.sampling.pipeline.motion import find_motion
-from soundini.sampling.pipeline.retries import until_accepted
-from soundini.sampling.pipeline.seam import Seam
+from soundini.sampling.pipeline.seam import Seam, until_accepted
 from soundini.sampling.pipeline.sound import embed_audio, hear_audio, make_timeline
 from soundini.sampling.pipeline.stages import PipelineStage, with_steps_for
 from soundini.sampling.pipeline.start import Start
@@ -104,14 +104,15 @@ class SoundiniPipeline(BasePipeline):
         Raises:
             SoundiniError: an argument has a wrong shape or value, or the frames do not fit into memory.
         """
-        config = self.config.with_given(
-            num_inference_steps=num_inference_steps,
-            strength=strength,
-            lambda_sound=lambda_sound,
-            lambda_directional=lambda_directional,
-            lambda_flow=lambda_flow,
-            lambda_background=lambda_background,
-        )
+        given = {
+            "num_inference_steps": num_inference_steps,
+            "strength": strength,
+            "lambda_sound": lambda_sound,
+            "lambda_directional": lambda_directional,
+            "lambda_flow": lambda_flow,
+            "lambda_background": lambda_background,
+        }
+        config = self.config.replace(**{name: x for name, x in given.items() if x is not None})
         seed = draw_seed(generator)
 
         # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
@@ -175,14 +176,14 @@ def denoise_stages(
     pipe: SoundiniPipeline,
     network: BatchedPrior,
     stages: Sequence[PipelineStage],
-    whole: Start,
+    full_size: Start,
     motion: FlowPairs | None,
     seed: int,
     terms: Sequence[OwnTerm],
     seam: Seam,
     state: SamplingState | None = None,
 ) -> Iterator[SamplingStep]:
-    """Run the method's loop once for each stage, from the beginning or from a state. Each starts from the result of the last.
+    """Run the paper's loop once for each stage, from the beginning or from a state. Steps are numbered through all stages.
 
     Raises:
         NotFiniteError: the gradient of a loss has overflowed in every step.
@@ -191,7 +192,7 @@ def denoise_stages(
     done, x = (state.index, state.x) if state else (0, None)
     for stage in (each for each in stages if each.stop > done):
         resumed = None if x is None or done <= stage.first else SamplingState(done - stage.first, x)
-        start, config = whole.resized(stage.size, None if resumed else x), stage.config
+        start, config = full_size.for_stage(stage.size, None if resumed else x), stage.config
         mask = binary(start.matte)
         make_aids = partial(
             StageAids,
@@ -200,7 +201,7 @@ def denoise_stages(
             network=network,
             motion=motion,
             seam=seam,
-            own_terms=make_terms(terms, partial(describe_window, start, pipe.pack)),
+            user_terms=make_terms(terms, partial(describe_window, start, pipe.pack)),
             gradients=gradients,
         )
         steps = denoise(
@@ -208,7 +209,7 @@ def denoise_stages(
             pipe.prepare_loss(start.source, mask, start.timeline.targets, config),
             start.source,
             mask,
-            [step.t for step in stage.steps],
+            stage.steps,
             method=config.step,
             eta=config.eta,
             seed=seed,

@@ -1,24 +1,33 @@
-"""Let sampling go on from one window of a long video to the next."""
+"""Continue sampling from one window of a long video to the next.
 
-from collections.abc import Mapping
+Two windows share one frame, at their *seam*. The later window does not sample that frame again. It replays the noise, the
+x̂ and the gradient that the frame had at each step, and the aids carry them along the flow to the new frames.
+"""
+
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field
 
 import numpy as np
 import torch
 from torch import Tensor
 
-_LARGEST = torch.finfo(torch.float16).max
+from soundini.base.seeds import stable_seed
+from soundini.method.prior import RefusedError
+from soundini.method.step import SamplingState, SamplingStep
+
+_FLOAT16_MAX = torch.finfo(torch.float16).max
+_SAFETY_RETRIES = 2
 
 
 @dataclass(frozen=True)
 class Seam:
-    """The noise, the x̂ and the gradient of a window's outer frames at each step, in float16.
-
-    Two windows share one frame. The later one does not sample it again, but replays its steps, and the aids carry them on.
+    """The recordings of a window's first and last frame, in float16, under names such as ``noise 3``. Jobs store them.
 
     Args:
-        first: those of the first frame, as the window before has recorded them. Without any, sampling starts anew.
-        last: those of the last frame so far, or None if no window can follow.
+        first: what the window before has recorded. If it is empty, sampling starts anew.
+        last: what has been recorded so far, or None if no window can follow.
     """
 
     first: Mapping[str, np.ndarray] = field(default_factory=dict)
@@ -36,6 +45,26 @@ class Seam:
 
     def record(self, name: str, values: Tensor) -> Tensor:
         if self.last is not None:
-            kept = values[-1:].clamp(-_LARGEST, _LARGEST).half()
+            kept = values[-1:].clamp(-_FLOAT16_MAX, _FLOAT16_MAX).half()
             self.last[name] = kept.contiguous().numpy(force=True)
         return values
+
+
+def until_accepted(
+    attempt: Callable[..., Iterator[SamplingStep]],
+    seed: int,
+    seam: Seam,
+    state: SamplingState | None = None,
+) -> Iterator[SamplingStep]:
+    """Yield the steps of a loop. If a safety checker refuses its frames, sample anew, and yield only the last step of that.
+
+    Args:
+        attempt: runs the loop, given ``seed``, ``seam`` and ``state``.
+    """
+    for retry in range(_SAFETY_RETRIES + 1):
+        with suppress(RefusedError) if retry < _SAFETY_RETRIES else nullcontext():
+            steps = attempt(seed=seed, seam=seam, state=state)
+            yield from deque(steps, maxlen=1) if retry else steps
+            return
+        # The seam is broken, because the window before would hand on most of the same noise.
+        seed, seam, state = stable_seed(seed), Seam(last=seam.last), None

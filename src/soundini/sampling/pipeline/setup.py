@@ -1,4 +1,4 @@
-"""Check a recipe against a pack, and prepare the pack's networks for it."""
+"""Refuse the settings of a recipe that a pack's networks cannot follow, and apply the others to the networks."""
 
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
@@ -11,7 +11,7 @@ from soundini.models.packs.pack import ModelPack
 def check_settings(pack: ModelPack, recipe: Recipe) -> None:
     """Refuse settings that the prior does not read, and a text without a model for it."""
     if recipe.guidance.words:
-        _ = pack.text_space
+        _ = pack.text_space  # raises an error if CLIP is not installed
     check_prior(pack, recipe.sampling.cfg_scale, recipe.sampling.class_label)
 
 
@@ -46,4 +46,4 @@ def set_up_models(pack: ModelPack, recipe: Recipe) -> None:
         if isinstance(pack.joint, OffloadsTowers):
             pack.joint.offload()
         if isinstance(pack.flow, RAFTFlow) and recipe.guidance.flow_on == "source":
-            pack.flow.to("cpu")  # it follows its frames when the next window asks
+            pack.flow.to("cpu")  # RAFT moves back when the next window calls it

@@ -1,4 +1,7 @@
-"""Hear the sound that :class:`~soundini.SoundiniPipeline` is given, as the preset ``pipeline`` hears a file."""
+"""Classify, measure and embed the sound that :class:`~soundini.SoundiniPipeline` is given.
+
+Edits of files do the same through ``editing/``. Both use the settings of the preset ``pipeline``.
+"""
 
 from dataclasses import replace
 
@@ -34,31 +37,32 @@ from soundini.sound.track.push import Push
 from soundini.sound.track.stems import with_own_ranges
 
 _PRESET = load_preset(PIPELINE)
-_LOUD = 0.7
-"""Strength from which the beginning of a sound counts as its first bang or clap."""
+_MIN_OPENING_ONSET = 0.7
+"""Strength from which the very beginning of an explosion or of thunder counts as an onset."""
 
 
 def hear_audio(
-    pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray, said: str = ""
+    pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray, heard_as: str = ""
 ) -> SoundTrack:
     """Measure and classify a sound at the middles of the frames. Only a pack with CLIP gets classes."""
-    if said and not pack.has_looks:
+    if heard_as and not pack.has_looks:
         raise ConfigError("heard_as needs models with CLIP; use paper-small or paper-256")
     settings = _PRESET.sound.model_copy(
         update={
-            "heard_as": said,
+            "heard_as": heard_as,
             "envelope": "loudness" if config.follow_loudness else "off",
             "window": config.segment_seconds or 0,
         }
     )
     aligned = PlacedSound.alone(sound, settings).along(times, (0, max(sound.duration, times[-1])))
-    return with_own_ranges(listen(aligned, pack.listener if pack.has_looks else None, said))
+    return with_own_ranges(listen(aligned, pack.listener if pack.has_looks else None, heard_as))
 
 
 def embed_audio(pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray) -> Tensor:
+    """Embed the sound around some seconds with the encoder that ``config`` names, ``[len(times), D]``."""
     pack = pack.with_sound_encoder(config.sound_encoder)
     if isinstance(joint := pack.joint, PhraseSpace):
-        track = hear_audio(pack, config, sound, times)  # the ear remembers what it has heard
+        track = hear_audio(pack, config, sound, times)  # the classifier caches its result
         return as_targets(pack, embed_moments(track, pack), choose_looks(track, pack, "").by_frame)
     waveform = resample(sound, joint.sample_rate).samples[0]
     if getattr(joint, "front_end", None) is PAPER_FRONT_END:
@@ -69,19 +73,23 @@ def embed_audio(pack: ModelPack, config: PipelineConfig, sound: Sound, times: np
 def make_timeline(
     pack: ModelPack, config: PipelineConfig, track: SoundTrack, z: Tensor | None
 ) -> Timeline:
-    """Follow a track through evenly spaced frames. Without ``z``, the phrases of its classes guide them."""
+    """Make the timeline of evenly spaced frames. Without the embeddings ``z``, the phrases of the track's classes guide them."""
     shown, rows = choose_looks(track, pack, ""), np.arange(len(track.strength))
     if z is None:
         z = as_targets(pack, embed_classes(track, pack.text_space), shown.by_frame)
     edges = 2 * track.aligned.times[0] * np.arange(len(rows) + 1)
+    # A frame shows the class of the frame in ``heard``, which is an earlier one during a pause.
     heard, strength, ages, push = rows, track.strength, None, None
     if config.natural_motion:
         heard, times = last_heard(strength), edges[:-1]
         effects = striking_effects(shown[heard])
-        is_quiet = bool(effects) and without_attack(strength, times)[0] < _LOUD
-        driver = replace(track.aligned, after_silence=False) if is_quiet else track.aligned
-        strength, onsets, struck = strength_and_onsets(driver, times, effects, _PRESET, 0 * times)
-        ages = times - struck + AGE_BEFORE_FIRST_ONSET * (is_quiet and onsets.any()) * (onsets == 0)
+        opens_quietly = bool(effects) and without_attack(strength, times)[0] < _MIN_OPENING_ONSET
+        driver = replace(track.aligned, after_silence=False) if opens_quietly else track.aligned
+        strength, onsets, onset_times = strength_and_onsets(
+            driver, times, effects, _PRESET, 0 * times
+        )
+        awaits_onset = (opens_quietly and onsets.any()) * (onsets == 0)
+        ages = times - onset_times + AGE_BEFORE_FIRST_ONSET * awaits_onset
         heard, push = wait_for_bangs(shown, heard, ages), Push.of(track.aligned, times)
     sound = Dynamics.of(
         shown, heard, track.aligned, edges, strength, ages, 1, BRIEF_ATTACK, push

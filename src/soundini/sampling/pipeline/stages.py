@@ -1,4 +1,8 @@
-"""Give the pipeline's stages their sizes and guidance. The first composes the picture, and later ones add detail."""
+"""Plan the *stages* of sampling: runs of the denoising loop at growing sizes, each from the result of the one before.
+
+The paper has one stage. Our small prior composes an image only at about the size of its training crops, so it gets a coarse
+stage, and then one or two that add detail. Those add less noise, because their frames are already steady.
+"""
 
 import math
 from collections.abc import Sequence
@@ -9,22 +13,35 @@ import numpy as np
 from soundini.base.boxes import round_side
 from soundini.config.presets import PIPELINE, load_preset
 from soundini.method.prior import Prior
-from soundini.method.schedule import NoiseSchedule, Transition, plan_transitions, respace
-from soundini.sampling.pipeline.cascade import FEWEST_STEPS, split_steps
+from soundini.method.schedule import NoiseSchedule, respace
+from soundini.models.packs.pack import ModelPack
 from soundini.sampling.pipeline.config import PipelineConfig
 from soundini.sampling.pipeline.tunings import Refinement, Tuning
 
-GROWTH = 1.8
-"""Factor on the sides in the second stage."""
+FINE_SCALE = 1.8
+"""Sides of the second stage, relative to those of the first."""
+_FINE_STEPS = 0.43
+"""Its number of steps, likewise."""
+_FINE_NOISE = 0.56
+"""Its first noise level, likewise."""
+_FINE_ZOOM = 0.7
+"""Factor on the part of the region that each of its views shows to CLIP."""
+_MIN_STEPS_OF_TWO_STAGES = 6
 _GUIDED_UNTIL = 0.32
 """Share of its first timestep below which a single stage is not guided. The small variance there hides the gradient."""
-_LEAST_SIGNAL = 5e-4
-"""ᾱ below which only DDPM is guided. The other steps divide the shift by its root."""
-_ZOOM = 0.7
-"""Factor on the side of the second stage's local views."""
-_PATCH = 32
-"""Side in pixels of the patches into which CLIP cuts a view."""
-_USUAL_STEPS = load_preset(PIPELINE).sampling.steps
+_MIN_GUIDED_ABAR = 5e-4
+"""Below this ᾱ only DDPM is guided. The other kinds of step divide the guidance by its root."""
+_CLIP_PATCH_PIXELS = 32
+_PRESET_STEPS = load_preset(PIPELINE).sampling.steps
+
+# The unit of these costs is the time in which one pixel passes CLIP in float32.
+BFLOAT16_COST = 0.3
+_CLIP_WEIGHTS_COST = 25_000
+"""Reading CLIP's weights, once in each step."""
+_PRIOR_COST = 5.4
+"""One pixel in a U-Net of ten million weights."""
+_SLIM_PRIOR_COST = 0.6
+"""One pixel in the slim prior, with the warps of the aids."""
 
 
 @dataclass(frozen=True)
@@ -32,14 +49,15 @@ class PipelineStage:
     """Sampling at one size.
 
     Args:
-        first: number of the steps before it.
-        gains: the factor on the gradient in each step.
-        is_exact: whether the gradient passes the U-Net. Otherwise ε_θ counts as constant.
+        steps: the timestep of each step, the noisiest first.
+        gains: the factor on the gradient in each step. A step with 0 computes no gradient.
+        first: the number of steps in earlier stages.
+        is_exact: whether the gradient passes through the U-Net. Otherwise ε_θ counts as constant.
     """
 
     config: PipelineConfig
     size: tuple[int, int]
-    steps: list[Transition]
+    steps: list[int]
     gains: list[float]
     first: int = 0
     is_exact: bool = True
@@ -47,6 +65,19 @@ class PipelineStage:
     @property
     def stop(self) -> int:
         return self.first + len(self.steps)
+
+    def step_costs(self, frames: int, guided: int, pack: ModelPack) -> np.ndarray:
+        """Estimate the time of each step, in pixels that pass CLIP both ways. A backward pass takes as long as a forward one.
+
+        Args:
+            guided: the number of frames whose gradient a step computes.
+        """
+        views, clip = self.config.views, BFLOAT16_COST if pack.rounds_guidance else 1
+        view_pixels = views.views * (views.size or pack.joint.image_size) ** 2
+        prior = (_SLIM_PRIOR_COST if pack.is_slim else _PRIOR_COST) * math.prod(self.size)
+        guidance = clip * (_CLIP_WEIGHTS_COST + 2 * guided * view_pixels)
+        guidance += guided * prior * self.is_exact
+        return (frames * prior + np.sign(self.gains) * guidance) / 2
 
 
 def plan_stages(
@@ -56,69 +87,83 @@ def plan_stages(
     size: tuple[int, int],
     tuning: Tuning,
 ) -> list[PipelineStage]:
-    """Plan one stage at the coarse size, and more if the settings ask for them and there are enough steps and pixels."""
+    """Plan one stage at the coarse size, or several up to ``size`` if the settings ask for that and have enough steps."""
     count = config.num_inference_steps
-    if config.second_stage and size != coarse and count >= 3 * len(tuning.stages) > 0:
-        return plan_refinements(prior, config, size, tuning.stages)
-    if not config.second_stage or count < FEWEST_STEPS or size == coarse:
-        steps = _plan_steps(prior, count, config.strength, 0)
-        gains = [float(_is_guided(prior, config, step, steps)) for step in steps]
-        return [PipelineStage(config, coarse, steps, gains, is_exact=config.exact_gradient)]
-    fine = _zoom_views(config, _ZOOM)
-    first, second = (_plan_steps(prior, *span) for span in split_steps(count, config.strength))
+    if config.second_stage and size != coarse:
+        if count >= 3 * len(tuning.stages) > 0:
+            return plan_refinements(prior, config, size, tuning.stages)
+        if count >= _MIN_STEPS_OF_TWO_STAGES:
+            return _plan_two_stages(prior, config, coarse, size)
+    steps = _choose_timesteps(prior, count, config.strength, 0)
+    gains = [float(_is_guided(prior, config, t, steps)) for t in steps]
+    return [PipelineStage(config, coarse, steps, gains, is_exact=config.exact_gradient)]
+
+
+def _is_guided(prior: Prior, config: PipelineConfig, t: int, steps: Sequence[int]) -> bool:
+    """Return whether a step of a single stage is guided. In the paper, all are."""
+    if config.step != "ddpm" and prior.schedule.abar(t) < _MIN_GUIDED_ABAR:
+        return False
+    if prior.is_latent and t == steps[-1]:  # no step would remove the traces of its gradient
+        return False
+    return t > _GUIDED_UNTIL * steps[0] or not (config.share_gradient and len(steps) > 3)
+
+
+def _plan_two_stages(
+    prior: Prior, config: PipelineConfig, coarse: tuple[int, int], size: tuple[int, int]
+) -> list[PipelineStage]:
+    total, level = config.num_inference_steps, config.strength
+    count, fine_level = 2 + round((total - 4) / (1 + _FINE_STEPS)), _FINE_NOISE * level
+    first = _choose_timesteps(prior, count, level, 0.25 * level)
+    second = _choose_timesteps(prior, total - count, fine_level, 0.14 * fine_level)
+    # The last step of a stage is not guided, because no step would remove the specks that guidance leaves.
+    gains = [1.0] * (len(first) - 1) + [0.0]
     # The losses are means, so a pixel of a larger frame gets less of their gradient.
-    # The last step of a stage is not guided, because no step would remove the specks that this leaves.
-    gains = [math.prod(size) / math.prod(coarse)] * (len(second) - 1) + [0.0]
+    fine_gains = [math.prod(size) / math.prod(coarse)] * (len(second) - 1) + [0.0]
+    fine = _zoom_views(config, _FINE_ZOOM)
     return [
-        PipelineStage(
-            config, coarse, first, [1.0] * (len(first) - 1) + [0.0], 0, config.exact_gradient
-        ),
-        PipelineStage(fine, size, second, gains, len(first), is_exact=False),
+        PipelineStage(config, coarse, first, gains, is_exact=config.exact_gradient),
+        PipelineStage(fine, size, second, fine_gains, len(first), is_exact=False),
     ]
 
 
-def _is_guided(
-    prior: Prior, config: PipelineConfig, step: Transition, steps: Sequence[Transition]
-) -> bool:
-    """Return whether a step of a single stage is guided. In the paper, all are."""
-    if config.step != "ddpm" and prior.schedule.abar(step.t) < _LEAST_SIGNAL:
-        return False
-    if prior.is_latent and step is steps[-1]:  # no step would remove the traces of its gradient
-        return False
-    return step.t > _GUIDED_UNTIL * steps[0].t or not (config.share_gradient and len(steps) > 3)
+def plan_refinements(
+    prior: Prior, config: PipelineConfig, size: tuple[int, int], refinements: Sequence[Refinement]
+) -> list[PipelineStage]:
+    """Plan the stages of a tuning that has its own."""
+    ends = config.num_inference_steps * np.cumsum([0, *(each.steps for each in refinements)])
+    stages: list[PipelineStage] = []
+    for each, count in zip(refinements, np.diff(ends.round()).astype(int).tolist(), strict=True):
+        height, width = (round_side(each.scale * side, prior.stride) for side in size)
+        levels = (config.strength * level for level in each.levels)
+        steps = _choose_timesteps(prior, max(1, count), *levels)
+        patches = math.ceil(each.view_side * config.views.size / _CLIP_PATCH_PIXELS)
+        settings = _zoom_views(config, each.zoom).replace(
+            views__views=math.ceil(each.views * config.views.views),
+            views__size=_CLIP_PATCH_PIXELS * patches,
+        )
+        gain, guided = each.gain * math.sqrt(height * width) / 100, int(each.guided * len(steps))
+        gains = [gain * (i < max(1, guided)) for i in range(len(steps))]
+        first = stages[-1].stop if stages else 0
+        stages.append(
+            PipelineStage(settings, (height, width), steps, gains, first, config.exact_gradient)
+        )
+    return stages
 
 
 def with_steps_for(tuning: Tuning, config: PipelineConfig) -> PipelineConfig:
     """Give a tuning its own number of steps, if the settings still have that of the preset."""
-    is_open = config.second_stage and config.num_inference_steps == _USUAL_STEPS
-    return (
-        config.replace(num_inference_steps=tuning.more_steps * _USUAL_STEPS) if is_open else config
-    )
+    if config.second_stage and config.num_inference_steps == _PRESET_STEPS:
+        return config.replace(num_inference_steps=tuning.step_factor * _PRESET_STEPS)
+    return config
 
 
-def plan_refinements(
-    prior: Prior, config: PipelineConfig, size: tuple[int, int], planned: Sequence[Refinement]
-) -> list[PipelineStage]:
-    ends = config.num_inference_steps * np.cumsum([0, *(each.steps for each in planned)])
-    stages: list[PipelineStage] = []
-    for each, count in zip(planned, np.diff(ends.round()).astype(int).tolist(), strict=True):
-        height, width = (round_side(each.scale * side, prior.stride) for side in size)
-        steps = _plan_steps(
-            prior, max(1, count), *(config.strength * level for level in each.levels)
-        )
-        own = _zoom_views(config, each.zoom).replace(
-            views__views=math.ceil(each.views * config.views.views),
-            views__size=_PATCH * math.ceil(each.view_side * config.views.size / _PATCH),
-        )
-        gain, guided = each.gain * math.sqrt(height * width) / 100, int(each.guided * len(steps))
-        gains = [gain * (i < max(1, guided)) for i in range(len(steps))]
-        first = sum(len(x.steps) for x in stages)
-        stages.append(PipelineStage(own, (height, width), steps, gains, first, own.exact_gradient))
-    return stages
+def gradient_share(stages: list[PipelineStage]) -> float:
+    """Return the largest area at which the gradient passes the U-Net, relative to that of the last stage."""
+    return max(math.prod(x.size) * x.is_exact for x in stages) / math.prod(stages[-1].size)
 
 
-def _plan_steps(prior: Prior, count: int, level: float, last_level: float) -> list[Transition]:
-    """Spread steps evenly between two noise levels.
+def _choose_timesteps(prior: Prior, count: int, level: float, last_level: float) -> list[int]:
+    """Spread timesteps evenly between two noise levels, the noisiest first.
 
     A level is a share of the cosine schedule, and any other schedule gets its timesteps with the same ᾱ. A run over all
     levels is spaced evenly in the prior's own timesteps, as in the paper. A prior of latents takes its own
@@ -126,16 +171,11 @@ def _plan_steps(prior: Prior, count: int, level: float, last_level: float) -> li
     """
     cosine, total = NoiseSchedule.cosine(), prior.schedule.num_timesteps
     if prior.is_latent or (level, last_level) == (1, 0):
-        return plan_transitions(prior.timesteps(count, *prior.schedule.span(level, last_level)))
+        return prior.timesteps(count, *prior.schedule.span(level, last_level))[::-1]
     start, last = cosine.span(level, last_level)
     wanted = (cosine.abar(last + t) for t in respace(start - last, min(count, start - last)))
     offered = prior.timesteps(total, total)
-    return plan_transitions(sorted({prior.schedule.nearest(abar, offered) for abar in wanted}))
-
-
-def gradient_share(stages: list[PipelineStage]) -> float:
-    """Return the largest area at which the gradient passes the U-Net, relative to that of the last stage."""
-    return max(math.prod(x.size) * x.is_exact for x in stages) / math.prod(stages[-1].size)
+    return sorted({prior.schedule.nearest(abar, offered) for abar in wanted}, reverse=True)
 
 
 def _zoom_views(config: PipelineConfig, zoom: float) -> PipelineConfig:

@@ -1,5 +1,10 @@
-"""What the aids make of the sound at each frame: its target, its colour, and its tuning."""
+"""Turn the sound of each frame into what sampling needs: a target embedding, a starting colour, and a tuning.
 
+A *look* describes what is shown for a class of sound, and a *tuning* (``tunings.py``) says how that is sampled. The sound's
+*force* runs from −1 in its softest moments to 1 in its loudest.
+"""
+
+from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 
 import numpy as np
@@ -11,24 +16,27 @@ from soundini.models.joint.looks import BOLT
 from soundini.models.joint.palette import Palette
 from soundini.models.packs.pack import ModelPack
 from soundini.sampling.pipeline.config import PipelineConfig
-from soundini.sampling.pipeline.targets import by_force, cool_targets
+from soundini.sampling.pipeline.targets import cool_explosions, follow_force
 from soundini.sampling.pipeline.tunings import TUNINGS, Tuning, tunings_of
 from soundini.sound.hearing.said import CROSS_FADE
-from soundini.sound.hearing.table import Look, SoundClass
+from soundini.sound.hearing.table import SoundClass
 from soundini.sound.track.dynamics import STRIKING, Dynamics
 from soundini.sound.track.push import PACE
 
-TILE = 1.5
-"""Side of a look's tile, in which its velocity is given, as a multiple of the region's side."""
-_FLARE = (0.6, 1, 1.3)
-"""Factor on the size of flames in the softest, the usual and the loudest moments of their sound."""
-_FIRE_PACE = 0.55
-"""Share of the change in speed that flames take. That of a filmed campfire varies by less than a factor of 2."""
-_STORM, _CLOUDS = "dark storm clouds with lightning", "heavy dark grey rain clouds"
-_NO_BOLT = 0.25
+TILE_SIDE = 1.5
+"""The unit of length in which a look gives its velocity, in sides of the region."""
+_FLAME_SIZES = (0.6, 1, 1.3)
+"""Factors on the size of flames at a force of −1, 0 and 1."""
+_FIRE_PACE_SHARE = 0.55
+"""Share of the sound's change in speed that flames take. The speed of a filmed campfire varies by less than a factor of 2."""
+_STORM_PHRASE = "dark storm clouds with lightning"
+_CLOUDS_PHRASE = "heavy dark grey rain clouds"
+_AWAY_FROM_BOLT = 0.25
 """How far the target of clouds moves away from that of a bolt. CLIP would add lasting bolts to any dark sky."""
-_FLASH, _LONGEST_FRAME = 0.13, 1 / 3
-"""Seconds after a clap in which frames show its bolt. The first frame always does, unless it lasts too long."""
+_BOLT_SECONDS = 0.13
+"""Time after an onset of thunder in which frames show its bolt."""
+_MAX_BOLT_FRAME_SECONDS = 1 / 3
+"""A frame that lasts longer shows no bolt."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,12 +48,12 @@ class Timeline:
         targets: the embeddings that guide the frames, ``[N, D]``.
         colours: from which they start, ``[N, 3]`` in [-1, 1].
         levels: how much of its region the edit fills, from 0 to 1.
-        shares: of each of :data:`TUNINGS`, which add up to 1.
-        is_onset: whether a frame is the first after a bang or a clap.
+        shares: the weight of each of :data:`TUNINGS`. They add up to 1 in each frame.
+        is_onset: whether a frame is the first after an onset of an explosion or of thunder.
         flashes: the brightness of lightning, from 0 to 1.
-        pace: the factor on the speed at which a picture renews itself.
+        pace: the factor on the speed at which the noise is renewed.
         prompts: what each frame shows in words, if the prior reads any.
-        is_corrected: whether the colours of what is sampled are corrected, see ``correct_colours``.
+        is_corrected: whether the sampled colours are corrected, see ``correct_colours``.
     """
 
     sound: Dynamics
@@ -64,25 +72,30 @@ class Timeline:
     def of(
         cls, sound: Dynamics, frames: np.ndarray, z: Tensor, pack: ModelPack, config: PipelineConfig
     ) -> Timeline:
-        """Read the looks of a sound. Without aids, all frames have one tuning, and their targets are ``z``."""
+        """Read the looks of a sound. Without aids, all frames have one tuning, and their targets are the embeddings ``z``."""
         tunings, targets = tunings_of(sound, config), z.cpu().clone()
-        if bursts := np.flatnonzero(tunings == "explosion").tolist():
-            targets[bursts] = cool_targets(pack, targets[bursts], sound[bursts])
+        if rows := np.flatnonzero(tunings == "explosion").tolist():
+            targets[rows] = cool_explosions(pack, targets[rows], sound[rows])
         colours = np.zeros((len(z), 3))
         if pack.has_looks and not all(look.colour for look in sound.look):
             colours = Palette.of(pack.looks, targets).colours.double().numpy()
         for row, look in enumerate(sound.look):
             if look.colour:
                 colours[row] = 2 * np.array(look.colour) - 1
-        is_hit = sound.is_hit.copy()
-        is_hit[0] |= sound.age[0] < sound.durations[0]
-        emphasis = np.array([TUNINGS[tuning].emphasis for tuning in tunings], np.float32)
-        if pack.has_looks and (rows := np.flatnonzero(emphasis).tolist()):
-            shifts = torch.from_numpy(emphasis[rows, None]) * pack.looks.distinct(targets[rows])
-            targets[rows] = F.normalize(targets[rows] + shifts)
         if pack.has_looks:
-            targets = by_force(pack.looks, targets, tunings, sound)
-        follows = np.where(tunings == "fire", _FIRE_PACE, ~np.isin(tunings, ("still", "explosion")))
+            emphasis = np.array([TUNINGS[name].emphasis for name in tunings], np.float32)
+            if rows := np.flatnonzero(emphasis).tolist():
+                shifts = torch.from_numpy(emphasis[rows, None]) * pack.looks.distinct(targets[rows])
+                targets[rows] = F.normalize(targets[rows] + shifts)
+            targets = follow_force(pack.looks, targets, tunings, sound)
+        is_onset = sound.is_hit.copy()
+        is_onset[0] |= sound.age[0] < sound.durations[0]
+        keeps_pace = np.isin(tunings, ("still", "explosion"))
+        pace_share = np.where(tunings == "fire", _FIRE_PACE_SHARE, ~keeps_pace)
+        reads_text = pack.denoiser.reads_text
+        prompts = [
+            x.phrases[0] if reads_text and isinstance(x, SoundClass) else "" for x in sound.look
+        ]
         return cls(
             sound=sound,
             frames=frames,
@@ -90,18 +103,16 @@ class Timeline:
             colours=colours,
             levels=(sound.level + sound.held) / 2,
             shares={name: 1.0 * (tunings == name) for name in TUNINGS},
-            is_onset=is_hit & np.isin(tunings, STRIKING),
+            is_onset=is_onset & np.isin(tunings, STRIKING),
             flashes=np.zeros(len(z)),
-            pace=1 + follows * (PACE**sound.force - 1),
-            prompts=np.array([_prompt(look) * pack.denoiser.reads_text for look in sound.look]),
+            pace=1 + pace_share * (PACE**sound.force - 1),
+            prompts=np.array(prompts),
             is_corrected=config.correct_colours,
         )
 
     def mix(self, setting: str) -> np.ndarray:
-        """Return a field of :class:`Tuning` for each frame."""
-        return np.sum(
-            [self.shares[n] * getattr(tuning, setting) for n, tuning in TUNINGS.items()], 0
-        )
+        """Return a field of :class:`Tuning` for each frame, weighted by the shares of the tunings."""
+        return np.sum([self.shares[name] * getattr(TUNINGS[name], setting) for name in TUNINGS], 0)
 
     @property
     def tuning(self) -> Tuning:
@@ -114,34 +125,34 @@ class Timeline:
         return self.shares["fire"] + self.shares["explosion"]
 
     @property
-    def flare(self) -> np.ndarray:
-        """The factor on the size of flames."""
-        return np.interp(self.sound.force, (-1, 0, 1), _FLARE)
+    def flame_sizes(self) -> np.ndarray:
+        """The factor by which the force of the sound scales the flames of each frame."""
+        return np.interp(self.sound.force, (-1, 0, 1), _FLAME_SIZES)
 
     @property
     def flame_seconds(self) -> np.ndarray:
-        """The seconds for which flames have risen."""
-        return self.sound.times + _FIRE_PACE * (self.sound.clock - self.sound.times)
+        """The seconds for which flames have risen. This clock runs faster while the sound is loud."""
+        return self.sound.times + _FIRE_PACE_SHARE * (self.sound.clock - self.sound.times)
 
     def select(self, rows: list[int]) -> Timeline:
-        """Return the timeline of some rows, each of which lasts until the next. They must include every onset between them."""
-        each = {n: x[rows] for n, x in vars(self).items() if isinstance(x, np.ndarray | Tensor)}
+        """Return the timeline of some frames, each of which lasts until the next. They must include every onset."""
+        arrays = {n: x[rows] for n, x in vars(self).items() if isinstance(x, np.ndarray | Tensor)}
         shares, sound = {name: share[rows] for name, share in self.shares.items()}, self.sound[rows]
         if len(gaps := np.diff(sound.times)):
             if np.ptp(gaps) < 1.1 * sound.durations.min():  # they differ only by rounding to frames
                 gaps[:] = gaps.mean()
             sound = replace(sound, durations=np.append(gaps, gaps[-1]))
-        return replace(self, sound=sound, shares=shares, **each)
+        return replace(self, sound=sound, shares=shares, **arrays)
 
     def loop_inputs_only(self) -> Timeline:
-        """Blank what only the start, a user's terms and compositing read, such as the loudness. The loop needs none of it."""
+        """Blank all that the denoising loop does not read, such as the loudness, so that a stored sample ignores it."""
         blank = np.zeros(len(self.frames))
         blanks = {each.name: blank for each in fields(Dynamics)}
         sound = replace(self.sound, **blanks | {"durations": self.sound.durations, "push": None})
         return replace(self, sound=sound, levels=blank)
 
     def cross_fade(self) -> Timeline:
-        """Let the tuning and the colour of a picture turn gradually into the next, unless an onset lies between them."""
+        """Let each tuning and colour turn gradually into the next, unless an onset lies between them."""
         times, onsets = self.sound.times, self.is_onset.cumsum()
         firsts = np.maximum(times.searchsorted(times - CROSS_FADE / 2), onsets.searchsorted(onsets))
 
@@ -151,29 +162,28 @@ class Timeline:
         shares = {name: faded(share) for name, share in self.shares.items()}
         return replace(self, shares=shares, colours=faded(self.colours))
 
-    def with_lightning(self, pack: ModelPack, seconds: float = _FLASH) -> Timeline:
-        """Move a storm's targets to a bolt at each clap and for some seconds after it, and to plain clouds otherwise."""
-        storm = self.shares["thunderstorm"]
+    def with_lightning(self, pack: ModelPack, seconds: float = _BOLT_SECONDS) -> Timeline:
+        """Move a storm's targets to a bolt at each onset and for some seconds after it, and to plain clouds otherwise."""
+        storm, age = self.shares["thunderstorm"], self.sound.age
         if not (storm.any() and pack.has_looks):
             return self
-        looks = pack.looks
-        lingers = (self.sound.age < seconds) & (self.is_onset.cumsum() > 0)
-        flashes = np.where(self.is_onset, 1, lingers * (1 - self.sound.age / _FLASH / 2))
-        flashes = flashes * (storm > 0.5) * (self.sound.durations <= _LONGEST_FRAME)
-        phrases = (_STORM, _CLOUDS, BOLT)
-        usual, clouds, bolt = looks.targets(torch.stack([looks.embed_words(p) for p in phrases]))
-        wanted = torch.where(
-            torch.from_numpy(flashes > 0)[:, None], bolt, clouds.lerp(bolt, -_NO_BOLT)
-        )
+        is_fading = (age < seconds) & (self.is_onset.cumsum() > 0)
+        flashes = np.where(self.is_onset, 1, is_fading * (1 - age / _BOLT_SECONDS / 2))
+        flashes = flashes * (storm > 0.5) * (self.sound.durations <= _MAX_BOLT_FRAME_SECONDS)
+        embeds = [pack.looks.embed_words(text) for text in (_STORM_PHRASE, _CLOUDS_PHRASE, BOLT)]
+        usual, clouds, bolt = pack.looks.targets(torch.stack(embeds))
+        has_bolt = torch.from_numpy(flashes > 0)[:, None]
+        wanted = torch.where(has_bolt, bolt, clouds.lerp(bolt, -_AWAY_FROM_BOLT))
         shift = torch.from_numpy(storm).float()[:, None] * (wanted - usual)
         targets = F.normalize(self.targets + shift.to(self.targets))
         return replace(self, targets=targets, flashes=flashes)
 
 
-def _prompt(look: Look) -> str:
-    return look.phrases[0] if isinstance(look, SoundClass) else ""
-
-
 def per_frame(values: np.ndarray, like: Tensor) -> Tensor:
     """Convert a number for each frame to ``[N, 1, 1, 1]``."""
     return torch.from_numpy(values.astype(np.float32)).to(like).view(-1, 1, 1, 1)
+
+
+def per_channel(values: Sequence[float], like: Tensor) -> Tensor:
+    """Convert a number for each channel, such as a colour, to ``[1, C, 1, 1]``."""
+    return like.new_tensor(values).view(1, -1, 1, 1)

@@ -1,6 +1,6 @@
-"""Sample the textures of materials.
+"""Sample the textures of materials, for the pack ``paper-cpu``. ``rendering/materials/`` paints them into the frames.
 
-A material is a repeating texture. A few hundred passes of CLIP are enough for one small picture, but not for every frame, and a
+A material is a repeating texture. A few hundred passes of CLIP are enough for one small image, but not for every frame, and a
 texture covers any camera move. The starting colour is found by a search, because with the gradient alone a fire may end up
 blue.
 

@@ -1,4 +1,8 @@
-"""The light prior: a Gaussian latent, which decodes to a texture. :mod:`soundini.rendering.materials.texture` describes it."""
+"""The prior of textures: a latent of unit Gaussian noise, whose exact denoiser needs no training, and its decoder.
+
+The latent is a pyramid of *levels* from fine to coarse. Two more cells set the mean colour (``tint``), and how the colour
+changes with the brightness (``toning``). :mod:`soundini.rendering.materials.texture` defines the layout.
+"""
 
 from dataclasses import dataclass
 from types import SimpleNamespace
@@ -12,15 +16,14 @@ from soundini.method.schedule import NoiseSchedule
 from soundini.models.priors.denoiser import UNetDenoiser
 from soundini.rendering.materials import texture
 from soundini.rendering.materials.texture import TINT, TONING, cells
+from soundini.sampling.pipeline.timeline import per_channel
 
-SWATCH_BRIGHTNESS = (-0.9, 0.0, 1.3)
-SWATCH_COLOURS = ((0.0, 0.0), (1.7, 0.0), (-1.2, -0.5), (0.4, -1.7), (0.6, 2.0))
+_SWATCH_BRIGHTNESS = (-0.9, 0.0, 1.3)
+_SWATCH_COLOURS = ((0.0, 0.0), (1.7, 0.0), (-1.2, -0.5), (0.4, -1.7), (0.6, 2.0))
 """Along the colour axes: grey, orange, blue, green and pink."""
-SWATCH_TONING = 0.5
-SWATCH_MOTTLE = 4.0
+_SWATCH_TONING = 0.5
+_SWATCH_NOISE = 4.0
 """Standard deviation of the noise in a swatch. CLIP makes little of a flat colour."""
-GUIDANCE_GAIN = 25.0
-"""Standard deviations by which guidance moves the predicted noise. They are many, because the prior knows no pictures."""
 
 
 class _UnitGaussian(nn.Module):
@@ -68,25 +71,25 @@ class MaterialDecoder:
         field = torch.zeros_like(levels[-1])
         for number, level in reversed(list(enumerate(levels))):
             chroma = texture.CHROMA[number]
-            scale = texture.DEVIATIONS[number] * _channels(latents, 1, chroma, chroma)
+            scale = texture.DEVIATIONS[number] * per_channel((1, chroma, chroma), latents)
             field = (field if field.shape == level.shape else _doubled(field)) + scale * level
         field = field - field.mean((2, 3), keepdim=True)
-        field = field + TONING * toning * _channels(latents, 0, 1, 1) * field[:, :1]
-        return 2 * _colours_of(field + tint * _channels(latents, *TINT)) - 1
+        field = field + TONING * toning * per_channel((0, 1, 1), latents) * field[:, :1]
+        return 2 * _colours_of(field + tint * per_channel(TINT, latents)) - 1
 
     def swatches(self, device: torch.device) -> tuple[Tensor, Tensor]:
-        """Return latents of plain colours that sampling may start from, and mottled pictures of them in [-1, 1]."""
+        """Return latents of plain colours that sampling may start from, and noisy images of them in [-1, 1]."""
         brightness, colour = torch.cartesian_prod(
-            torch.arange(len(SWATCH_BRIGHTNESS)), torch.arange(len(SWATCH_COLOURS))
+            torch.arange(len(_SWATCH_BRIGHTNESS)), torch.arange(len(_SWATCH_COLOURS))
         ).T
-        chroma = F.pad(torch.tensor(SWATCH_COLOURS)[colour], (1, 0))
-        mean = chroma + F.pad(torch.tensor(SWATCH_BRIGHTNESS)[brightness, None], (0, 2))
+        chroma = F.pad(torch.tensor(_SWATCH_COLOURS)[colour], (1, 0))
+        mean = chroma + F.pad(torch.tensor(_SWATCH_BRIGHTNESS)[brightness, None], (0, 2))
         latents = torch.zeros(len(mean), 3, *self.size)
         *levels, tint, toning = ((..., y, x) for y, x in cells(self.side))
         latents[tint] = (mean / torch.tensor(TINT))[..., None, None]
-        latents[toning] = (SWATCH_TONING * chroma / TONING)[..., None, None]
+        latents[toning] = (_SWATCH_TONING * chroma / TONING)[..., None, None]
         mottled = latents.clone()
-        noise = SWATCH_MOTTLE * gaussian(0, 0, 0, self.size)
+        noise = _SWATCH_NOISE * gaussian(0, 0, 0, self.size)
         for level in levels:
             mottled[:, 0][level] = noise[level]
         return latents.to(device), self(mottled.to(device))
@@ -96,9 +99,9 @@ class MaterialDecoder:
         equal = torch.zeros_like(gradient)
         *levels, tint, toning = ((..., y, x) for y, x in cells(self.side))
         for cell in levels:
-            equal[cell] = gradient[cell] / _size(gradient[cell], (2, 3))
+            equal[cell] = gradient[cell] / _rms(gradient[cell], (2, 3))
         for cell in (tint, toning):
-            equal[cell] = gradient[cell] / _size(gradient[cell], (1, 2, 3))
+            equal[cell] = gradient[cell] / _rms(gradient[cell], (1, 2, 3))
         return equal
 
 
@@ -114,12 +117,8 @@ def _colours_of(field: Tensor) -> Tensor:
     return torch.lerp(grey, colours, (colours.amax(1, keepdim=True) / texture.SHADOW).clamp(max=1))
 
 
-def _size(values: Tensor, over: tuple[int, ...]) -> Tensor:
+def _rms(values: Tensor, over: tuple[int, ...]) -> Tensor:
     return values.square().mean(over, keepdim=True).sqrt().clamp_min(1e-15)
-
-
-def _channels(like: Tensor, *values: float) -> Tensor:
-    return like.new_tensor(values).view(1, -1, 1, 1)
 
 
 def _doubled(tiles: Tensor) -> Tensor:

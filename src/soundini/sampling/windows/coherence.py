@@ -1,4 +1,8 @@
-"""Measure the warp error of an edit and of its source."""
+"""Measure flicker as the *warp error*: how much each frame differs from its neighbours once they are warped onto it.
+
+The measure follows Lai et al., ECCV 2018, but uses both directions and the L1 norm. A source has an error too, from sensor
+noise, blur and inexact flow. If its edit has a similar error, the edit flickers no more than the source.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -35,34 +39,22 @@ class WarpSums:
         return TemporalFigures(self.source / self.pairs, self.edited / self.pairs, self.pairs)
 
 
-def warp_sums(
-    source: Tensor,
-    edited: Tensor,
-    pairs: FlowPairs,
-    mask: Tensor,
-) -> WarpSums:
-    """Measure neighbouring frames.
-
-    Both videos are measured by the same flow, the source's, at the model's resolution, inside the mask and where
-    nothing is occluded.
+def warp_sums(source: Tensor, edited: Tensor, pairs: FlowPairs, mask: Tensor) -> WarpSums:
+    """Measure both videos by the flow of the source, inside the mask. Pairs without a visible pixel there do not count.
 
     Shape:
-        ``source``, ``edited``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``pairs``: of ``T - 1`` pairs.
+        ``source``, ``edited``: ``[T, 3, H, W]`` in [-1, 1]; ``mask``: ``[T, 1, H, W]``; ``pairs``: of ``T - 1`` pairs.
     """
     if len(source) < 2:
         return WarpSums()
-    seen = torch.cat(_weights(pairs, mask), 1).sum((1, 2, 3)) > 0
-    return WarpSums(
-        float(warp_error(source, pairs, mask)[seen].sum()),
-        float(warp_error(edited, pairs, mask)[seen].sum()),
-        int(torch.count_nonzero(seen)),
-    )
+    before, after = (warp_errors(frames, pairs, mask) for frames in (source, edited))
+    return WarpSums(float(before.sum()), float(after.sum()), len(before))
 
 
 def measure_frames(
     sources: Sequence[np.ndarray], edits: Sequence[np.ndarray], masks: Sequence[np.ndarray]
 ) -> TemporalFigures | None:
-    """Measure small native frames, see :func:`warp_sums`."""
+    """Measure small ``uint8`` frames, with the flow that DIS finds in the source."""
     height, width = masks[0].shape
     whole = Box(0, 0, width, height), (height, width)
     source = to_model(sources, *whole)
@@ -70,47 +62,19 @@ def measure_frames(
     return warp_sums(source, to_model(edits, *whole), pairs, mask_to_model(masks, *whole)).figures()
 
 
-def warp_error(
-    frames: Tensor,
-    pairs: FlowPairs,
-    mask: Tensor | None = None,
-) -> Tensor:
-    """Measure how frames differ from their warped neighbours.
+def warp_errors(frames: Tensor, pairs: FlowPairs, mask: Tensor) -> Tensor:
+    """Return the warp error, from 0 to 2, of each pair that has visible pixels inside the mask.
 
     For pair i this is ``mean |x_{i+1}(p + flow_fwd(p)) - x_i(p)|`` over the visible pixels p of frame i, averaged with the error
-    in the other direction. A direction without visible pixels is ignored. The measure follows Lai et al., ECCV 2018, but uses
-    both directions and the L1 norm.
-
-    To compare an edit with its source, use the pairs of the source for both. The source has an error too, from sensor noise,
-    blur and inexact flow. If the edit has a similar error, it flickers no more than its source.
-
-    Args:
-        frames: frames in [-1, 1]. The error is in the same units, 0 to 2.
-        mask: weight of each pixel, or None for the whole frame.
-
-    Shape:
-        ``frames``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; returns ``[T-1]``, 0 for pairs without visible pixels.
+    in the other direction. A direction without visible pixels is ignored.
     """
-
-    def difference(flow: Tensor, source: slice, target: slice) -> Tensor:
-        return (warp(frames[target], flow) - frames[source]).abs().mean(dim=1, keepdim=True)
-
-    def one_direction(direction: int) -> tuple[Tensor, Tensor]:
-        flow, _, source, target = pairs.directions()[direction]
-        error = difference(flow, source, target)
-        weight = _weights(pairs, mask)[direction]
-        area = weight.sum(dim=(1, 2, 3))
-        # torch.where, because the error of an occluded pixel may be infinite or NaN
-        total = torch.where(weight > 0, error * weight, 0).sum(dim=(1, 2, 3))
-        return total / torch.where(area > 0, area, 1), (area > 0).to(error.dtype)
-
-    mean_fwd, is_visible_fwd = one_direction(0)
-    mean_bwd, is_visible_bwd = one_direction(1)
-    return (mean_fwd + mean_bwd) / (is_visible_fwd + is_visible_bwd).clamp(min=1)
-
-
-def _weights(pairs: FlowPairs, mask: Tensor | None) -> list[Tensor]:
-    return [
-        visible if mask is None else visible * mask[source]
-        for _, visible, source, _ in pairs.directions()
-    ]
+    errors, directions = frames.new_zeros(len(pairs)), frames.new_zeros(len(pairs))
+    for flow, visible, here, there in pairs.directions():
+        difference = (warp(frames[there], flow) - frames[here]).abs().mean(1, keepdim=True)
+        weight = visible * mask[here]
+        area = weight.sum((1, 2, 3))
+        # torch.where, because the difference of an occluded pixel may be infinite or NaN
+        total = torch.where(weight > 0, difference * weight, 0).sum((1, 2, 3))
+        errors += total / torch.where(area > 0, area, 1)
+        directions += area > 0
+    return (errors / directions)[directions > 0]

@@ -1,8 +1,7 @@
-"""Hold the frames of a window while it is sampled."""
+"""Keep the full-size frames of a window in little memory while the window is sampled."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import overload
 
 import cv2
 import numpy as np
@@ -11,9 +10,9 @@ from soundini.rendering.compositing.stream import Frame
 
 
 class HeldFrames(Sequence[Frame]):
-    """Frames that can be let go one by one.
+    """A list of frames that can be freed one by one. It cannot be sliced.
 
-    Their masks wait as bytes, in the levels of a stored mask. As floats they would be larger than the pictures.
+    The masks are kept as bytes, which is as precise as a stored mask. As floats they would be larger than the frames.
     """
 
     def __init__(self) -> None:
@@ -23,13 +22,13 @@ class HeldFrames(Sequence[Frame]):
         self._count = 0
 
     def append(self, frame: Frame) -> None:
-        if frame.mask is not self._last_mask:
+        if frame.mask is not self._last_mask:  # many frames often share one mask
             self._last_mask, self._levels = frame.mask, cv2.convertScaleAbs(frame.mask, alpha=255)
         self._frames[self._count] = replace(frame, mask=self._levels)
         self._count += 1
 
     def releasing(self, rendered: Iterator[Frame]) -> Iterator[Frame]:
-        """Pass on the edit of each frame, and let go of the frame."""
+        """Yield the edited frames, and free each original as its edit is taken."""
         for i, frame in enumerate(rendered):
             del self._frames[i]
             yield frame
@@ -37,12 +36,6 @@ class HeldFrames(Sequence[Frame]):
     def __len__(self) -> int:
         return self._count
 
-    @overload
-    def __getitem__(self, index: int) -> Frame: ...
-    @overload
-    def __getitem__(self, index: slice) -> list[Frame]: ...
-    def __getitem__(self, index: int | slice) -> Frame | list[Frame]:
-        if isinstance(index, slice):
-            return [self[i] for i in range(self._count)[index]]
+    def __getitem__(self, index: int) -> Frame:  # pyright: ignore[reportIncompatibleMethodOverride]
         frame = self._frames[range(self._count)[index]]
         return replace(frame, mask=np.divide(frame.mask, 255, dtype=np.float32))

@@ -1,8 +1,7 @@
-"""Make the frames between sampled keyframes."""
+"""Interpolate the frames between sampled keyframes, by warping both neighbours along the optical flow and mixing them."""
 
 from collections.abc import Collection, Iterator, Sequence
-from functools import reduce
-from itertools import islice, pairwise
+from itertools import pairwise
 
 import torch
 from torch import Tensor
@@ -12,109 +11,96 @@ from soundini.method.flow import FlowEstimator, FlowPairs, estimate_pairs
 from soundini.method.warp import inside, warp
 from soundini.models.flow.smoothing import smooth_flow
 
-_UNCOVERED = 1e-3
+_UNCOVERED_WEIGHT = 1e-3
 """Weight of a keyframe where it shows nothing. It only counts where the other shows nothing either."""
-_RESTORED = 1.5
-"""Largest gain on the detail of a mix. That of two unrelated pictures needs the root of 2."""
-_HANDOVER = 0.02
-"""Width over which one keyframe takes over where the other ends, as a fraction of the longer side."""
-_BANDS = (0.005, 0.02, 0.1)
-"""Deviations of the blurs between bands of detail, in the same unit."""
+_MAX_DETAIL_GAIN = 1.5
+"""A mix of two unrelated images needs the root of 2."""
+_FEATHER = 0.02
+"""Width over which one keyframe takes over where the other ends, as a share of the longer side."""
+_DETAIL_BLURS = (0.005, 0.02)
+"""Standard deviations of the blurs that separate two bands of fine detail, in the same unit."""
 
 
-def morph_layers(
+def frames_between(
     keyframes: Tensor,
     rows: Sequence[int],
-    sudden: Collection[int],
+    onsets: Collection[int],
     motion: FlowPairs,
     flow: FlowEstimator,
 ) -> Iterator[tuple[int, Tensor]]:
-    """Yield the row and the layer of each frame that is no keyframe.
+    """Yield the index and the image ``[3, H, W]`` of each frame that is no keyframe.
 
     Args:
-        keyframes: ``[K, 5, H, W]``: the premultiplied colour, the gain or the alpha, and the cover.
+        keyframes: ``[K, 4, H, W]``: the colour, and 1 where it was sampled.
+        rows: the index of each keyframe among all frames.
+        onsets: the keyframes that must not show before their time. The frames before one come from the earlier keyframe alone.
+        motion: the flow between all frames.
+        flow: estimates how the keyframes have moved beyond ``motion``.
     """
     layers, count = keyframes.split(1), len(motion) + 1
-    contrasts = torch.stack([*map(contrast_of, islice(bands_of(keyframes[:, :3]), 2))])
-    for k, (start, end) in enumerate(zip(rows, [*rows[1:], count], strict=True)):
-        morph = None
-        backs = paths(motion, min(end, count - 1), start)
-        aheads = paths(motion, start, min(end, count - 1))
-        if start + 1 < end < count and end not in sudden:
-            morph = _morph(layers[k], layers[k + 1], backs[end], flow)
+    contrasts = torch.stack([*map(_contrast, _detail_bands(keyframes[:, :3]))])
+    for k, (start, end) in enumerate(pairwise([*rows, count])):
+        to_start = _chain_flows(motion, min(end, count - 1), start)
+        if end in (start + 1, count) or end in onsets:
+            for i in range(start + 1, end):
+                yield i, warp(layers[k], to_start[i], "bicubic")[0, :3]
+            continue
+        to_end = _chain_flows(motion, start, end)
+        residual = _residual_flow(layers[k], layers[k + 1], to_start[end], flow)
         for i in range(start + 1, end):
-            back = backs[i]
-            if morph is None:
-                layer = _warped(layers[k], back)
-            else:
-                share = (i - start) / (end - start)
-                earlier, was_there = _carried(layers[k], back + share * morph)
-                ahead = aheads[i] - (1 - share) * morph
-                later, is_there = _carried(layers[k + 1], ahead)
-                weight = share * is_there / (share * is_there + (1 - share) * was_there)
-                layer = torch.lerp(earlier, later, weight)
-                layer[:, :3] = _restored(
-                    layer[:, :3], contrasts[:, k].lerp(contrasts[:, k + 1], share)
-                )
-            yield i, layer
+            share = (i - start) / (end - start)
+            earlier, earlier_weight = _warp_keyframe(layers[k], to_start[i] + share * residual)
+            later, later_weight = _warp_keyframe(layers[k + 1], to_end[i] - (1 - share) * residual)
+            weight = share * later_weight / (share * later_weight + (1 - share) * earlier_weight)
+            wanted = contrasts[:, k].lerp(contrasts[:, k + 1], share)
+            yield i, _restore_detail(torch.lerp(earlier, later, weight), wanted)[0]
 
 
-def _morph(earlier: Tensor, later: Tensor, back: Tensor, flow: FlowEstimator) -> Tensor:
-    """Return the residual flow from one layer to the one before, beyond ``back``. An empty layer has none."""
-    pairs = estimate_pairs(torch.cat([later, warp(earlier, back)])[:, :3], flow)
-    residual = smooth_flow(pairs.flow_fwd, later[:, :3], pairs.visible_fwd * later[:, 4:])
-    return residual * torch.minimum(earlier[:, 4:].max(), later[:, 4:].max())
+def keyframe_pairs(pairs: FlowPairs, rows: Sequence[int]) -> FlowPairs:
+    """Chain the flow between all frames into the flow between the keyframes in some rows."""
+    forward = [_chain_flows(pairs, a, b)[a] for a, b in pairwise(rows)]
+    backward = [_chain_flows(pairs, b, a)[b] for a, b in pairwise(rows)]
+    empty = pairs.flow_fwd[:0]
+    return FlowPairs.unoccluded(torch.cat([empty, *forward]), torch.cat([empty, *backward]))
 
 
-def _restored(colours: Tensor, contrasts: Tensor) -> Tensor:
+def _chain_flows(pairs: FlowPairs, start: int, end: int) -> dict[int, Tensor]:
+    """Return the flow ``[1, 2, H, W]`` to the frame ``end`` from each frame between it and ``start``, in either direction."""
+    total = pairs.flow_fwd.new_zeros(1, *pairs.flow_fwd.shape[1:])
+    flows = {end: total}
+    for i in range(end - 1, start - 1, -1) if start < end else range(end + 1, start + 1):
+        step = (pairs.flow_fwd[i] if start < end else pairs.flow_bwd[i - 1])[None]
+        total = flows[i] = step + warp(total, step)
+    return flows
+
+
+def _residual_flow(earlier: Tensor, later: Tensor, expected: Tensor, flow: FlowEstimator) -> Tensor:
+    """Return the flow from a keyframe to the one before that ``expected`` does not explain. An empty keyframe has none."""
+    pairs = estimate_pairs(torch.cat([later, warp(earlier, expected)])[:, :3], flow)
+    residual = smooth_flow(pairs.flow_fwd, later[:, :3], pairs.visible_fwd * later[:, 3:])
+    return residual * torch.minimum(earlier[:, 3:].max(), later[:, 3:].max())
+
+
+def _warp_keyframe(layer: Tensor, flow: Tensor) -> tuple[Tensor, Tensor]:
+    """Return the warped colours, and a weight that falls softly to nothing where they end."""
+    colours, cover = warp(layer, flow, "bicubic").split(3, 1)
+    cover = cover.clamp(0, 1) * inside(flow)
+    return colours, cover * blurred(cover, _FEATHER * max(flow.shape[-2:])) ** 4 + _UNCOVERED_WEIGHT
+
+
+def _restore_detail(colours: Tensor, contrasts: Tensor) -> Tensor:
     """Restore the fine detail that a cross-fade averages away, up to the contrast that each band has in the keyframes."""
-    for wanted, band in zip(contrasts, bands_of(colours), strict=False):
-        colours = colours + band * ((wanted / contrast_of(band)).clamp(1, _RESTORED) - 1)
+    for wanted, band in zip(contrasts, _detail_bands(colours), strict=True):
+        colours = colours + band * ((wanted / _contrast(band)).clamp(1, _MAX_DETAIL_GAIN) - 1)
     return colours
 
 
-def _warped(layer: Tensor, flow: Tensor) -> Tensor:
-    moved = warp(layer, flow, "bicubic")
-    moved[:, 3:].clamp_(0, 1)
-    return moved
+def _detail_bands(images: Tensor) -> Iterator[Tensor]:
+    for width in _DETAIL_BLURS:
+        smooth = blurred(images, width * max(images.shape[-2:]))
+        yield images - smooth
+        images = smooth
 
 
-def _carried(layer: Tensor, flow: Tensor) -> tuple[Tensor, Tensor]:
-    """Warp a layer, and return it with a weight that falls softly to nothing where it ends."""
-    moved = _warped(layer, flow)
-    cover = moved[:, 4:] * inside(flow)
-    return moved, cover * blurred(cover, _HANDOVER * max(flow.shape[-2:])) ** 4 + _UNCOVERED
-
-
-def paths(pairs: FlowPairs, start: int, end: int) -> dict[int, Tensor]:
-    """Chain the flows of neighbours into those to one frame, ``end``, from each frame as far as ``start``: ``[1, 2, H, W]``."""
-    total = pairs.flow_fwd.new_zeros(1, *pairs.flow_fwd.shape[1:])
-    found = {end: total}
-    for i in range(end - 1, start - 1, -1) if start < end else range(end + 1, start + 1):
-        step = (pairs.flow_fwd[i] if start < end else pairs.flow_bwd[i - 1])[None]
-        total = found[i] = step + warp(total, step)
-    return found
-
-
-def path(pairs: FlowPairs, start: int, end: int) -> Tensor:
-    return paths(pairs, start, end)[start]
-
-
-def keyframe_pairs(pairs: FlowPairs, keyframes: Sequence[int]) -> FlowPairs:
-    each = (
-        FlowPairs.unoccluded(path(pairs, a, b), path(pairs, b, a)) for a, b in pairwise(keyframes)
-    )
-    return reduce(FlowPairs.followed_by, each, pairs.window(0, 1))
-
-
-def bands_of(layers: Tensor) -> Iterator[Tensor]:
-    """Split layers into bands that add up to them: the finest detail first, and their broad colours last."""
-    for width in _BANDS:
-        smooth = blurred(layers, width * max(layers.shape[-2:]))
-        yield layers - smooth
-        layers = smooth
-    yield layers
-
-
-def contrast_of(band: Tensor) -> Tensor:
+def _contrast(band: Tensor) -> Tensor:
     return band.std((2, 3), keepdim=True) + 1e-3

@@ -1,4 +1,8 @@
-"""The entries of a sampling plan, and the ways to split a video into their windows. This needs no torch."""
+"""The records of a sampling plan, and the ways to split a video into windows. Jobs store these records. This needs no torch.
+
+A *window* is a run of frames that is sampled together. Only its *keyframes* are sampled, and the others are interpolated. A *row*
+is the index of a frame within the edited part. ``sampling/README.md`` describes each :data:`Kind` of entry.
+"""
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,8 +15,6 @@ import numpy as np
 from soundini.base.boxes import Box
 from soundini.config.recipe import WindowConfig
 
-Span = tuple[int, int, list[int]]
-"""The start, the stop and the keyframes of a window."""
 Kind = Literal[
     "copy",
     "frame",
@@ -31,11 +33,11 @@ Kind = Literal[
 
 @dataclass(frozen=True)
 class Window:
-    """Frames ``start`` to ``stop - 1`` (of the edited part), edited in ``box``.
+    """The rows ``start`` to ``stop - 1``, which are edited in the crop ``box``.
 
     Args:
-        box: of the region in the native frame, or None if no frame of the window has a mask.
-        size: height and width of that box at the model.
+        box: in pixels of the video, or None if no frame of the window has a mask.
+        size: height and width at which the crop is sampled.
         keyframes: frames that are sampled, counted from ``start``, in rising order from 0; None for all.
     """
 
@@ -56,7 +58,7 @@ class Window:
 
     @property
     def sampled_rows(self) -> list[int]:
-        """The same, counted from the start of the edited part."""
+        """The rows of the frames that are sampled."""
         return [self.start + i for i in self.sampled]
 
 
@@ -67,12 +69,12 @@ class PlanEntry:
     Args:
         window: the frames that are made.
         kind: selects the renderer. The frames of a ``copy`` have no mask or no sound, and pass unchanged.
-        rows: the frames that are sampled, counted from the start of the edited part.
-        pictures: how many pictures are sampled for them.
+        rows: the frames that it samples, without one that it shares with its predecessor.
+        pictures: the number of images that it samples.
         predecessor: the position in the plan of the entry that it continues, which is the one before.
         noise_level: at which sampling starts, for a dry run; 1 stands for that of the recipe.
         settings: those that differ from the recipe, as arguments of its ``replace``.
-        is_draft: whether it is not shown, and only starts the next entry.
+        is_draft: whether it only samples an image that the next entry builds on, and edits no frame.
         fades_in: whether its frames cross-fade from the sound before.
     """
 
@@ -93,7 +95,7 @@ class PlanEntry:
 
     @property
     def is_layer(self) -> bool:
-        """Whether its picture is composited into each frame, and does not replace the window's box."""
+        """Whether it samples a layer of flames, in a crop of its own instead of the window's box."""
         return self.kind in ("fire", "explosion", "burning")
 
 
@@ -104,18 +106,23 @@ def split_frames(count: int, most: int) -> list[tuple[int, int]]:
     return [(a, b + 1) for a, b in pairwise(edges)]
 
 
-def within_shots(borders: Sequence[int], config: WindowConfig) -> Iterator[Span]:
-    """Yield windows that cross no cut, given the first frame of each shot and the number of frames.
+def within_shots(
+    borders: Sequence[int], config: WindowConfig
+) -> Iterator[tuple[int, int, list[int]]]:
+    """Yield the start, the stop and the keyframes of windows that cross no cut.
 
-    The keyframes of a shot are spread evenly, at most ``stride`` frames apart. Two of its windows share one.
+    The keyframes of a shot are spread evenly, at most ``stride`` frames apart. Neighbouring windows share one.
+
+    Args:
+        borders: the first row of each shot, and the number of frames.
     """
     gaps = max(1, config.frames - 1)
     for first, stop in pairwise(borders):
         length = stop - 1 - first
         count = gaps * max(1, -(-length // (gaps * config.stride)))
-        places = [first + round(i * length / count) for i in range(count + 1)]
+        rows = [first + round(i * length / count) for i in range(count + 1)]
         for i in range(0, count, gaps):
-            yield places[i], places[i + gaps] + 1, sorted(set(places[i : i + gaps + 1]))
+            yield rows[i], rows[i + gaps] + 1, sorted(set(rows[i : i + gaps + 1]))
 
 
 def stride_at(config: WindowConfig, frame_rate: float) -> int:
@@ -126,16 +133,16 @@ def stride_at(config: WindowConfig, frame_rate: float) -> int:
 
 
 def spread_keyframes(
-    first: int, stop: int, hits: Sequence[int], stride: int | np.ndarray
+    first: int, stop: int, onsets: Sequence[int], stride: int | np.ndarray
 ) -> list[int]:
-    """Return both ends of some frames, their hits, and frames evenly between that are at most a stride apart.
+    """Choose keyframes from ``first`` to ``stop - 1``: both ends, the onsets, and others that leave gaps of at most a stride.
 
     Args:
         stride: one for all frames, or one for each if their durations differ.
     """
-    places, steps = [first], 1 / np.resize(stride, stop)
-    for a, b in pairwise(sorted({first, stop - 1, *(i for i in hits if first < i < stop)})):
-        way = np.append(0, steps[a:b].cumsum())
-        even = np.linspace(0, way[-1], 1 + math.ceil(round(way[-1], 6)))
-        places += [a + round(x) for x in np.interp(even, way, range(len(way))).round(6)]
-    return sorted({*places})
+    rows, steps = [first], 1 / np.resize(stride, stop)
+    for a, b in pairwise(sorted({first, stop - 1, *(i for i in onsets if first < i < stop)})):
+        strides = np.append(0, steps[a:b].cumsum())  # how many lie between a and each frame
+        even = np.linspace(0, strides[-1], 1 + math.ceil(round(strides[-1], 6)))
+        rows += [a + round(x) for x in np.interp(even, strides, range(len(strides))).round(6)]
+    return sorted({*rows})

@@ -1,12 +1,16 @@
-"""Run a plan over a stream of frames: sample or load each entry, and composite it. One window is in memory at a time."""
+"""The base class of samplers, which edit a stream of frames by diffusion, with one window of frames in memory at a time.
+
+A sampler makes a *plan*, whose *entries* each say what to sample for one window. For each entry, a *renderer* prepares the
+inputs of the denoising loop, and composites its result into the frames. A *row* is the index of a frame within the edited part.
+"""
 
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from itertools import accumulate, chain
-from typing import Self
+from itertools import accumulate, chain, zip_longest
+from typing import Any, Self
 
 import numpy as np
 import torch
@@ -25,80 +29,74 @@ from soundini.sampling.methods.dispatch import applied, method_of
 from soundini.sampling.methods.method import FitStep, check_steps
 from soundini.sampling.windows.held import HeldFrames
 from soundini.sampling.windows.plan import PlanEntry, Window
-from soundini.sampling.windows.store import FinishedWindow, Progress, RunningWindow, WindowCache
+from soundini.sampling.windows.store import FinishedWindow, Progress, RunningWindow
+from soundini.sampling.windows.stored_sample import StoredSample
 
-TIDY_PIXELS = 50_000_000
-"""Number of edited pixels between two calls of :func:`return_memory`. A call after every small window is slow."""
-TIDY_VALUES = 2_000_000
-"""Number of values in a sample from which it is also called after each step. Such tensors leave wide gaps in the heap."""
-SINGLE_FRAMES = {"guidance__lambda_flow": 0, "guidance__lambda_directional": 0}
-"""Settings for frames that are not neighbours."""
-
-
-class Handover:
-    """The state that an entry hands on to the next. Each renderer has a subclass."""
+_PIXELS_BETWEEN_TRIMS = 50_000_000
+"""Edited pixels between two calls of :func:`return_memory`. A call after every small window would be slow."""
+_LARGE_SAMPLE_VALUES = 2_000_000
+"""From this size of a sample, memory is also returned after each step. Such tensors leave wide gaps in the heap."""
 
 
 @dataclass(frozen=True, eq=False)
-class WindowFrames:
+class WindowTask:
     """An entry of the plan, with its frames and what earlier entries have left for it.
 
     Args:
         shared: how many of the first frames the entry before has edited.
-        inherited: what the predecessor has handed on, or None.
-        outgoing: what the sound before has handed on, for an entry that fades in.
+        inherited: the state that its predecessor has handed on, or None.
+        outgoing: the last state of the sound before, for an entry that fades in.
         stored: what a resumed job holds of this entry.
     """
 
     entry: PlanEntry
     frames: Sequence[Frame]
-    shared: int
-    inherited: Handover | None
-    outgoing: Handover | None
-    stored: FinishedWindow | RunningWindow | None
-
-    @property
-    def window(self) -> Window:
-        return self.entry.window
+    shared: int = 0
+    inherited: object = None
+    outgoing: object = None
+    stored: FinishedWindow | RunningWindow | None = None
 
 
-class Renderer(ABC):
-    """Makes the frames of one entry, whose settings the plan decides. Each kind of entry has a class of its own."""
+class Renderer[S: Sampler](ABC):
+    """Makes the frames of one entry. Each kind of entry has a subclass.
+
+    Attributes:
+        seam: what the loop has recorded for the next window so far.
+    """
+
+    def __init__(self, sampler: S, task: WindowTask) -> None:
+        self.sampler, self.task, self.window = sampler, task, task.entry.window
+        self.seam = dict(task.stored.seam if task.stored else {})
 
     @abstractmethod
     def prepare(self) -> WindowInputs:
         """Return the inputs of the denoising loop."""
 
-    @property
-    def seam(self) -> Mapping[str, np.ndarray]:
-        """What the loop has recorded for the next entry so far."""
-        return {}
-
-    @property
-    def in_scene(self) -> Callable[[Tensor], tuple[int, np.ndarray]] | None:
-        """The function that shows a step's unfinished pictures in a frame of the video, if this kind has one."""
-        return None
-
+    @abstractmethod
     def finish(self, x: Tensor) -> FinishedWindow:
-        """Turn the result of that loop into what a job stores."""
-        return FinishedWindow(x.clamp(-1, 1).cpu().numpy())
+        """Turn the result of the loop into what a job stores."""
 
     @abstractmethod
-    def composite(self, finished: FinishedWindow) -> tuple[Iterable[Frame], Handover | None]:
-        """Return the edited frames, which may be rendered as they are taken, and what the next entry inherits after that."""
+    def composite(self, finished: FinishedWindow) -> tuple[Iterable[Frame], object]:
+        """Return the edited frames, which may be rendered lazily, and the state that the next entry inherits."""
+
+    def preview(self, x_hat: Tensor) -> tuple[int, np.ndarray]:
+        """Composite a step's unfinished images into one frame. Return its number in the video, and the frame."""
+        raise NotImplementedError("a texture is shown in no frame")
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class Sampler(ABC):
-    """The sampling of one sound's pass.
+    """Samples the edit for one sound.
 
     Args:
         recipe: the settings, with the changes that its method makes.
-        embeds: target of each frame, ``[T, D]``.
+        cues: the time, the shot and the state of the sound at each frame.
+        embeds: the target of each frame, ``[T, D]``.
         frame_size: height and width of the frames.
-        bounds: of the mask in each frame, once it is planned.
+        bounds: of the mask in each frame. They and ``windows`` are set by :meth:`planned`.
         stored_plan: the plan with which a job began. It takes the place of a new one.
-        terms: guidance terms in addition to the recipe's.
+        terms: a user's guidance terms, in addition to the recipe's.
     """
 
     pack: ModelPack
@@ -110,20 +108,6 @@ class Sampler(ABC):
     bounds: Sequence[Box | None] = ()
     stored_plan: Sequence[PlanEntry] = ()
     terms: tuple[OwnTerm, ...] = ()
-    _costs: dict[str, np.ndarray] = field(default_factory=dict, init=False)
-
-    @cached_property
-    def stride(self) -> int:
-        """Most frames from one that is sampled to the next."""
-        return self.recipe.window.stride
-
-    def guided_of(self, frames: int, row: int) -> int:
-        """Return how many sampled frames of a window at some row need their gradient in one step."""
-        return frames
-
-    def gradient_share(self, entry: PlanEntry) -> float:
-        """Return the share of a window's pixels at which the gradient passes the network."""
-        return 1.0
 
     @abstractmethod
     def split(self) -> list[Window]:
@@ -134,20 +118,7 @@ class Sampler(ABC):
         """Decide what is sampled in each window."""
 
     @abstractmethod
-    def renderer(self, batch: WindowFrames) -> Renderer: ...
-
-    def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> WindowCache | None:
-        """Return where an entry is kept for later edits, if it is."""
-        return None
-
-    @property
-    def is_storable(self) -> bool:
-        """Whether weight files and settings say all about it. A program's own objects may compute anything."""
-        pack = self.pack
-        modules = (type(each).__module__ for each in (pack.denoiser, pack.joint, pack.flow))
-        is_ours = all(name.startswith("soundini.") for name in modules)
-        is_named = all(x in pack.hashed or x.is_file() for x in pack.weight_files().values())
-        return is_ours and is_named and not (self.terms or pack.has_objects)
+    def renderer(self, task: WindowTask) -> Renderer[Any]: ...
 
     @abstractmethod
     def denoise(
@@ -155,17 +126,56 @@ class Sampler(ABC):
     ) -> Iterator[SamplingStep | FitStep]:
         """Sample a window, from the beginning or from a state."""
 
+    @abstractmethod
+    def step_costs(self, entry: PlanEntry) -> np.ndarray:
+        """Estimate the time of each step of an entry, in pixels that pass CLIP forwards and backwards."""
+
+    @abstractmethod
+    def at_strength(self, strength: np.ndarray) -> Self:
+        """Return the sampler of the same frames for a sound of another strength and without onsets, for an estimate."""
+
+    def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> StoredSample | None:
+        """Return where an entry's result is kept for later edits, or None if it is not kept."""
+        return None
+
+    def guided_of(self, frames: int, row: int) -> int:
+        """Return how many of the sampled frames of a window at some row need their gradient in one step."""
+        return frames
+
+    def gradient_share(self, entry: PlanEntry) -> float:
+        """Return the share of a window's pixels at which the gradient passes the network."""
+        return 1.0
+
+    @cached_property
+    def stride(self) -> int:
+        """Most frames from one that is sampled to the next."""
+        return self.recipe.window.stride
+
+    @property
+    def unweighted(self) -> set[str]:
+        """The losses that are reported although their weight is 0."""
+        return set()
+
+    @property
+    def is_storable(self) -> bool:
+        """Whether weight files and settings determine its results. A program's own objects may compute anything."""
+        pack = self.pack
+        modules = (type(each).__module__ for each in (pack.denoiser, pack.joint, pack.flow))
+        is_ours = all(name.startswith("soundini.") for name in modules)
+        has_files = all(x in pack.hashed or x.is_file() for x in pack.weight_files().values())
+        return is_ours and has_files and not (self.terms or pack.has_objects)
+
     @cached_property
     def plan(self) -> Sequence[PlanEntry]:
         return self.stored_plan or self.make_plan()
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
-        """Return the same sampling with other settings, and windows for them."""
-        chosen = replace(self, recipe=applied(recipe, self.pack), bounds=bounds)
-        return replace(chosen, windows=chosen.split())
+        """Return the sampler with other settings and masks, and with windows for them."""
+        changed = replace(self, recipe=applied(recipe, self.pack), bounds=bounds)
+        return replace(changed, windows=changed.split())
 
     def select(self, frames: list[int]) -> Self:
-        """Return the sampling of some frames, each by itself, in the box that it has in the whole."""
+        """Return the sampler of some rows, for a preview. Each is a window by itself, with the crop that it has in the whole."""
         boxes = [
             next((w.box for w in self.windows if w.box and w.start <= i < w.stop), None)
             for i in frames
@@ -173,40 +183,31 @@ class Sampler(ABC):
         size = next((w for w in self.windows if w.box), self.windows[0]).size
         return replace(
             self,
-            recipe=self.recipe.replace(**SINGLE_FRAMES),
+            recipe=self.recipe.replace(guidance__lambda_flow=0, guidance__lambda_directional=0),
             cues=self.cues[frames],
             embeds=self.embeds[frames],
             bounds=[self.bounds[i] for i in frames],
             windows=[Window(i, i, i + 1, box, size) for i, box in enumerate(boxes)],
         )
 
-    def at_strength(self, strength: np.ndarray) -> Self:
-        """Return the sampling of the same frames by a sound of another strength, and without hits, for an estimate."""
-        return replace(self, cues=replace(self.cues, strength=strength))
-
     @property
     def breaks(self) -> set[int]:
-        """The frames that begin another picture: after a cut, a silence or another sound."""
+        """The rows at which sampling starts anew: after a cut, a silence or another sound."""
         firsts = (each.window.start for each in self.plan if each.predecessor is None)
         return {*self.cues.shot_borders, *firsts}
-
-    @property
-    def unweighted(self) -> set[str]:
-        """The losses that are reported although their weight is 0."""
-        return set()
 
     def recipe_of(self, entry: PlanEntry) -> Recipe:
         return self.recipe.replace(**entry.settings) if entry.settings else self.recipe
 
     def size_of(self, entry: PlanEntry) -> tuple[int, int]:
-        """Return the size at which an entry is sampled. A fire or an explosion has that area, in the shape of its site."""
-        side = round_side(self.recipe_of(entry).region.size, self.pack.denoiser.stride)
+        """Return the size at which an entry is sampled. A fire or an explosion has that area, in a shape of its own."""
+        side = round_side(self.recipe.region.size, self.pack.denoiser.stride)
         return (side, side) if entry.is_layer else entry.window.size
 
     @property
     def size(self) -> tuple[int, int]:
         """The size at which the first entry that appears in the video is sampled."""
-        return self.size_of(next((k for k in self.plan if k.rows and not k.is_draft), self.plan[0]))
+        return self.size_of(next((x for x in self.plan if x.rows and not x.is_draft), self.plan[0]))
 
     def steps_of(self, entry: PlanEntry) -> int:
         return len(self.step_costs(entry))
@@ -217,170 +218,119 @@ class Sampler(ABC):
 
     @property
     def evaluations(self) -> int:
-        """Passes of one frame through the network. A picture that serves a whole window counts once."""
-        pictures = method_of(self.recipe).pictures
-        return sum(self.steps_of(each) * pictures(each.pictures) for each in self.plan)
-
-    @abstractmethod
-    def step_costs(self, entry: PlanEntry) -> np.ndarray:
-        """Return the time of each step of an entry, in the units of :mod:`~soundini.sampling.windows.step_costs`."""
+        """Passes of one frame through the network. An image that serves a whole window counts once."""
+        images = method_of(self.recipe).images
+        return sum(self.steps_of(each) * images(each.pictures) for each in self.plan)
 
     def run(self, stream: Stream, progress: Progress, first_window: int = 0) -> Stream:
         """Edit the frames, one entry of the plan after the other.
 
         Args:
-            first_window: number of the first entry in the store and in the events.
+            first_window: number of the first entry in the job's store and in the events.
         """
-        steps = _Steps(self, progress, first_window)
-        frames: list[Frame] = []
+        runner = _LoopRunner(self, progress, first_window)
+        overlap: list[Frame] = []  # frames that the next entry needs too
         inherited = outgoing = None
-        edited_until, pixels, is_early = 0, 0, False
-        for index, (entry, following) in enumerate(
-            zip(self.plan, [*self.plan[1:], None], strict=True)
-        ):
-            window, ready = entry.window, iter(frames)
+        edited_until, pixels, was_yielded = 0, 0, False
+        for index, (entry, following) in enumerate(zip_longest(self.plan, self.plan[1:])):
+            window, ready = entry.window, iter(overlap)
             if entry.predecessor is None:
                 inherited, outgoing = None, inherited
             if entry.kind != "copy":
                 held = HeldFrames()
-                for _ in range(max(len(window), len(frames))):
+                for _ in range(max(len(window), len(overlap))):
                     held.append(*(yield from take(chain(ready, stream), 1)))
-                shared, stored = max(0, edited_until - window.start), steps.load(index)
-                batch = WindowFrames(entry, held, shared, inherited, outgoing, stored)
-                renderer = self.renderer(batch)
-                finished = yield from steps.sample_unless_stored(index, renderer, stored)
+                shared = max(0, edited_until - window.start)
+                task = WindowTask(entry, held, shared, inherited, outgoing, runner.load(index))
+                renderer = self.renderer(task)
+                finished = yield from runner.finish(index, renderer)
                 rendered, inherited = renderer.composite(finished)
                 ready = held.releasing(iter(rendered))
                 edited_until = edited_until if entry.is_draft else window.stop
-                del batch, renderer, rendered  # they hold native frames, which are large
-            done = window.stop if following is None else following.window.start
-            for _ in range(window.start, done):
-                (last,) = yield from take(chain(ready, stream), 1)
-                pixels += last.mask.size
-                if not is_early:
-                    yield last
-                is_early = False
-            frames = [*ready]
-            if following and following.is_layer and edited_until > done and not is_early:
-                is_early = True
-                yield frames[0]  # the shared frame shows before the next window is sampled
-            if pixels > TIDY_PIXELS:
+                del task, renderer, rendered  # they hold full-size frames
+            stop = following.window.start if following else window.stop
+            for _ in range(window.start, stop):
+                (frame,) = yield from take(chain(ready, stream), 1)
+                pixels += frame.mask.size
+                if not was_yielded:
+                    yield frame
+                was_yielded = False
+            overlap = [*ready]
+            if following and following.is_layer and edited_until > stop and not was_yielded:
+                was_yielded = True
+                yield overlap[0]  # the shared frame need not wait for the next window's sampling
+            if pixels > _PIXELS_BETWEEN_TRIMS:
                 return_memory()
                 pixels = 0
         yield from stream
 
 
-class _InScene:
-    """Composites the preview of a step. An event that is kept, copied or pickled holds none of its window's frames."""
+class _LoopRunner:
+    """Runs the denoising loop for the entries of a plan, and stores and reports each step."""
 
-    def __init__(
-        self, composite: Callable[[Tensor], tuple[int, np.ndarray]], pictures: Tensor
-    ) -> None:
-        self._work = partial(composite, pictures)
-
-    def __call__(self) -> tuple[int, np.ndarray]:
-        if self._work is None:
-            raise RuntimeError("call in_scene before you ask for the next event")
-        return self._work()
-
-    def __reduce__(self) -> tuple[type, tuple[()]]:
-        return type(None), ()
-
-    def expire(self) -> None:
-        self._work = None
-
-
-@dataclass(frozen=True)
-class _Steps:
-    """Takes the steps of a plan's entries, and stores and reports them."""
-
-    sampler: Sampler
-    progress: Progress
-    first_window: int
-
-    @property
-    def _losses(self) -> Mapping[str, float]:
-        return self.progress.losses.get(self.first_window, {})
+    def __init__(self, sampler: Sampler, progress: Progress, first_window: int) -> None:
+        self.sampler, self.progress, self.first_window = sampler, progress, first_window
+        self.store = progress.store
 
     def load(self, index: int) -> FinishedWindow | RunningWindow | None:
-        store = self.progress.store
-        return None if store is None else store.load(self.first_window + index)
+        return None if self.store is None else self.store.load(self.first_window + index)
 
-    def sample_unless_stored(
-        self, index: int, renderer: Renderer, stored: FinishedWindow | RunningWindow | None
+    def finish(
+        self, index: int, renderer: Renderer[Any]
     ) -> Generator[EditEvent, None, FinishedWindow]:
-        progress, entry = self.progress, self.sampler.plan[index]
+        """Sample an entry, unless this job or an earlier edit has its result."""
+        sampler, entry, stored = self.sampler, renderer.task.entry, renderer.task.stored
         if isinstance(stored, FinishedWindow):
             finished = stored
         else:
-            finished = yield from self._sample(index, renderer, stored)
-        if finished is not stored and progress.store is not None:
-            progress.store.save(self.first_window + index, finished)
-        steps, idle = self.sampler.steps_of(entry), self.sampler.unweighted
-        progress.add(self.first_window, finished, steps, entry.canvas, idle)
+            inputs = renderer.prepare()
+            cache = sampler.cache_of(entry, inputs)
+            self.progress.sample_files.append(cache.file if cache else None)
+            if not (finished := cache.load_window() if cache else None):
+                finished = yield from self._sample(index, renderer, inputs, stored)
+                if cache:
+                    cache.save_window(finished)
+            if self.store is not None:
+                self.store.save(self.first_window + index, finished)
+        steps = sampler.steps_of(entry)
+        self.progress.add(self.first_window, finished, steps, entry.canvas, sampler.unweighted)
         return finished
 
     def _sample(
-        self, index: int, renderer: Renderer, running: RunningWindow | None
-    ) -> Generator[EditEvent, None, FinishedWindow]:
-        """Sample an entry, unless an earlier edit has sampled the same."""
-        sampler = self.sampler
-        inputs, recipe = renderer.prepare(), sampler.recipe_of(sampler.plan[index])
-        cache = sampler.cache_of(sampler.plan[index], inputs)
-        self.progress.sample_files.append(cache.file if cache else None)
-        if cache and (finished := cache.load_window()):
-            return finished
-        began = time.perf_counter() - (running.seconds if running else 0.0)
-        x, losses = yield from self._denoise(index, inputs, recipe, running, began, renderer)
-        finished = replace(renderer.finish(x), losses=losses, seconds=time.perf_counter() - began)
-        if cache:
-            cache.save_window(finished)
-        return finished
-
-    def _denoise(
         self,
         index: int,
+        renderer: Renderer[Any],
         inputs: WindowInputs,
-        recipe: Recipe,
         running: RunningWindow | None,
-        began: float,
-        renderer: Renderer,
-    ) -> Generator[EditEvent, None, tuple[Tensor, Mapping[str, float]]]:
-        """Take the steps from the beginning or from a stored state, and return the result and the losses."""
-        progress = self.progress
-        number = self.first_window + index
-        resumes = method_of(self.sampler.recipe).resumes
-        x = torch.empty(0)
-        losses = self._losses
-        done = progress.steps
-        state = None
-        if running is not None and resumes:
-            x = torch.from_numpy(running.x).to(self.sampler.pack.device)
-            state = SamplingState(running.index, x)
-            losses = running.losses
-            done += state.index
-        before = self._steps_before[index]
-        for step in check_steps(self.sampler.denoise(inputs, recipe, state)):
+    ) -> Generator[EditEvent, None, FinishedWindow]:
+        sampler, progress, entry = self.sampler, self.progress, renderer.task.entry
+        number, resumes = self.first_window + index, method_of(sampler.recipe).resumes
+        began = time.perf_counter() - (running.seconds if running else 0.0)
+        x, losses = torch.empty(0), progress.losses.get(self.first_window, {})
+        state, taken = None, 0
+        if running and resumes:
+            x, losses = torch.from_numpy(running.x).to(sampler.pack.device), running.losses
+            state, taken = SamplingState(running.index, x), running.index
+        for step in check_steps(sampler.denoise(inputs, sampler.recipe_of(entry), state)):
             if isinstance(step, FitStep):
                 yield FitStepDone(number, step.index + 1, step.total, _read_back(step.losses))
                 continue
-            x = step.x
-            done += 1
-            if x.numel() > TIDY_VALUES:
+            x, losses, taken = step.x, _read_back(step.diagnostics) or losses, taken + 1
+            if x.numel() > _LARGE_SAMPLE_VALUES:
                 return_memory()
-            losses = _read_back(step.diagnostics) or losses
-            if resumes and progress.store is not None:
-                progress.store.save(
-                    number, replace(_running(step.state, losses, began), seam={**renderer.seam})
-                )
-            progress.lags[self.first_window] = self._lags[before + done - progress.steps]
+            if resumes and self.store is not None:
+                seconds, values = time.perf_counter() - began, x.numpy(force=True)
+                running = RunningWindow(step.index + 1, values, losses, seconds, {**renderer.seam})
+                self.store.save(number, running)
+            done = progress.steps + taken
+            progress.lags[self.first_window] = self._lags[self._steps_before[index] + taken]
             share = (done - sum(progress.lags.values())) / max(1, progress.total)
-            preview = _preview(step.pred_xstart)
-            in_scene = renderer.in_scene and _InScene(renderer.in_scene, step.pred_xstart)
-            yield StepDone(number, done, progress.total, losses, preview, share, in_scene)
-            if in_scene:
-                in_scene.expire()
-        return x, losses
+            thumbnail = to_bytes(step.pred_xstart[len(step.pred_xstart) // 2])
+            preview = _Preview(partial(renderer.preview, step.pred_xstart))
+            in_scene = None if entry.kind == "texture" else preview
+            yield StepDone(number, done, progress.total, losses, thumbnail, share, in_scene)
+            preview.render = None
+        return replace(renderer.finish(x), losses=losses, seconds=time.perf_counter() - began)
 
     @cached_property
     def _steps_before(self) -> list[int]:
@@ -388,23 +338,32 @@ class _Steps:
 
     @cached_property
     def _lags(self) -> list[float]:
-        """How much each count of steps overstates the work done, since some steps are quicker than others."""
+        """By how many steps each count of steps overstates the work done, since some steps are quicker than others."""
         work = np.cumsum(np.concatenate([[0], *map(self.sampler.step_costs, self.sampler.plan)]))
         return (np.arange(len(work)) - work / work[-1] * (len(work) - 1)).tolist()
 
 
-def _running(state: SamplingState, losses: Mapping[str, float], began: float) -> RunningWindow:
-    x = state.x.detach().cpu().numpy()
-    return RunningWindow(state.index, x, losses, time.perf_counter() - began)
+@dataclass(eq=False)
+class _Preview:
+    """``StepDone.in_scene``. It expires with the next step and pickles as None, so that a kept event holds no frames."""
+
+    render: Callable[[], tuple[int, np.ndarray]] | None
+
+    def __call__(self) -> tuple[int, np.ndarray]:
+        if self.render is None:
+            raise RuntimeError("call in_scene before you ask for the next event")
+        return self.render()
+
+    def __reduce__(self) -> tuple[type, tuple[()]]:
+        return type(None), ()
 
 
-def _read_back(figures: Mapping[str, Tensor]) -> dict[str, float]:
-    """Read the figures of a step from the device, all at once."""
-    if not figures:
-        return {}
-    return dict(zip(figures, torch.stack(list(figures.values())).tolist(), strict=True))
+def to_bytes(image: Tensor) -> np.ndarray:
+    """Convert ``[3, H, W]`` in [-1, 1] to ``uint8 [H, W, 3]``."""
+    return ((image.clamp(-1, 1) + 1) * 127.5).byte().permute(1, 2, 0).cpu().numpy()
 
 
-def _preview(pred_xstart: Tensor) -> np.ndarray:
-    middle = pred_xstart[len(pred_xstart) // 2].clamp(-1, 1)
-    return ((middle + 1) * 127.5).byte().permute(1, 2, 0).cpu().numpy()
+def _read_back(losses: Mapping[str, Tensor]) -> dict[str, float]:
+    """Read the losses of a step from the device, all at once."""
+    values = torch.stack([*losses.values()]).tolist() if losses else []
+    return dict(zip(losses, values, strict=True))

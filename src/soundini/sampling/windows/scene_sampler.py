@@ -1,4 +1,8 @@
-"""What a sampler needs to composite into a scene: the sound and the place of each frame."""
+"""What a sampler of frames knows about the sound and the scene at each *row*, which is a frame of the edited part.
+
+The renderers in ``pictures/`` and the package ``editing/`` read this. A *picture* is what is shown for a sound, such as a sea,
+and its *look* describes it. A *placement* says where the pictures of a shot go, and a *staging* how one of them is shown there.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -8,15 +12,16 @@ from typing import Self
 import numpy as np
 
 from soundini.base.boxes import Box
-from soundini.base.resize import shrink
 from soundini.effects.registry import builtin_effects
 from soundini.kit.effect import Effect
+from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.placement.placement import Placement, Placements
 from soundini.rendering.placement.staging import Staging
-from soundini.sampling.windows.plan import Kind, PlanEntry
+from soundini.sampling.pipeline.config import PipelineConfig
+from soundini.sampling.windows.plan import Kind
 from soundini.sampling.windows.sampler import Sampler
-from soundini.scene.parts import FOREGROUND, total_share
-from soundini.sound.hearing.looks import blazes, floods, stands, treatments_of
+from soundini.sound.hearing.looks import blazes, floods, treatments_of
 from soundini.sound.hearing.table import Look
 from soundini.sound.track.dynamics import Dynamics, arrival
 from soundini.sound.track.stems import Stem
@@ -24,15 +29,17 @@ from soundini.sound.track.stems import Stem
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class SceneSampler(Sampler):
-    """What the pipeline's sampler knows of the scene, and its renderers read.
+    """The data of :class:`~soundini.sampling.pictures.sampler.PipelineSampler`, which adds the planning.
 
     Args:
         entry_kinds: the kind of entry that shows each frame.
-        overlaid: whether the region of each frame is all of it, or mostly figures.
+        overlaid: whether each frame's region is the whole frame or mostly figures, whose shapes have to stay.
+        dynamics: the look, the loudness and the onsets of each frame.
         label: the class of sound that is shown most; empty if words say what to show.
-        stem: when it shows, if its soundtrack has other pictures too.
+        stem: when its picture shows, if other samplers show other pictures of the same soundtrack.
     """
 
+    config: PipelineConfig
     entry_kinds: Sequence[Kind]
     overlaid: np.ndarray
     dynamics: Dynamics
@@ -47,12 +54,12 @@ class SceneSampler(Sampler):
 
     @property
     def amount(self) -> float:
-        """The share of its pictures that is shown. A larger amount has already raised its levels."""
+        """The user's factor on the effect, up to 1. A larger one has already raised the levels of the sound."""
         return min(self.recipe.effect.amount, 1)
 
     @cached_property
     def arrived(self) -> np.ndarray:
-        """How far the picture has arrived in each frame."""
+        """How far the picture has faded or moved in, from 0 to 1 in each frame."""
         return arrival(self.dynamics, self.recipe.sound, is_stem=self.stem is not None)
 
     def placement_of(self, row: int) -> Placement:
@@ -61,16 +68,23 @@ class SceneSampler(Sampler):
     def staging_of(self, row: int) -> Staging:
         return self.placement_of(row).staging(self.dynamics.look[row])
 
-    def is_overlay(self, entry: PlanEntry) -> bool:
-        """Return whether an entry keeps the shapes of its source. A box that happens to hold a figure does not."""
-        follows_scene = self.is_outlined or not self.placements.has_edge
-        return follows_scene and self.overlaid[entry.window.start]
+    def cue_frame(self, frame: Frame, row: int) -> CuedFrame:
+        """Join a frame with its placement and the state of its sound, for a compositor."""
+        sound, cue = self.dynamics[[row]], self.cues[[row]]
+        seconds = self.recipe.sampling.drift.speed * float(cue.times[0])
+        levels = (float(x[0]) for x in (sound.level, sound.held, sound.peak, sound.age))
+        level, held, peak, age = levels
+        placement, shares = self.placement_of(row), (self.amount, float(self.arrived[row]))
+        return CuedFrame(
+            frame, cue, placement, seconds, level, held, peak, age, sound.push, *shares
+        )
 
     @property
     def needs_mattes(self) -> bool:
+        """Whether any renderer reads the mattes of the figures."""
         whole = Box(0, 0, *self.frame_size[::-1])
-        are_read = (k.kind not in ("copy", "frame") or k.window.box == whole for k in self.plan)
-        return self.is_outlined or any(are_read)
+        reads = (x.kind not in ("copy", "frame") or x.window.box == whole for x in self.plan)
+        return self.is_outlined or any(reads)
 
     @property
     def is_in_window(self) -> np.ndarray:
@@ -82,20 +96,20 @@ class SceneSampler(Sampler):
 
     @property
     def placement_effects(self) -> list[Effect]:
-        """The drawn effects that supply its positions and onsets."""
-        treatments = treatments_of(self.dynamics.look)[
-            ~np.isin(self.entry_kinds, ("frame", "coat"))
-        ]
-        names = ({"fire", "explosion"} & {*self.entry_kinds}) | ({"thunderstorm"} & {*treatments})
-        return [builtin_effects()[name] for name in sorted(names)]
+        """The drawn effects from which it takes the positions and the onsets of fires, explosions and bolts."""
+        is_placed = ~np.isin(self.entry_kinds, ("frame", "coat"))
+        storms = {"thunderstorm"} & {*treatments_of(self.dynamics.look)[is_placed]}
+        fires = {"fire", "explosion"} & {*self.entry_kinds}
+        return [builtin_effects()[name] for name in sorted(fires | storms)]
 
     @property
     def needs_overlay(self) -> bool:
+        """Whether drawn effects, such as rain and birds, are added to what is sampled."""
         return self.recipe.region.fill is not False
 
     @property
     def shows_water(self) -> bool:
-        """Whether it lays water in which figures wade."""
+        """Whether it shows water in which figures wade."""
         shown = zip(self.entry_kinds, self.dynamics.look, strict=True)
         return any(kind not in ("frame", "coat") and floods(look) for kind, look in shown)
 
@@ -109,14 +123,10 @@ class SceneSampler(Sampler):
 
     @property
     def shows_hits(self) -> bool:
+        """Whether the onsets of the sound change what is shown."""
+        with_sparks = {"fire", "burning"} if self.dynamics.push else set()
         has_bolts = "thunderstorm" in treatments_of(self.dynamics.look)
-        has_sparks = self.dynamics.push is not None and {"fire", "burning"} & {*self.entry_kinds}
-        return (
-            has_bolts
-            or bool(has_sparks)
-            or "frame" in self.entry_kinds
-            or "explosion" in self.entry_kinds
-        )
+        return has_bolts or bool({*self.entry_kinds} & {"frame", "explosion", *with_sparks})
 
     def select(self, frames: list[int]) -> Self:
         return replace(
@@ -128,28 +138,11 @@ class SceneSampler(Sampler):
         )
 
     def at_strength(self, strength: np.ndarray) -> Self:
-        no_hits = np.zeros(len(strength), bool)
-        dynamics = replace(self.dynamics, level=strength, held=strength, is_hit=no_hits)
-        return replace(super().at_strength(strength), dynamics=dynamics)
+        no_onsets = np.zeros(len(strength), bool)
+        dynamics = replace(self.dynamics, level=strength, held=strength, is_hit=no_onsets)
+        return replace(self, cues=replace(self.cues, strength=strength), dynamics=dynamics)
 
 
-def is_overlaid(parts: np.ndarray, mask: np.ndarray) -> bool:
-    """Return whether a mask is the whole frame or mostly figures, whose shapes have to stay."""
-    small = shrink(mask, (parts.shape[2], parts.shape[1]))
-    return bool(mask.min() > 0 or (total_share(parts, *FOREGROUND) * small).sum() > small.sum() / 2)
-
-
-def choose_compositor(look: Look, placement: Placement, overlaid: bool) -> Kind:
-    """Choose whether a look covers a surface, burns at a site, or is pasted into the frame."""
-    if (fill := placement.recipe.region.fill) != "auto":
-        return "surface" if fill else "frame"
-    # A background without people is a whole frame too.
-    keeps_shapes, region = overlaid and not placement.staging(look).part, placement.region
-    if blazes(look) and (not keeps_shapes or (region.chosen and not region.is_object)):
-        return "explosion" if look.treatment == "explosion" else "fire"
-    return "frame" if keeps_shapes or stands(look) else "surface"
-
-
-def flares(kind: Kind, look: Look) -> bool:
-    """Return whether a picture comes and goes by its own size, and needs no front. Flames climb a thing that burns."""
+def fades_by_size(kind: Kind, look: Look) -> bool:
+    """Return whether a picture comes and goes by growing and shrinking, as a fire does, instead of being wiped in."""
     return blazes(look) and kind not in ("burning", "surface")

@@ -1,4 +1,7 @@
-"""Measure how steady an edit is: the borders of its windows, and its warp error. Importing this needs no torch."""
+"""Measure how steady a finished edit is, for its report. Importing this needs no torch.
+
+A *seam* is the border between two windows of frames that were sampled one after the other.
+"""
 
 from collections.abc import Collection, Sequence
 from itertools import pairwise
@@ -12,8 +15,8 @@ from soundini.events import SeamFigures, TemporalFigures
 from soundini.rendering.drawing.change import change_of, mean_size, measured
 from soundini.sampling.windows.plan import Window
 
-WARP_SIDE = 128
-"""Longer side in pixels at which the warp error of a drawn edit is measured."""
+_WARP_PIXELS = 128
+"""Longer side at which the warp error of a drawn edit is measured."""
 
 
 def border_pairs(windows: Sequence[Window]) -> frozenset[int]:
@@ -30,12 +33,12 @@ class SeamMeter:
     """Compares the change of an edit across the borders of windows with that elsewhere.
 
     What the edit adds to frame i is c_i = edited_i - source_i. A pair's change is the mean of |c_i - c_(i-1)| over the channels
-    and the pixels of the region, weighted by the mean of both masks. The seam is the mean over the pairs across borders
+    and the pixels of the region, weighted by the mean of both masks. The figure is the mean over the pairs across borders
     divided by the mean over all others: 1 where a border changes no more than the rest. Pairs that show no edit in either frame
-    are left out. One frame is held.
+    are left out.
 
     Args:
-        breaks: the pairs, as in :func:`border_pairs`, in which the picture is meant to change. They are left out too.
+        breaks: the pairs, as in :func:`border_pairs`, in which the edit is meant to change. They are left out too.
     """
 
     def __init__(self, windows: Sequence[Window], breaks: Collection[int] = ()) -> None:
@@ -79,7 +82,7 @@ class LazyWarpError(TemporalFigures):
         vars(self)["_copies"] = []
 
     def add(self, source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> None:
-        self._copies.append([fit_within(p, WARP_SIDE).copy() for p in (source, edited, mask)])
+        self._copies.append([fit_within(p, _WARP_PIXELS).copy() for p in (source, edited, mask)])
 
     def __getattr__(self, name: str) -> Any:
         if name not in ("source", "edited", "pairs"):

@@ -1,4 +1,7 @@
-"""What is kept of windows, so that an edit can be resumed. This needs no torch."""
+"""The records from which an interrupted edit resumes, and the progress of a running edit. This needs no torch.
+
+A *window* is a run of frames that is sampled together. A *pass* edits all frames for one sound.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
@@ -13,7 +16,7 @@ class FinishedWindow:
     """A window that need not be sampled again.
 
     Args:
-        result: what its sampler needs to edit the frames, ``[T, 3, h, w]``.
+        result: the sampled images, ``[T, 3, h, w]``.
         losses: the guidance terms at their last step.
         seconds: wall time of its sampling.
         seam: what the pipeline's next window replays, see :class:`~soundini.sampling.pipeline.seam.Seam`.
@@ -46,15 +49,6 @@ class WindowStore(Protocol):
         ...
 
 
-class WindowCache(Protocol):
-    @property
-    def file(self) -> Path: ...
-
-    def load_window(self) -> FinishedWindow | None: ...
-
-    def save_window(self, window: FinishedWindow) -> None: ...
-
-
 @dataclass
 class Progress:
     """What the passes of a running edit share, so that their steps count as those of one.
@@ -64,9 +58,9 @@ class Progress:
         steps: those that are done.
         seconds: wall time of sampling, or else of drawing.
         losses: of each pass, by the number of its first window.
-        lags: likewise, by how many steps the work that is done lags behind their count.
-        sampled: see :class:`~soundini.events.EditDone`.
-        sample_files: likewise.
+        lags: of each pass, by how many steps its finished work lags behind its count of steps.
+        sampled: the names of the losses that have acted, on a ``frame`` and on a ``tile``.
+        sample_files: where the result of each window is kept for later edits, if it is.
     """
 
     store: WindowStore | None
@@ -87,13 +81,14 @@ class Progress:
         finished: FinishedWindow,
         steps: int,
         canvas: str,
-        idle: Collection[str] = (),
+        unweighted: Collection[str],
     ) -> None:
-        """Count a finished window of the pass that begins with ``first_window``. The ``idle`` losses have not acted."""
+        """Count a finished window of the pass that begins with ``first_window``, and note which losses have acted on it."""
         self.steps += steps
         self.seconds += finished.seconds
         self.losses[first_window] = losses = finished.losses
         if steps:
-            acted = {*self.sampled.get(canvas, ()), *filter(losses.get, losses.keys() - {*idle})}
+            acted = {name for name in losses if losses[name] and name not in unweighted}
+            acted |= {*self.sampled.get(canvas, ())}
             names = dict.fromkeys((*losses, *sorted(acted)))
             self.sampled[canvas] = [name for name in names if name in acted]

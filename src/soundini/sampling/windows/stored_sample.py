@@ -1,4 +1,4 @@
-"""Keep a sampled window for later edits."""
+"""Cache the result of sampling a window on disk, so that an edit which only changes the compositing need not sample again."""
 
 from pathlib import Path
 
@@ -11,12 +11,12 @@ from soundini.sampling.windows.store import FinishedWindow
 
 
 def models_of(pack: ModelPack) -> object:
-    """Name the networks of a pack and their arithmetic."""
+    """Return values that identify the networks of a pack and their precision, for a hash."""
     prior = pack.denoiser
     weights = next(prior.parameters())
     device = weights.device  # unlike that of the pack, it has one spelling
-    callers = torch.is_autocast_enabled(device.type) and torch.get_autocast_dtype(device.type)
-    types = getattr(prior, "autocast", None), weights.dtype, callers
+    autocast = torch.is_autocast_enabled(device.type) and torch.get_autocast_dtype(device.type)
+    types = getattr(prior, "autocast", None), weights.dtype, autocast
     # A program may have trained the prior since it was read.
     sums = torch.stack([each.sum(dtype=torch.float32) for each in prior.parameters()])
     prediction = prior.prediction_type, prior.schedule.alphas_cumprod

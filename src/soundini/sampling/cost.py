@@ -157,9 +157,8 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
         unit, fit_step = _time_steps(sampler, entries[0], read)
     cost = sum(float(sampler.step_costs(each).sum()) for each in entries)
     if recipe.samples_frames:
-        cost += _COST_PER_CROP_PIXEL * sum(
-            len(x.window) * math.prod(x.window.size) for x in entries
-        )
+        pixels = sum(len(each.window) * math.prod(each.window.size) for each in entries)
+        cost += _COST_PER_CROP_PIXEL * pixels
     fitting = fit_step * setting(recipe, method.fit_steps) if method.fit_steps else 0
     coding = _time_coding(pack.denoiser, entries[0].window.size)
     return unit * cost + sum(fitting + coding * each.pictures for each in entries)

@@ -50,10 +50,9 @@ def optimise_codes(
         padded = F.pad(source[row, None], (0, -width % cell, 0, -height % cell), mode="replicate")
         with autocast():
             z = vqgan.encode(padded)
-        if previous is not None:
-            z = quantize.confine(
-                z.lerp(previous, F.adaptive_max_pool2d(mask[row, None], z.shape[2:]))
-            )
+        if previous is not None:  # the region starts from the result of the frame before
+            cells = F.adaptive_max_pool2d(mask[row, None], z.shape[2:])
+            z = quantize.confine(z.lerp(previous, cells))
         return z.clone().requires_grad_()
 
     def render(row: int, z: Tensor) -> Tensor:

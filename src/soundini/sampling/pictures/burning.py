@@ -90,9 +90,8 @@ class _BurningObject:
         """Return a field in a crop that is 1 on the object, and falls to 0 at the tips of its flames."""
         height, width = crop.image.shape[2:]
         extent, lean = self.extent(at, crop.sprite), self.lean(at)
-        rise = _flame_height(at, crop.sprite) * min(
-            size_factor * (0.3 + 0.35 * (at.level + at.held)), 1.05
-        )
+        loudness = 0.3 + 0.35 * (at.level + at.held)
+        rise = _flame_height(at, crop.sprite) * min(size_factor * loudness, 1.05)
         matte = at.stage.inside(self.lost.get(at.number, at).frame.mask)
         matte = np.maximum(matte, _dilate_outlying(matte, 0.08 * rise))
         fuel = smoothstep(blur(matte / max(matte.max(), 1e-6), 0.1 * rise * len(matte)), 0, 0.65)
@@ -115,14 +114,13 @@ class _BurningObject:
         lay_over(layer, _faded_out(image), self.extent(at, sprite))
         add_sparks(layer, at, self.extent(at, sprite))
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
-        if at.amount < 1 and len(
-            flames := light[light > _VISIBLE_GREEN[0]]
-        ):  # the brightest tongues stay
+        # At a lower amount, only the brightest tongues stay.
+        if at.amount < 1 and len(flames := light[light > _VISIBLE_GREEN[0]]):
             least = float(np.quantile(flames, 1 - at.amount**2))
             layer *= smoothstep(light, least - _VISIBLE_GREEN[1] / 2, least)[..., None]
         if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
             return layer * (opacity * smoothstep(light, *_VISIBLE_GREEN))[..., None]
-        matte = matte * (1 - _dilate_outlying(matte, 0.02))  # they are too small to show through
+        matte = matte * (1 - _dilate_outlying(matte, 0.02))  # those are too small to show through
         face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
         dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
         tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE_SPARED * face)

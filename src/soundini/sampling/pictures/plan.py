@@ -63,7 +63,7 @@ def plan_pipeline(
     # For an encoder that reads no words, they have already chosen the class of the track.
     words, cues = recipe.guidance.words if pack.reads_texts else "", write_cues(())
     config = PipelineConfig.for_file(applied(recipe, pack), pack)
-    shown = _without_unused_treatments(choose_looks(track, pack, words), recipe, terms)
+    shown = _drop_treatments(choose_looks(track, pack, words), recipe, terms)
     # A frame shows the class of the frame in ``heard``, which is an earlier one during a pause.
     heard = np.arange(len(cues)) if recipe.region.fill is False else last_heard(cues.strength)
     if effects := striking_effects(shown[heard]):
@@ -105,9 +105,7 @@ def plan_stem(
 ) -> PipelineSampler:
     """Plan the sampler of one stem, given the sampler that would show the whole soundtrack."""
     assert isinstance(whole, PipelineSampler)
-    shown = _without_unused_treatments(
-        choose_looks(track, whole.pack, ""), whole.recipe, whole.terms
-    )
+    shown = _drop_treatments(choose_looks(track, whole.pack, ""), whole.recipe, whole.terms)
     dynamics = follow_stem(stem, whole, shown, driver)
     kinds, overlaid = _choose_kinds(dynamics, placements, whole.cues)
     by_size = [*map(fades_by_size, kinds, dynamics.look, strict=True)]
@@ -165,9 +163,7 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
     return "frame" if keeps_shapes or stands(look) else "surface"
 
 
-def _without_unused_treatments(
-    shown: ShownLooks, recipe: Recipe, terms: Sequence[OwnTerm]
-) -> ShownLooks:
+def _drop_treatments(shown: ShownLooks, recipe: Recipe, terms: Sequence[OwnTerm]) -> ShownLooks:
     """Give the plain treatment ``other`` to the looks whose own needs aids that are off, or a drawing that is not allowed."""
     unused = [] if recipe.sampling.aids else ["still", "soft", "drawn", "underwater"]
     unused += ["drawn"] if recipe.region.fill is False or terms else []

@@ -1,4 +1,4 @@
-"""Give one *stem* its rows loudness, onsets and targets.
+"""Give one *stem* its own loudness, onsets and targets.
 
 A soundtrack with several kinds of sound is split into stems, one for each picture that it calls for, such as a sea and a fire.
 The *passages* of a stem are the times at which its sound is heard. A *lasting* picture, such as a meadow, ignores short pauses.
@@ -32,10 +32,8 @@ def follow_stem(
 ) -> Dynamics:
     """Return the dynamics of a stem as if no other sound were heard. Outside its passages, it holds its nearest level."""
     cues, heard = whole.cues, whole.dynamics.heard[stem.nearest]
-    treatments, in_passage = (
-        treatments_of(shown.by_frame[heard]),
-        stem.nearest == np.arange(len(cues)),
-    )
+    treatments = treatments_of(shown.by_frame[heard])
+    in_passage = stem.nearest == np.arange(len(cues))
     strength = cues.strength.copy()
     for first, stop in runs(in_passage & np.isin(treatments, LASTING) & may_linger(driver)):
         opening = min(stop, int(cues.times.searchsorted(cues.times[first] + _OPENING_SECONDS)))
@@ -78,7 +76,6 @@ def stem_targets(stem: Stem, embeds: Tensor, treatments: np.ndarray) -> Tensor:
         return F.normalize(embeds[rows.tolist()].mean(0, keepdim=True)).repeat(len(embeds), 1)
     columns = embeds[rows.tolist()].float().numpy(force=True).T
     interpolated = np.stack([np.interp(range(len(embeds)), rows, each) for each in columns], 1)
-    other = embeds.new_tensor(
-        _MAX_NEIGHBOUR_WEIGHT * (1 - stem.presence) * (treatments != "explosion")
-    )
-    return F.normalize(embeds.new_tensor(interpolated).lerp(embeds, other[:, None]))
+    weights = _MAX_NEIGHBOUR_WEIGHT * (1 - stem.presence) * (treatments != "explosion")
+    targets = embeds.new_tensor(interpolated).lerp(embeds, embeds.new_tensor(weights)[:, None])
+    return F.normalize(targets)

@@ -1,7 +1,8 @@
 """Animate a still picture of a sound: plants bend in the wind, stones jolt, and highlights pulse at an onset.
 
 This warps each sampled image before it is composited. The table of sounds chooses the motion, and the loudness drives it.
-Lengths are in sides of the *swatch*, the flat texture that is tiled over the surface.
+Lengths are in sides of the *swatch*, the flat texture that is tiled over the surface. The *clock* counts seconds of motion, and
+runs faster while the sound is loud.
 """
 
 import math
@@ -64,11 +65,8 @@ def stir(
     points, side = points / depth, depth / np.hypot(*plane[:2, 0])
     clock, gain = speed * float(push.clock[0]), np.ones(grid)
     if motion in _WIND_STRENGTHS:
-        wind, relief = (
-            np.interp(push.force[0], (-1, 1), _WIND_STRENGTHS[motion]),
-            _relief(image, grid),
-        )
-        bow, gain = _blow_leaves(points, relief, wind, clock, bows=not plants)
+        wind = np.interp(push.force[0], (-1, 1), _WIND_STRENGTHS[motion])
+        bow, gain = _blow_leaves(points, _relief(image, grid), wind, clock, bows=not plants)
         right, down = side * bow, 0.25 * side * np.abs(bow)
         if plants:
             image = plants.bend(image, plane, lambda at: wind * _PLANT_SHEAR * _lean(at, clock, 4))
@@ -114,9 +112,8 @@ def _blow_leaves(
 def _pulse(relief: np.ndarray, onsets: np.ndarray) -> np.ndarray:
     """Return the factor by which the recent onsets lighten the highlights."""
     ages, forces, _ = onsets.T
-    return 1 + _PULSE_BRIGHTENING * (forces @ np.exp(-ages / _PULSE_SECONDS)) * smoothstep(
-        relief, -0.4, 0.8
-    )
+    strength = forces @ np.exp(-ages / _PULSE_SECONDS)
+    return 1 + _PULSE_BRIGHTENING * strength * smoothstep(relief, -0.4, 0.8)
 
 
 def _gusts(points: np.ndarray, clock: float) -> np.ndarray:
@@ -130,9 +127,8 @@ def _gusts(points: np.ndarray, clock: float) -> np.ndarray:
 def _swing(points: np.ndarray, clock: float) -> np.ndarray:
     """Return oscillations with a deviation of about 1. Points that are 1 apart have phases of their own."""
     across, along = points
-    phase = math.tau * _FLUTTER_HZ * clock + 2 * _NOISE(
-        0.3 * across + 0.4 * clock, 0.3 * along + 20
-    )
+    offset = 2 * _NOISE(0.3 * across + 0.4 * clock, 0.3 * along + 20)
+    phase = math.tau * _FLUTTER_HZ * clock + offset
     return _NOISE(across, along) * np.cos(phase) + _NOISE(across + 31, along + 17) * np.sin(phase)
 
 

@@ -193,7 +193,7 @@ class StageAids(Aids):
             return gradient
         seconds = self.timeline.mix("gradient_seconds")
         weights = self._weigh_neighbours(seconds, [*range(shared), *guided])
-        if self.timeline.tuning.stages:  # or a still picture would change after each seam
+        if self.timeline.tuning.stages:  # or flowers and stones would change after each seam
             weights[:, :shared] *= _SEAM_WEIGHT
         name = f"gradient {self.stage.first + i}"
         gradient = self.seam.replay(name, gradient)

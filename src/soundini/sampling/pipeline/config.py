@@ -31,7 +31,7 @@ class PipelineConfig(Section):
     """Denoising steps of all stages together. With a second stage, 14 lets still and soft pictures take more."""
     strength: float = Field(default=_PAPER.sampling.start, gt=0, le=1)
     """Noise level at which sampling starts, up to 1 for pure noise. With a prior of pixels, about cos(strength · π/2) of
-    the picture's amplitude remains. With one of latents, it is the share of its timesteps, as in diffusers."""
+    the frames' amplitude remains. With one of latents, it is the share of its timesteps, as in diffusers."""
     step: StepName = "ddpm"
     """The kind of step, as in ``sampling.method``."""
     eta: float = Field(default=0, ge=0, le=1)
@@ -91,7 +91,7 @@ class PipelineConfig(Section):
     second_stage: bool = False
     """Spend the last steps on adding detail at a larger size."""
     natural_motion: bool = False
-    """Let water and flames move with their sound, explosions expand, and lightning strike only at a clap. It needs CLIP."""
+    """Let water and flames move with their sound, explosions expand, and lightning strike only at an onset. It needs CLIP."""
     correct_colours: bool = False
     """Desaturate water and skies, and lift their black ridges. It needs ``natural_motion`` or ``key_flames``."""
     key_flames: bool = False

@@ -73,7 +73,7 @@ def footprint(
     """Count the bytes of a step for frames of a given height and width.
 
     Args:
-        recompute: whether to count what gradient checkpointing saves, which takes a second or two.
+        recompute: whether to count with gradient checkpointing too, which takes a second or two.
     """
     decoding = 0
     if pack.decoder is not None:

@@ -61,7 +61,7 @@ def heat_of_plumes(
     """Break smooth plumes into tongues of flame.
 
     Args:
-        plumes: 1 on the thing that burns and 0 at the tips of its flames, ``[N, 1, h, w]`` on the CPU.
+        plumes: 1 on the burning object and 0 at the tips of its flames, ``[N, 1, h, w]`` on the CPU.
         leans: in each frame, how far the flames trail to the right, for each unit that they rise.
     """
     noise, size, heat = noise_of(seed), plumes.shape[2:], []
@@ -97,13 +97,12 @@ def _flames(
     """Return a dome of rising tongues, whose size follows the level of the sound."""
     # Below a third of the full level the fire also gets narrow. A low and wide fire would be a block.
     across, up = across / level**0.35 / min(1, 3 * level) ** 0.35, up / level**0.65
-    tongues = noise(6 * aspect * across, 2.6 * (up - RISE_SPEED * seconds))
+    rising = up - RISE_SPEED * seconds
+    tongues = noise(6 * aspect * across, 2.6 * rising)
     body = 1.45 - 1.2 * up - 0.8 * np.abs(across) ** max(2, aspect)
     body += _TONGUE_NOISE * (0.6 + 1.5 * up.clip(0, 1)) * tongues
     foot = 7 * up - 0.7 * across**2 + 0.15 * noise(5 * aspect * across, 0 * up)
-    gaps = (
-        1.15 - 0.5 * up + 0.2 * noise(8 * aspect * across + 32, 3.2 * (up - RISE_SPEED * seconds))
-    )
+    gaps = 1.15 - 0.5 * up + 0.2 * noise(8 * aspect * across + 32, 3.2 * rising)
     return np.minimum.reduce([body, foot + 0.3, gaps.clip(0.45)])
 
 
@@ -127,6 +126,5 @@ def _fireball(
         away = np.hypot(x - column, y - row) / (0.17 - 0.065 * out - 0.02 * jitter + 0.02 * risen)
         heat = np.maximum(heat, np.minimum(1 - 0.3 * out**2 - 0.45 * away**2, 2.5 * (1 - away)))
     puffs = np.abs(noise(16 * x + 20, 16 * (y - 0.35 * risen))) - 0.7
-    return np.minimum(
-        heat + _PUFF_NOISE * puffs * np.minimum(5 * heat, 1), 12 * y + 0.45 + 0.15 * puffs
-    )
+    above_ground = 12 * y + 0.45 + 0.15 * puffs
+    return np.minimum(heat + _PUFF_NOISE * puffs * np.minimum(5 * heat, 1), above_ground)

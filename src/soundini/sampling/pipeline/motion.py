@@ -48,6 +48,7 @@ def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowP
     """Add the drift of a surface to the scene's flow. A fire follows its matte instead, so an explosion expands with that."""
     travel = TILE_SIDE * torch.from_numpy(timeline.sound.travel).diff(dim=0).float()
     seconds = per_frame(timeline.sound.durations[:-1] * timeline.pace[1:], matte)
+    # the area, the centroid and the standard deviation of each frame's matte, in pixels
     rows, columns = (torch.arange(length).to(matte) for length in matte.shape[-2:])
     grid = torch.stack(torch.meshgrid(columns, rows, indexing="xy"))
     area = matte.sum((2, 3), keepdim=True).clamp_min(1)
@@ -58,6 +59,7 @@ def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowP
         per_frame(timeline.shares[name][1:], matte)
         for name in ("water", "fire", "explosion", "still")
     )
+    # Water is faster where it is nearer, which is lower in the frame.
     nearness = (1 + PERSPECTIVE * water * (offset / spread)[1:, 1:] / 3**0.5).clamp_min(0.2)
     drifts = 1 - fire - explosion - still
     drift = drifts * nearness * area[1:].sqrt() * travel.to(matte)[..., None, None]

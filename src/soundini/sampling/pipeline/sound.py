@@ -1,6 +1,7 @@
 """Classify, measure and embed the sound that :class:`~soundini.SoundiniPipeline` is given.
 
-Edits of files do the same through ``editing/``. Both use the settings of the preset ``pipeline``.
+The first step makes a *track*, with the class and the loudness of the sound at each frame. The last makes a ``Timeline`` from
+it. Edits of files do the same in ``pictures/plan.py``, and both use the settings of the preset ``pipeline``.
 """
 
 from dataclasses import replace

@@ -66,8 +66,8 @@ _CLASS_OF_LOOK = {"flames": "Explosion", "clouds": "Thunderstorm"}
 def choose_looks(track: SoundTrack, pack: ModelPack, words: str) -> ShownLooks:
     """Choose the row of the table that each frame shows. Words, and sounds without classes, get the nearest look."""
     if track.table and not words:
-        keeps_changes = pack.has_looks and not pack.samples_materials
-        shares = track.chosen_classes.shares if keeps_changes else class_shares(track)
+        changes_at_once = pack.has_looks and not pack.samples_materials  # others change smoothly
+        shares = track.chosen_classes.shares if changes_at_once else class_shares(track)
         return ShownLooks(track.table, shares)
     if not pack.has_looks:
         return ShownLooks({"": LOOKS["soil"]}, np.ones((len(track.strength), 1)))
@@ -79,7 +79,7 @@ def choose_looks(track: SoundTrack, pack: ModelPack, words: str) -> ShownLooks:
 
 
 def embed_moments(track: SoundTrack, pack: ModelPack, words: str = "") -> Tensor:
-    """Embed like :func:`embed_passages`, but let our own encoders follow the sound within a passage."""
+    """Embed each frame's sound, ``[T, D]``. With our own encoders, the embedding follows the sound within a passage."""
     if words or not isinstance(pack.joint, PhraseSpace):
         return embed_passages(track, pack, words)
     if isinstance(pack.joint, HeadSpace):
@@ -88,7 +88,7 @@ def embed_moments(track: SoundTrack, pack: ModelPack, words: str = "") -> Tensor
 
 
 def embed_passages(track: SoundTrack, pack: ModelPack, words: str) -> Tensor:
-    """Embed what each frame is to show, ``[T, D]``. Words take the place of the sound."""
+    """Embed the passage of each frame, ``[T, D]``, or else the user's words if there are any."""
     if words:
         space = pack.text_space
         embed = pack.looks.embed_words(words) if pack.has_looks else space.embed_text([words])

@@ -175,7 +175,7 @@ def plan_textures(
         if not any((substances[row] == substances[k] for k in chosen) if is_object else is_like):
             chosen.append(row)
     nearest = looks.mutual_likeness(targets, targets[chosen]).argmax(1).tolist()
-    names = [str(kind) for kind in nearest]
+    names = [*map(str, nearest)]
     course = MaterialCourse.of(names, shown, cues, driver, recipe.sampling.drift.speed)
     main = shown.main_look(cues.strength)
     look = shown.looks[main]

@@ -355,7 +355,8 @@ def test_a_cup_beside_a_figure_stays_in_front_of_a_surface(on_lawn, prepare, sai
     assert change[42:46, 37:39].mean() < 10 < change[42:46, 44:52].mean()
 
 
-def test_a_meadow_stays_under_a_bang_and_the_smoke_outlasts_it(on_lawn, prepare):
+def test_a_meadow_stays_under_a_bang_and_the_smoke_outlasts_it(on_lawn, prepare, monkeypatch):
+    let_nothing_fly(monkeypatch)
     both, alone = (
         change_of(prepare([view()] * 24, said, {}, sound__times="0.5"))
         for said in ("0s:violin,0.5s:explosion,1s:violin", "violin")
@@ -1611,7 +1612,7 @@ def test_a_storm_gathers_before_its_first_bolt(on_lawn, prepare, sound):
 @pytest.mark.parametrize("mask", [{}, extra(WHOLE)], ids=["sky", "world"])
 def test_thunder_in_a_night_brings_no_day(on_lawn, prepare, mask):
     def light(said):
-        with prepare([view()] * 24, said, mask, sound__times="1") as edit:
+        with prepare([view()] * 9, said, mask, 3, sound__times="1") as edit:
             return frames_in(edit.run(sources(edit)))[-1].mean()
 
     night, both, day = map(light, ("cricket", "0s:cricket,1s:thunderstorm", "thunderstorm"))

@@ -8,6 +8,7 @@ from copy import deepcopy
 from dataclasses import replace
 from itertools import takewhile
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -26,7 +27,8 @@ from soundini.events import FrameDone, StepDone
 from soundini.main import main
 from soundini.method import total_loss
 from soundini.models import stored
-from soundini.models.joint.paper import ClipTowers
+from soundini.models.joint.image_tower import RoundedTower
+from soundini.models.joint.paper import ClipSpace, ClipTowers
 from soundini.sampling.windows.store import FinishedWindow
 from soundini.sampling.windows.stored_sample import StoredSample
 from soundini.sound.hearing.ear import Ear
@@ -234,14 +236,19 @@ def test_the_samples_of_a_video_are_forgotten_with_it(edit, tmp_path):
 
 
 @pytest.mark.usefixtures("edit")
-def test_a_repair_by_the_command_needs_no_clip(tmp_path, disc, monkeypatch, capsys):
+def test_a_repair_by_the_command_runs_no_clip(tmp_path, disc, monkeypatch, capsys):
     words = "edit in.mp4 --sound noise.wav --preset pipeline --heard-as sea --box 8,24,48,32 --mattes quick"
     words += " --set sampling.steps=2 --set region.size=40 -o"
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(ClipTowers, "embed_text", ClipTowers.embed_text.__wrapped__)
     assert main([*words.split(), "first.mp4"]) == 0
     assert "it is sampled by" in capsys.readouterr().out
-    monkeypatch.setitem(sys.modules, "open_clip", None)
+    for owner, name in (
+        (ClipTowers, "_embed_text"),
+        (ClipSpace, "embed_images"),
+        (RoundedTower, "embed_images"),
+    ):
+        monkeypatch.setattr(owner, name, Mock(side_effect=AssertionError))
     assert main([*words.split(), "repair.mp4", "--keep", disc]) == 0
     assert "it is sampled by" not in capsys.readouterr().out
 

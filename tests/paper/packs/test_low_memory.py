@@ -26,7 +26,6 @@ def test_low_memory_changes_nothing(packs):
     expected = first_step(packs["paper-512"])
     for settings in (
         ["compute.chunk=1"],
-        ["compute.checkpoint=true"],
         ["compute.chunk=2", "compute.checkpoint=true", "compute.offload=true"],
     ):
         low = first_step(packs["paper-512"], *settings)

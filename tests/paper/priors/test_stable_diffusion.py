@@ -131,15 +131,15 @@ def test_it_gets_warped_noise_and_no_aid_of_the_small_prior(turbo):
     assert not any(getattr(config, name) for name in (*own, "key_flames"))
 
 
-@pytest.mark.parametrize("loss", LOSSES)
-def test_each_loss_changes_the_result_and_falls_under_its_own_guidance(turbo, loss):
+def test_each_loss_changes_the_result_and_falls_under_its_own_guidance(turbo):
     given = {"count": 4, "heard_as": "0s:fire,0.25s:sea", "num_inference_steps": 8, "min_change": 0}
     plain, _ = sample(turbo, BOX, **given, **NO_LOSSES)
-    guided, _ = sample(turbo, BOX, **given, **NO_LOSSES | {f"lambda_{loss}": 1e4})
-    assert guided.losses[loss][0] == plain.losses[loss][0] > 0
-    assert guided.losses[loss][-1] < plain.losses[loss][-1]
-    assert not torch.equal(guided.frames, plain.frames)
-    assert torch.equal(guided.frames * (1 - BOX), VIDEO * (1 - BOX))
+    for loss in LOSSES:
+        guided, _ = sample(turbo, BOX, **given, **NO_LOSSES | {f"lambda_{loss}": 1e4})
+        assert guided.losses[loss][0] == plain.losses[loss][0] > 0, loss
+        assert guided.losses[loss][-1] < plain.losses[loss][-1], loss
+        assert not torch.equal(guided.frames, plain.frames), loss
+        assert torch.equal(guided.frames * (1 - BOX), VIDEO * (1 - BOX)), loss
 
 
 @pytest.mark.parametrize("dtype", [torch.float16, extra(torch.bfloat16)])

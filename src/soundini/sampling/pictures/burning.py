@@ -107,11 +107,11 @@ class _BurningObject:
             plume = np.maximum(plume, risen - share)
         return plume
 
-    def layer(self, at: CuedFrame, sprite: Sprite, image: np.ndarray) -> np.ndarray:
+    def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         """Draw the flames as premultiplied RGBA. Only the brightest lie in front of the object, so that it can be recognised."""
         frame, matte = at.frame, at.scene.matte
         layer = np.zeros((*matte.shape, 4), np.float32)
-        lay_over(layer, _faded_out(image), self.extent(at, sprite))
+        lay_over(layer, _faded_out(picture), self.extent(at, sprite))
         add_sparks(layer, at, self.extent(at, sprite))
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
         # At a lower amount, only the brightest tongues stay.

@@ -22,7 +22,7 @@ from soundini.rendering.compositing.layers import CuedFrame
 from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.plates import is_flooded
 from soundini.rendering.compositing.scenery import PHRASES, Scenery, extent_of
-from soundini.rendering.compositing.sets import land_of
+from soundini.rendering.compositing.sets import Land, land_of
 from soundini.rendering.materials.ready import load_material
 from soundini.rendering.placement.placement import Placement
 from soundini.rendering.placement.staging import Staging
@@ -51,7 +51,7 @@ class Surroundings:
     def __init__(self, sampler: SceneSampler, row: int) -> None:
         self.look, self.staging = sampler.dynamics.look[row], sampler.staging_of(row)
         self.placement, self._is_sky = sampler.placement_of(row), self.staging.part == "sky"
-        self.land = land_of(self.look, is_sky=self._is_sky)
+        self.land: Land = land_of(self.look, is_sky=self._is_sky)
         self._side, self._stride = sampler.recipe.region.size, sampler.pack.denoiser.stride
 
     @property
